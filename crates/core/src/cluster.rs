@@ -1,4 +1,4 @@
-//! What is known of the cluster.
+//! The cached state of the cluster.
 //!
 //! Objects come as lean [`wire`] types, from the API server or from [`files`], are read for their meaning
 //! ([`node`], [`namespace`], [`service`], [`annotations`], [`mod@slice`]) and end as compact records in the one [`store`], which requests read without a
@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! API server ──watch──┐
-//!                     ├─ wire ─ meaning ─ Writer (one) ─▶ Cluster ◀─ read ─ decide
+//!                     ├─ wire ─ records ─ Writer (one) ─▶ Cluster ◀─ read ─ decide
 //! YAML, JSON ──files──┘
 //! ```
 

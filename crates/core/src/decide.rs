@@ -1,4 +1,4 @@
-//! The one decision that webhook, explain and demo share.
+//! Decides which hints a slice gets. The webhook, the controller and the CLI all use this module.
 //!
 //! [`decide`] looks at a slice as it is about to be written, the other slices of its Service as the cache knows them,
 //! and the capacity of the zones; it answers with a [`Decision`]. It writes nothing and asks nobody.
@@ -39,7 +39,7 @@ use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 use crate::settings::{Mode, Settings};
 
-/// What a decision is made from, at one moment.
+/// The cluster state for one decision.
 #[derive(Debug, Clone)]
 pub struct Snapshot<'a> {
     cluster: &'a Cluster,
@@ -50,7 +50,7 @@ pub struct Snapshot<'a> {
 }
 
 impl<'a> Snapshot<'a> {
-    /// What is known now, about the Service `namespace/name` in particular.
+    /// Captures the capacity and the state of the Service `namespace/name`.
     pub fn take(cluster: &'a Cluster, service: Option<&str>) -> Self {
         Self {
             cluster,
@@ -61,7 +61,7 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    /// The same with other slices than those in the cache.
+    /// Returns a snapshot with `slices` instead of the cached slices.
     #[must_use]
     pub fn with_slices(&self, slices: Vec<Arc<SliceRecord>>) -> Self {
         let state = self.service.as_ref();
@@ -71,7 +71,7 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    /// The same with another Service in place of the one that is known, or of none, and its slices as they are.
+    /// Returns a snapshot with `service` instead of the cached Service, if any. The slices stay.
     #[must_use]
     pub fn with_service(&self, service: ServiceRecord) -> Self {
         let known = self.service.as_deref().cloned();
@@ -85,22 +85,22 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    /// Whether everything that decisions are made from has been listed once.
+    /// Whether every watched resource has been listed once.
     pub fn is_synced(&self) -> bool {
         self.synced
     }
 
-    /// The Namespace, where it says anything.
+    /// The Service's Namespace, if it has relevant annotations.
     pub fn namespace(&self) -> Option<&NamespaceRecord> {
         self.namespace.as_deref()
     }
 
-    /// The Service, where it or a slice of it is known.
+    /// The Service and its slices; `None` if the cache has neither.
     pub fn service(&self) -> Option<&Arc<ServiceState>> {
         self.service.as_ref()
     }
 
-    /// The capacity.
+    /// The zone capacity at the time of the snapshot.
     pub fn capacity(&self) -> &Arc<MeasuredCapacity> {
         &self.capacity
     }
@@ -119,7 +119,7 @@ impl<'a> Snapshot<'a> {
     }
 }
 
-/// Why there is no plan: the verdict that follows and its reason.
+/// The verdict and reason for a slice that gets no plan.
 #[derive(Debug)]
 struct Refusal {
     verdict: Verdict,
@@ -147,9 +147,9 @@ impl Refusal {
     }
 }
 
-/// Decides on a slice as it is `sent`, which belongs to the Service `service` (`namespace/name`) where it names one.
+/// Decides the hints of the slice `sent`. `service` is its Service as `namespace/name`, if it has one.
 ///
-/// A plan keeps what is good of the `stored` hints.
+/// The plan starts from the `stored` hints and keeps as many as it can.
 pub fn decide(
     snapshot: &Snapshot<'_>,
     service: Option<&str>,
@@ -191,7 +191,7 @@ pub fn decide(
     }
 }
 
-/// Whether the slice is ours to hint: its Service, and what its plan follows.
+/// Checks that zonewise may hint the slice. Returns its Service and the plan parameters.
 fn may_hint<'a>(
     snapshot: &'a Snapshot<'_>,
     service: Option<&str>,
@@ -231,7 +231,7 @@ pub fn asked_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
     Policy::of(snapshot, name, settings).asked()
 }
 
-/// The hints for each endpoint of `slice`, given the slices of its Service that are stored.
+/// Plans the hints of each endpoint of `slice` around its stored siblings.
 fn plan_slice(
     snapshot: &Snapshot<'_>,
     state: &ServiceState,
@@ -263,7 +263,7 @@ fn plan_slice(
         .and_then(|()| hints::plan(snapshot, &zones, &slices, &set, rules));
     match hints {
         Ok(hints) => Ok(hints),
-        // What Kubernetes itself wrote then says no less.
+        // The hints that Kubernetes wrote are at least as good.
         Err(reason @ Reason::NoBetterThanNone { .. })
             if asked.source == OptInSource::TrafficDistribution =>
         {
@@ -273,7 +273,7 @@ fn plan_slice(
     }
 }
 
-/// Whether `--ignored-slice-managers` leaves a slice out.
+/// Whether `--ignored-slice-managers` excludes the slice.
 pub fn is_ignored(slice: &SliceRecord, settings: &Settings) -> bool {
     let ignored = &settings.ignored_slice_managers;
     let manager = slice.manager.as_str();

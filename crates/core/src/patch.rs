@@ -1,4 +1,4 @@
-//! The JSON patch (RFC 6902) that carries out a decision: only hints of this slice, and only where they differ.
+//! Converts a decision to a JSON patch (RFC 6902). The patch changes only the hints that differ.
 
 use std::io::Write as _;
 
@@ -8,8 +8,9 @@ use crate::decide::{Action, Decision, EndpointHints};
 use crate::planner::capacity::Zone;
 use crate::planner::zone_set::ZoneSet;
 
-/// The patch that gives the endpoints of `sent` the hints that were decided; empty where they have them. `stored` is the slice
-/// whose hints a decision may keep. With a `guard` the API server applies it to this resourceVersion of the slice and to no other.
+/// Builds the patch that applies `decision` to `sent`. It is empty if the hints already match.
+///
+/// A `Kept` decision takes hints from `stored`. `guard` is a resourceVersion: the patch fails on any other version.
 pub fn patch<T: WireText>(
     decision: &Decision,
     sent: &EndpointSlice<T>,
@@ -34,7 +35,7 @@ pub fn patch<T: WireText>(
     patch
 }
 
-/// Whether each endpoint of `stored` has the hints that were decided for the endpoint at its index of `sent`.
+/// Whether `stored` already has the hints decided for `sent`. Endpoints are compared by index.
 pub fn is_stored<T: WireText>(
     decision: &Decision,
     sent: &EndpointSlice<T>,
@@ -94,7 +95,7 @@ fn names(zones: ZoneSet, known: &[Zone]) -> impl Iterator<Item = &str> {
     (0..count).map(move |place| &*known[usize::from(zones.zones()[place])].name)
 }
 
-/// A JSON patch, written as text: operations that serde serializes cost 20 µs more for 100 endpoints, a fifth of a request.
+/// A JSON patch, built as text. serde would add 20 µs for 100 endpoints, a fifth of the request time.
 #[derive(Debug, Default)]
 pub struct Patch {
     text: Vec<u8>,
@@ -102,12 +103,12 @@ pub struct Patch {
 }
 
 impl Patch {
-    /// How many endpoints get other hints.
+    /// The number of endpoints whose hints change.
     pub fn changed(&self) -> usize {
         self.changed
     }
 
-    /// Its JSON; nothing for a patch without operations.
+    /// Returns the JSON, or `None` if the patch is empty.
     pub fn finish(mut self) -> Option<Vec<u8>> {
         if self.text.is_empty() {
             return None;
@@ -116,7 +117,7 @@ impl Patch {
         Some(self.text)
     }
 
-    /// An operation of another kind: on `path`, a JSON pointer, with a value in JSON where `op` has one.
+    /// Appends an operation. `path` is a JSON pointer and `value` is JSON text.
     pub(crate) fn add(&mut self, op: &str, path: &str, value: Option<&str>) {
         self.begin(op);
         self.write(path);
@@ -128,8 +129,7 @@ impl Patch {
         self.end();
     }
 
-    /// The API server refuses the whole patch where the slice has another version by now: with 422, or 409 where others write at
-    /// the same time.
+    /// Makes the API server reject the patch if the slice has changed: with 422, or with 409 during concurrent writes.
     fn test_version(&mut self, version: &str) {
         let version = serde_json::Value::from(version).to_string();
         self.add("test", "/metadata/resourceVersion", Some(&version));
@@ -218,7 +218,7 @@ mod tests {
         serde_json::from_str(json).unwrap()
     }
 
-    /// Gives the one endpoint a hint for these of the zones a, b and c.
+    /// A decision that hints one endpoint for `names`, out of the zones a, b and c.
     fn hint(names: &[&str]) -> Decision {
         let zone = |name: &str| Zone {
             name: name.into(),

@@ -1,6 +1,6 @@
-//! What is decided, and nothing else: no I/O, no async, no clock, no Kubernetes crate.
+//! Pure planning logic: no I/O, no async, no clock, no Kubernetes crate.
 //!
-//! One file a rule, each by the name that the rule has in the documentation:
+//! Each file holds one rule and has the rule's name from the documentation:
 //!
 //! | file | rule |
 //! |---|---|
@@ -22,7 +22,7 @@
 //! | [`zone_weights`] | weights that a person gives zones |
 //! | [`decimal`] | decimals as whole millionths |
 //!
-//! Zones are numbered in the order of their names, so every tie that goes "by name" is a tie by number here.
+//! Zones are indexed in name order, so breaking a tie by index breaks it by name.
 
 pub mod allocation;
 pub mod auto;

@@ -1,6 +1,6 @@
-//! What is decided for each Service and why, as `explain`, `demo` and the status JSON show it.
+//! The report that `explain`, `demo` and the status JSON show: the decision for each Service, and its reason.
 //!
-//! The keys are stable: some may be added, none renamed.
+//! The JSON keys are stable: keys may be added, but not renamed.
 
 mod notes;
 mod outcome;
@@ -29,43 +29,43 @@ use crate::planner::kube_proxy::TrafficMode;
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
 
-/// Everything that is known and decided.
+/// The zone capacity and the decision for each Service.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    /// Of this JSON.
+    /// The version of the JSON schema.
     pub schema_version: u32,
     /// The zones' shares.
     pub capacity: CapacityReport,
-    /// How many Services of all that were read are opted in.
+    /// The number of opted-in Services, before filtering.
     pub opted_in_services: usize,
     /// One entry for each Service and address type.
     pub services: Vec<ServiceReport>,
 }
 
-/// The zones' shares and what keeps them from being known.
+/// The zones' shares, and any node problems that affect them.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CapacityReport {
     /// Whether Services can be hinted.
     pub usable: bool,
-    /// Why not.
+    /// The reason if the capacity is unusable.
     pub reason: Option<&'static str>,
-    /// Why not, in a sentence.
+    /// The reason as a sentence.
     pub message: Option<String>,
-    /// Whether it is held as it was before a storm of NotReady nodes. For people; metrics tell programs.
+    /// Whether capacity is frozen because many nodes are NotReady. Programs read this from the metrics.
     #[serde(skip)]
     pub frozen: bool,
-    /// What shares are measured by. For people.
+    /// Whether shares follow CPU or node count.
     #[serde(skip)]
     pub measure: Measure,
-    /// Zones by name.
+    /// Sorted by name.
     pub zones: Vec<ZoneCapacityReport>,
-    /// Counted nodes that lack something.
+    /// Counted nodes without a zone or CPU.
     pub insufficient_nodes: Vec<InsufficientNodeReport>,
     /// Nodes that do not count.
     pub ignored_nodes: Vec<IgnoredNodeReport>,
-    /// What may be wrong with the nodes, each in a sentence.
+    /// Possible node problems, as sentences.
     pub notes: Vec<String>,
 }
 
@@ -73,22 +73,22 @@ pub struct CapacityReport {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ZoneCapacityReport {
-    /// Its name.
+    /// The value of the zone label.
     pub name: Arc<str>,
     /// Allocatable CPU of its counted nodes, in millicores.
     #[serde(rename = "milliCPU")]
     pub milli_cpu: u64,
-    /// Its part of all, between 0 and 1.
+    /// The fraction of the total capacity, from 0 to 1.
     pub share: f64,
-    /// Its counted nodes.
+    /// The number of counted nodes.
     pub nodes: u32,
 }
 
-/// A counted node that lacks something.
+/// A counted node without a zone or CPU.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct InsufficientNodeReport {
-    /// Its name.
+    /// The Node's `metadata.name`.
     pub name: Box<str>,
     /// `zone`, `cpu` or both.
     pub missing: Vec<&'static str>,
@@ -98,9 +98,9 @@ pub struct InsufficientNodeReport {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct IgnoredNodeReport {
-    /// Its name.
+    /// The Node's `metadata.name`.
     pub name: Box<str>,
-    /// Why.
+    /// The reason, such as `ControlPlane`.
     pub because: &'static str,
 }
 
@@ -108,54 +108,54 @@ pub struct IgnoredNodeReport {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceReport {
-    /// Its namespace.
+    /// The Service's namespace; empty for slices without a Service.
     pub namespace: String,
-    /// Its name.
+    /// The Service's name; empty for slices without a Service.
     pub name: String,
     /// `IPv4`, `IPv6` or `FQDN`.
     pub address_type: &'static str,
-    /// What asks for hints.
+    /// The source of the opt-in, such as `topology-mode`.
     pub opt_in: Option<&'static str>,
-    /// How they are planned.
+    /// `Auto`, `Overlap` or `PreferZone`.
     pub heuristic: Option<&'static str>,
-    /// The overload threshold.
+    /// The overload threshold, as a fraction.
     pub threshold: f64,
     /// `Hints`, `Strip`, `Kept` or `Untouched`.
     pub decision: &'static str,
-    /// Why, where it is not `Hints`.
+    /// The reason for any decision other than `Hints`.
     pub reason: Option<&'static str>,
-    /// In a sentence.
+    /// The reason, or a summary of the hints, as text.
     pub message: String,
-    /// Ready endpoints, each address once.
+    /// Duplicates count once.
     pub ready_endpoints: usize,
-    /// Whether ports have different endpoints: some slices have ports that others lack, or the same number of one port and
-    /// other numbers of another. kube-proxy goes by the endpoints of each port, and so do `ports` and all other figures.
+    /// Whether ports have different endpoints. This happens if slices have different ports, or if only some of their
+    /// port numbers match. Like kube-proxy, the report then treats each port separately.
     pub ports_differ: bool,
-    /// How far above the average the busiest endpoint behind any port is loaded, once the decision is carried out.
+    /// The busiest endpoint's load above the average after the decision, on the worst port.
     pub worst_overload: Option<f64>,
-    /// The part of the traffic that stays in its zone then, behind the port where that is least.
+    /// The fraction of traffic that stays in its zone after the decision, on the worst port.
     pub in_zone_share: Option<f64>,
-    /// The same by the hints that the slices have now, as kube-proxy follows them: those that zonewise ignores count too.
+    /// Overload and in-zone share under the current hints. Includes ignored slices, because kube-proxy reads them.
     pub now: QualityReport,
-    /// The least threshold at which Auto has a plan; nothing where ports differ.
+    /// The lowest threshold at which Auto has a plan; `None` if ports differ.
     pub least_threshold: Option<f64>,
-    /// What would help where it gets no hints, or would keep much more traffic in its zone, each found by planning it.
+    /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it.
     pub remedies: Vec<RemedyReport>,
-    /// The highest share in zone at each threshold, the lowest threshold first, where one Service was asked for that gets hints.
+    /// The best in-zone share by ascending threshold. Only set if the filter names the Service and it gets hints.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub trade_offs: Vec<TradeOffReport>,
-    /// What else there is to know, each in a sentence.
+    /// Other findings, as sentences.
     pub notes: Vec<String>,
-    /// The zones with capacity; none where ports differ.
+    /// The zones with capacity; empty if ports differ.
     pub zones: Vec<ZoneReport>,
-    /// Where ports differ, the figures of the endpoints behind each group of ports that have the same.
+    /// One entry for each group of ports with the same endpoints; empty unless ports differ.
     pub ports: Vec<PortsReport>,
-    /// Whether kube-proxy chooses among its endpoints at all. For people.
+    /// False if kube-proxy never uses hints for this Service, for example because it is headless.
     #[serde(skip)]
     pub kube_proxy_chooses: bool,
-    /// Its slices by name, in which order they are decided on.
+    /// Sorted by name, which is also the decision order.
     pub slices: Vec<SliceReport>,
-    /// The places that these have among all slices that were reported on.
+    /// The index of each slice in the input.
     #[serde(skip)]
     pub places: Vec<usize>,
     /// The slices as they would be stored, for YAML and for tests.
@@ -163,13 +163,13 @@ pub struct ServiceReport {
     pub stored: Vec<Value>,
 }
 
-/// What hints do to traffic.
+/// The effect of hints on traffic.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QualityReport {
-    /// How far above the average the busiest endpoint behind any port is loaded.
+    /// The busiest endpoint's load above the average, on the worst port.
     pub worst_overload: Option<f64>,
-    /// The part of the traffic that stays in its zone, behind the port where that is least.
+    /// The fraction of traffic that stays in its zone, on the worst port.
     pub in_zone_share: Option<f64>,
 }
 
@@ -186,126 +186,126 @@ impl From<Option<Quality>> for QualityReport {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PortsReport {
-    /// The ports' names, `""` for one without, and `/UDP` or `/SCTP` behind the name of one that is not TCP.
+    /// Port names, with the suffix `/UDP` or `/SCTP` unless the protocol is TCP. An unnamed port is `""`.
     pub ports: Vec<String>,
-    /// Ready endpoints behind each of them.
+    /// The number of ready endpoints behind each port.
     pub ready_endpoints: usize,
-    /// How far above the average the busiest of them is loaded, once the decision is carried out.
+    /// The busiest endpoint's load above the average after the decision.
     pub worst_overload: Option<f64>,
-    /// The part of the traffic that stays in its zone then.
+    /// The fraction of traffic that stays in its zone after the decision.
     pub in_zone_share: Option<f64>,
-    /// The least threshold at which Auto has a plan for them.
+    /// The lowest threshold at which Auto has a plan for these ports.
     pub least_threshold: Option<f64>,
     /// The zones with capacity.
     pub zones: Vec<ZoneReport>,
 }
 
-/// Something that would give a Service hints, or better ones, and what its hints would come to.
+/// A change that would give a Service hints, or better hints, and its expected result.
 #[derive(Debug, Serialize)]
 #[serde(tag = "kind", rename_all_fields = "camelCase")]
 pub enum RemedyReport {
     /// More ready endpoints.
     Endpoints {
-        /// How many.
+        /// The total to add.
         endpoints: u32,
-        /// How many in which zone.
+        /// The number to add in each zone.
         zones: BTreeMap<Arc<str>, u32>,
-        /// Where ports differ, how many in which zone behind which ports.
+        /// The breakdown by port; empty unless ports differ.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         behind: Vec<EndpointsBehind>,
     },
     /// Another overload threshold.
     Threshold {
-        /// The least that does.
+        /// The lowest sufficient threshold.
         threshold: f64,
-        /// The part of the traffic that would stay in its zone.
+        /// The fraction of traffic that would stay in its zone.
         in_zone_share: f64,
-        /// How far above the average the busiest endpoint would be.
+        /// The busiest endpoint's expected load above the average.
         worst_overload: f64,
     },
-    /// Heuristic Overlap.
+    /// A switch to the Overlap heuristic.
     Overlap {
-        /// The part of the traffic that would stay in its zone.
+        /// The fraction of traffic that would stay in its zone.
         in_zone_share: f64,
-        /// How far above the average the busiest endpoint would be.
+        /// The busiest endpoint's expected load above the average.
         worst_overload: f64,
     },
 }
 
-/// More ready endpoints behind some ports.
+/// The ready endpoints to add behind one set of ports.
 #[derive(Debug, Serialize)]
 pub struct EndpointsBehind {
-    /// The ports of the slice that they belong in.
+    /// The ports of the slice that needs the endpoints.
     pub ports: Vec<String>,
-    /// How many in which zone.
+    /// The number to add in each zone.
     pub zones: BTreeMap<Arc<str>, u32>,
 }
 
-/// A threshold and what hints come to at it.
+/// The result of planning at one threshold.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TradeOffReport {
-    /// The least threshold of whole percents at which that can be had.
+    /// The lowest threshold that gives this result, rounded up to a full percent.
     pub threshold: f64,
-    /// The part of the traffic that stays in its zone.
+    /// The fraction of traffic that stays in its zone.
     pub in_zone_share: f64,
-    /// How far above the average the busiest endpoint is loaded.
+    /// The busiest endpoint's load above the average.
     pub worst_overload: f64,
-    /// Whether it is what the Service gets at its threshold.
+    /// Whether this is the result at the Service's current threshold.
     pub current: bool,
 }
 
-/// What a zone has and gets of one Service.
+/// The endpoints and load of one Service in one zone.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ZoneReport {
-    /// Its name.
+    /// The value of the zone label.
     pub name: Arc<str>,
-    /// Its share of CPU.
+    /// The zone's share of the traffic, from 0 to 1.
     pub share: f64,
-    /// Ready endpoints that stand in it.
+    /// The number of ready endpoints located in the zone.
     pub endpoints: usize,
-    /// Its share of the ready endpoints.
+    /// `share` times the number of ready endpoints in all zones.
     pub desired: f64,
-    /// The fewest that keep them under the ceiling.
+    /// The fewest endpoints that can serve the zone and stay under the ceiling.
     pub minimum: u32,
-    /// Endpoints hinted for it once the decision is carried out.
+    /// The number of endpoints hinted for the zone after the decision.
     pub hinted: usize,
-    /// How far above the average the busiest endpoint that it uses is loaded.
+    /// The load above the average of the busiest endpoint that serves the zone.
     pub overload: Option<f64>,
-    /// What kube-proxy there does: `PreferSameZone`, `Cluster`, or `PreferSameNode` on the nodes that endpoints name.
+    /// How kube-proxy routes in the zone: `PreferSameZone`, `Cluster`, or `PreferSameNode` on nodes with node hints.
     pub kube_proxy: &'static str,
-    /// The same as the model has it, with the reason where it does not follow hints. For people; it follows from hints.
+    /// The typed form of `kube_proxy`, with the reason if kube-proxy ignores the hints.
     #[serde(skip)]
     pub mode: TrafficMode,
-    /// What it does on those nodes of the zone that node hints do not name. For people.
+    /// How kube-proxy routes on the zone's nodes that have no node hint.
     #[serde(skip)]
     pub mode_elsewhere: TrafficMode,
 }
 
-/// A slice once the decision is carried out.
+/// A slice after the decision.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SliceReport {
-    /// Its name.
+    /// The slice's `metadata.name`.
     pub name: String,
-    /// Its endpoints in their order.
+    /// In slice order.
     pub endpoints: Vec<EndpointReport>,
-    /// The JSON patch that carries the decision out.
+    /// The JSON patch that applies the decision.
     pub patch: Value,
 }
 
-/// An endpoint once the decision is carried out.
+/// An endpoint after the decision.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct EndpointReport {
-    /// Its first address.
+    /// The first of its `addresses`.
     pub address: String,
-    /// Its zone.
+    /// The endpoint's `zone` field.
     pub zone: Option<String>,
-    /// Whether it is ready.
+    /// The `ready` condition.
     pub ready: bool,
-    /// The zones that it is hinted for.
+    /// The zones in `hints.forZones`.
     pub hints: Vec<String>,
 }
 
@@ -331,7 +331,7 @@ fn split(service: &str) -> (&str, &str) {
 }
 
 impl Report {
-    /// Reports on a cluster and the objects that it was loaded from: the cluster keeps only what decisions need of them.
+    /// Builds the report. It also needs the source `objects`, because `cluster` stores only the fields for decisions.
     pub fn new(cluster: &Cluster, settings: &Settings, objects: &Objects, filter: &Filter) -> Self {
         let capacity = cluster.capacity();
         let context = Context {
@@ -357,7 +357,7 @@ impl Report {
     }
 }
 
-/// How many Services are opted in, also where their annotation can't be used.
+/// Counts opted-in Services, including Services with an invalid annotation.
 fn opted_in(cluster: &Cluster, settings: &Settings) -> usize {
     let source = |name: &str| {
         let snapshot = Snapshot::take(cluster, Some(name));
@@ -393,7 +393,7 @@ fn group<'a>(
 }
 
 impl CapacityReport {
-    /// Reports on a capacity.
+    /// Builds the report without `notes`, which need the Node objects.
     pub fn new(measured: &MeasuredCapacity) -> Self {
         let capacity = &measured.capacity;
         let obstacle = capacity.obstacle();
@@ -500,13 +500,13 @@ impl Context<'_> {
     }
 }
 
-/// Whether kube-proxy chooses among the Service's endpoints: by hints, or all of them where there are none.
+/// Whether kube-proxy would use hints for this Service.
 fn kube_proxy_chooses(snapshot: &Snapshot<'_>) -> bool {
     let service = snapshot.service().and_then(|state| state.service.as_ref());
     service.is_some_and(|service| service.hints_unused.is_none())
 }
 
-/// The name of a slice, `""` where it has none.
+/// The slice's `metadata.name`, or `""` if it is missing.
 pub fn slice_name(slice: &Value) -> &str {
     let name = slice.pointer("/metadata/name").and_then(Value::as_str);
     name.unwrap_or_default()

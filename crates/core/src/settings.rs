@@ -1,4 +1,4 @@
-//! What can be set, for the parts that decide.
+//! The settings that affect decisions.
 
 use strum::IntoStaticStr;
 
@@ -6,7 +6,7 @@ use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::KeepRules;
 
-/// By which name the API server notes what zonewise writes.
+/// The field manager of zonewise's writes.
 pub const FIELD_MANAGER: &str = "zonewise";
 
 /// What zonewise does with its decisions.
@@ -22,7 +22,7 @@ pub enum Mode {
 }
 
 impl Mode {
-    /// All of them.
+    /// All modes.
     pub const ALL: [Self; 3] = [Self::Active, Self::Observe, Self::Off];
 
     /// Its word, in flags, annotations and for people.
@@ -31,45 +31,46 @@ impl Mode {
     }
 }
 
-/// How invalid annotations and hints that a person writes are handled.
+/// How `/validate` handles invalid annotations and hints.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Validation {
     /// They are not checked.
     #[default]
     Off,
-    /// The person gets a warning.
+    /// The client gets a warning.
     Warn,
-    /// A write that makes a fault is refused.
+    /// A write that introduces an error is rejected.
     Enforce,
 }
 
-/// Settings of decisions.
+/// Process-wide settings for decisions.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
-    /// What is done with decisions.
+    /// Whether decisions are applied.
     pub mode: Mode,
-    /// How invalid annotations and hints that a person writes are handled.
+    /// How `/validate` handles invalid annotations and hints.
     pub validation: Validation,
     /// The overload threshold.
     pub threshold: Threshold,
-    /// When hints that meet the guarantee give way to better ones.
+    /// When a fresh plan replaces valid hints.
     pub keep: KeepRules,
-    /// The heuristic for Services that only have `trafficDistribution: PreferSameZone`; without one Kubernetes hints them.
+    /// The heuristic for Services that only set `trafficDistribution: PreferSameZone`. `None` leaves them to
+    /// Kubernetes.
     pub traffic_distribution: Option<Heuristic>,
-    /// How hints are planned that nothing asks for; nothing: there are none.
+    /// The heuristic for Services that have not opted in. `None` gives them no hints.
     pub default_mode: Option<Heuristic>,
     /// Values of `endpointslice.kubernetes.io/managed-by`: slices with one of them are neither hinted nor counted.
     pub ignored_slice_managers: Vec<String>,
     /// zonewise's own Service, as `namespace/name`: its slices are left alone.
     pub own_service: Option<String>,
-    /// The name of this replica, for those who ask who answers.
+    /// This replica's name, reported to `zonewise check`.
     pub replica: String,
     /// A Service, as `namespace/name`, at which [`Self::panic_where_asked`] panics.
     pub panic_on_service: Option<String>,
 }
 
 impl Settings {
-    /// Panics for the Service that `--panic-on-service` names, so that a release build can be shown to survive that.
+    /// Injects a panic, to test that a release build survives one.
     ///
     /// # Panics
     /// There.
@@ -78,8 +79,8 @@ impl Settings {
         assert!(!is_asked, "asked to by --panic-on-service");
     }
 
-    /// Whether the slices of this Service (`namespace/name`) are left alone: the API server's own, which it must be
-    /// able to write when all else is down, and zonewise's.
+    /// Whether `service` (`namespace/name`) belongs to the API server or to zonewise. zonewise never changes their
+    /// slices: the API server must be able to write its own even when everything else is down.
     pub fn is_reserved(&self, service: &str) -> bool {
         service == "default/kubernetes" || self.own_service.as_deref() == Some(service)
     }

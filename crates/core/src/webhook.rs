@@ -1,4 +1,4 @@
-//! What the API server asks and what it is answered.
+//! The admission webhooks, from request body to response body.
 
 pub mod answer;
 pub mod asked;
@@ -13,8 +13,8 @@ pub mod trigger_time;
 pub mod validate;
 pub mod warnings;
 
-/// Where the mutating webhook answers.
+/// The URL path of the mutating webhook.
 pub const MUTATE_PATH: &str = "/mutate";
 
-/// Where the validating webhook answers.
+/// The URL path of the validating webhook.
 pub const VALIDATE_PATH: &str = "/validate";

@@ -1,4 +1,4 @@
-//! Words for people: numbers with their nouns, lists that do not grow, errors with their causes.
+//! Text helpers for messages: plurals, truncation and error chains.
 
 use std::error::Error;
 
@@ -17,7 +17,7 @@ pub fn first<S: AsRef<str>>(all: &[S]) -> String {
     named.join(", ") + &and_more(all.len() - named.len())
 }
 
-/// The one of these that is most like `text`, if it may have been meant.
+/// The item closest to `text`, if `text` is plausibly a typo of it.
 pub fn nearest<'a>(text: &str, all: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     const ALIKE: f64 = 0.8;
     let text = text.trim().to_lowercase();
@@ -27,7 +27,7 @@ pub fn nearest<'a>(text: &str, all: impl IntoIterator<Item = &'a str>) -> Option
     (is_alike >= ALIKE || alike(nearest) <= text.len() / 3).then_some(nearest)
 }
 
-/// `, +2 more` after a list that was cut.
+/// The suffix of a truncated list: `, +2 more`.
 pub fn and_more(more: usize) -> String {
     if more == 0 {
         String::new()
@@ -36,7 +36,7 @@ pub fn and_more(more: usize) -> String {
     }
 }
 
-/// A text that somebody else may have written, with nothing in it that moves a terminal's cursor or changes its colours.
+/// Escapes control characters, so that untrusted text can't move a terminal's cursor or change its colours.
 pub fn printable(text: &str) -> String {
     let mut printable = String::with_capacity(text.len());
     for c in text.chars() {
@@ -81,7 +81,7 @@ pub fn at_most(text: &str, most: usize) -> String {
         + DOTS
 }
 
-/// An error with its causes, of which the outermost alone says little. Some errors say their cause themselves.
+/// Formats an error with its chain of causes. Skips a cause that the text already includes.
 pub fn with_causes(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();

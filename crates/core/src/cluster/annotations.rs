@@ -1,4 +1,4 @@
-//! What the annotations of a Service or a Namespace ask of zonewise.
+//! Parses the annotations that configure zonewise on a Service or a Namespace.
 
 use std::sync::Arc;
 
@@ -12,21 +12,21 @@ use crate::words;
 
 /// The annotation of Kubernetes before 1.27, which still wins over [`TOPOLOGY_MODE`] where both stand.
 pub const TOPOLOGY_AWARE_HINTS: &str = "service.kubernetes.io/topology-aware-hints";
-/// The annotation that asks for hints.
+/// The annotation that opts in to hints and selects the heuristic.
 pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 /// The overload threshold, a decimal between 0 and 10.
 pub const OVERLOAD_THRESHOLD: &str = "zonewise.dev/overload-threshold";
-/// Weights of zones in place of their CPU.
+/// Zone weights, which replace the shares derived from capacity.
 pub const ZONE_WEIGHTS: &str = "zonewise.dev/zone-weights";
-/// On a Namespace, what is done with decisions on its Services: `Active`, `Observe` or `Off`.
+/// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
 pub const MODE: &str = "zonewise.dev/mode";
 
-/// The annotations of zonewise's own that a Service may have.
+/// The zonewise annotations that are valid on a Service.
 pub const ON_SERVICES: [&str; 2] = [OVERLOAD_THRESHOLD, ZONE_WEIGHTS];
-/// The annotations of zonewise's own that a Namespace may have.
+/// The zonewise annotations that are valid on a Namespace.
 pub const ON_NAMESPACES: [&str; 3] = [OVERLOAD_THRESHOLD, ZONE_WEIGHTS, MODE];
 
-/// What values and annotations of zonewise's own begin with.
+/// The prefix of zonewise's annotation keys and topology modes.
 pub const OWN_PREFIX: &str = "zonewise.dev/";
 
 /// The keys of zonewise's own annotations, and of those that only look like one.
@@ -37,7 +37,7 @@ pub fn own_keys<T: WireText>(metadata: Option<&Metadata<T>>) -> impl Iterator<It
         .filter(|key| key.starts_with(OWN_PREFIX))
 }
 
-/// What is wrong with an own key that no Service may have, as a sentence without its full stop; nothing where one may.
+/// Explains why a `zonewise.dev/` key is not valid on a Service, without a final period. `None` if the key is valid.
 pub fn misplaced_on_service(key: &str) -> Option<String> {
     let on_namespaces = || format!("{MODE} is for Namespaces; on a Service it does nothing");
     let is_mode = (key == MODE).then(on_namespaces);
@@ -49,7 +49,7 @@ pub fn misplaced_on_namespace(key: &str) -> Option<String> {
     unknown(key, &ON_NAMESPACES, "Namespaces")
 }
 
-/// Names the key that may be meant, unless `key` is one of `known`, the keys of objects of `kinds`.
+/// Reports a `key` that is not in `known`. The message suggests a similar key, or lists the valid keys.
 fn unknown(key: &str, known: &[&str], kinds: &str) -> Option<String> {
     if known.contains(&key) {
         return None;
@@ -77,7 +77,7 @@ pub enum TopologyMode {
     Heuristic(Heuristic),
     /// `Disabled` or `disabled`.
     Disabled,
-    /// Anything else, the empty text included.
+    /// Any other value, including the empty string.
     Other(Box<str>),
 }
 
@@ -114,24 +114,24 @@ impl AnnotationKey {
     }
 }
 
-/// An annotation of zonewise's own whose value can't be used.
+/// An annotation with an invalid value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Invalid {
     /// Its key.
     pub key: &'static str,
-    /// Its value.
+    /// The value, truncated to 200 characters.
     pub value: Box<str>,
-    /// What is wrong with it, as the end of a sentence.
+    /// Why the value is invalid, as a lowercase clause.
     pub problem: Box<str>,
 }
 
 /// What an annotation says, or what is wrong with it.
 pub type Said<T> = Result<T, Box<Invalid>>;
 
-/// Annotations that zonewise reads, as far as they are there. A value that can't be used is an error, never a default.
+/// The parsed annotations of an object. An invalid value is an error and never falls back to a default.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Annotations {
-    /// The topology annotation that counts.
+    /// The topology annotation that takes precedence.
     pub topology_mode: Option<(AnnotationKey, TopologyMode)>,
     /// [`OVERLOAD_THRESHOLD`].
     pub threshold: Option<Said<Threshold>>,

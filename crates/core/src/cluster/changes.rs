@@ -1,4 +1,4 @@
-//! What changed in the store, for whoever acts on it.
+//! Notifies the controller of changes in the store.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -13,7 +13,7 @@ pub struct Changes {
     gathered: Mutex<Changed>,
 }
 
-/// What is called at each change.
+/// The subscriber's callback.
 struct Wake(Box<dyn Fn() + Send + Sync>);
 
 impl fmt::Debug for Wake {
@@ -31,7 +31,7 @@ pub struct Changed {
     pub capacity: bool,
 }
 
-/// What changed about a Service.
+/// The changes to one Service.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct ServiceChange {
     /// Writes of slices, in order: the name of each, and the version that it got; nothing where it was deleted.

@@ -15,10 +15,10 @@ use self::entry::Form;
 use super::store::{Resource, StoreRules, Writer};
 use super::wire::{EndpointSlice, Namespace, Node, Service};
 
-/// The name that stands for standard input.
+/// The path that selects standard input.
 pub const STANDARD_INPUT: &str = "-";
 
-/// What is wrong with a file.
+/// Why objects could not be read from files.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
     /// It can't be read.
@@ -26,7 +26,7 @@ pub enum FileError {
     Read {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The underlying error.
         source: std::io::Error,
     },
     /// Something in it is neither YAML nor JSON, or no Kubernetes object.
@@ -34,17 +34,17 @@ pub enum FileError {
     Content {
         /// The file.
         path: PathBuf,
-        /// The line, from 1; that of an object is its first.
+        /// The line, starting at 1. For an invalid object, this is its first line.
         line: u64,
-        /// The document, from 1.
+        /// The document number, starting at 1.
         document: usize,
-        /// What is wrong there.
+        /// The error message.
         problem: String,
     },
     /// Nothing of use is in any of them.
     #[error("{files}: no Node, Service or EndpointSlice in there")]
     Empty {
-        /// The files, with commas.
+        /// The paths, separated by commas.
         files: String,
     },
 }
@@ -56,7 +56,8 @@ fn shown(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Objects as they are in the files, so that slices can be shown whole; they take several times the files' memory.
+/// Objects as JSON values, so that slices can be printed in full. They use several times the size of the files in
+/// memory.
 #[derive(Debug, Clone, Default)]
 pub struct Objects {
     /// Nodes.
@@ -80,7 +81,7 @@ impl Objects {
         Ok(objects)
     }
 
-    /// Adds the objects of a text; `path` is for messages.
+    /// Parses `text` and adds its objects. `path` only appears in errors.
     ///
     /// # Errors
     /// [`FileError::Content`].
@@ -100,14 +101,14 @@ impl Objects {
         }
     }
 
-    /// A writer whose cluster holds these objects and nothing else.
+    /// Creates a store with these objects and returns its writer.
     pub fn load(&self, rules: StoreRules, now: Timestamp) -> Writer {
         let mut writer = Writer::new(rules);
         self.apply(&mut writer, now);
         writer
     }
 
-    /// Makes a cluster hold these objects and nothing else.
+    /// Replaces the contents of the store with these objects.
     pub fn apply(&self, writer: &mut Writer, now: Timestamp) {
         writer.replace_all(now, |writer| {
             for node in &self.nodes {
@@ -126,7 +127,7 @@ impl Objects {
     }
 }
 
-/// The used fields of the objects in some files.
+/// Objects from files, reduced to the fields that zonewise uses.
 #[derive(Debug)]
 pub struct LeanObjects(Vec<(Resource, LeanObject)>);
 
@@ -147,7 +148,7 @@ impl LeanObjects {
         read(paths).map(Self)
     }
 
-    /// Makes a cluster hold these objects and nothing else.
+    /// Replaces the contents of the store with these objects.
     pub fn apply(&self, writer: &mut Writer, now: Timestamp) {
         writer.replace_all(now, |writer| {
             for (_, object) in &self.0 {
@@ -187,12 +188,12 @@ impl Form for Value {
     }
 }
 
-/// The used fields of an object; wire types take any JSON object.
+/// Converts to a wire type. This can't fail for a JSON object.
 fn typed<W: DeserializeOwned + Default>(object: &Value) -> W {
     W::deserialize(object).unwrap_or_default()
 }
 
-/// An EndpointSlice read from a document; wire types take any JSON object.
+/// Converts a JSON value to an EndpointSlice. This succeeds for any JSON object.
 pub fn typed_slice(value: &Value) -> Option<EndpointSlice<Box<str>>> {
     serde::Deserialize::deserialize(value).ok()
 }
@@ -226,7 +227,7 @@ fn read_text<T: Form>(path: &Path, text: &str) -> Result<Vec<(Resource, T)>, Fil
     read(text).map_err(|fault| fault.in_file(path))
 }
 
-/// The files that a path names: itself, or, of a folder, those in it that end in `.yaml`, `.yml` or `.json`, by name.
+/// Lists the `.yaml`, `.yml` and `.json` files of a directory, sorted by name. Any other path is returned unchanged.
 ///
 /// # Errors
 /// [`FileError::Read`] where a folder can't be listed.

@@ -1,8 +1,8 @@
-//! The freeze: while more than a stated part of the nodes is NotReady, capacity is held as it was, since that tells of something
-//! else than less capacity.
+//! Freezes capacity while more than a configured fraction of the nodes is NotReady. A failure on that scale rarely
+//! means that the capacity is really gone.
 //!
-//! Nodes are held rather than sums: those that were Ready two minutes before the freeze began or later count on as long as their
-//! Node objects are there. One that is deleted meanwhile won't come back, and a new one counts.
+//! A freeze holds nodes, not totals. A node keeps counting if it was still Ready two minutes before the freeze began,
+//! or at any later time. Deleted nodes stop counting, and new nodes count as usual.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -14,11 +14,11 @@ use crate::planner::counts::ratio;
 /// nodes turn NotReady one by one, so that a freeze is seen only when it has taken its part of them.
 const REACH: SignedDuration = SignedDuration::from_mins(2);
 
-/// The freeze that goes on, or the last one.
+/// The current or most recent freeze.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Freeze {
     since: Timestamp,
-    /// When it ended, if it has.
+    /// `None` while the freeze is active.
     until: Option<Timestamp>,
 }
 
@@ -29,11 +29,12 @@ pub struct Held {
     pub capacity: Capacity,
     /// Whether nodes that are NotReady count.
     pub frozen: bool,
-    /// What is to be remembered until the next time.
+    /// The state to pass to the next call.
     pub freeze: Option<Freeze>,
 }
 
-/// Sums up the nodes at a time, given the freeze so far and the part of them that may be NotReady, between 0 and 1.
+/// Computes capacity at `now`. `limit` is the fraction of nodes that may be NotReady, from 0 to 1. `before` is the
+/// freeze from the previous call.
 pub fn measure<'a>(
     nodes: impl Iterator<Item = &'a NodeRecord> + Clone,
     rules: CapacityRules,
@@ -59,7 +60,7 @@ pub fn measure<'a>(
     let capacity = if frozen {
         let counting = nodes.map(|record| (&record.node, record.node.ready || is_held(record)));
         Capacity {
-            // Which nodes do not count is reported as it is.
+            // Reports still show the actual state of each ignored node.
             ignored: measured.ignored,
             ..Capacity::measure_as(counting, rules)
         }

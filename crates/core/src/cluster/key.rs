@@ -1,15 +1,15 @@
-//! Names as numbers.
+//! Fixed-size hashes of names.
 
 use std::fmt;
 use std::hash::{BuildHasher, RandomState};
 use std::num::NonZeroU64;
 use std::sync::OnceLock;
 
-/// A name, as a 64-bit hash under a key that is drawn at random for each process.
+/// A 64-bit hash of a name, with a random key per process.
 ///
-/// Records hold these in place of zone, node and pod names: comparing is all that is done with them, the text of a
-/// counted zone is found in the capacity, and no name that a request or a slice brings is ever stored. SipHash under a
-/// secret key makes collisions a matter of chance alone: about one in 10^10 for a hundred thousand names.
+/// Records hold hashes instead of zone, node and pod names, so these names are never stored for a request or a slice.
+/// Decisions only compare names, and the capacity has the text of each counted zone. SipHash with a secret key prevents
+/// deliberate collisions. The chance of a random one is about one in 10^10 for 100,000 names.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(NonZeroU64);
 
@@ -26,7 +26,7 @@ impl Key {
         name.filter(|name| !name.is_empty()).map(Self::of)
     }
 
-    /// The bare number.
+    /// The hash as an integer, never zero.
     pub fn number(self) -> u64 {
         self.0.get()
     }

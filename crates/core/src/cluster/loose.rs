@@ -13,20 +13,20 @@ use serde::de::{
 };
 use serde_json::Value;
 
-/// A field of type `T`, absent (or null), or of another type than `T`.
+/// A field that is a `T`, absent or malformed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Loose<T> {
-    /// Not there, or null.
+    /// Missing or null.
     #[default]
     Absent,
-    /// As expected.
+    /// A value of the expected type.
     Value(T),
     /// There, and of an unexpected type or beyond its range.
     Odd,
 }
 
 impl<T> Loose<T> {
-    /// The value, where it is as expected.
+    /// The value, unless it is absent or malformed.
     pub fn get(&self) -> Option<&T> {
         match self {
             Self::Value(value) => Some(value),
@@ -41,21 +41,21 @@ impl<T> Loose<T> {
 }
 
 impl<T: AsRef<str>> Loose<T> {
-    /// The text, where there is one.
+    /// The string, unless it is absent or malformed.
     pub fn text(&self) -> Option<&str> {
         self.get().map(AsRef::as_ref)
     }
 }
 
 impl<T> Loose<Vec<T>> {
-    /// The elements; none where the list is absent or malformed.
+    /// The elements; empty if the list is absent or malformed.
     pub fn items(&self) -> &[T] {
         self.get().map_or(&[], Vec::as_slice)
     }
 }
 
 impl<T: Field> Loose<T> {
-    /// The path of the first malformed field in here; `path` is that of this one.
+    /// The path of the first malformed field, nested fields included. `path` is the path of `self`.
     pub fn malformed(&self, path: &'static str) -> Option<&'static str> {
         match self {
             Self::Absent => None,
@@ -65,7 +65,7 @@ impl<T: Field> Loose<T> {
     }
 }
 
-/// The kinds of JSON values that are distinguished before one is read.
+/// The kind of a JSON value, which is known before the value is parsed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
     /// A string, a number or a boolean.
@@ -78,10 +78,10 @@ pub enum Shape {
 
 /// A type that a field can have.
 pub trait Field {
-    /// The kind of JSON value that it is read from.
+    /// The kind of JSON value that this type is parsed from.
     const SHAPE: Shape = Shape::Scalar;
 
-    /// The path of the first malformed field in the value of the field at `path`.
+    /// The path of the first malformed field inside this value. `path` is the path of the value itself.
     fn malformed(&self, _path: &'static str) -> Option<&'static str> {
         None
     }
@@ -120,7 +120,7 @@ impl<'de, T: Field + Deserialize<'de>> Deserialize<'de> for Loose<T> {
 
 struct LooseVisitor<T>(PhantomData<T>);
 
-/// A scalar that fails to convert has been read to its end, so it is malformed and no error.
+/// The parser has already consumed the scalar, so parsing can continue if the conversion fails.
 fn scalar<'de, T: Deserialize<'de>, E: Error>(value: impl IntoDeserializer<'de, E>) -> Loose<T> {
     T::deserialize(value.into_deserializer()).map_or(Loose::Odd, Loose::Value)
 }
@@ -173,7 +173,7 @@ impl<'de, T: Field + Deserialize<'de>> Visitor<'de> for LooseVisitor<T> {
     }
 }
 
-/// A text of a request: borrowed from its body unless it has escapes.
+/// A string from a request. It borrows from the body unless it has escapes.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Text<'a>(pub Cow<'a, str>);
 
@@ -209,7 +209,7 @@ impl<'de> Deserialize<'de> for Number {
     }
 }
 
-/// The entries of an object from texts to texts, such as labels; of a key that stands twice the last counts.
+/// A map of strings, such as labels. If a key appears twice, the last value wins.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pairs<T>(Vec<(T, Loose<T>)>);
 
@@ -220,7 +220,7 @@ impl<T> From<Vec<(T, Loose<T>)>> for Pairs<T> {
 }
 
 impl<T: AsRef<str>> Pairs<T> {
-    /// The text at `key`.
+    /// The value of `key`, if it is a string.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.0
             .iter()
@@ -229,14 +229,14 @@ impl<T: AsRef<str>> Pairs<T> {
             .and_then(|(_, value)| value.text())
     }
 
-    /// Keys and texts, in their order.
+    /// The entries in input order. A value is `None` unless it is a string.
     pub fn iter(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
         self.0
             .iter()
             .map(|(key, value)| (key.as_ref(), value.text()))
     }
 
-    /// Whether `key` is there, with whatever value.
+    /// Whether `key` is present, with any value.
     pub fn has(&self, key: &str) -> bool {
         self.0.iter().any(|(k, _)| k.as_ref() == key)
     }
@@ -267,7 +267,7 @@ impl<'de, T: Field + Deserialize<'de>> Deserialize<'de> for Pairs<T> {
     }
 }
 
-/// A text that a wire type can hold: owned for what is watched, borrowed for what is reviewed.
+/// The string type of a wire type: owned for watched objects, borrowed for admission requests.
 pub trait WireText: AsRef<str> + Field + Clone + Default + fmt::Debug + PartialEq {}
 
 impl WireText for Box<str> {}

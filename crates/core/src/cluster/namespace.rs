@@ -1,12 +1,12 @@
-//! What a Namespace says for all of its Services.
+//! The settings that a Namespace passes to its Services.
 
 use super::annotations::Annotations;
 use super::wire::{Namespace, Wire as _};
 
-/// A Namespace, as far as decisions on its Services are concerned.
+/// The fields of a Namespace that affect decisions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NamespaceRecord {
-    /// What its annotations ask for.
+    /// The mode, and defaults for the Services in the Namespace.
     pub annotations: Annotations,
     /// Set where a field has an unexpected type: nothing can be decided on its Services then.
     pub odd_field: Option<&'static str>,

@@ -1,4 +1,4 @@
-//! What a Node says, for capacity.
+//! Reads the fields of a Node that determine capacity.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,26 +11,26 @@ use super::wire::{Condition, Node, Wire};
 use crate::planner::capacity::{self, CapacityRules, Cpu, Ignored, ZONE_LABEL};
 use crate::planner::quantity::parse_cpu;
 
-/// The taint that cloud providers' kubelets start with, until the cloud has told the node its zone
-/// (k8s.io/cloud-provider/api `TaintExternalCloudProvider`).
+/// A node has this taint until the cloud provider initializes it and sets its zone (k8s.io/cloud-provider/api
+/// `TaintExternalCloudProvider`).
 const UNINITIALIZED_TAINT: &str = "node.cloudprovider.kubernetes.io/uninitialized";
 
-/// The labels that leave a node out of capacity unless the settings name others, as in Kubernetes.
+/// The labels that exclude a node from capacity by default, as in Kubernetes.
 pub const CONTROL_PLANE_LABELS: [&str; 2] = [
     "node-role.kubernetes.io/control-plane",
     "node-role.kubernetes.io/master",
 ];
 
-/// How Nodes are read.
+/// Settings that determine which nodes count toward capacity.
 #[derive(Debug, Clone)]
 pub struct NodeRules {
-    /// Labels that leave a node out, whatever their value.
+    /// Labels that exclude a node, regardless of their value.
     pub excluded_labels: Vec<String>,
-    /// Labels that a node needs to count.
+    /// If set, only matching nodes count.
     pub selector: Option<NodeSelector>,
     /// How capacity is measured.
     pub capacity: CapacityRules,
-    /// How long a new node may lack zone or CPU before that counts.
+    /// How long a new node may lack a zone or CPU before it blocks hints.
     pub grace: Duration,
     /// How long a node that has lost its zone or CPU counts as before: labels are put back, and tools flap.
     pub grace_of_loss: Duration,
@@ -62,19 +62,19 @@ impl NodeRules {
     }
 }
 
-/// A Node as it is kept: what capacity needs, and until when it is new.
+/// A cached Node, with its grace periods.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRecord {
     /// What capacity needs; `settling`, zone and CPU as of the time it was read or last looked at.
     pub node: capacity::CapacityNode,
     uninitialized: bool,
     new_until: Option<Timestamp>,
-    /// When it was last known to be Ready, if it was and is not.
+    /// When the node stopped being Ready. `None` if it is Ready or is not known to have been.
     pub ready_until: Option<Timestamp>,
     lost: Option<Lost>,
 }
 
-/// That a node has less than before, which does not count yet.
+/// The actual zone and CPU of a node that lost one of them. They take effect at `until`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Lost {
     until: Timestamp,
@@ -84,7 +84,7 @@ struct Lost {
 }
 
 impl NodeRecord {
-    /// Reads a Node. One without a creationTimestamp is old.
+    /// Reads a Node. A Node without a creationTimestamp gets no grace period.
     pub fn read(wire: &Node<Box<str>>, rules: &NodeRules, now: Timestamp) -> Self {
         let metadata = wire.metadata();
         let name = metadata.and_then(|m| m.name.text());
@@ -105,7 +105,7 @@ impl NodeRecord {
             ready_until: None,
             lost: None,
         };
-        // One that was NotReady from its beginning on has never counted.
+        // A node that has been NotReady since it was new has never counted.
         let not_ready = ready.filter(|condition| !is_true(condition));
         let since = not_ready.and_then(|c| c.last_transition_time.text()?.parse().ok());
         record.ready_until = since
@@ -159,12 +159,12 @@ impl NodeRecord {
         });
     }
 
-    /// Whether it has been Ready, as far as is known: one that is old is taken to have been.
+    /// Whether the node has ever been Ready. This is assumed once it is no longer settling.
     pub fn was_ready(&self) -> bool {
         self.node.ready || self.ready_until.is_some() || !self.node.settling
     }
 
-    /// When it will count for something else by itself.
+    /// When the node's next grace period ends.
     pub fn settles_at(&self) -> Option<Timestamp> {
         let is_new = self.node.settling && !self.uninitialized;
         let new_until = self.new_until.filter(|_| is_new);
@@ -193,7 +193,7 @@ fn read_cpu(wire: &Node<Box<str>>) -> Cpu {
     let Some(status) = wire.status.get() else {
         return Cpu::Missing;
     };
-    // The API server defaults allocatable to capacity; files come without its help.
+    // The API server defaults allocatable to capacity. Objects from files need the same default.
     let resources = match &status.allocatable {
         Loose::Absent => &status.capacity,
         allocatable => allocatable,

@@ -1,27 +1,27 @@
-//! Label selectors as people write them: `pool=web,tier in (a,b),!spot`.
+//! Label selectors in kubectl syntax: `pool=web,tier in (a,b),!spot`.
 
 use super::loose::Pairs;
 
-/// Labels that a Node needs.
+/// A label selector for Nodes. All requirements must match.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeSelector(Vec<Requirement>);
 
-/// What a selector asks of one label: that it is there, with one of `values` if there are any.
+/// Requires the label `key`. If `values` is set, the label must have one of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Requirement {
     key: String,
     values: Option<Vec<String>>,
-    /// The opposite is asked for, which a missing label meets.
+    /// Inverts the requirement, so a missing label matches.
     is_negated: bool,
 }
 
-/// Why a text is no selector.
+/// Why a selector is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SelectorError {
     /// Parentheses do not match.
     #[error("{0:?} has a parenthesis too few")]
     Parenthesis(String),
-    /// There are parentheses behind something else than `in` or `notin`.
+    /// The operator before a parenthesis is not `in` or `notin`.
     #[error("{0:?} is neither KEY in (…) nor KEY notin (…)")]
     Operator(String),
     /// A key is not one that a label can have.
@@ -33,8 +33,8 @@ pub enum SelectorError {
 }
 
 impl NodeSelector {
-    /// Reads `key`, `!key`, `key=value`, `key!=value`, `key in (a,b)` and `key notin (a,b)`, with commas between them, as
-    /// `kubectl get -l` does; not its `key>1` and `key<1`.
+    /// Parses comma-separated requirements as `kubectl get -l` does: `key`, `!key`, `key=value`, `key!=value`, `key in
+    /// (a,b)` and `key notin (a,b)`. `key>1` and `key<1` are not supported.
     ///
     /// # Errors
     /// [`SelectorError`].
@@ -61,7 +61,7 @@ impl NodeSelector {
     }
 }
 
-/// What stands between commas that are in no parentheses.
+/// Splits at commas outside parentheses. `None` if parentheses are unbalanced or nested.
 fn parts(text: &str) -> Option<Vec<&str>> {
     let (mut parts, mut start, mut is_within) = (Vec::new(), 0, false);
     for (place, character) in text.char_indices() {
@@ -110,7 +110,7 @@ fn requirement(part: &str) -> Result<Requirement, SelectorError> {
     })
 }
 
-/// A key of a label, such as `example.com/pool`.
+/// Validates a label key, such as `example.com/pool`.
 ///
 /// # Errors
 /// [`SelectorError::Key`].
@@ -132,7 +132,7 @@ fn value_of(value: &str) -> Result<String, SelectorError> {
     }
 }
 
-/// Whether a text is a subdomain as in RFC 1123: parts with dots between them, of at most 253 characters together.
+/// Whether `text` is an RFC 1123 subdomain.
 pub(super) fn is_subdomain(text: &str) -> bool {
     text.len() <= 253 && text.split('.').all(is_part)
 }
@@ -143,8 +143,8 @@ pub(super) fn is_part(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(is_inner) && !text.starts_with('-') && !text.ends_with('-')
 }
 
-/// Whether a text can be the value of a label, and says anything: letters and digits with hyphens, dots and underscores between
-/// them, of at most 63.
+/// Whether `text` is a non-empty label value: at most 63 letters, digits, hyphens, dots and underscores, starting and
+/// ending with a letter or digit.
 pub fn is_name(text: &str) -> bool {
     let is_inner = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
     let is_end = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);

@@ -1,4 +1,4 @@
-//! What a Service says, for opt-in.
+//! Reads the fields of a Service that determine its opt-in.
 
 use super::annotations::Annotations;
 use super::loose::Loose;
@@ -6,7 +6,7 @@ use super::wire::{Ingress, Service, ServiceSpec, ServiceStatus, Wire};
 
 const SERVICE_PROXY_NAME: &str = "service.kubernetes.io/service-proxy-name";
 
-/// `spec.trafficDistribution`, as far as it matters here.
+/// The known values of `spec.trafficDistribution`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrafficDistribution {
     /// `PreferSameZone` or its older name `PreferClose`.
@@ -18,24 +18,24 @@ pub enum TrafficDistribution {
 /// Why kube-proxy does not use hints for a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HintsUnused {
-    /// It has no cluster IP: headless, or of type ExternalName.
+    /// The Service is headless or of type ExternalName.
     Headless,
-    /// It belongs to another proxy.
+    /// The `service-proxy-name` label assigns the Service to another proxy.
     OtherServiceProxy,
-    /// Its internal traffic stays on the node, and it has no other.
+    /// Internal traffic stays on the node, and the Service has no external traffic.
     InternalTrafficPolicyLocal,
 }
 
-/// A Service, as far as opt-in is concerned.
+/// The fields of a Service that zonewise caches.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ServiceRecord {
-    /// Its uid, by which its events are found.
+    /// Events refer to the Service by this uid.
     pub uid: Box<str>,
-    /// What its annotations ask for.
+    /// The opt-in and its parameters.
     pub annotations: Annotations,
-    /// Its traffic distribution.
+    /// `None` if the field is absent or has an unknown value.
     pub traffic_distribution: Option<TrafficDistribution>,
-    /// Set where hints would do nothing.
+    /// Set if hints would have no effect.
     pub hints_unused: Option<HintsUnused>,
     /// Set where a field has an unexpected type: nothing can be decided then.
     pub odd_field: Option<&'static str>,
@@ -84,7 +84,7 @@ fn is_open_from_outside(
 ) -> bool {
     let mut ports = spec.ports.items().iter().filter_map(Loose::get);
     let has_node_port = ports.any(|port| port.node_port.get().is_some_and(|number| *number != 0));
-    // As kube-proxy takes it: a name is not for it, and an address of mode Proxy is another's.
+    // kube-proxy ignores hostnames, and addresses with `ipMode: Proxy`.
     let is_virtual_ip = |ingress: &Ingress<Box<str>>| {
         let ip = ingress.ip.text().unwrap_or_default();
         !ip.is_empty() && ingress.ip_mode.text().is_none_or(|mode| mode == "VIP")

@@ -1,4 +1,4 @@
-//! What an EndpointSlice says, as compact records.
+//! Compact records of EndpointSlices.
 
 use std::hash::{DefaultHasher, Hasher as _};
 use std::net::{IpAddr, Ipv6Addr};
@@ -10,20 +10,20 @@ use super::wire::{Endpoint, EndpointSlice, Metadata, Port, Wire};
 /// The label that ties a slice to its Service.
 pub const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 
-/// The label that says who manages a slice.
+/// The label that names the controller of a slice.
 pub const MANAGED_BY_LABEL: &str = "endpointslice.kubernetes.io/managed-by";
 
 /// Who manages a slice, by its label `endpointslice.kubernetes.io/managed-by`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Manager {
-    /// It does not say.
+    /// The label is absent or empty.
     #[default]
     Unknown,
     /// `endpointslice-controller.k8s.io`, which writes the slices of Services with a selector.
     EndpointSliceController,
     /// `endpointslicemirroring-controller.k8s.io`, which copies Endpoints objects.
     EndpointSliceMirroringController,
-    /// Another one.
+    /// Any other value.
     Other(Box<str>),
 }
 
@@ -83,7 +83,7 @@ impl AddressType {
     }
 }
 
-/// An address as a number: an IPv6 address, an IPv4 address mapped into IPv6, or a hash of a text that is neither.
+/// An address as a number: an IPv6 address, an IPv4-mapped address, or the hash of any other string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Address(u128);
 
@@ -93,7 +93,8 @@ impl Address {
         match text.parse() {
             Ok(IpAddr::V4(ip)) => Self(ip.to_ipv6_mapped().to_bits()),
             Ok(IpAddr::V6(ip)) => Self(ip.to_bits()),
-            // Multicast, so no address of an endpoint. The same on every replica, since plans follow the order of addresses.
+            // The multicast prefix avoids collisions with real endpoints. Plans depend on the order of addresses, so
+            // the hash must be the same on every replica.
             Err(_) => {
                 let mut hasher = DefaultHasher::new();
                 hasher.write(text.as_bytes());
@@ -109,7 +110,7 @@ impl std::fmt::Display for Address {
     }
 }
 
-/// Where an endpoint says it is.
+/// The location of an endpoint, according to its slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
     /// In this zone.
@@ -123,7 +124,7 @@ pub enum Place {
 /// The zones that an endpoint is hinted for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum HintSet {
-    /// None.
+    /// No zone hints.
     Empty,
     /// One, as nearly always.
     One(Key),
@@ -132,7 +133,7 @@ pub enum HintSet {
 }
 
 impl HintSet {
-    /// The set of these zones' names.
+    /// Builds the set from zone names.
     pub fn of<'a>(names: impl Iterator<Item = &'a str>) -> Self {
         names.map(Key::of).collect()
     }
@@ -160,42 +161,42 @@ impl FromIterator<Key> for HintSet {
     }
 }
 
-/// An endpoint.
+/// The fields of an endpoint that affect decisions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EndpointRecord {
-    /// Its first address, which is the one that kube-proxy uses.
+    /// The first address; kube-proxy ignores the others.
     pub address: Address,
     /// Where it is.
     pub place: Place,
     /// Its zone hints.
     pub hints: HintSet,
-    /// Whether kube-proxy takes it for ready.
+    /// The `ready` condition; true if absent, as in kube-proxy.
     pub ready: bool,
-    /// Whether it is terminating.
+    /// The `terminating` condition; false if absent.
     pub terminating: bool,
 }
 
-/// A port by which kube-proxy merges endpoints: name and protocol, whatever the number.
+/// Identifies a port. kube-proxy merges endpoints by port name and protocol, regardless of the number.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PortKey {
-    /// Its name, which may be empty.
+    /// Empty for an unnamed port.
     pub name: Box<str>,
-    /// `TCP` unless it says otherwise.
+    /// Defaults to `TCP`.
     pub protocol: Box<str>,
 }
 
-/// An EndpointSlice.
+/// The fields of an EndpointSlice that zonewise caches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SliceRecord {
-    /// Its name; empty for one that is being created with a generated name.
+    /// Empty while a slice is being created with `generateName`.
     pub name: Box<str>,
-    /// The kind of its addresses.
+    /// Each address type of a Service is planned separately.
     pub address_type: AddressType,
-    /// Ports with a number. Without any, kube-proxy takes no endpoint from the slice.
+    /// The ports that have a number, sorted. kube-proxy ignores a slice without such ports.
     pub ports: Box<[PortKey]>,
-    /// The numbers of these ports, in their order.
+    /// The number of each port in `ports`.
     pub port_numbers: Box<[i64]>,
-    /// Its endpoints that have an address, in their order.
+    /// One record per endpoint, in the slice's order.
     pub endpoints: Box<[EndpointRecord]>,
     /// Its labels: selectors of webhooks go by them.
     pub labels: Box<[(Key, Key)]>,
@@ -210,10 +211,10 @@ pub struct SliceRecord {
 }
 
 impl SliceRecord {
-    /// Reads a slice, and nothing but the slice: whether its zones exist is not asked here.
+    /// Reads a slice, without checking that its zones exist.
     ///
-    /// An endpoint without an address, which no API server lets pass, gets a record too, so that records and endpoints
-    /// have the same places.
+    /// An endpoint without an address gets a record too, although the API server rejects it. Records and endpoints
+    /// therefore have the same indices.
     pub fn read<T: WireText>(wire: &EndpointSlice<T>) -> Self {
         let (ports, port_numbers) = read_ports(wire);
         let metadata = wire.metadata();
@@ -250,7 +251,7 @@ impl SliceRecord {
         }
     }
 
-    /// Whether it has a label, with one of `values` if these are given.
+    /// Whether the slice has the label `key`. If `values` is given, the label must have one of them.
     pub fn has_label(&self, key: &str, values: Option<&[String]>) -> bool {
         let key = Key::of(key);
         let value = self.labels.iter().find(|(known, _)| *known == key);
@@ -301,7 +302,7 @@ fn read_ports<T: WireText>(wire: &EndpointSlice<T>) -> (Box<[PortKey]>, Box<[i64
     (keys.into(), numbers.into())
 }
 
-/// One that is no object is not ready.
+/// An item that is not a JSON object becomes an unready endpoint.
 fn read_endpoint<T: WireText>(wire: &Loose<Endpoint<T>>) -> EndpointRecord {
     let endpoint = wire.get();
     let zone = endpoint.and_then(|e| e.zone.text());

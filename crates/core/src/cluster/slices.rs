@@ -1,20 +1,20 @@
-//! The slices of one Service, in the order of their names.
+//! The slices of one Service, sorted by name.
 
 use std::sync::Arc;
 
 use super::slice::SliceRecord;
 
-/// Slices by name.
+/// An immutable list of slices, sorted by name.
 ///
-/// The state of a Service is replaced whole with each change, so a change must not cost as much as the Service is large:
-/// beyond 128 slices stand in chunks, of which a change copies one.
+/// Each change replaces the state of the Service, which must stay cheap for large Services. A list of more than 128
+/// slices is therefore split into chunks, and a change copies only one chunk.
 #[derive(Debug, Clone)]
 pub struct Slices(Chunks);
 
 #[derive(Debug, Clone)]
 enum Chunks {
     One(Box<[Arc<SliceRecord>]>),
-    /// None is empty.
+    /// No chunk is empty.
     Many(Box<[Arc<[Arc<SliceRecord>]>]>),
 }
 
@@ -41,7 +41,7 @@ impl From<Vec<Arc<SliceRecord>>> for Slices {
 }
 
 impl Slices {
-    /// All of them, by name.
+    /// Iterates in name order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<SliceRecord>> {
         let (one, many) = match &self.0 {
             Chunks::One(slices) => (&**slices, &[][..]),
@@ -50,7 +50,7 @@ impl Slices {
         one.iter().chain(many.iter().flat_map(|chunk| chunk.iter()))
     }
 
-    /// How many there are.
+    /// The number of slices.
     pub fn len(&self) -> usize {
         match &self.0 {
             Chunks::One(slices) => slices.len(),
@@ -58,13 +58,12 @@ impl Slices {
         }
     }
 
-    /// Whether there is none.
+    /// Whether there are no slices.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The same with `record` in place of the slice of its name, or beside the others; nothing where it is there as it
-    /// is.
+    /// Returns a copy with `record` inserted or updated, or `None` if the list already has an equal record.
     pub fn with(&self, record: SliceRecord) -> Option<Self> {
         let (number, chunk) = self.chunk_for(&record.name);
         let place = place_in(chunk, &record.name);
@@ -80,7 +79,7 @@ impl Slices {
         Some(self.with_chunk(number, slices))
     }
 
-    /// The same without the slice of this name; nothing where it is not there.
+    /// Returns a copy without the named slice, or `None` if there is no such slice.
     pub fn without(&self, name: &str) -> Option<Self> {
         let (number, chunk) = self.chunk_for(name);
         let place = place_in(chunk, name).ok()?;
@@ -88,7 +87,7 @@ impl Slices {
         Some(self.with_chunk(number, slices))
     }
 
-    /// The chunk in which a name has its place, and its number.
+    /// Finds the chunk that `name` sorts into. Returns its index and its slices.
     fn chunk_for(&self, name: &str) -> (usize, &[Arc<SliceRecord>]) {
         match &self.0 {
             Chunks::One(slices) => (0, slices),
@@ -138,7 +137,7 @@ mod tests {
         }
     }
 
-    /// Numbers from 0 to 999 in an order that is none.
+    /// The numbers from 0 to 999, shuffled.
     fn scattered() -> impl Iterator<Item = usize> {
         (0..1000).map(|i| i * 617 % 1000)
     }

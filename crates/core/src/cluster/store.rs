@@ -1,4 +1,4 @@
-//! The one store of what is known: a single writer, any number of readers, no lock between them.
+//! The cache of cluster objects. It has one writer and any number of readers, with no lock between them.
 
 mod writer;
 
@@ -33,7 +33,7 @@ pub enum Resource {
 }
 
 impl Resource {
-    /// All of them.
+    /// Every watched resource.
     pub const ALL: [Self; 4] = [
         Self::Nodes,
         Self::Namespaces,
@@ -47,14 +47,14 @@ impl Resource {
     }
 }
 
-/// Capacity as decisions use it.
+/// Capacity with the lookup tables that decisions need.
 #[derive(Debug, Default)]
 pub struct MeasuredCapacity {
-    /// The zones and what keeps them from being known.
+    /// The zones, and the nodes that are ignored or lack a zone or CPU.
     pub capacity: Capacity,
     /// The weights of the zones' shares, in zone order.
     pub weights: Box<[u64]>,
-    /// Whether it is held as it was before a storm of NotReady nodes.
+    /// Whether capacity is frozen because many nodes are NotReady.
     pub frozen: bool,
     /// The zones' keys, in zone order.
     keys: Box<[Key]>,
@@ -76,7 +76,7 @@ impl MeasuredCapacity {
         }
     }
 
-    /// The key of a zone with counted capacity, by its number.
+    /// The name hash of a zone with counted capacity.
     ///
     /// # Panics
     /// For a number that no zone has.
@@ -91,14 +91,14 @@ impl MeasuredCapacity {
     }
 }
 
-/// A Service and the slices that name it.
+/// A Service and its slices.
 #[derive(Debug, Default, Clone)]
 pub struct ServiceState {
-    /// The Service, where it is known.
+    /// `None` if only slices of the Service are cached.
     pub service: Option<Arc<ServiceRecord>>,
-    /// Its slices.
+    /// The slices of all address types.
     pub slices: Slices,
-    /// What was last decided for each address type, for the log; the meaning is the log's.
+    /// The last logged decision for each address type, encoded by `webhook::decision_log`.
     pub last_logged: Arc<[AtomicU64; 3]>,
 }
 
@@ -114,12 +114,12 @@ impl ServiceState {
     }
 }
 
-/// What is known of the cluster.
+/// The read side of the store.
 #[derive(Debug, Default)]
 pub struct Cluster {
     capacity: ArcSwap<MeasuredCapacity>,
     services: FastMap<Box<str>, Arc<ServiceState>>,
-    /// Those that say something.
+    /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
     zones_of_nodes: FastMap<Key, Key>,
     synced: [AtomicBool; Resource::ALL.len()],
@@ -136,17 +136,17 @@ impl Cluster {
         };
     }
 
-    /// The capacity at this moment.
+    /// The current capacity.
     pub fn capacity(&self) -> Arc<MeasuredCapacity> {
         self.capacity.load_full()
     }
 
-    /// A Service by `namespace/name`, at this moment.
+    /// The current state of a Service, by `namespace/name`.
     pub fn service(&self, key: &str) -> Option<Arc<ServiceState>> {
         self.services.pin().get(key).cloned()
     }
 
-    /// What a Namespace says, where it says anything.
+    /// The settings of a Namespace, if it has any.
     pub fn namespace(&self, name: &str) -> Option<Arc<NamespaceRecord>> {
         self.namespaces.pin().get(name).cloned()
     }
@@ -158,7 +158,7 @@ impl Cluster {
         zones.values().any(|zone| *zone == key)
     }
 
-    /// Every `namespace/name` that is a Service or that a slice names, in order.
+    /// The sorted `namespace/name` of every Service that exists or that a slice refers to.
     pub fn service_names(&self) -> Vec<Box<str>> {
         let mut names: Vec<_> = self.services.pin().keys().cloned().collect();
         names.sort_unstable();
@@ -170,23 +170,23 @@ impl Cluster {
         self.zones_of_nodes.pin().get(&node).copied()
     }
 
-    /// What changed, for whoever acts on it.
+    /// Change notifications for the controller.
     pub fn changes(&self) -> &Changes {
         &self.changes
     }
 
-    /// Whether the first full list of a resource has been taken in.
+    /// Whether the initial list of a resource is complete.
     pub fn has_synced(&self, resource: Resource) -> bool {
         self.synced[resource as usize].load(Ordering::Acquire)
     }
 
-    /// Whether all first full lists have been taken in.
+    /// Whether the initial lists of all resources are complete.
     pub fn all_synced(&self) -> bool {
         let mut all = Resource::ALL.into_iter();
         all.all(|resource| self.has_synced(resource))
     }
 
-    /// How many objects with fields of unexpected types came so far.
+    /// The number of malformed objects received since startup.
     pub fn unreadable_objects(&self, resource: Resource) -> u64 {
         self.unreadable[resource as usize].load(Ordering::Relaxed)
     }

@@ -1,5 +1,5 @@
-//! Nodes, Namespaces, Services and EndpointSlices as the API server sends them: only the fields that zonewise uses, and a value of
-//! another type in one of them is no error.
+//! Nodes, Namespaces, Services and EndpointSlices as the API server sends them, reduced to the fields that zonewise
+//! uses. A field of an unexpected type does not fail parsing.
 //!
 //! `T` is the type of texts: `Box<str>` for watched objects, [`Text`](super::loose::Text) for those in a request.
 
@@ -7,8 +7,8 @@ use serde::Deserialize;
 
 use super::loose::{Field, Loose, Number, Pairs, Shape, WireText};
 
-/// Defines a wire type. A field with a path is malformed, and reported by that path, where it or anything in it has an
-/// unexpected type; other fields may hold anything.
+/// Defines a wire type. A field declared with `= "path"` is reported under that path if it is or contains a malformed
+/// value. Other fields are never reported.
 macro_rules! wire {
     ($($(#[$doc:meta])* $name:ident $(<$t:ident>)? {
         $($(#[$attribute:meta])* $field:ident: $type:ty $(= $path:literal)?,)*
@@ -111,7 +111,7 @@ wire! {
         load_balancer: LoadBalancer<T> = "status.loadBalancer",
     }
 
-    /// What a load balancer reports.
+    /// The `status.loadBalancer` of a Service.
     LoadBalancer<T> {
         ingress: Vec<Loose<Ingress<T>>> = "status.loadBalancer.ingress",
     }
@@ -190,17 +190,17 @@ impl<T: WireText> Metadata<T> {
 
 /// A kind that is watched.
 pub trait Wire: Field {
-    /// The type of its texts.
+    /// The string type.
     type Text: WireText;
-    /// API group, empty for the core.
+    /// API group, empty for the core group.
     const GROUP: &'static str;
     /// API version within the group.
     const VERSION: &'static str = "v1";
-    /// Its kind.
+    /// The kind, such as `Node`.
     const KIND: &'static str;
-    /// Its resource: the plural in URLs and metrics.
+    /// The plural resource name, used in URLs and metrics.
     const PLURAL: &'static str;
-    /// Its metadata.
+    /// The metadata, unless it is absent or malformed.
     fn metadata(&self) -> Option<&Metadata<Self::Text>>;
 
     /// The path of the first field that has an unexpected type.
@@ -242,7 +242,7 @@ watched!(
 );
 
 impl<T: WireText> EndpointSlice<T> {
-    /// Its endpoints, as far as they are objects.
+    /// The endpoints, skipping items that are not JSON objects.
     pub fn endpoints(&self) -> impl Iterator<Item = &Endpoint<T>> {
         self.endpoints.items().iter().filter_map(Loose::get)
     }
@@ -266,13 +266,13 @@ fn names<T: WireText>(hints: &Loose<Vec<Loose<HintName<T>>>>) -> impl Iterator<I
 }
 
 impl<T: WireText> Endpoint<T> {
-    /// Whether kube-proxy takes it for ready: the condition is true or absent.
+    /// Whether kube-proxy treats the endpoint as ready: the condition is true or absent.
     pub fn is_ready(&self) -> bool {
         let ready = self.conditions.get().and_then(|c| c.ready.get());
         ready.is_none_or(|ready| *ready)
     }
 
-    /// Whether it is terminating.
+    /// The `terminating` condition, false if absent.
     pub fn is_terminating(&self) -> bool {
         let terminating = self.conditions.get().and_then(|c| c.terminating.get());
         terminating.is_some_and(|terminating| *terminating)
@@ -283,23 +283,23 @@ impl<T: WireText> Endpoint<T> {
         self.addresses.items().first()?.text()
     }
 
-    /// The names of the zones that it is hinted for.
+    /// The names in `hints.forZones`.
     pub fn zone_hints(&self) -> impl Iterator<Item = &str> {
         self.hints.get().into_iter().flat_map(Hints::zones)
     }
 
-    /// The names of the nodes that it is hinted for.
+    /// The names in `hints.forNodes`.
     pub fn node_hints(&self) -> impl Iterator<Item = &str> {
         self.hints.get().into_iter().flat_map(Hints::nodes)
     }
 
-    /// Whether it has any node hint, malformed ones included.
+    /// Whether `hints.forNodes` has any item, even a malformed one.
     pub fn has_node_hints(&self) -> bool {
         let hints = self.hints.get();
         hints.is_some_and(|hints| !hints.for_nodes.items().is_empty())
     }
 
-    /// The same without its hints.
+    /// Clones every field except `hints`.
     #[must_use]
     pub fn without_hints(&self) -> Self {
         Self {

@@ -1,4 +1,4 @@
-//! What is decided for one slice, and for each of its endpoints.
+//! The decision for one slice and its endpoints.
 
 use std::sync::Arc;
 
@@ -24,14 +24,14 @@ pub struct Decision {
     pub asked: Option<Asked>,
     /// Whether the decision is carried out: by the settings or by an annotation of the Namespace.
     pub mode: Mode,
-    /// The capacity that it was decided on, and that zone numbers refer to.
+    /// The capacity used for the decision. Zone numbers index its zones.
     pub capacity: Arc<MeasuredCapacity>,
 }
 
 /// What happens to the hints of a slice.
 #[derive(Debug, Clone)]
 pub enum Action {
-    /// Every endpoint gets the zones that were planned for it, in the order of the slice; none only where no endpoint is ready.
+    /// The planned zones of each endpoint, in slice order. A set is empty only if no endpoint is ready.
     Hint(Vec<ZoneSet>),
     /// Every hint is removed.
     Strip,
@@ -55,7 +55,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// All of them.
+    /// Every variant.
     pub const ALL: [Self; 4] = [Self::Hints, Self::Strip, Self::Kept, Self::Untouched];
 
     /// The word for it in JSON, metrics and logs.
@@ -65,7 +65,7 @@ impl Verdict {
 }
 
 impl Decision {
-    /// The decision that removes every hint, for this reason.
+    /// A decision that removes all hints.
     pub fn bare(reason: Reason) -> Self {
         Self {
             action: Action::Strip,
@@ -76,7 +76,7 @@ impl Decision {
         }
     }
 
-    /// What it does, in one word.
+    /// The kind of the action.
     pub fn verdict(&self) -> Verdict {
         match self.action {
             Action::Hint(_) => Verdict::Hints,
@@ -99,7 +99,7 @@ impl Decision {
         }
     }
 
-    /// Whether a slice has other hints than the decision gives it. Never where hints are kept or left.
+    /// Whether the decision would change the hints of `slice`. Always false for `Kept` and `Untouched`.
     pub fn differs(&self, slice: &SliceRecord) -> bool {
         let is_planned = match &self.action {
             Action::Hint(hints) => hints.len() == slice.endpoints.len(),
@@ -141,7 +141,7 @@ impl Decision {
         }
     }
 
-    /// The weights of the zones that it follows, in zone order.
+    /// The zone weights used for the decision, in zone order.
     #[must_use]
     pub fn weights(&self) -> Vec<u64> {
         self.asked.as_ref().map_or_else(
@@ -150,7 +150,7 @@ impl Decision {
         )
     }
 
-    /// How many endpoints of the slice are to be hinted.
+    /// The number of endpoints that get a planned hint.
     pub fn hinted(&self) -> usize {
         match &self.action {
             Action::Hint(hints) => hints.iter().filter(|zones| !zones.is_empty()).count(),
@@ -163,7 +163,7 @@ impl Decision {
         self.reason.as_ref().map_or("", Reason::word)
     }
 
-    /// One sentence for people.
+    /// A human-readable explanation.
     pub fn message(&self) -> String {
         if let Some(reason) = &self.reason {
             return reason.message();

@@ -9,10 +9,10 @@ use super::ports::{self, Links, PortGroup};
 use crate::cluster::slice::{Address, EndpointRecord, SliceRecord};
 use crate::planner::zone_set::ZoneSet;
 
-/// A ready endpoint that counts, whatever number of slices it stands in.
+/// A ready endpoint, after merging duplicates.
 #[derive(Debug, Clone)]
 pub struct Member<'a> {
-    /// The copy that counts.
+    /// The entry that represents the member.
     pub record: &'a EndpointRecord,
     /// Where it stands.
     pub stand: Stand,
@@ -31,7 +31,7 @@ pub struct Member<'a> {
     copies: std::ops::Range<usize>,
 }
 
-/// Where an endpoint stands.
+/// The zone in which an endpoint runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stand {
     /// In a zone with counted capacity, by its number.
@@ -47,7 +47,7 @@ pub enum Stand {
 pub struct AddressCopy<'a> {
     /// The endpoint.
     pub record: &'a EndpointRecord,
-    /// The place of its slice.
+    /// The index of the slice.
     pub slice: usize,
     /// Its place in that slice.
     pub place: usize,
@@ -62,15 +62,14 @@ impl AddressCopy<'_> {
         (self.record.address, self.variant)
     }
 
-    /// Which of several copies of one address counts, the first best: one that is not terminating, as in kube-proxy,
-    /// then one that is ready, then the request's.
+    /// Orders duplicates, best first: non-terminating (as in kube-proxy), then ready, then in the request's slice.
     fn rank(&self) -> (bool, bool, bool) {
         let (terminating, unready) = self.rank_for_anyone();
         (terminating, unready, !self.in_request)
     }
 
-    /// Which of several copies in one slice kube-proxy sees, the first best: the last that is not terminating, or, where
-    /// all are, the first.
+    /// Orders duplicates within one slice, best first. kube-proxy uses the last non-terminating entry, or the first
+    /// entry if all terminate.
     fn rank_in_slice(&self) -> (bool, Reverse<usize>, usize) {
         let terminating = self.record.terminating;
         let last_first = Reverse(if terminating { 0 } else { self.place });
@@ -83,29 +82,29 @@ impl AddressCopy<'_> {
     }
 }
 
-/// A member as kube-proxy has it behind a port, or behind all.
+/// A member behind one port, or behind all ports.
 #[derive(Debug, Clone, Copy)]
 pub struct Backend<'g> {
     /// The member.
     pub member: usize,
-    /// The port and which of its numbers.
+    /// The port group and the ID of the port number; `None` for all ports.
     port: Option<(&'g PortGroup<'g>, usize)>,
 }
 
 impl Backend<'_> {
-    /// One that is the same behind every port, as all are where ports are even.
+    /// A backend for all ports. Use it if ports are even.
     pub fn behind_all(member: usize) -> Self {
         Self { member, port: None }
     }
 
-    /// Whether it may be a copy in this slice.
+    /// Whether `slice` has this backend's port and port number.
     fn may_be_in(&self, slice: usize) -> bool {
         self.port
             .is_none_or(|(group, number)| group.number_in(slice) == Some(number))
     }
 }
 
-/// Whose hint an endpoint of the request's slice gets.
+/// The source of the hint for an endpoint of the request's slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum HintOf {
     /// Nobody's: it is not ready.
@@ -116,7 +115,7 @@ enum HintOf {
     Anybody,
 }
 
-/// The members, in the order of their addresses: no order of slices or endpoints shows through.
+/// The merged endpoints, sorted by address so that plans do not depend on the order of slices or endpoints.
 #[derive(Debug)]
 pub struct EndpointSet<'a> {
     copies: Vec<AddressCopy<'a>>,
@@ -184,7 +183,7 @@ impl<'a> EndpointSet<'a> {
     }
 
     fn merge(&mut self, slices: &[&SliceRecord], snapshot: &Snapshot<'_>) {
-        // With too many, nothing is planned.
+        // A Service with too many ports gets no plan anyway.
         let groups = LazyCell::new(|| ports::uneven(slices).unwrap_or_default());
         let mut start = 0;
         while let Some(first) = self.copies.get(start) {
@@ -235,7 +234,7 @@ impl<'a> EndpointSet<'a> {
         }
     }
 
-    /// The members.
+    /// The ready endpoints, sorted by address.
     pub fn members(&self) -> &[Member<'a>] {
         &self.members
     }
@@ -264,7 +263,8 @@ impl<'a> EndpointSet<'a> {
             .map(|copy| (copy.in_request, copy.record))
     }
 
-    /// Whether a running copy of it is not ready: kube-proxy may use that one, so that the endpoint is not there.
+    /// Whether the backend has an unready, non-terminating duplicate. If kube-proxy picks it, the endpoint gets no
+    /// traffic.
     pub fn may_be_absent(&self, backend: Backend<'_>) -> bool {
         let mut copies = self.copies(backend);
         copies.any(|copy| !copy.record.ready && !copy.record.terminating)
@@ -279,16 +279,17 @@ impl<'a> EndpointSet<'a> {
         used.or_else(|| all.iter().find(counts)).unwrap_or(&all[0])
     }
 
-    /// A member's part when members are parted by ports, given a number for the ports of each slice. Whichever slice is
-    /// the request's, it is the same: that of the best copy, and of equal ones the least.
+    /// The port set ID of the member's best entry; the lowest ID wins a tie. `ports` holds the ID of each slice.
+    ///
+    /// The result does not depend on which slice is in the request.
     pub fn part_of(&self, member: usize, ports: &[usize]) -> usize {
         let copies = self.copies[self.members[member].copies.clone()].iter();
         let by_rank = copies.map(|copy| (copy.rank_for_anyone(), ports[copy.slice]));
         by_rank.min().map_or(0, |(_, part)| part)
     }
 
-    /// The endpoints that kube-proxy has behind a port: of a member one for each number of the port that it stands with. A
-    /// ready copy in the request's slice counts here too.
+    /// The backends of a port group: one for each member and port number. A ready entry in the request's slice always
+    /// counts.
     pub fn behind<'g>(&self, group: &'g PortGroup<'_>) -> Vec<Backend<'g>> {
         let mut backends = Vec::with_capacity(self.members.len());
         let mut numbers = Vec::new();
@@ -303,7 +304,7 @@ impl<'a> EndpointSet<'a> {
         backends
     }
 
-    /// Links slices that have running copies of one address behind a port, with the same number.
+    /// Links slices that have non-terminating duplicates with the same port and port number.
     pub fn links(&self, slices: usize, groups: &[PortGroup<'_>]) -> Links {
         let mut links = Links::none(slices);
         let copies = self.members.iter().map(|m| &self.copies[m.copies.clone()]);
@@ -321,7 +322,7 @@ impl<'a> EndpointSet<'a> {
         links
     }
 
-    /// The hints for the endpoints of the request's slice, in their order, from hints in the order of the members.
+    /// Maps hints from member order to the endpoint order of the request's slice.
     pub fn project(&self, hints: &[ZoneSet]) -> Vec<ZoneSet> {
         let first_zone = |zones: &ZoneSet| zones.zones().first().copied();
         let anybodys = hints.iter().find_map(first_zone).into();
@@ -352,7 +353,8 @@ fn take_hidden<'a>(copies: &mut Vec<AddressCopy<'a>>) -> Vec<AddressCopy<'a>> {
     copies.extract_if(.., is_hidden).collect()
 }
 
-/// The numbers with which copies of an address, the best first, stand behind a port, and whether they count there.
+/// Collects the port number IDs of one address, and whether the address is ready on each. `entries` is sorted best
+/// first.
 fn find_numbers(
     copies: &[AddressCopy<'_>],
     group: &PortGroup<'_>,

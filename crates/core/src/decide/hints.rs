@@ -1,4 +1,4 @@
-//! Hints for one slice beside those that the other slices of its Service have.
+//! Plans the hints of one slice around the hints of its siblings.
 
 mod auto;
 mod not_ready;
@@ -30,15 +30,14 @@ pub(super) struct PlanRules {
     pub heuristic: Heuristic,
     /// The overload threshold.
     pub threshold: Threshold,
-    /// When hints that meet the guarantee give way to better ones.
+    /// When better hints replace valid hints.
     pub keep: KeepRules,
 }
 
-/// Plans hints for the endpoints of the request's slice, in their order. `set` was gathered from `slices`, the first of
-/// which is the request's.
+/// Plans a hint for each endpoint of the request's slice, which is `slices[0]`. `set` must be built from `slices`.
 ///
 /// # Errors
-/// Why the request's slice gets no hints.
+/// The reason why the slice gets no hints.
 pub(super) fn plan(
     snapshot: &Snapshot<'_>,
     zones: &Zones<'_>,
@@ -63,7 +62,7 @@ pub(super) fn plan(
     Ok(hints)
 }
 
-/// What is wrong with the hints that the members have, where kube-proxy follows them behind a port of the request's slice.
+/// Checks whether the current hints overload an endpoint behind a port of the request's slice.
 ///
 /// # Errors
 /// Why that can't be told.
@@ -81,9 +80,9 @@ struct Ground<'a> {
     zones: &'a Zones<'a>,
     slices: &'a [&'a SliceRecord],
     set: &'a EndpointSet<'a>,
-    /// Where the members stand.
+    /// The zone of each member of `set`.
     origins: Vec<Origin>,
-    /// What to look behind one by one, where ports are uneven.
+    /// The port groups to check separately; empty if ports are even (all have the same endpoints).
     ports: Vec<PortGroup<'a>>,
     rules: PlanRules,
 }
@@ -114,15 +113,16 @@ impl<'a> Ground<'a> {
         Ok(hints.into_iter().map(ZoneSet::from).collect())
     }
 
-    /// The ports that the request's slice has, where ports are uneven.
+    /// The port groups of the request's slice; empty if ports are even.
     fn own_ports(&self) -> impl Iterator<Item = &PortGroup<'_>> {
         let is_own = |group: &&PortGroup<'_>| group.slices.contains(&0);
         self.ports.iter().filter(is_own)
     }
 
-    /// These, those of slices that share running endpoints with the request's (kube-proxy on some nodes would follow its hints, on
-    /// others those of such a slice, and none where that has to go without), those of all slices that have one of these ports, and so
-    /// on: what a slice does behind one port depends on what it can do behind its others.
+    /// The port groups of all slices that are connected to the request's slice, directly or not.
+    ///
+    /// A common port connects two slices, because one hint applies to all ports of a slice. A common non-terminating
+    /// endpoint also connects them, because kube-proxy may take its hint from either slice.
     fn connected_ports(&self) -> impl Iterator<Item = &PortGroup<'_>> {
         let mut links = self.set.links(self.slices.len(), &self.ports);
         for group in &self.ports {
@@ -138,7 +138,7 @@ impl<'a> Ground<'a> {
             .filter(move |group| group.slices.iter().any(|&slice| connected[slice]))
     }
 
-    /// The endpoints behind each of these ports; where ports are even, all of them, once.
+    /// The endpoints behind each of `ports`. If ports are even, yields one item with all endpoints.
     fn behind<'g>(
         &'g self,
         ports: impl Iterator<Item = &'g PortGroup<'g>>,
@@ -155,7 +155,7 @@ impl<'a> Ground<'a> {
         }
     }
 
-    /// Members by the ports of their slices.
+    /// Splits the members into parts. A part holds the members of all slices with the same ports.
     fn parts(&self) -> BTreeMap<usize, Vec<usize>> {
         let numbers = ports::set_numbers(self.slices);
         let mut parts: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
@@ -166,8 +166,8 @@ impl<'a> Ground<'a> {
         parts
     }
 
-    /// Whether the guarantee holds behind every port of the request's slice when that gets its part of `hints` and the
-    /// others stay as they are, whichever copy of an address kube-proxy uses.
+    /// Whether the ceiling holds on the request's ports if only the request's slice gets `hints`. It must hold for any
+    /// duplicate that kube-proxy picks.
     fn is_safe_now(&self, hints: &[ZoneSet], heuristic: Heuristic) -> bool {
         let mut behind = self.behind(self.own_ports());
         behind.all(|(_, backends)| {
@@ -193,8 +193,7 @@ impl<'a> Ground<'a> {
             .is_some_and(|all| Evaluation::of(&self.zones.weights, all).holds(heuristic, threshold))
     }
 
-    /// Checks that the guarantee holds once all slices have their part of `hints`, also where kube-proxy uses copies of an address
-    /// that are not ready.
+    /// Checks that the ceiling holds even if kube-proxy picks unready duplicates. Assumes that all slices have `hints`.
     fn check_absent(&self, hints: &[ZoneSet]) -> Result<(), Reason> {
         for (_, backends) in self.behind(self.own_ports()) {
             let may_be_absent = |backend: &&Backend<'_>| self.set.may_be_absent(**backend);
@@ -210,8 +209,8 @@ impl<'a> Ground<'a> {
         Ok(())
     }
 
-    /// Whether the guarantee holds behind a port, given what each endpoint there serves: nothing for one without a hint, and then
-    /// kube-proxy ignores all hints.
+    /// Whether the ceiling holds on one port, for any duplicates that kube-proxy picks. `serves` returns `None` for an
+    /// endpoint without a hint, which makes kube-proxy ignore all hints.
     ///
     /// An endpoint that may be absent is tried as absent, alone among its like as present, and together with all of them. An absent
     /// one serves no zone and still counts, so that loads come out too high rather than too low.
@@ -256,7 +255,7 @@ impl<'a> Ground<'a> {
         for (in_request, copy) in self.set.usable_copies(backend) {
             let zones = match copy.hints {
                 _ if in_request => hints[backend.member],
-                // Its slice gets hints too, once it is written.
+                // The sibling gets hints on its next write.
                 HintSet::Empty => continue,
                 _ => self.zone_set(&copy.hints),
             };
@@ -274,14 +273,15 @@ impl<'a> Ground<'a> {
         serves
     }
 
-    /// Those of the zones that have a part of the traffic.
+    /// Converts hints to zone numbers and drops zones without traffic.
     fn zone_set(&self, hints: &HintSet) -> ZoneSet {
         let zones = hints.zones().iter();
         zones.filter_map(|zone| self.zones.number(*zone)).collect()
     }
 
-    /// Gives a hint to what needs one though it counts as lost: a copy of an endpoint that another slice hints for a zone
-    /// without capacity. It gets one that others serve: alone it would carry the whole zone.
+    /// Fills in the hints that the plan left empty because a sibling hints a duplicate for a zone without capacity.
+    ///
+    /// Such an endpoint gets a zone that other endpoints already serve. Otherwise it would carry that zone alone.
     fn complete(&self, mut hints: Vec<ZoneSet>) -> Vec<ZoneSet> {
         let is_lost = |member: &Member<'_>, zones: &ZoneSet| member.needs_hint && zones.is_empty();
         let mut members = self.set.members().iter().zip(&hints);
@@ -306,12 +306,12 @@ impl<'a> Ground<'a> {
     }
 }
 
-/// What an endpoint with hints serves, as far as that can be counted on.
+/// The zones that a hinted endpoint serves, taking its duplicates into account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Serves {
     /// These zones; none where its hints name none that has a part of the traffic.
     Zones(ZoneSet),
-    /// One zone at most, but copies of it say different ones.
+    /// Duplicates disagree, and each has at most one zone.
     OneOfSeveral,
     /// Copies of it say different things, several zones among them.
     Unclear,

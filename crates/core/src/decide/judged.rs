@@ -1,4 +1,4 @@
-//! What is wrong with hints that somebody else wrote.
+//! Validates hints that zonewise did not write.
 
 use std::collections::HashSet;
 
@@ -11,10 +11,10 @@ use crate::cluster::key::Key;
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::settings::Settings;
 
-/// What is wrong with the hints of a slice.
+/// A problem with the hints of a slice.
 #[derive(Debug, Clone, PartialEq, Eq, IntoStaticStr)]
 pub enum HintFault {
-    /// Some ready endpoints have a hint and others none, so that kube-proxy follows none at all.
+    /// Only some ready endpoints have hints, so kube-proxy ignores all hints.
     #[strum(serialize = "PartialHints")]
     Partial {
         /// Ready endpoints without.
@@ -22,21 +22,21 @@ pub enum HintFault {
         /// Ready endpoints.
         ready: usize,
     },
-    /// A hint names a zone in which no node counts.
+    /// A hint names a zone without counted nodes.
     ZoneWithoutCapacity {
-        /// The place of the endpoint in its slice.
+        /// The index in `endpoints`.
         endpoint: usize,
-        /// The place of the zone in its hint.
+        /// The index in `hints.forZones`.
         hint: usize,
     },
-    /// An endpoint that is not ready names a zone that no ready endpoint of the Service names.
+    /// An unready endpoint is hinted for a zone that no ready endpoint of the Service serves.
     NotReadyAlone {
-        /// The place of the endpoint in its slice.
+        /// The index in `endpoints`.
         endpoint: usize,
-        /// The place of the zone in its hint.
+        /// The index in `hints.forZones`.
         hint: usize,
     },
-    /// An endpoint carries too much.
+    /// An endpoint's load exceeds the ceiling.
     #[strum(serialize = "EndpointOverloaded")]
     Overloaded(Overloaded),
 }
@@ -91,7 +91,7 @@ fn zone_without_capacity(snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Option
     Some(HintFault::ZoneWithoutCapacity { endpoint, hint })
 }
 
-/// The places of an endpoint in its slice and of a zone in its hint, the first that `is_it` is true of.
+/// Finds the first hinted zone that passes `matches`. Returns its indexes in `endpoints` and `hints.forZones`.
 fn find_hint(
     slice: &SliceRecord,
     is_it: impl Fn(&EndpointRecord, &Key) -> bool,

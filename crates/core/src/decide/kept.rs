@@ -1,5 +1,7 @@
-//! Which hints endpoints have where no decision is possible: those that are stored for them, else those that they are sent with.
-//! Either only if that leaves every ready endpoint with a zone hint; else none has any.
+//! Chooses hints when no decision is possible.
+//!
+//! The stored hints are used if they cover every ready endpoint. Otherwise the request's hints are used, on the same
+//! condition. If both are incomplete, the slice gets no hints.
 
 use std::collections::HashMap;
 
@@ -18,13 +20,13 @@ pub enum EndpointHints {
     Bare,
     /// These zones, by their numbers in the decision's capacity; at least one.
     Zones(ZoneSet),
-    /// Those of the endpoint at this index of the sent slice.
+    /// The hints of the endpoint at this index in the sent slice.
     Sent(usize),
-    /// Those of the endpoint at this index of the stored slice.
+    /// The hints of the endpoint at this index in the stored slice.
     Stored(usize),
 }
 
-/// Where the hints of each endpoint come from.
+/// The source of each endpoint's hints.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Kept(Vec<EndpointHints>);
 
@@ -135,7 +137,7 @@ mod tests {
         serde_json::from_str(json).unwrap()
     }
 
-    /// Endpoints in zone c with an address, a condition `ready` and the zones that they are hinted for.
+    /// Builds endpoints in zone c from `(last address byte, ready, hinted zones)`.
     fn endpoints(endpoints: &[(u8, bool, &[&str])]) -> Slice {
         let zones = |zones: &[&str]| {
             let names: Vec<_> = zones.iter().map(|zone| json!({"name": zone})).collect();
@@ -149,7 +151,7 @@ mod tests {
         slice(&json!({"endpoints": endpoints}).to_string())
     }
 
-    /// The place and zones of each hint that is set, and the place of each that is removed, where these zones are known.
+    /// Describes the patch in a cluster with `zones`: `0/hints a+b` sets a hint, `-0/hints` removes one.
     fn kept_in(zones: &[&str], object: &Slice, old: Option<&Slice>) -> Vec<String> {
         let (sent, stored) = (SliceRecord::read(object), StoredHints::of(object, old));
         let zone = |name: &&str| Zone {
@@ -242,7 +244,7 @@ mod tests {
             (&["b"][..], &["b"][..], &[][..]),
             (&["b"], &["b", "d"], &["3/hints b"]),
             (&["b", "c"], &["b", "c", "d"], &["3/hints b+c"]),
-            // Its own zone, or else the one whose endpoints carry the most.
+            // Its own zone, or else the busiest zone.
             (&["b", "c"], &["d"], &["3/hints c"]),
             (&["b", "c"], &[], &["3/hints c"]),
             (&["b"], &["d"], &["3/hints b"]),

@@ -1,5 +1,7 @@
-//! The effective policy of a Service: whether anything opts it in, how its hints are planned, and whether decisions on it are
-//! carried out. Annotations of the Service come first, then those of its Namespace, then the settings.
+//! The effective policy of a Service: whether it is opted in, how its hints are planned, and whether decisions are
+//! applied.
+//!
+//! Precedence: Service annotations, then Namespace annotations, then the settings.
 
 use std::sync::Arc;
 
@@ -21,19 +23,19 @@ use crate::words;
 /// The effective policy of a Service.
 #[derive(Debug)]
 pub struct Policy {
-    /// What is done with decisions. The mode of the settings where the Namespace's annotation can't be used.
+    /// Controls whether decisions are applied. Falls back to the settings if the Namespace annotation is invalid.
     pub mode: Mode,
-    /// Whether slices are left alone whatever anybody asks for: those of `default/kubernetes` and of zonewise itself.
+    /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
     pub is_reserved: bool,
-    /// What opts the Service in, also where it can't be used: hints that were given before are kept then. Nothing where zonewise
-    /// never gives hints.
+    /// The source of the opt-in. It is also set for an invalid opt-in, which keeps existing hints. `None` if zonewise
+    /// never hints the Service.
     pub source: Option<OptInSource>,
     /// What decisions follow, or why there is no plan.
     pub(super) asked: Result<Asked, Refusal>,
 }
 
 impl Policy {
-    /// That of the Service `name` (`namespace/name`) by what its Namespace and the settings say.
+    /// Resolves the policy of the Service `name` (`namespace/name`).
     #[must_use]
     pub fn resolve(
         name: &str,
@@ -91,23 +93,23 @@ impl Policy {
         }
     }
 
-    /// Why there is no plan.
+    /// The reason, if the policy allows no plan.
     #[must_use]
     pub fn reason(&self) -> Option<&Reason> {
         self.asked.as_ref().err().map(|refusal| &refusal.reason)
     }
 
-    /// What decisions follow, where there is a plan.
+    /// The plan parameters, if the policy allows a plan.
     #[must_use]
     pub fn asked(self) -> Option<Asked> {
         self.asked.ok()
     }
 }
 
-/// Whether decisions on Services of a Namespace are carried out: by its annotation, unless the settings turn all off.
+/// The mode for a Namespace. Its annotation overrides the settings, unless they specify `Off`.
 ///
 /// # Errors
-/// The annotation, where it can't be used.
+/// The annotation is invalid.
 fn mode<'a>(
     namespace: Option<&'a NamespaceRecord>,
     settings: &Settings,
@@ -119,7 +121,7 @@ fn mode<'a>(
     }
 }
 
-/// What decisions follow.
+/// The parameters for planning an opted-in Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Asked {
     /// What asks.
@@ -128,7 +130,7 @@ pub struct Asked {
     pub heuristic: Heuristic,
     /// The overload threshold.
     pub threshold: Threshold,
-    /// Weights in place of capacity, and whose annotation says so.
+    /// Weights that replace capacity, and the object that sets them.
     pub zone_weights: Option<(Owner, Arc<ZoneWeights>)>,
 }
 
@@ -141,7 +143,7 @@ impl Asked {
     }
 }
 
-/// What asks for hints.
+/// The setting that opts a Service in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OptInSource {
     /// The annotation `service.kubernetes.io/topology-aware-hints`.
@@ -157,7 +159,7 @@ pub enum OptInSource {
 }
 
 impl OptInSource {
-    /// Its word, in JSON and for people.
+    /// The name used in JSON and messages.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -184,23 +186,23 @@ impl From<AnnotationKey> for OptInSource {
 enum OptIn {
     /// It asks for hints.
     Heuristic(OptInSource, Heuristic),
-    /// It opts out by name.
+    /// An explicit opt-out.
     Disabled {
-        /// Whether a `trafficDistribution` has Kubernetes write hints of its own, which then stay.
+        /// Whether Kubernetes writes its own hints for a `trafficDistribution`. These hints stay.
         kubernetes_hints: bool,
     },
-    /// It names the heuristic of another implementation.
+    /// The heuristic of another implementation.
     Other(Box<str>),
     /// `trafficDistribution: PreferSameZone` (or `PreferClose`), and neither an annotation nor a flag opts in: Kubernetes writes
     /// its own hints.
     LeftToKubernetes,
-    /// `trafficDistribution: PreferSameNode`, which is Kubernetes' alone.
+    /// `trafficDistribution: PreferSameNode`, which only Kubernetes handles.
     SameNode,
     /// It says nothing.
     Nothing,
 }
 
-/// Whose annotation can't be used, and why.
+/// An invalid annotation and the object that has it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Mistake {
     /// Whose it is.
@@ -209,19 +211,19 @@ struct Mistake {
     invalid: Invalid,
 }
 
-/// Whose annotations ask for something.
+/// The object that has an annotation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Owner {
-    /// The Service's own.
+    /// The Service itself.
     Service,
-    /// Those of its Namespace.
+    /// The Service's Namespace.
     Namespace,
 }
 
-/// Reads what a Service says, or its Namespace in its place, or the settings.
+/// Reads the opt-in from the Service, else from its Namespace, else from the settings.
 ///
-/// A `trafficDistribution` opts in only with `--traffic-distribution`, and then counts before the Namespace. Without that flag
-/// the Namespace's annotation counts before the field, and `--default-mode` never applies.
+/// A `trafficDistribution` opts in only with `--traffic-distribution`, and then overrides the Namespace. Without that
+/// flag, the Namespace annotation overrides the field. `--default-mode` never applies to a Service with the field.
 ///
 /// # Errors
 /// [`Mistake`] where the annotation that counts names a heuristic of zonewise's that there is none of.

@@ -1,4 +1,6 @@
-//! The ports of a Service's slices: kube-proxy merges endpoints for each port by itself.
+//! Groups the ports of a Service's slices. kube-proxy merges endpoints separately for each port.
+//!
+//! Ports are *even* if they all have the same endpoints. Slices without ports are ignored.
 
 use std::collections::BTreeMap;
 
@@ -14,21 +16,21 @@ const MOST_PORT_GROUPS: usize = 256;
 /// Ports with the same endpoints, and the slices that have them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PortGroup<'a> {
-    /// The ports, in order; at least one.
+    /// Sorted; never empty.
     pub ports: Vec<&'a PortKey>,
-    /// The places of these slices, in order.
+    /// The indexes of the slices with these ports, ascending.
     pub slices: Vec<usize>,
-    /// For each of them which of the port's numbers it has: 0 for the first slice's, 1 for the next other one.
+    /// An ID for the port number in each slice, assigned from 0 in order of appearance.
     numbers: Vec<usize>,
 }
 
 impl<'a> PortGroup<'a> {
-    /// The name of the first port, `""` where it has none.
+    /// The name of the first port; `""` if it is unnamed.
     pub fn name(&self) -> &'a str {
         &self.ports[0].name
     }
 
-    /// Which of the port's numbers a slice has: kube-proxy merges copies of an address that have the same.
+    /// The ID of the port number in `slice`. kube-proxy merges duplicates only if their port numbers match.
     pub fn number_in(&self, slice: usize) -> Option<usize> {
         let at = self.slices.binary_search(&slice).ok()?;
         Some(self.numbers[at])
@@ -41,8 +43,8 @@ impl<'a> PortGroup<'a> {
     }
 }
 
-/// Whether every port has the same endpoints: all slices that count have the same ports, and any two of them the same
-/// numbers for all or for none.
+/// Whether every port has the same endpoints. All slices must have the same ports, and any two slices must agree on all
+/// port numbers or on none.
 pub fn are_even(slices: &[&SliceRecord]) -> bool {
     if are_alike(slices) {
         return true;
@@ -78,7 +80,7 @@ fn counting<'s>(slices: &'s [&SliceRecord]) -> impl Iterator<Item = &'s SliceRec
     slices.filter(|slice| !slice.ports.is_empty())
 }
 
-/// The ports of all slices, one for each set of slices that have it; none where ports are even.
+/// Groups ports by the slices that have them. Returns no groups if ports are even.
 ///
 /// # Errors
 /// [`Reason::TooManyPorts`].
@@ -135,11 +137,11 @@ pub fn set_numbers(slices: &[&SliceRecord]) -> Vec<usize> {
     slices.iter().map(number).collect()
 }
 
-/// For each slice a number that tells it apart from those in which a port of the same name has another number; nothing
-/// where no port has two.
+/// Gives each slice a variant ID. Slices that map one port name to different numbers get different IDs. The result is
+/// empty if all slices have the same ports and numbers.
 ///
-/// Slices that share a port and its number have the same, since copies of an address in them are one endpoint behind that
-/// port, and so do all that are linked in this way: one address there is to have one hint.
+/// Slices that share a port and its number get the same ID, transitively. Their duplicates are one endpoint behind that
+/// port and need the same hint.
 pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
     if total(slices) > MOST_PORTS || are_alike(slices) {
         return Vec::new();
@@ -152,7 +154,7 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
         slices.iter().enumerate().flat_map(numbered).collect();
     ports.sort_unstable();
     let mut links = Links::new(&ports, slices.len());
-    // The order of what is linked is that of its ports, so that no order of slices shows through.
+    // Order linked slices by their ports, so that the result does not depend on slice order.
     let mut order = Vec::new();
     let mut linked: BTreeMap<usize, Vec<&PortKey>> = BTreeMap::new();
     for (port, _, place) in ports {
@@ -176,16 +178,16 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
         .collect()
 }
 
-/// Which slices are linked, directly or through others.
+/// A union-find structure over slice indexes.
 pub struct Links(Vec<usize>);
 
 impl Links {
-    /// None of so many slices is linked with another.
+    /// Starts with no links.
     pub fn none(slices: usize) -> Self {
         Self((0..slices).collect())
     }
 
-    /// Links slices, by their places, that share a port and its number. The ports are in order.
+    /// Links slices that share a port and its number. `ports` must be sorted.
     fn new(ports: &[(&PortKey, &i64, usize)], slices: usize) -> Self {
         let mut links = Self::none(slices);
         for same in ports.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {

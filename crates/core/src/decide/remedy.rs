@@ -1,4 +1,4 @@
-//! What would help a Service, each found by deciding on the Service as it would be then.
+//! Finds changes that would help a Service. Each change is verified by planning the changed Service.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,11 +13,11 @@ use crate::planner::keep::Quality;
 /// that depends on nothing else.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Remedy {
-    /// More ready endpoints: `more[ports][zone]`, by the numbers of the trial's sets of ports and of the zones.
+    /// More ready endpoints, as counts indexed by `[port set][zone]`.
     Endpoints(Vec<Vec<u32>>),
     /// Another threshold.
     Threshold(Threshold, Quality),
-    /// Heuristic Overlap.
+    /// A switch to the Overlap heuristic.
     Overlap(Quality),
 }
 
@@ -35,8 +35,9 @@ const MUCH_MORE: f64 = 0.1;
 
 const PERCENT: u32 = 10_000;
 
-/// What would give hints to a Service that opted in and gets none: the smallest change of each kind that was found. Nothing
-/// where it would get some from no hints, so that it only waits for other slices.
+/// Finds the smallest change of each kind that gives hints to an opted-in Service without hints.
+///
+/// Returns nothing if a fresh plan succeeds: the Service then only waits for its slices to be written.
 #[must_use]
 pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     let joined = trial.joined();
@@ -74,15 +75,15 @@ impl Remedy {
     }
 }
 
-/// What heuristic Overlap would come to.
+/// Suggests Overlap if it would give the Service hints.
 #[must_use]
 pub fn overlap(trial: &Trial<'_>) -> Option<Remedy> {
     let quality = trial.with_heuristic(Heuristic::Overlap).quality()?;
     Some(Remedy::Overlap(quality))
 }
 
-/// A slightly higher threshold that keeps much more traffic in its zone than hints that keep `in_zone` of it: the least one of
-/// whole percents.
+/// Finds the lowest threshold, at most 10 points higher, that raises the share `in_zone` by 10 points. Tries steps of
+/// 1%.
 #[must_use]
 pub fn higher_threshold(trial: &Trial<'_>, in_zone: f64) -> Option<Remedy> {
     let joined = trial.joined();
@@ -188,7 +189,7 @@ impl Search<'_> {
         None
     }
 
-    /// The least threshold that does: exactly where arithmetic tells it, else of whole percents.
+    /// Finds the lowest sufficient threshold: exactly if it can be calculated, otherwise in steps of 1%.
     fn threshold(&self) -> Option<Remedy> {
         let exact = match self.heuristic {
             Heuristic::Auto => self.least_of_auto().into_iter().collect(),
@@ -231,7 +232,8 @@ impl Search<'_> {
     }
 }
 
-/// The fewest of such a number, where each comes to the zone that then has the fewest for its weight.
+/// Finds the lowest count in `counts` that gives hints. Each new endpoint goes to the zone with the fewest for its
+/// weight.
 fn several_more(
     alone: &Trial<'_>,
     weights: &[u64],
@@ -255,17 +257,17 @@ fn gets_hints_with(alone: &Trial<'_>, more: &[u32]) -> bool {
     grown.quality().is_some()
 }
 
-/// A threshold and what the hints come to at it.
+/// The result of planning at one threshold.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct TradeOff {
-    /// The least threshold of whole percents at which that can be had.
+    /// The lowest threshold that gives this result, rounded up to a full percent.
     pub threshold: Threshold,
-    /// What the hints come to.
+    /// The resulting overload and in-zone share.
     pub quality: Quality,
 }
 
 impl TradeOff {
-    /// What hints that were planned at a threshold come to.
+    /// Derives the threshold from the actual overload, capped at `planned_at`.
     #[must_use]
     pub fn of(quality: Quality, planned_at: Threshold) -> Self {
         let least = Threshold::at_least(quality.worst_overload - ROUNDING);
@@ -276,7 +278,7 @@ impl TradeOff {
         Self { threshold, quality }
     }
 
-    /// Whether it keeps as much in its zone at a threshold that is no higher.
+    /// Whether `self` has at least the in-zone share of `other`, at the same or a lower threshold.
     #[must_use]
     pub fn beats(&self, other: &Self) -> bool {
         self.threshold <= other.threshold
@@ -288,8 +290,10 @@ impl TradeOff {
 const MOST_PLANS: u32 = 11;
 const MOST_TIME: Duration = Duration::from_millis(50);
 
-/// The highest share in zone at thresholds near this one, at which a Service has `current`: the lowest threshold first, and only
-/// points that no other beats. The search goes outward, twice as far each time, and then into the gaps while plans and time last.
+/// Finds the best in-zone share at thresholds near `threshold`, where the Service has `current`. Returns the
+/// Pareto-optimal points by ascending threshold.
+///
+/// The search doubles its distance at each step. It then fills the gaps until the budget runs out.
 #[must_use]
 pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) -> Vec<TradeOff> {
     let joined = trial.joined();
@@ -328,7 +332,7 @@ pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) ->
     points
 }
 
-/// The share in zone by threshold in percent, 0 without hints, as far as it is known. It grows with the threshold.
+/// The in-zone shares found so far, by threshold in percent; 0 means no hints. The share grows with the threshold.
 #[derive(Default)]
 struct Known(BTreeMap<u32, f64>);
 

@@ -1,4 +1,4 @@
-//! Which stored hints are removed although no plan says so: those that outlive an opt-in, and those that `zonewise strip` takes away.
+//! Rules for removing hints outside of planning: after an opt-in ends, and in `zonewise strip`.
 
 use super::decision::{Action, Decision};
 use super::policy::OptInSource;
@@ -6,7 +6,7 @@ use crate::cluster::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::slice::{EndpointRecord, HintSet, Manager, Place, SliceRecord};
 use crate::planner::reason::Reason;
 
-/// The decision that removes the hints of a slice which outlive an opt-in, given the decision to leave it.
+/// Converts an `Untouched` decision to `Strip` if the slice still has hints from an earlier opt-in.
 ///
 /// Where Kubernetes hints the Service, hints that it never writes go: it replaces them only when something else changes, and
 /// writes its own as soon as they are removed. Where nothing is asked for any more, hints go if the slice is `left_behind`: it had
@@ -37,7 +37,7 @@ fn is_hinted(endpoint: &EndpointRecord) -> bool {
     !endpoint.hints.zones().is_empty()
 }
 
-/// Kubernetes' EndpointSlice controller hints an endpoint for its own zone alone (k8s.io/endpointslice/trafficdist).
+/// The EndpointSlice controller hints an endpoint only for its own zone (k8s.io/endpointslice/trafficdist).
 fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
     let mut zones = endpoint.hints.zones().iter();
     zones.any(|zone| endpoint.place != Place::Zone(*zone))
@@ -46,11 +46,11 @@ fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
 /// What `zonewise strip` does with the hints of a slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strip {
-    /// It leaves them: nothing opts the Service in.
+    /// Leave them: the Service is not opted in.
     NotOurs,
-    /// It leaves them: Kubernetes itself would write them again.
+    /// Leave them: Kubernetes would write them again.
     Kubernetes,
-    /// It removes them.
+    /// Remove them.
     Remove,
 }
 

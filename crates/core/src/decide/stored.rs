@@ -1,6 +1,6 @@
-//! The hints that are stored for the endpoints of a slice that is about to be written.
+//! Finds the stored hints of the endpoints in a request.
 //!
-//! What is sent does not say which hints an endpoint has: the EndpointSlice controller leaves them out of its updates.
+//! The request does not carry them: the EndpointSlice controller omits hints from its updates.
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -13,13 +13,13 @@ use crate::cluster::wire::{Endpoint, EndpointSlice};
 /// The stored hints of each endpoint of a sent slice.
 #[derive(Debug, Clone)]
 pub enum StoredHints {
-    /// The slice is stored as it is sent.
+    /// The sent slice is the stored slice.
     AsSent,
-    /// In the order in which the endpoints are sent; nothing for one that is new.
+    /// In the order of the sent endpoints; `None` for a new endpoint.
     Of(Vec<Option<StoredHint>>),
 }
 
-/// What is stored for an endpoint.
+/// The stored hint of one endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredHint {
     /// The index of the endpoint in the stored slice.
@@ -33,7 +33,7 @@ pub struct StoredHint {
 const LONGEST_NAME: usize = 253;
 
 impl StoredHints {
-    /// Matches endpoints by address and uid of what is behind them: another pod on the same address is another endpoint.
+    /// Matches endpoints by address and `targetRef.uid`: a new pod that reuses an address is a new endpoint.
     pub fn of<T: WireText>(sent: &EndpointSlice<T>, stored: Option<&EndpointSlice<T>>) -> Self {
         let stored = stored.map_or(&[][..], |stored| stored.endpoints.items());
         let identities: OnceCell<HashMap<(&str, &str), usize>> = OnceCell::new();

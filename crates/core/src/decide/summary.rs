@@ -1,4 +1,4 @@
-//! What the hints of a Service come to, in one sentence for each group of ports that have the same endpoints.
+//! Summarizes the hints of a Service, in one sentence for each group of ports with the same endpoints.
 
 use super::traffic::{PortTraffic, by_port};
 use super::{Decision, Snapshot};
@@ -63,7 +63,7 @@ fn zones_served(port: &PortTraffic) -> String {
     }
 }
 
-/// The load of the busiest endpoint, in words.
+/// Describes the load of the busiest endpoint.
 #[must_use]
 pub fn load(overload: f64) -> String {
     if overload < 0.005 {
@@ -75,7 +75,7 @@ pub fn load(overload: f64) -> String {
     )
 }
 
-/// Ports in words: `port http` or `ports a, b`.
+/// Formats ports as `port http` or `ports a, b`.
 #[must_use]
 pub fn behind(ports: &[String]) -> String {
     let shown = |port: &String| {

@@ -1,4 +1,4 @@
-//! Where traffic goes by the hints that slices have: behind each port by itself, as kube-proxy spreads it.
+//! Computes how kube-proxy distributes the traffic of each port under the slices' hints.
 
 use super::Snapshot;
 use super::endpoint_set::{Backend, EndpointSet, Stand};
@@ -13,15 +13,15 @@ use crate::planner::kube_proxy::{RoutedEndpoint, Traffic};
 pub struct PortTraffic {
     /// The ports' names, `""` for one without, and `/UDP` or `/SCTP` behind the name of one that is not TCP.
     pub ports: Vec<String>,
-    /// The ready endpoints that kube-proxy has behind each of them.
+    /// The ready endpoints behind each port.
     pub endpoints: Vec<RoutedEndpoint>,
-    /// Where the traffic goes.
+    /// The resulting load and in-zone share.
     pub traffic: Traffic,
 }
 
-/// The traffic of slices that form one endpoint set, for zones of these weights: one entry where all ports have the same
-/// endpoints. `zones_of_node_hints` gives the zones of the Nodes that an endpoint is hinted for, by the place of its slice
-/// and its own.
+/// Computes the traffic of sibling slices for each port group. Returns one entry if all ports have the same endpoints.
+///
+/// `zones_of_node_hints` maps a slice index and an endpoint index to the zones of the endpoint's hinted Nodes.
 pub fn by_port(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
@@ -54,7 +54,7 @@ pub fn by_port(
             endpoints,
         }
     };
-    // With too many sets of ports there are no hints, and no load to tell apart.
+    // A Service with too many port groups has no hints, so one entry is enough.
     let groups = ports::uneven(slices).unwrap_or_default();
     if groups.is_empty() {
         let mut counting = slices.iter().filter(|slice| !slice.ports.is_empty());
@@ -76,8 +76,9 @@ pub fn label(port: &PortKey) -> String {
     }
 }
 
-/// The highest overload and the least share in zone of all ports with a ready endpoint; nothing where none has one, or where
-/// traffic stays on nodes, whose loads are not known.
+/// The highest overload and the lowest in-zone share among the ports with ready endpoints.
+///
+/// Returns `None` if no endpoint is ready, or if node hints apply: the traffic of single nodes is unknown.
 pub fn quality(ports: &[PortTraffic]) -> Option<Quality> {
     let used = ports.iter().filter(|port| !port.endpoints.is_empty());
     let qualities = used.map(|port| {

@@ -1,4 +1,4 @@
-//! What a change of a Service would come to: its slices, decided on in turn until they rest.
+//! Predicts the effect of a change to a Service by deciding its slices repeatedly until they converge.
 
 use std::collections::HashMap;
 use std::net::Ipv6Addr;
@@ -21,7 +21,7 @@ use crate::settings::Settings;
 /// Slices rest after two rounds, and after four with Overlap.
 const MOST_ROUNDS: u32 = 6;
 
-/// A Service and its slices of one address type, as they are or with changes.
+/// A hypothetical version of a Service and its slices of one address type.
 #[derive(Debug, Clone)]
 pub struct Trial<'a> {
     snapshot: &'a Snapshot<'a>,
@@ -37,8 +37,8 @@ pub struct Trial<'a> {
 }
 
 impl<'a> Trial<'a> {
-    /// The Service `name` (`namespace/name`) and these slices, all of one address type, as they are; nothing where the Service
-    /// is not known.
+    /// Starts from the Service `name` (`namespace/name`) and `slices` of one address type. `None` if the Service is
+    /// unknown.
     pub fn new(
         snapshot: &'a Snapshot<'a>,
         name: &'a str,
@@ -65,8 +65,8 @@ impl<'a> Trial<'a> {
         Some(trial)
     }
 
-    /// The same without hints, in one slice for each set of ports: what is decided hardly depends on which of them has an
-    /// endpoint, and this takes less time.
+    /// Merges the slices of each port set and drops their hints. This is faster to plan and rarely changes the
+    /// decision.
     #[must_use]
     pub fn joined(&self) -> Self {
         let join = |ports: usize| {
@@ -86,7 +86,7 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// The same with the slices of one set of ports alone.
+    /// Keeps only the slices of one port set.
     #[must_use]
     pub fn only(&self, ports: usize) -> Self {
         Self {
@@ -113,7 +113,7 @@ impl<'a> Trial<'a> {
         asked.zones(self.snapshot.capacity()).weights.into_owned()
     }
 
-    /// The same with the annotation `zonewise.dev/overload-threshold`.
+    /// Sets the annotation `zonewise.dev/overload-threshold`.
     #[must_use]
     pub fn with_threshold(&self, threshold: Threshold) -> Self {
         let mut changed = self.clone();
@@ -121,7 +121,7 @@ impl<'a> Trial<'a> {
         changed
     }
 
-    /// The same with the annotation `service.kubernetes.io/topology-mode`.
+    /// Sets the annotation `service.kubernetes.io/topology-mode`.
     #[must_use]
     pub fn with_heuristic(&self, heuristic: Heuristic) -> Self {
         let mut changed = self.clone();
@@ -130,7 +130,7 @@ impl<'a> Trial<'a> {
         changed
     }
 
-    /// The same with more ready endpoints: `more[ports][zone]`, by the numbers of sets of ports and of zones.
+    /// Adds ready endpoints. `more` holds counts indexed by `[port set][zone]`.
     #[must_use]
     pub fn with_endpoints(&self, more: &[Vec<u32>]) -> Self {
         let mut changed = self.clone();
@@ -145,7 +145,7 @@ impl<'a> Trial<'a> {
     }
 
     fn add(&mut self, slice: usize, zone: u16) {
-        // Of a block that no cluster uses: RFC 3849.
+        // No cluster uses the documentation prefix (RFC 3849).
         let address = Ipv6Addr::from_bits((0x2001_0db8 << 96) | u128::from(self.added));
         self.added += 1;
         let new = EndpointRecord {
@@ -178,7 +178,7 @@ impl<'a> Trial<'a> {
         })
     }
 
-    /// Ready endpoints of the only slice.
+    /// The number of ready endpoints; `None` unless the trial has exactly one slice.
     #[must_use]
     pub fn ready(&self) -> Option<u32> {
         let [slice] = self.slices.as_slice() else {
@@ -200,7 +200,7 @@ impl<'a> Trial<'a> {
         ready
     }
 
-    /// What its hints come to, over the least of its ports; nothing unless every slice gets some.
+    /// The quality of the converged hints on the worst port; `None` unless every slice gets hints.
     pub fn quality(&self) -> Option<Quality> {
         let snapshot = self.snapshot.with_service(self.service.clone());
         let mut slices: Vec<Arc<SliceRecord>> = self.slices.iter().cloned().map(Arc::new).collect();
@@ -239,7 +239,7 @@ fn have_same_ports(one: &SliceRecord, other: &SliceRecord) -> bool {
     (&one.ports, &one.port_numbers) == (&other.ports, &other.port_numbers)
 }
 
-/// Each address once: as kube-proxy has it, which prefers one that does not terminate.
+/// Drops hints and duplicates. Like kube-proxy, it prefers a non-terminating duplicate.
 fn without_duplicates(endpoints: &[EndpointRecord]) -> Box<[EndpointRecord]> {
     let bare = |endpoint: &EndpointRecord| EndpointRecord {
         hints: HintSet::Empty,

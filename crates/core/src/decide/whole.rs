@@ -1,4 +1,4 @@
-//! What is decided for a whole Service, as far as one decision can tell.
+//! Makes one decision for all slices of a Service.
 
 use super::ports;
 use super::stored::StoredHints;
@@ -11,7 +11,7 @@ use crate::settings::Settings;
 pub struct Whole {
     /// As if one slice had them all.
     pub decision: Decision,
-    /// How many are ready.
+    /// The number of ready endpoints.
     pub ready: usize,
 }
 
@@ -42,7 +42,7 @@ pub fn decide_whole(snapshot: &Snapshot<'_>, service: &str, settings: &Settings)
     types.into_iter().filter_map(of_type).collect()
 }
 
-/// One slice with the endpoints of all, which have the same ports.
+/// Merges slices with the same ports into one.
 pub(super) fn joined(address_type: AddressType, slices: &[&SliceRecord]) -> SliceRecord {
     let endpoints = slices.iter().flat_map(|slice| slice.endpoints.iter());
     SliceRecord {

@@ -1,4 +1,4 @@
-//! Whether a heuristic hints a set in which some endpoints have no known zone, and why they have none.
+//! Detects ready endpoints with an unknown zone and finds the cause.
 
 use super::Snapshot;
 use super::endpoint_set::{EndpointSet, Member, Stand};
@@ -9,8 +9,7 @@ use crate::planner::reason::Reason;
 use crate::planner::zoneless::{Cause, Zoneless};
 use crate::words::NAMED;
 
-/// Refuses ready endpoints of no known zone: each of them with Auto and PreferZone, as Kubernetes does, and all of them with
-/// Overlap, which hints the others beside them.
+/// Auto and PreferZone fail if any ready endpoint lacks a zone, as Kubernetes does. Overlap fails only if all lack one.
 ///
 /// # Errors
 /// [`Reason::NoZoneSpecified`] or [`Reason::NoBetterThanNone`].

@@ -1,4 +1,4 @@
-//! The zones as plans for one Service see them.
+//! The zones and their weights for one Service.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -7,16 +7,16 @@ use crate::cluster::key::Key;
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::zone_weights::ZoneWeights;
 
-/// Zones with counted capacity by their numbers, each with the weight that counts for one Service.
+/// The zones with capacity, indexed by zone number and weighted for one Service.
 #[derive(Debug)]
 pub struct Zones<'a> {
     capacity: &'a MeasuredCapacity,
-    /// In zone order: capacity, or what a person says in its place; 0 for a zone that has no part of the traffic.
+    /// Each zone's capacity, or its weight in `zonewise.dev/zone-weights`; 0 for a zone without traffic.
     pub weights: Cow<'a, [u64]>,
 }
 
 impl<'a> Zones<'a> {
-    /// Those of a capacity, with other weights where there are any.
+    /// Weights the zones by `zone_weights` if given, otherwise by capacity.
     pub fn of(capacity: &'a MeasuredCapacity, zone_weights: Option<&ZoneWeights>) -> Self {
         let weights = zone_weights.map_or(Cow::Borrowed(&*capacity.weights), |weights| {
             let zones = capacity.capacity.zones.iter();
@@ -31,18 +31,18 @@ impl<'a> Zones<'a> {
         number.filter(|zone| self.has_weight(*zone))
     }
 
-    /// Whether a zone has a part of the traffic.
+    /// Whether the zone has a share of the traffic.
     pub fn has_weight(&self, zone: u16) -> bool {
         self.weights[usize::from(zone)] > 0
     }
 
-    /// The first zone that has a part of the traffic.
+    /// The first zone with a share of the traffic, or 0 if there is none.
     pub fn first_with_weight(&self) -> u16 {
         let first = self.weights.iter().position(|weight| *weight > 0);
         first.and_then(|zone| zone.try_into().ok()).unwrap_or(0)
     }
 
-    /// The name of a zone.
+    /// Maps a zone number to its name.
     pub fn name(&self, zone: usize) -> Arc<str> {
         self.capacity.capacity.zones[zone].name.clone()
     }

@@ -26,7 +26,7 @@ impl Threshold {
         millionths: 200_000,
     };
 
-    /// A threshold of so many millionths of the average load.
+    /// Takes millionths of the average load.
     pub const fn from_millionths(millionths: u32) -> Self {
         Self { millionths }
     }
@@ -50,13 +50,13 @@ impl Threshold {
         })
     }
 
-    /// Reads a decimal between 0 and 10 of at most six digits behind the point, such as `0.35`.
+    /// Parses a decimal from 0 to 10 with up to six decimal places, such as `0.35`.
     pub fn parse(text: &str) -> Option<Self> {
         let millionths = u32::try_from(decimal::millionths(text, MOST)?).ok()?;
         Some(Self { millionths })
     }
 
-    /// As a fraction of the average load, for people and JSON.
+    /// As a fraction of the average load, for display and JSON.
     pub fn as_fraction(self) -> f64 {
         f64::from(self.millionths) / f64::from(MILLION)
     }
@@ -71,42 +71,40 @@ pub(super) const MILLION: u32 = 1_000_000;
 /// The highest threshold that can be set.
 const MOST: u32 = 10;
 
-/// What each zone of one Service needs: its share of `endpoints`, and the least that keeps it under the ceiling.
-///
-/// A number of endpoints that Auto has no plan for.
+/// Auto has no plan for this number of endpoints.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shortfall {
     /// Ready endpoints.
     pub endpoints: u32,
-    /// The weights of the zones' shares.
+    /// The zones' weights.
     pub weights: Box<[u64]>,
-    /// The overload threshold that the minima follow from.
+    /// The threshold that determines the minima.
     pub threshold: Threshold,
-    /// What is short.
+    /// The requirement that failed.
     pub kind: ShortfallKind,
     /// Which ports have these endpoints.
     pub behind: Behind,
 }
 
-/// The ports that have some endpoints.
+/// The ports that a shortfall applies to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Behind {
     /// All of the Service's.
     #[default]
     EveryPort,
-    /// This one, `""` where it has no name; others have other endpoints.
+    /// One port, whose endpoints differ from the other ports'. The name is empty for an unnamed port.
     Port(Box<str>),
-    /// Different ones each of which has some of the endpoints.
+    /// Several ports, each with some of the endpoints.
     SomePort,
 }
 
-/// What is short.
+/// Why the endpoints are too few.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantNames)]
 pub enum ShortfallKind {
     /// There are fewer ready endpoints than zones.
     #[strum(serialize = "InsufficientNumberOfEndpoints")]
     Endpoints,
-    /// The zones' minima add up to `needed`, which is more than there is.
+    /// The sum of the zones' minima exceeds the number of ready endpoints.
     #[strum(serialize = "MinAllocationExceedsOverloadThreshold")]
     Minima {
         /// The sum of the minima.
@@ -114,9 +112,10 @@ pub enum ShortfallKind {
     },
 }
 
-/// Shares are `weights[zone] / total`; both stay integers, so that nothing is lost to rounding. Products stay below
-/// 2^127 for totals up to 10^18 (a million nodes of the largest size that counts), 10^9 endpoints and thresholds up
-/// to 10.
+/// Each zone's target and minimum number of endpoints, for one Service.
+///
+/// Shares are `weights[zone] / total`; both stay integers to avoid rounding. Products stay below 2^127 for totals up to
+/// 10^18 (a million nodes at the CPU cap), 10^9 endpoints and thresholds up to 10.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Needs {
     weights: Box<[u64]>,
@@ -128,13 +127,13 @@ pub struct Needs {
 }
 
 impl Needs {
-    /// What zones of these weights need of `endpoints` ready endpoints under `threshold`.
+    /// Computes the targets and minima for `endpoints` ready endpoints.
     ///
     /// # Errors
     /// [`Shortfall`] when the minima can't be had: fewer endpoints than zones, or more minima than endpoints.
     ///
     /// # Panics
-    /// When no weight is above zero: there is no share without capacity.
+    /// If all weights are zero.
     pub fn new(weights: &[u64], endpoints: u32, threshold: Threshold) -> Result<Self, Shortfall> {
         let total: u64 = weights.iter().sum();
         assert!(total > 0, "shares need capacity");
@@ -175,22 +174,22 @@ impl Needs {
         self.weights.len()
     }
 
-    /// The least number of hints for each zone, in zone order.
+    /// The minimum number of hints, by zone.
     pub fn minimum(&self) -> &[u32] {
         &self.minimum
     }
 
-    /// Endpoints that the needs are for.
+    /// The number of ready endpoints.
     pub fn endpoints(&self) -> u32 {
         self.endpoints
     }
 
-    /// A zone's part of all capacity, as a fraction.
+    /// A zone's share of the total weight, from 0 to 1.
     pub fn share(&self, zone: usize) -> f64 {
         super::counts::ratio(self.weights[zone], self.total)
     }
 
-    /// The total that fractions of endpoints are counted in: one endpoint is `unit()` parts.
+    /// The fixed-point scale of targets and surpluses: one endpoint equals `unit()`.
     pub(super) fn unit(&self) -> i128 {
         i128::from(self.total)
     }
@@ -201,13 +200,13 @@ impl Needs {
         i128::from(hinted) * self.unit() - self.targets[zone]
     }
 
-    /// The zone that is furthest below its target, the first of several.
+    /// The zone that is furthest below its target. The first zone wins a tie.
     pub(super) fn furthest_below(&self, hinted: &[u32]) -> usize {
         let below = (0..self.zones()).map(|zone| (zone, -self.surplus(zone, hinted[zone])));
         most(below).map_or(0, |(zone, _)| zone)
     }
 
-    /// The zone that misses the most of its minimum, the first of several; nothing where every zone has its own.
+    /// The zone that is furthest below its minimum, if any. The first zone wins a tie.
     pub(super) fn furthest_below_minimum(&self, hinted: &[u32]) -> Option<usize> {
         let zones = self.minimum.iter().zip(hinted).enumerate();
         let missing =
@@ -243,11 +242,10 @@ fn small_minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) 
     Some(numerator.div_ceil(total.checked_mul(ceiling)?))
 }
 
-/// The fewest endpoints beyond `endpoints` with which Auto has a plan, found by trying up to a thousand; `None` also where no
-/// zone has weight.
+/// The fewest additional endpoints that give Auto a plan. `None` if 1,000 are not enough or no zone has weight.
 ///
-/// Messages of the webhook name this number: it takes microseconds. `decide::remedy` also finds in which zones they must be, by
-/// deciding on them, and starts at this number.
+/// This takes microseconds, so webhook messages can include it. `decide::remedy` starts at this number and also finds
+/// the zones for the new endpoints.
 #[must_use]
 pub fn fewest_more(weights: &[u64], endpoints: u32, threshold: Threshold) -> Option<u32> {
     const REACH: u32 = 1000;
@@ -258,17 +256,16 @@ pub fn fewest_more(weights: &[u64], endpoints: u32, threshold: Threshold) -> Opt
     (1..=REACH).find(|more| with(*more).is_ok())
 }
 
-/// The least threshold at which Auto has a plan, rounded up to a millionth; `None` when no threshold helps because
-/// there are fewer endpoints than zones.
+/// The lowest threshold that gives Auto a plan, rounded up to a millionth; `None` with fewer endpoints than zones.
 ///
-/// The counts that load the busiest zone least are found by giving each next endpoint to the busiest zone.
+/// It minimizes the highest load by giving each endpoint to the zone that is busiest at that point.
 pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
     let total: u64 = weights.iter().sum();
     let loaded: Vec<u64> = weights.iter().copied().filter(|&w| w > 0).collect();
     if loaded.is_empty() || loaded.len() > endpoints as usize {
         return None;
     }
-    // Beside the one that each zone has.
+    // Endpoints in addition to each zone's first.
     let mut more = vec![0_u32; loaded.len()];
     for _ in loaded.len()..endpoints as usize {
         let busiest = most_short(&loaded, &more);

@@ -1,22 +1,21 @@
-//! Heuristic Auto, in counts: every endpoint for its own zone, then as few as needed for others.
+//! The Auto heuristic, on endpoint counts: each endpoint starts in its own zone, then as few as possible move.
 //!
-//! The redistribution is that of Kubernetes' topology cache (k8s.io/endpointslice/topologycache), with its ties, which
-//! there follow map order, decided by zone name. Two steps are ours: endpoints from zones without capacity are given
-//! away first, and a repair at the end brings every zone to its minimum, which Kubernetes does not.
+//! The redistribution follows Kubernetes' topology cache (k8s.io/endpointslice/topologycache), but breaks ties by zone
+//! name instead of map order. zonewise adds two steps: it first distributes the endpoints of zones without capacity,
+//! and a final repair brings every zone to its minimum.
 
 use super::allocation::{Needs, most};
 
-/// Where an endpoint stands.
+/// Where an endpoint runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Origin {
-    /// In a zone with capacity, by its number.
+    /// In the zone with this index, which has capacity.
     Zone(u16),
     /// In a zone that has no counted capacity: no hint may name it.
     Homeless,
 }
 
-/// How many endpoints are to serve each zone, given `own` ready endpoints in each zone and `homeless` ones elsewhere,
-/// beside `fixed` ones for each zone whose hints can't be changed and do not count in the answer.
+/// Returns how many free endpoints should serve each zone, so that every zone has at least its minimum.
 ///
 /// `needs` must be for all of these endpoints. Every zone ends with at least its minimum; nothing where the fixed ones
 /// do not allow that, which can't be when there are none.
@@ -77,7 +76,8 @@ impl Allocation<'_> {
         }
     }
 
-    /// Until every zone has its minimum, the zone with the most above its own target gives one. Whether all got there.
+    /// Moves endpoints from the zone with the largest surplus until every zone has its minimum. Returns false on
+    /// failure.
     fn repair(&mut self) -> bool {
         while let Some(receiver) = self.needs.furthest_below_minimum(&self.hinted) {
             let minimum = self.needs.minimum();
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn fixed_hints_stay_and_the_rest_goes_around_them() {
-        // Siblings hold 4 for the first zone; the 5 free ones must bring the others to their minimum of 3.
+        // Siblings fix 4 hints. The 5 free endpoints must bring every zone to its minimum of 3.
         assert_eq!(
             counts_beside(&[1, 1, 1], &[2, 2, 1], 0, &[3, 1, 0]),
             Some(vec![3, 3, 3])

@@ -1,4 +1,4 @@
-//! Each zone's share of CPU over the nodes of the cluster, and which nodes keep it from being known.
+//! Computes each zone's capacity from the nodes, and lists the nodes that lack a zone or CPU.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,14 +10,14 @@ use super::quantity::Millicores;
 /// The label that kube-proxy reads a node's zone from (k8s.io/api/core/v1 `LabelTopologyZone`).
 pub const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 
-/// What a node says of its CPU.
+/// A node's allocatable CPU.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cpu {
-    /// No allocatable CPU is stated.
+    /// The field is absent.
     Missing,
-    /// A text that apimachinery refuses as a quantity.
+    /// The value is not a valid quantity.
     Unreadable(Box<str>),
-    /// That many millicores, possibly zero.
+    /// A valid quantity, possibly zero.
     Millicores(Millicores),
 }
 
@@ -28,10 +28,10 @@ impl Cpu {
     }
 }
 
-/// A node, as far as capacity is concerned.
+/// The fields of a Node that affect capacity.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CapacityNode {
-    /// Its name.
+    /// `metadata.name`.
     pub name: Box<str>,
     /// The value of [`ZONE_LABEL`], where it is not empty.
     pub zone: Option<Arc<str>>,
@@ -46,32 +46,33 @@ pub struct CapacityNode {
 }
 
 impl CapacityNode {
-    /// Whether it has all that a counted node needs.
+    /// Whether the node has a zone and, if `measure` needs it, CPU.
     pub fn has_capacity(&self, measure: Measure) -> bool {
         self.zone.is_some() && (measure == Measure::Nodes || self.cpu.counts())
     }
 }
 
-/// What zones are measured by.
+/// The unit of a zone's capacity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Measure {
-    /// The allocatable CPU of their nodes.
+    /// Allocatable CPU.
     #[default]
     Cpu,
-    /// The number of their nodes.
+    /// The number of nodes.
     Nodes,
 }
 
 /// How capacity is measured.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CapacityRules {
-    /// What zones are measured by.
+    /// CPU or nodes.
     pub measure: Measure,
-    /// The part of the counted nodes that may lack zone or CPU, in millionths: hints then go on without them.
+    /// The fraction of counted nodes that may lack a zone or CPU, in millionths. Up to this limit, hints ignore such
+    /// nodes.
     pub tolerance: u32,
 }
 
-/// Something that a counted node needs and does not have.
+/// What a counted node lacks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Missing {
     /// The label [`ZONE_LABEL`], or a value for it.
@@ -80,7 +81,7 @@ pub enum Missing {
     Cpu,
     /// Allocatable CPU above zero.
     CpuAboveZero,
-    /// Allocatable CPU that parses; with the text that does not.
+    /// A valid CPU quantity. Holds the invalid text.
     ReadableCpu(Box<str>),
 }
 
@@ -97,7 +98,7 @@ impl Missing {
 /// A counted node without zone or CPU.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InsufficientNode {
-    /// Its name.
+    /// `metadata.name`.
     pub name: Box<str>,
     /// What it lacks; never empty.
     pub missing: Vec<Missing>,
@@ -108,7 +109,7 @@ pub struct InsufficientNode {
 pub enum Ignored {
     /// It has a control plane's label.
     ControlPlane,
-    /// It has not the labels that nodes need to count.
+    /// It does not match `--capacity-node-selector`.
     NotSelected,
     /// Its `Ready` condition is not `True`.
     NotReady,
@@ -142,12 +143,12 @@ pub struct Zone {
     pub nodes: u32,
 }
 
-/// What the nodes say of the zones.
+/// The capacity of all zones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Capacity {
-    /// Zones with capacity, in the order of their names; a zone's number everywhere else is its place here.
+    /// Zones with capacity, sorted by name. All zone indices refer to this list.
     pub zones: Vec<Zone>,
-    /// Counted nodes without zone or CPU, in the order of their names.
+    /// Counted nodes without zone or CPU, sorted by name.
     pub insufficient: Vec<InsufficientNode>,
     /// Nodes that do not count, in the order of their names.
     pub ignored: Vec<(Box<str>, Ignored)>,
@@ -156,7 +157,7 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    /// Sums up `nodes`, in whatever order they come.
+    /// Sums `nodes` by zone. Their order does not matter.
     pub fn measure<'a>(
         nodes: impl IntoIterator<Item = &'a CapacityNode>,
         rules: CapacityRules,
@@ -202,7 +203,7 @@ impl Capacity {
         capacity
     }
 
-    /// The weight of each zone's share, in zone order: its millicores, or its nodes.
+    /// Each zone's weight: its millicores or its number of nodes.
     pub fn weights(&self) -> Vec<u64> {
         let weight = |zone: &Zone| match self.rules.measure {
             Measure::Cpu => zone.cpu.0,
@@ -211,7 +212,7 @@ impl Capacity {
         self.zones.iter().map(weight).collect()
     }
 
-    /// The share of a zone, between 0 and 1, for people, JSON and metrics; decisions use the exact weights.
+    /// A zone's share, from 0 to 1, for display, JSON and metrics. Decisions use the exact weights.
     pub fn share(&self, zone: usize) -> f64 {
         let weights = self.weights();
         super::counts::ratio(weights[zone], weights.iter().sum())
@@ -222,7 +223,7 @@ impl Capacity {
         self.zones.iter().map(|zone| u64::from(zone.nodes)).sum()
     }
 
-    /// Counted nodes without zone or CPU, where there are more of them than are tolerated.
+    /// The counted nodes without zone or CPU; empty if their number is within the tolerance.
     pub fn culprits(&self) -> &[InsufficientNode] {
         let insufficient = self.insufficient.len() as u64;
         let counted = insufficient + self.sufficient_nodes();
@@ -234,14 +235,14 @@ impl Capacity {
     }
 }
 
-/// What a node is to capacity.
+/// How a node contributes to capacity.
 pub(crate) enum Assessment<'a> {
     Counts { zone: &'a Arc<str>, cpu: Millicores },
     Ignored(Ignored),
     Insufficient(Vec<Missing>),
 }
 
-/// Assesses a node, taken for Ready or not.
+/// `ready` overrides the node's own readiness.
 pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Assessment<'_> {
     if let Some(because) = node.excluded {
         return Assessment::Ignored(because);
@@ -267,7 +268,7 @@ pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Asse
     }
 }
 
-/// Number of nodes that do not count for being NotReady.
+/// The number of nodes that are ignored because they are NotReady.
 pub fn not_ready(capacity: &Capacity) -> u64 {
     let not_ready = |(_, because): &&(Box<str>, Ignored)| *because == Ignored::NotReady;
     capacity.ignored.iter().filter(not_ready).count() as u64

@@ -1,9 +1,9 @@
-//! The most that an endpoint may carry, to the last digit.
+//! Checks an endpoint's load against the ceiling, exactly.
 
 use super::allocation::{MILLION, Threshold};
 use super::counts::ROUNDING;
 
-/// The ceiling of a Service's endpoints: the average load and the threshold on top.
+/// The load limit for a Service's endpoints: `1 + threshold` times the average.
 ///
 /// What an endpoint carries is the sum of `weight / total · endpoints / served by` over the zones that it serves. Floats
 /// decide unless they are so near to the ceiling that rounding could; then [`sum_is_at_most`] does.
@@ -15,7 +15,7 @@ pub(super) struct Ceiling {
 }
 
 impl Ceiling {
-    /// Of so many endpoints that share the traffic of zones which weigh `total`.
+    /// `total` is the sum of the zones' weights.
     pub(super) fn new(total: u64, endpoints: u32, threshold: Threshold) -> Self {
         Self {
             total,
@@ -29,7 +29,7 @@ impl Ceiling {
         1.0 + self.threshold.as_fraction()
     }
 
-    /// What each of `served_by` endpoints gets of a zone of that weight, where 1 is the average.
+    /// The load that a zone of `weight` puts on each of its `served_by` endpoints; 1 is the average load.
     #[expect(clippy::cast_precision_loss)]
     pub(super) fn part(&self, weight: u64, served_by: u32) -> f64 {
         if weight == 0 {
@@ -38,8 +38,8 @@ impl Ceiling {
         weight as f64 * f64::from(self.endpoints) / (self.total as f64 * f64::from(served_by))
     }
 
-    /// Whether an endpoint may carry `load`, which is roughly what comes of the `zones` that it serves: the weight of
-    /// each, and how many endpoints serve it.
+    /// Whether an endpoint stays under the ceiling. `load` is its approximate load. `zones` yields `(weight,
+    /// served_by)` for each zone that it serves.
     pub(super) fn allows(&self, load: f64, zones: impl Iterator<Item = (u64, u32)>) -> bool {
         let most = self.most();
         if (load - most).abs() > ROUNDING * most {
@@ -51,11 +51,11 @@ impl Ceiling {
     }
 }
 
-/// Whether fractions, each a numerator below 2^120 and a denominator, sum up to at most `limit`.
+/// Whether the sum of `(numerator, denominator)` fractions is at most `limit`. Numerators must be below 2^120.
 ///
-/// A long division, 64 binary digits at a time: what is left of the limit is either clearly more or clearly less than
-/// what is left of the fractions, or they are equal. A sum of `n` fractions with 32-bit denominators is a whole number or
-/// at least `2^(-32 n)` away from one, so that `n / 2 + 1` digits tell equality from a near miss.
+/// This is long division in base 2^64. It stops once the rest of the limit is clearly above or below the sum of the
+/// remainders. A sum of `n` fractions with 32-bit denominators is an integer or at least `2^(-32 n)` away from one, so
+/// `n / 2 + 1` digits distinguish equality from a near miss.
 fn sum_is_at_most(fractions: impl Iterator<Item = (u128, u32)>, limit: u128) -> bool {
     let mut left = signed(limit);
     let mut rests: Vec<(u128, u128)> = Vec::new();
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn a_near_miss_by_the_largest_denominators_is_seen() {
-        // 1/p - 1/q for neighbours near 2^32 is about 2^-64; beside whole numbers near 2^119 no float sees it.
+        // For adjacent p and q near 2^32, 1/p - 1/q is about 2^-64. Floats lose that next to integers near 2^119.
         let (p, q) = (u32::MAX, u32::MAX - 1);
         let below = |denominator: u32| u128::from(denominator) - 1;
         let whole = 1 << 86;

@@ -1,4 +1,4 @@
-//! Counts by zone, and fractions for people.
+//! Helpers for per-zone counts and ratios.
 
 /// How many endpoints are hinted for each zone.
 pub fn count(hints: impl IntoIterator<Item = u16>, zones: usize) -> Vec<u32> {
@@ -9,10 +9,10 @@ pub fn count(hints: impl IntoIterator<Item = u16>, zones: usize) -> Vec<u32> {
     counts
 }
 
-/// Sums of fractions that are equal may differ by so much.
+/// The tolerance for comparing sums of floats.
 pub const ROUNDING: f64 = 1e-9;
 
-/// A fraction for people; 0 of nothing.
+/// `part / total` as a float; 0 if `total` is 0.
 #[expect(clippy::cast_precision_loss)]
 pub fn ratio(part: u64, whole: u64) -> f64 {
     if whole == 0 {

@@ -1,4 +1,4 @@
-//! Decimals that people write, held as whole millionths so that nothing is lost to rounding.
+//! Parses decimals into integer millionths, which avoids rounding.
 
 /// A decimal of digits and at most one point, with at most six digits behind it, in millionths; nothing for other texts and
 /// for more than `most` (whole units).

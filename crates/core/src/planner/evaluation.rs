@@ -1,5 +1,5 @@
-//! What hints do to traffic, as kube-proxy follows them: the load of each endpoint, the part that stays in its zone, and whether the
-//! guarantee holds. All figures and all checks come from here.
+//! The effect of hints when kube-proxy follows them: each endpoint's load, the in-zone share, and whether the guarantee
+//! holds. All reported figures and all checks use this module.
 
 use super::allocation::{Needs, Threshold, minimum};
 use super::auto::Origin;
@@ -9,20 +9,21 @@ use super::heuristic::Heuristic;
 use super::keep::Quality;
 use super::zone_set::ZoneSet;
 
-/// The hints of all endpoints of a Service behind one port.
+/// Evaluates the hints of all endpoints behind one port of a Service.
 ///
-/// Every endpoint counts as hinted, one with an empty set for zones without counted capacity: where one has no hint at all,
-/// kube-proxy follows none, which is as if all sets were empty. A zone that no endpoint is hinted for uses all of them.
+/// Every endpoint counts as hinted; an empty set means that its hints name only zones without counted capacity. A zone
+/// that appears in no hint uses all endpoints. If an endpoint has no hint at all, kube-proxy ignores all hints: pass
+/// empty sets for all endpoints in that case.
 #[derive(Debug)]
 pub struct Evaluation<'a> {
     weights: &'a [u64],
-    /// Their sum.
+    /// The sum of `weights`.
     total: u64,
     endpoints: u32,
     zones: Vec<ZoneUse>,
-    /// The weight of all zones that no endpoint is hinted for.
+    /// The total weight of the zones that appear in no hint.
     unnamed: u64,
-    /// Hints, each once where neighbours have the same, and what an endpoint with them carries; 1 is the average.
+    /// Each endpoint's hints and load, without consecutive repeats. A load of 1 is the average.
     loads: Vec<(ZoneSet, f64)>,
 }
 
@@ -37,7 +38,7 @@ struct ZoneUse {
 /// A zone with fewer hints than it needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BelowMinimum {
-    /// The zone's number.
+    /// The zone's index.
     pub zone: usize,
     /// Endpoints hinted for it.
     pub hinted: u32,
@@ -46,7 +47,7 @@ pub struct BelowMinimum {
 }
 
 impl<'a> Evaluation<'a> {
-    /// Of each endpoint the zone that it is in, and the zones that it is hinted for, by their numbers among the weights.
+    /// Takes each endpoint's own zone and hinted zones, as indices into `weights`.
     #[must_use]
     pub fn of(
         weights: &'a [u64],
@@ -96,7 +97,7 @@ impl<'a> Evaluation<'a> {
         Ceiling::new(self.total, self.endpoints, threshold)
     }
 
-    /// What an endpoint with these hints serves: weights, and how many endpoints serve each.
+    /// For each zone that an endpoint with these hints serves: the zone's weight and its number of endpoints.
     fn served(&self, hints: &ZoneSet) -> impl Iterator<Item = (u64, u32)> + Clone {
         let named = hints.zones().iter().map(|&zone| usize::from(zone));
         let named = named.map(|zone| (self.weights[zone], self.zones[zone].named_by));
@@ -104,7 +105,7 @@ impl<'a> Evaluation<'a> {
     }
 
     fn load(&self, hints: &ZoneSet) -> f64 {
-        // What an endpoint carries does not depend on what it may carry.
+        // Any threshold works here: the load does not depend on it.
         let ceiling = self.ceiling(Threshold::KUBERNETES);
         let parts = self.served(hints);
         parts.map(|(weight, by)| ceiling.part(weight, by)).sum()
@@ -116,7 +117,7 @@ impl<'a> Evaluation<'a> {
         self.endpoints
     }
 
-    /// Whether the guarantee holds: by minima for Auto, as in Kubernetes, and for the others by what endpoints carry.
+    /// Whether the guarantee holds. Auto checks the minima, as Kubernetes does; the other heuristics check the loads.
     #[must_use]
     pub fn holds(&self, heuristic: Heuristic, threshold: Threshold) -> bool {
         match heuristic {
@@ -133,14 +134,15 @@ impl<'a> Evaluation<'a> {
         loads.all(|(hints, load)| ceiling.allows(*load, self.served(hints)))
     }
 
-    /// How far the busiest endpoint is above the average, as a fraction of it; below all numbers where there is none.
+    /// The busiest endpoint's load above the average, as a fraction of the average. Negative infinity without
+    /// endpoints.
     #[must_use]
     pub fn worst_overload(&self) -> f64 {
         let loads = self.loads.iter().map(|(_, load)| load - 1.0);
         loads.fold(f64::NEG_INFINITY, f64::max)
     }
 
-    /// The same of the endpoints that a zone uses; nothing where there is none.
+    /// The worst overload among the endpoints that `zone` uses; `None` without endpoints.
     #[must_use]
     pub fn overload_of(&self, zone: u16) -> Option<f64> {
         let is_unnamed = self.zones[usize::from(zone)].named_by == 0;
@@ -149,7 +151,7 @@ impl<'a> Evaluation<'a> {
         used.map(|(_, load)| load - 1.0).reduce(f64::max)
     }
 
-    /// The part of the traffic that stays in its zone, between 0 and 1.
+    /// The share of the traffic that stays in its zone, from 0 to 1.
     #[must_use]
     pub fn in_zone(&self) -> f64 {
         let of_zone = |(zone, &weight): (&ZoneUse, &u64)| {
@@ -163,7 +165,7 @@ impl<'a> Evaluation<'a> {
         self.zones.iter().zip(self.weights).map(of_zone).sum()
     }
 
-    /// What plans are compared by.
+    /// The figures for comparing plans.
     #[must_use]
     pub fn quality(&self) -> Quality {
         Quality {
@@ -172,8 +174,8 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// The zones that fewer endpoints are hinted for than they need under the threshold, by their numbers. Where endpoints serve
-    /// one zone each and there is none, no endpoint is above the ceiling.
+    /// The zones with fewer hints than their minimum. If there is no such zone and each endpoint serves one zone, no
+    /// endpoint exceeds the ceiling.
     pub fn below_minimum(&self, threshold: Threshold) -> impl Iterator<Item = BelowMinimum> {
         let zones = self.weights.iter().zip(&self.zones).enumerate();
         let needs = zones.map(move |(zone, (&weight, used))| BelowMinimum {
@@ -187,8 +189,8 @@ impl<'a> Evaluation<'a> {
 
 /// [`Evaluation::quality`] of hints for one zone each, from counts alone: plans are compared before endpoints get their hints.
 ///
-/// For each zone `zones` has the endpoints that are hinted for it, and how many of these are in it. A zone with weight has at
-/// least one.
+/// `zones` yields two counts per zone: its hinted endpoints, and how many of them run in the zone. Every zone with
+/// weight must have a hinted endpoint.
 pub(super) fn quality_of_counts(needs: &Needs, zones: impl Iterator<Item = (u32, u32)>) -> Quality {
     let (mut most_loaded, mut in_zone) = (0.0_f64, 0.0);
     for (zone, (hinted, at_home)) in zones.enumerate().filter(|(_, (hinted, _))| *hinted > 0) {

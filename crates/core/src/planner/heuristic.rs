@@ -5,16 +5,16 @@ use strum::IntoStaticStr;
 /// A way to plan hints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr)]
 pub enum Heuristic {
-    /// In proportion to CPU, every endpoint for one zone.
+    /// Each endpoint serves one zone; zones get endpoints in proportion to CPU.
     Auto,
-    /// Endpoints for several zones, where Auto has no plan or one that keeps less traffic in its zone.
+    /// Endpoints may serve several zones if Auto has no plan or a lower in-zone share.
     Overlap,
-    /// Every endpoint for its own zone, where that keeps the guarantee.
+    /// Each endpoint serves its own zone, if that overloads no endpoint.
     PreferZone,
 }
 
 impl Heuristic {
-    /// All of them.
+    /// All heuristics.
     pub const ALL: [Self; 3] = [Self::Auto, Self::Overlap, Self::PreferZone];
 
     /// Its word, in JSON, flags and for people.
@@ -22,7 +22,7 @@ impl Heuristic {
         self.into()
     }
 
-    /// The value of the topology annotation that asks for it.
+    /// The value of the topology annotation that selects this heuristic.
     pub fn annotation(self) -> &'static str {
         match self {
             Self::Auto => "Auto",

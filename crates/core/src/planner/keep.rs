@@ -1,13 +1,13 @@
-//! When plans that keep the hints which endpoints have give way to fresh ones.
+//! Decides when a fresh plan replaces the current hints.
 
 use super::counts::ROUNDING;
 
-/// How much better a fresh plan must be than one that keeps what it can.
+/// The margins by which a fresh plan must beat a plan that keeps hints. Either margin is enough.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct KeepRules {
-    /// By how much it must lower the worst overload, as a fraction of the average load.
+    /// The required drop in the worst overload, as a fraction of the average load.
     pub overload: f64,
-    /// By how much it must raise the part of the traffic that stays in its zone.
+    /// The required gain in the in-zone share.
     pub in_zone: f64,
 }
 
@@ -20,12 +20,12 @@ impl Default for KeepRules {
     }
 }
 
-/// What hints do to traffic.
+/// The effect of hints on traffic.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Quality {
-    /// How far the most loaded endpoint is above the average, as a fraction of it.
+    /// The busiest endpoint's load above the average, as a fraction of the average.
     pub worst_overload: f64,
-    /// The part of the traffic that stays in its zone.
+    /// The share of the traffic that stays in its zone.
     pub in_zone: f64,
 }
 

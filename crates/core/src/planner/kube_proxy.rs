@@ -1,7 +1,8 @@
-//! What kube-proxy does with the hints: `topologyModeFromHints` of k8s.io/kubernetes/pkg/proxy, on a node and, for
-//! where traffic goes, in a zone.
+//! A model of how kube-proxy uses hints (`topologyModeFromHints` in k8s.io/kubernetes/pkg/proxy), per node and per
+//! zone.
 //!
-//! Node hints come first, as in Kubernetes since 1.34, where the feature gate `PreferSameTrafficDistribution` is on.
+//! Node hints take precedence, as they do since Kubernetes 1.34 enabled the feature gate
+//! `PreferSameTrafficDistribution`.
 
 use strum::IntoStaticStr;
 
@@ -9,14 +10,14 @@ use super::auto::Origin;
 use super::evaluation::Evaluation;
 use super::zone_set::ZoneSet;
 
-/// What an endpoint's hints for zones, or those for nodes, say to one node.
+/// How an endpoint's zone hints, or its node hints, match one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Naming {
     /// There are none.
     Nothing,
-    /// Others alone.
+    /// The hints name only other nodes or zones.
     Others,
-    /// This node, or its zone.
+    /// The hints name this node or its zone.
     This,
 }
 
@@ -42,22 +43,22 @@ pub struct ReadyEndpoint {
 /// Which endpoints kube-proxy spreads its node's traffic over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 pub enum TrafficMode {
-    /// Those that name the node.
+    /// The endpoints hinted for the node.
     PreferSameNode,
-    /// Those that name the zone.
+    /// The endpoints hinted for the zone.
     PreferSameZone,
     /// All ready ones, and why.
     Cluster(ClusterBecause),
 }
 
-/// Why hints are not followed.
+/// Why kube-proxy ignores hints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClusterBecause {
     /// There is nothing to choose from.
     NoReadyEndpoint,
-    /// One ready endpoint without a zone hint is enough to ignore all.
+    /// A ready endpoint has no zone hint, which disables all zone hints.
     EndpointWithoutHint,
-    /// Every endpoint names a zone, none this one.
+    /// Every endpoint has a zone hint, but no hint names this zone.
     ZoneNotNamed,
 }
 
@@ -67,7 +68,7 @@ impl TrafficMode {
         self.into()
     }
 
-    /// Why, in a few words, where hints are not followed.
+    /// Why kube-proxy ignores the hints, if it does.
     pub fn because(self) -> Option<&'static str> {
         match self {
             Self::PreferSameNode | Self::PreferSameZone => None,
@@ -98,10 +99,10 @@ pub fn mode(endpoints: impl IntoIterator<Item = ReadyEndpoint>) -> TrafficMode {
     }
 }
 
-/// A ready endpoint with its zone and its hints, as numbers of zones with capacity.
+/// A ready endpoint with its zone and hints, as indices into the zones with capacity.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RoutedEndpoint {
-    /// Its own zone, where that has capacity.
+    /// Its own zone, if that zone has capacity.
     pub zone: Option<usize>,
     /// Whether it has any zone hint, even for a zone without capacity.
     pub hinted: bool,
@@ -109,12 +110,12 @@ pub struct RoutedEndpoint {
     pub hints: Vec<usize>,
     /// Whether it has any node hint.
     pub node_hinted: bool,
-    /// The zones with capacity of the nodes that it is hinted for.
+    /// The zones of its hinted nodes, except zones without capacity.
     pub node_hints: Vec<usize>,
 }
 
 impl RoutedEndpoint {
-    /// As a node of `zone` sees it that node hints name where they name any node of the zone.
+    /// The endpoint as seen from a hinted node in `zone`. Any node hint within the zone counts as a match.
     fn on_named_node(&self, zone: usize) -> ReadyEndpoint {
         ReadyEndpoint {
             nodes: Naming::of(self.node_hinted, self.node_hints.contains(&zone)),
@@ -122,7 +123,7 @@ impl RoutedEndpoint {
         }
     }
 
-    /// As a node of `zone` sees it that no node hint names.
+    /// The endpoint as seen from a node in `zone` that appears in no node hint.
     fn on_other_node(&self, zone: usize) -> ReadyEndpoint {
         ReadyEndpoint {
             nodes: Naming::of(self.node_hinted, false),
@@ -131,22 +132,22 @@ impl RoutedEndpoint {
     }
 }
 
-/// Where the traffic of each zone goes, when it comes in proportion to the zones' weights.
+/// Where each zone's traffic goes, assuming that traffic is proportional to the zones' weights.
 ///
 /// How much traffic a single node has, zones' weights do not tell: with [`TrafficMode::PreferSameNode`] in any zone there are
 /// modes and no loads.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Traffic {
-    /// What kube-proxy does, in zone order: on the nodes that node hints name, in a zone with such nodes.
+    /// kube-proxy's mode, by zone. If node hints name nodes of a zone, this is the mode on those nodes.
     pub modes: Vec<TrafficMode>,
-    /// What it does on a zone's other nodes, in zone order.
+    /// The mode on all other nodes, by zone.
     pub modes_elsewhere: Vec<TrafficMode>,
-    /// How far above the average the busiest endpoint that a zone uses is loaded: 0.2 is 20 % above. In zone order;
-    /// nothing where there is no endpoint.
+    /// The overload of the busiest endpoint that each zone uses: 0.2 is 20% above the average. `None` without
+    /// endpoints.
     pub overload: Vec<Option<f64>>,
-    /// The same over all endpoints.
+    /// The highest overload of any endpoint.
     pub worst_overload: Option<f64>,
-    /// The part of the traffic, between 0 and 1, that stays in its zone; nothing where there is no endpoint.
+    /// The share of the traffic that stays in its zone, from 0 to 1. `None` without endpoints.
     pub in_zone_share: Option<f64>,
 }
 
@@ -172,7 +173,7 @@ impl Traffic {
     }
 }
 
-/// Evaluates the zone hints of every ready endpoint of a Service: where one has none, kube-proxy follows none.
+/// Evaluates the zone hints of a Service's ready endpoints. If one endpoint has no hint, kube-proxy ignores all hints.
 pub fn evaluate<'a>(weights: &'a [u64], endpoints: &[RoutedEndpoint]) -> Evaluation<'a> {
     let is_followed = endpoints.iter().all(|endpoint| endpoint.hinted);
     let endpoint = |endpoint: &RoutedEndpoint| {

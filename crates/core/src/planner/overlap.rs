@@ -1,21 +1,22 @@
-//! Heuristic Overlap: hints that name several zones, for Services that are too small for Auto.
+//! The Overlap heuristic: hints that name several zones, for Services that are too small for Auto.
 //!
-//! An endpoint's hint may name several zones, and kube-proxy in a zone spreads its traffic evenly over all endpoints that
-//! name the zone, or over all there are where none does. So an endpoint can serve its own zone and carry a part of
-//! another's. With `N` ready endpoints, a zone with the share `s` of the traffic that `n` endpoints serve gives each of
-//! them `s · N / n`, where 1 is the average. A plan keeps what every endpoint carries at most at `1 + threshold`, to the
-//! last digit, and keeps as much traffic in its zone as it can.
+//! kube-proxy spreads a zone's traffic evenly over the endpoints hinted for that zone, or over all endpoints if no hint
+//! names the zone. A hint may name several zones, so an endpoint can serve its own zone and part of another.
+//!
+//! Suppose that `n` of `N` ready endpoints serve a zone with the traffic share `s`. Each of them then gets a load of `s
+//! · N / n`, where 1 is the average. A plan maximizes the in-zone share while no endpoint's load exceeds `1 +
+//! threshold`. That check is exact.
 //!
 //! | file | step |
 //! |---|---|
-//! | `planner` | a fresh plan, plans that keep hints, and which of them is taken |
-//! | `crowd` | endpoints in groups among which it makes no difference which is which |
-//! | `choice` | by how many endpoints, own and foreign, a zone could be served |
-//! | `search` | which of these choices keeps the most traffic in its zone |
-//! | `single` | choices in which every endpoint serves one zone, to start with |
-//! | `frontier` | all choices, those that keep the most traffic first |
-//! | `packing` | which endpoints serve which zones, once that is chosen |
-//! | `assignment` | from groups to single endpoints, with few changes |
+//! | `planner` | chooses between a fresh plan and plans that keep hints |
+//! | `population` | groups interchangeable endpoints |
+//! | `choice` | lists how many own and foreign endpoints could serve a zone |
+//! | `search` | finds the choices with the highest in-zone share |
+//! | `single` | builds simple plans as a starting point |
+//! | `frontier` | enumerates combinations of choices, best first |
+//! | `packing` | selects the groups that serve each zone |
+//! | `assignment` | assigns hints to individual endpoints, with few changes |
 
 mod assignment;
 mod choice;
@@ -41,25 +42,25 @@ pub const MOST_ENDPOINTS: usize = 1000;
 /// A ready endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OverlapEndpoint {
-    /// Where it stands.
+    /// Where it runs.
     pub origin: Origin,
-    /// What it is hinted for now; a free endpoint that is hinted for nothing is new.
+    /// Its current hints. An endpoint is new if it has no hints and is not fixed.
     pub hints: ZoneSet,
-    /// Whether its hints can't be changed, because they stand in another slice. It counts as hinted even where `hints`
-    /// is empty: for zones that have no counted capacity.
+    /// Whether its hints can't change because it is in another slice. If so, empty `hints` mean that it is hinted only
+    /// for zones without counted capacity.
     pub fixed: bool,
-    /// The slice that it stands in.
+    /// Identifies its slice.
     pub slice: u32,
 }
 
-/// Hints that keep every endpoint under the ceiling and more traffic in its zone than no hints do.
+/// Hints that raise the in-zone share and keep every endpoint under the ceiling.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Plan {
-    /// The zones that each endpoint is to be hinted for, in the order in which the endpoints were given.
+    /// Each endpoint's zones, in input order.
     pub hints: Vec<ZoneSet>,
-    /// How far the most loaded endpoint is above the average, as a fraction of it.
+    /// The busiest endpoint's load above the average, as a fraction of the average.
     pub worst_overload: f64,
-    /// The part of the traffic that stays in its zone.
+    /// The share of the traffic that stays in its zone.
     pub in_zone: f64,
 }
 
@@ -71,16 +72,15 @@ pub enum Refusal {
         /// How many have weight.
         zones: usize,
     },
-    /// No plan keeps more traffic in its zone than no hints do.
+    /// Hints would not raise the in-zone share.
     NoBetterThanNone,
-    /// Whatever the free endpoints do, some endpoint is above the ceiling beside those that are fixed.
+    /// Given the fixed hints, every plan puts an endpoint above the ceiling.
     NoPlan,
-    /// The search ended early, before it found a plan that is better than no hints.
+    /// The search hit its limit before it found a plan that raises the in-zone share.
     SearchEnded,
 }
 
-/// Whether hints keep more traffic in its zone than none do: of each endpoint where it stands, and the zones that it is hinted
-/// for.
+/// Whether the hints raise the in-zone share, compared with no hints. Takes each endpoint's origin and hints.
 pub fn gains(
     weights: &[u64],
     endpoints: impl IntoIterator<Item = (Origin, ZoneSet), IntoIter: Clone>,
@@ -91,10 +91,10 @@ pub fn gains(
     Evaluation::of(weights, hinted).in_zone() > without_hints + ROUNDING
 }
 
-/// Plans hints for `endpoints` in zones of these weights.
+/// Plans hints for `endpoints`, given the zones' `weights`.
 ///
-/// Hints that meet the threshold stay, and new endpoints are planned around them, unless a fresh plan is better by
-/// `keep`. The plan depends on nothing else, and planning what was planned changes nothing.
+/// Current hints stay if they meet the threshold, and new endpoints are planned around them, unless a fresh plan is
+/// better by the `keep` margins. Planning is deterministic and idempotent.
 ///
 /// # Errors
 /// A [`Refusal`] where there is no plan that is better than no hints.

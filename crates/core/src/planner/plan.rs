@@ -1,8 +1,8 @@
-//! From endpoints with zones to endpoints with hints, and the numbers that judge a plan.
+//! Assigns one zone hint to each endpoint.
 //!
-//! There are two ways to a plan. One keeps the hints that endpoints have and changes as few as the guarantee asks for;
-//! the other starts afresh with heuristic Auto. The first is taken unless the second is better by a margin: a plan
-//! that follows every small change makes each kube-proxy follow it too.
+//! The planner builds two plans. The kept plan changes as few current hints as the guarantee requires. The fresh plan
+//! ignores them and runs the Auto heuristic. The kept plan wins unless the fresh plan is better by a margin, because
+//! every hint change causes work for every kube-proxy.
 
 mod kept;
 
@@ -12,31 +12,31 @@ use super::counts::{ROUNDING, count};
 use super::evaluation::quality_of_counts;
 use super::keep::{KeepRules, Quality};
 
-/// For each endpoint the number of the zone that it serves, in the order in which the endpoints were given.
+/// The index of the zone that each endpoint serves, in input order.
 pub type Hints = Vec<u16>;
 
-/// A ready endpoint that a plan gives a hint.
+/// A free endpoint: it is ready, and the plan chooses its hint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Endpoint {
-    /// Where it stands.
+    /// Where it runs.
     pub origin: Origin,
     /// The zone that it is hinted for now.
     pub hint: Option<u16>,
 }
 
-/// Ready endpoints whose hints a plan can't change, in counts.
+/// Counts of the ready endpoints whose hints a plan can't change.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fixed {
     /// How many are hinted for each zone.
     pub hinted: Vec<u32>,
-    /// How many of these stand in that zone.
+    /// How many of these run in their hinted zone.
     pub at_home: Vec<u32>,
-    /// How many are hinted for a zone that has no counted capacity: they carry none of the traffic that counts.
+    /// How many are hinted for a zone without counted capacity. The model gives them no traffic.
     pub serving_no_zone: u32,
 }
 
 impl Fixed {
-    /// None yet.
+    /// All counts are zero.
     #[must_use]
     pub fn none(zones: usize) -> Self {
         Self {
@@ -46,7 +46,7 @@ impl Fixed {
         }
     }
 
-    /// Counts one in, from `origin` and hinted for `zone`, or for one without capacity.
+    /// Adds an endpoint that is hinted for `zone`. `None` means a zone without capacity.
     pub fn add(&mut self, origin: Origin, zone: Option<u16>) {
         match zone {
             None => self.serving_no_zone += 1,
@@ -62,15 +62,15 @@ impl Fixed {
     }
 }
 
-/// The endpoints of one plan.
+/// Plans hints for one set of endpoints.
 ///
-/// Callers sort them by something that stays, such as addresses: which endpoints of a zone serve another follows from
-/// their order, and the same set must always give the same plan.
+/// Callers must sort the endpoints by a stable key, such as the address. The order decides which endpoints serve
+/// another zone, and the same set must always give the same plan.
 #[derive(Debug)]
 pub struct Planner<'a> {
     pub(super) needs: Needs,
     pub(super) free: &'a [Endpoint],
-    /// How many of the free endpoints stand in each zone.
+    /// The number of free endpoints in each zone.
     own: Vec<u32>,
     pub(super) fixed: &'a Fixed,
     keep: KeepRules,
@@ -84,7 +84,7 @@ enum Way {
 }
 
 impl<'a> Planner<'a> {
-    /// Prepares to plan for `free` endpoints beside `fixed` ones.
+    /// Prepares to plan the `free` endpoints around the `fixed` ones.
     ///
     /// # Errors
     /// [`Shortfall`] when the minima can't be had whoever serves which zone.
@@ -112,8 +112,8 @@ impl<'a> Planner<'a> {
         })
     }
 
-    /// The plans that give every zone its minimum, the best first: one that keeps hints and one that starts afresh.
-    /// None where the fixed endpoints leave too little for a zone, which can't be when there are none.
+    /// Yields the kept plan and the fresh plan, best first. Each gives every zone its minimum. The iterator is empty
+    /// only if the fixed hints make a minimum unreachable.
     pub fn plans(&self) -> impl Iterator<Item = Hints> + '_ {
         let fresh = self.fresh();
         let quality = fresh.as_ref().map(|counts| self.quality_of_fresh(counts));
@@ -145,8 +145,8 @@ impl<'a> Planner<'a> {
         auto::allocate(&self.needs, &self.own, homeless, &self.fixed.hinted)
     }
 
-    /// Gives the zones `counts` of the free endpoints: as many as can be stay at home, and of the others as many as can
-    /// be keep their hint.
+    /// Gives each zone `counts[zone]` free endpoints. It maximizes first the endpoints that serve their own zone, then
+    /// the endpoints that keep their hint.
     fn assign(&self, counts: Vec<u32>) -> Hints {
         let mut room = counts;
         let mut staying = vec![0; self.zones()];
@@ -190,7 +190,7 @@ impl<'a> Planner<'a> {
         self.quality(counts, home.map(|(own, count)| *own.min(count)))
     }
 
-    /// Whether a fresh plan of that quality is better than `kept` by the margin.
+    /// Whether `fresh` beats `kept` by the margin.
     fn is_better(&self, fresh: &Quality, kept: &[u16]) -> bool {
         let mut home = vec![0; self.zones()];
         for (endpoint, &zone) in self.free.iter().zip(kept) {
@@ -201,7 +201,7 @@ impl<'a> Planner<'a> {
         self.keep.give_way(&kept, fresh)
     }
 
-    /// What plans do to traffic when they give the zones `counts` of the free endpoints, `at_home` of which stand there.
+    /// The quality of a plan in which `counts` free endpoints serve each zone, and `at_home` of them run in that zone.
     fn quality(&self, counts: &[u32], at_home: impl Iterator<Item = u32>) -> Quality {
         let free = counts.iter().zip(at_home);
         let fixed = self.fixed.hinted.iter().zip(&self.fixed.at_home);
@@ -211,7 +211,7 @@ impl<'a> Planner<'a> {
     }
 }
 
-/// Heuristic Auto for endpoints at `origins`, none of which has a hint yet.
+/// Runs the Auto heuristic for endpoints that have no hints yet.
 ///
 /// # Errors
 /// [`Shortfall`] when the minima can't be had.
@@ -224,7 +224,7 @@ pub fn auto(weights: &[u64], threshold: Threshold, origins: &[Origin]) -> Result
     Ok(plan.expect("minima that fit can be had when no hint is fixed"))
 }
 
-/// Takes one, if there is one.
+/// Decrements `count`. Returns false if it is already zero.
 fn take(count: &mut u32) -> bool {
     let there = *count > 0;
     *count -= u32::from(there);
@@ -320,7 +320,7 @@ mod tests {
 
     #[test]
     fn a_zone_below_its_minimum_gets_back_its_own_before_others() {
-        // The second zone serves the first with one of its own and needs it back.
+        // An endpoint of the second zone serves the first zone, and the second zone now needs it back.
         let now = [Some(0), Some(0), Some(0), Some(1), Some(1), Some(0), None];
         assert_eq!(
             planned(&[1, 1], &[0, 0, 0, 1, 1, 1, 0], &now),

@@ -1,14 +1,14 @@
-//! Heuristic PreferZone: every endpoint for its own zone, a `PreferSameZone` of Kubernetes that is taken only where it
-//! overloads none.
+//! The PreferZone heuristic: each endpoint serves its own zone. It equals Kubernetes' `PreferSameZone`, but applies
+//! only if it overloads no endpoint.
 
 use super::allocation::most_short;
 use super::auto::Origin;
 use super::zone_set::ZoneSet;
 
-/// The own zone of each endpoint, given where it stands and the one zone that it is hinted for now, if it is.
+/// Hints each endpoint for its own zone. Takes each endpoint's origin and its current single-zone hint, if any.
 ///
-/// One that stands in no zone with weight keeps its hint; without, it goes where the fewest endpoints are for what the zone
-/// weighs.
+/// An endpoint outside the zones with weight keeps its hint. If it has no hint, it serves the zone with the fewest
+/// endpoints relative to its weight.
 pub fn hints(
     weights: &[u64],
     endpoints: impl IntoIterator<Item = (Origin, Option<u16>)>,

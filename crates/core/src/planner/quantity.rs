@@ -5,27 +5,27 @@
 pub struct Millicores(pub u64);
 
 impl Millicores {
-    /// The most that one node counts for: 10^12 millicores, a billion cores.
+    /// The cap for one node: 10^12 millicores, a billion cores.
     ///
     /// Above every machine, and low enough that the exact arithmetic over a cluster never overflows.
     pub const MOST: Self = Self(1_000_000_000_000);
 }
 
-/// Why a text is no quantity; the words are those of apimachinery's three errors.
+/// An invalid quantity. The variants match apimachinery's three errors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum QuantityError {
-    /// Characters where none are allowed, or nothing at all.
+    /// The text is empty or has unexpected characters.
     #[error("it is not a number with an optional suffix")]
     Format,
     /// The part before the suffix has no digits.
     #[error("its numeric part does not parse")]
     Numeric,
-    /// The suffix is none of n u m k M G T P E Ki Mi Gi Ti Pi Ei, `e` or `E` with an integer.
+    /// The suffix is not one of n u m k M G T P E Ki Mi Gi Ti Pi Ei, or `e` or `E` with an integer.
     #[error("its suffix is unknown")]
     Suffix,
 }
 
-/// The base and exponent that a suffix stands for.
+/// The base and exponent of a suffix.
 #[derive(Clone, Copy)]
 enum Scale {
     Decimal(i32),
@@ -34,11 +34,11 @@ enum Scale {
 
 /// Parses a CPU quantity into whole millicores, rounded up, at most [`Millicores::MOST`]; zero and less give zero.
 ///
-/// Follows `Quantity.UnmarshalJSON` of apimachinery 0.37, which trims white space, but for control characters: those
-/// reach it as JSON escapes, which it does not undo.
+/// Follows `Quantity.UnmarshalJSON` of apimachinery 0.37, which trims white space except control characters: it
+/// receives them as JSON escapes and does not unescape them.
 ///
 /// # Errors
-/// Where `ParseQuantity` refuses the text.
+/// If `ParseQuantity` rejects the text.
 pub fn parse_cpu(text: &str) -> Result<Millicores, QuantityError> {
     let text = text.trim_matches(|c: char| c.is_whitespace() && c >= ' ');
     if text.is_empty() {
@@ -123,13 +123,13 @@ fn interpret_suffix(suffix: &str) -> Result<Scale, QuantityError> {
     }
     let exponent = suffix.strip_prefix(['e', 'E']);
     let exponent: Option<i64> = exponent.and_then(|exponent| exponent.parse().ok());
-    // Kubernetes narrows the exponent to 32 bits without a look.
+    // Kubernetes truncates the exponent to 32 bits without a check.
     #[expect(clippy::cast_possible_truncation)]
     let scale = exponent.map(|exponent| Scale::Decimal(exponent as i32));
     scale.ok_or(QuantityError::Suffix)
 }
 
-/// Whether apimachinery takes its path for small numbers, which reads one without digits as zero.
+/// Whether apimachinery takes its fast path for small numbers. That path reads a number without digits as zero.
 fn fits_fast_path(scale: Scale) -> bool {
     const NANO: i32 = -9;
     match scale {

@@ -1,4 +1,4 @@
-//! Why a decision is not `Hints`: a word for machines and a sentence for people, made from the same value.
+//! Why a decision is not `Hints`. Each reason has a machine-readable name and a message.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::zoneless::Zoneless;
 use crate::words::{self, NAMED, and_more};
 
 impl Shortfall {
-    /// Zones with weight.
+    /// The number of zones with weight.
     #[must_use]
     pub fn zones(&self) -> usize {
         self.weights.iter().filter(|&&weight| weight > 0).count()
@@ -42,7 +42,7 @@ impl Shortfall {
                 percent(self.threshold)
             ),
         };
-        // What would do behind one port may not be enough behind another.
+        // Advice for one port may not be enough for another port.
         let advice = match self.behind {
             Behind::EveryPort => self.advice(),
             Behind::Port(_) | Behind::SomePort => String::new(),
@@ -50,7 +50,7 @@ impl Shortfall {
         problem + &advice + "."
     }
 
-    /// The fewest additional ready endpoints and the least threshold with which Auto has a plan.
+    /// The fewest additional ready endpoints and the lowest threshold that give Auto a plan.
     fn advice(&self) -> String {
         let endpoints = fewest_more(&self.weights, self.endpoints, self.threshold)
             .map(|more| words::count(more as usize, "more ready endpoint") + " would do");
@@ -64,7 +64,7 @@ impl Shortfall {
     }
 }
 
-/// How far above the average an endpoint is loaded, in thousandths, rounded up: for sentences.
+/// An endpoint's load above the average, rounded up to thousandths for messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Overload {
     thousandths: u32,
@@ -80,7 +80,7 @@ impl Overload {
         }
     }
 
-    /// In percent, with its sign.
+    /// Formats the overload as in `12.5%`.
     #[must_use]
     pub fn percent(self) -> String {
         format!("{}%", f64::from(self.thousandths) / 10.0)
@@ -88,7 +88,7 @@ impl Overload {
 }
 
 impl Capacity {
-    /// Why no Service can be hinted with these nodes, or nothing where one can.
+    /// Why no Service can get hints with these nodes; `None` if the nodes allow hints.
     #[must_use]
     pub fn obstacle(&self) -> Option<Reason> {
         if !self.culprits().is_empty() || self.zones.is_empty() {
@@ -104,23 +104,23 @@ impl Capacity {
     }
 }
 
-/// Why.
+/// Why zonewise does not hint a slice.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, IntoStaticStr, VariantNames)]
 pub enum Reason {
     /// A counted node lacks zone or CPU, or no node counts at all.
     #[error("{}", insufficient_nodes(first, *more))]
     InsufficientNodeInfo {
-        /// The first nodes by name, each with what it lacks.
+        /// The first few nodes, sorted by name.
         first: Box<[InsufficientNode]>,
-        /// How many more there are.
+        /// The number of further nodes.
         more: usize,
     },
     /// All counted nodes are in one zone.
     #[error("{}", one_zone_only(zone, *nodes))]
     NodesReadyInOneZoneOnly {
-        /// That zone.
+        /// The zone's name.
         zone: Arc<str>,
-        /// Its counted nodes.
+        /// The number of counted nodes.
         nodes: u32,
     },
     /// `InsufficientNumberOfEndpoints` or `MinAllocationExceedsOverloadThreshold`.
@@ -129,38 +129,38 @@ pub enum Reason {
     /// Ready endpoints without a known zone.
     #[error("{}", .0.message())]
     NoZoneSpecified(Zoneless),
-    /// Under the plan for all endpoints, those behind one port fall short in a zone.
+    /// The plan for all endpoints leaves a zone below its minimum on one port.
     #[error(
         "Of the endpoints behind port {port:?}, {hinted} would serve zone {zone}, which needs {minimum}: they are not those of \
          the Service's other ports; give the port more, or a Service of its own."
     )]
     PortBelowMinimum {
-        /// The port's name, `""` where it has none.
+        /// The port's name; empty for an unnamed port.
         port: Box<str>,
-        /// The zone.
+        /// The zone's name.
         zone: Arc<str>,
         /// Endpoints of the port that serve the zone.
         hinted: u32,
-        /// How many it needs.
+        /// The zone's minimum.
         minimum: u32,
     },
-    /// The slices have so many different sets of ports that they are not all looked at.
+    /// The slices have too many different sets of ports to check them all.
     #[error(
         "The Service's EndpointSlices have more than 256 different sets of ports; give groups of \
             ports Services of their own."
     )]
     TooManyPorts,
-    /// An address is ready in one slice and not ready in another, and kube-proxy uses either: without it hints would break the
-    /// guarantee.
+    /// An address is ready in one slice and not ready in another. kube-proxy may drop it, and hints would then break
+    /// the guarantee.
     #[error(
         "{address} is ready in one slice and not ready in another, and kube-proxy uses either; without it the other endpoints \
          would carry too much, so there are no hints until the slices agree."
     )]
     DuplicatesDisagree {
-        /// The address.
+        /// The duplicate address.
         address: Box<str>,
     },
-    /// No hints for the slice keep the guarantee beside those that the Service's other slices have.
+    /// Given the current hints of its siblings, no hints for this slice keep the guarantee.
     #[error("{}", siblings_out_of_step(*siblings))]
     SiblingsOutOfStep {
         /// How many other slices there are.
@@ -172,16 +172,16 @@ pub enum Reason {
             it to zonewise.dev/Overlap."
     )]
     OptedOut,
-    /// Nothing asks for hints.
+    /// The Service has not opted in.
     #[error(
         "Nothing asks for hints; annotate the Service with \
             service.kubernetes.io/topology-mode: zonewise.dev/Overlap."
     )]
     NotOptedIn,
-    /// The annotation names a heuristic of somebody else.
+    /// The annotation names a heuristic that zonewise does not implement.
     #[error("{}", other_heuristic(value))]
     OtherHeuristic {
-        /// Its value.
+        /// The annotation's value.
         value: Box<str>,
     },
     /// `trafficDistribution: PreferSameZone`, and nothing opts the Service in.
@@ -198,14 +198,14 @@ pub enum Reason {
             service.kubernetes.io/topology-mode: zonewise.dev/Overlap."
     )]
     PreferSameNode,
-    /// kube-proxy uses endpoints on its own node alone.
+    /// kube-proxy uses only endpoints on its own node.
     #[error(
         "internalTrafficPolicy is Local and nothing comes from outside, so \
             kube-proxy uses only endpoints on its own node; set \
             internalTrafficPolicy: Cluster to use hints."
     )]
     InternalTrafficPolicyLocal,
-    /// No cluster IP (headless, or of type ExternalName), so kube-proxy is not asked.
+    /// The Service has no cluster IP (headless or ExternalName), so traffic bypasses kube-proxy.
     #[error(
         "The Service has no cluster IP, so clients choose endpoints and kube-proxy follows no hints; to use \
             hints, create the Service again with a cluster IP."
@@ -237,16 +237,16 @@ pub enum Reason {
         "{manager} manages the slice, and --ignored-slice-managers leaves its slices out: zonewise neither hints nor counts them."
     )]
     IgnoredManager {
-        /// The manager.
+        /// The value of `endpointslice.kubernetes.io/managed-by`.
         manager: Box<str>,
     },
-    /// `--mode Off`, or the Namespace's annotation says so.
+    /// The mode is `Off`, by flag or by Namespace annotation.
     #[error(
         "zonewise is switched off here, by --mode Off or the Namespace's annotation zonewise.dev/mode; to \
             use hints, set that to Active."
     )]
     ModeOff,
-    /// An annotation that counts can't be used.
+    /// An annotation that applies to the Service is invalid.
     #[error(
         "{kind} {name} has the annotation {key}: {value:?}, which can't be used: {problem}; until it is corrected, the hints \
          that the slice had are kept."
@@ -254,13 +254,13 @@ pub enum Reason {
     InvalidAnnotation {
         /// `Service` or `Namespace`.
         kind: &'static str,
-        /// Its name.
+        /// The object's name.
         name: Box<str>,
-        /// The annotation.
+        /// The annotation's key.
         key: &'static str,
-        /// Its value.
+        /// The annotation's value.
         value: Box<str>,
-        /// What is wrong with it, as the end of a sentence.
+        /// The error, as a lowercase clause.
         problem: Box<str>,
     },
     /// More zones than a hint can name, and Auto has no plan.
@@ -273,10 +273,10 @@ pub enum Reason {
         /// Zones with weight.
         zones: usize,
     },
-    /// No hints would keep more traffic in its zone than none do.
+    /// Hints would not raise the in-zone share.
     #[error("{}", no_better_than_none(zoneless.as_deref()))]
     NoBetterThanNone {
-        /// All ready endpoints, where the zone of none is known.
+        /// Set if no ready endpoint has a known zone.
         zoneless: Option<Box<Zoneless>>,
     },
     /// No plan of heuristic Overlap keeps every endpoint under the ceiling.
@@ -287,7 +287,7 @@ pub enum Reason {
         /// The overload threshold.
         threshold: Threshold,
     },
-    /// Hints for every endpoint's own zone would overload one.
+    /// Hinting every endpoint for its own zone would overload an endpoint.
     #[error(
         "With every endpoint for its own zone the busiest would carry {} above the average, and {} is allowed; spread \
          endpoints over the zones by their shares, or let heuristic Overlap share them.",
@@ -300,7 +300,7 @@ pub enum Reason {
         /// The overload threshold.
         threshold: Threshold,
     },
-    /// Under the plan for all endpoints, one of those behind one port is overloaded.
+    /// The plan for all endpoints overloads an endpoint on one port.
     #[error(
         "Of the endpoints behind port {port:?} the busiest would carry {} above the average, and {} is allowed: they are not \
          those of the Service's other ports; give the port more, or a Service of its own.",
@@ -308,26 +308,26 @@ pub enum Reason {
         percent(*threshold)
     )]
     PortOverloaded {
-        /// The port's name, `""` where it has none.
+        /// The port's name; empty for an unnamed port.
         port: Box<str>,
-        /// How far above the average the busiest of its endpoints would be loaded.
+        /// The overload of the port's busiest endpoint.
         worst_overload: Overload,
         /// The overload threshold.
         threshold: Threshold,
     },
-    /// The annotation's weights are for zones none of which has counted capacity.
+    /// No zone in `zonewise.dev/zone-weights` has counted capacity.
     #[error(
         "No zone that the annotation zonewise.dev/zone-weights names has a node that \
             counts; name zones that have one, or remove the annotation."
     )]
     WeighedZonesWithoutCapacity,
-    /// The caches are still filling.
+    /// The caches have not synced yet.
     #[error(
         "The caches of Nodes, Services and EndpointSlices are still filling, so the hints that the \
             slice had are kept."
     )]
     NotSynced,
-    /// The Service or a slice of it could not be understood.
+    /// The Service or one of its slices is malformed.
     #[error(
         "The field {field} of {kind} {name} has an unexpected type or more items than the API allows; until it is corrected, \
          the hints that the slice had are kept."
@@ -335,7 +335,7 @@ pub enum Reason {
     UnreadableObject {
         /// `Service` or `EndpointSlice`.
         kind: &'static str,
-        /// Its name.
+        /// The object's name.
         name: Box<str>,
         /// The first field of an unexpected type, or with more items than the API allows.
         field: &'static str,
@@ -353,7 +353,7 @@ impl Reason {
         }
     }
 
-    /// Its word, in JSON, metrics and logs. The set is fixed.
+    /// The name used in JSON, metrics and logs.
     #[must_use]
     pub fn word(&self) -> &'static str {
         match self {
@@ -368,7 +368,7 @@ impl Reason {
         own.chain(ShortfallKind::VARIANTS).copied()
     }
 
-    /// One sentence: what is the matter, with its numbers, and what to do.
+    /// Describes the problem, with its numbers, and what to do.
     #[must_use]
     pub fn message(&self) -> String {
         self.to_string()
@@ -466,7 +466,7 @@ fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> String {
     text[..1].to_uppercase() + &text[1..]
 }
 
-/// As much of a text that somebody else wrote as fits a sentence.
+/// Truncates untrusted text for use in a message.
 fn shortened(text: &str) -> &str {
     const MOST: usize = 100;
     text.char_indices()
@@ -483,7 +483,7 @@ fn describe(missing: &Missing) -> String {
     }
 }
 
-/// A threshold in percent, with its sign, rounded up to a tenth so that what is advised works.
+/// Formats a threshold as in `33.4%`. It rounds up, so that a suggested threshold works.
 #[must_use]
 pub fn percent(threshold: Threshold) -> String {
     let tenths = threshold.millionths().div_ceil(1_000);
@@ -516,8 +516,8 @@ mod tests {
         );
     }
 
-    /// A part of the message that says what to do, or why nothing can be done. Where `explain` searches for remedies, the reason
-    /// is enough.
+    /// The part of the message that says what to do, or why nothing can be done. A reason needs no advice if `explain`
+    /// searches for remedies.
     fn advice(reason: &Reason) -> &'static str {
         match reason {
             Reason::InsufficientNodeInfo { .. } => "Set it, or leave such nodes out",

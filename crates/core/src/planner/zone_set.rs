@@ -1,6 +1,6 @@
 //! The zones that one endpoint is hinted for.
 
-/// Zones by their numbers, in order: at most as many as the API allows in one hint.
+/// A sorted set of zone indices, limited to the size that the API allows for one endpoint.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ZoneSet {
     len: u8,
@@ -11,7 +11,7 @@ impl ZoneSet {
     /// How many zones a hint may name (`maxZoneHints` of k8s.io/kubernetes/pkg/apis/discovery/validation).
     pub const MOST: usize = 8;
 
-    /// No zone, which is no hint.
+    /// The empty set, which means no hint.
     pub const EMPTY: Self = Self {
         len: 0,
         zones: [0; Self::MOST],
@@ -24,7 +24,7 @@ impl ZoneSet {
         Self { len: 1, zones }
     }
 
-    /// Adds a zone; whether there was room for it or it was there.
+    /// Adds a zone. Returns false if the zone is new and the set is full.
     pub fn insert(&mut self, zone: u16) -> bool {
         let Err(place) = self.zones().binary_search(&zone) else {
             return true;
@@ -39,22 +39,22 @@ impl ZoneSet {
         true
     }
 
-    /// The zones, each once, in order.
+    /// The zones in ascending order.
     pub fn zones(&self) -> &[u16] {
         &self.zones[..usize::from(self.len)]
     }
 
-    /// Whether it names a zone.
+    /// Whether the set contains `zone`.
     pub fn contains(&self, zone: u16) -> bool {
         self.zones().contains(&zone)
     }
 
-    /// Whether it names none.
+    /// Whether the set has no zone.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The zone, where it names exactly one.
+    /// The zone, if the set has exactly one.
     pub fn only(&self) -> Option<u16> {
         match self.zones() {
             [zone] => Some(*zone),

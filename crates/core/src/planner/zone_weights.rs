@@ -1,22 +1,22 @@
-//! Weights that a person gives zones in place of their CPU: `zone-a=3,zone-b=1`.
+//! User-defined zone weights, which replace CPU: `zone-a=3,zone-b=1`.
 
 use std::fmt;
 
 use super::decimal;
 
-/// Weights by zone, for traffic that does not come in proportion to CPU. A zone that is not named weighs nothing.
+/// Weights by zone, for traffic that is not proportional to CPU. An unlisted zone has weight 0.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ZoneWeights {
     by_name: Box<[(Box<str>, u64)]>,
 }
 
-/// Why a text gives no weights, as the end of a sentence.
+/// Invalid zone weights. The message is a lowercase clause.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WeightsError {
     /// There are more than `MOST_ZONES`.
     #[error("it names more than {MOST_ZONES} zones")]
     TooMany,
-    /// A part is not `ZONE=WEIGHT`.
+    /// An entry is not `ZONE=WEIGHT`.
     #[error("{0:?} is not ZONE=WEIGHT, such as zone-a=3")]
     Form(String),
     /// A weight is not a number in range.
@@ -33,7 +33,7 @@ pub enum WeightsError {
 }
 
 impl ZoneWeights {
-    /// Reads `ZONE=WEIGHT,…`, where a weight is a decimal above 0 and up to 1,000,000 of at most six digits behind its point.
+    /// Parses `ZONE=WEIGHT,…`. A weight is above 0 and at most 1,000,000, with up to six decimal places.
     ///
     /// # Errors
     /// [`WeightsError`].
@@ -62,12 +62,12 @@ impl ZoneWeights {
         Ok(Self { by_name })
     }
 
-    /// The names, in the order in which they stand.
+    /// The zone names, in input order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.by_name.iter().map(|(name, _)| &**name)
     }
 
-    /// The weight of a zone; 0 for one that is not named. Only its proportion to others says anything.
+    /// The weight of a zone; 0 if it is not listed. Only the ratios between weights matter.
     pub fn of(&self, zone: &str) -> u64 {
         let named = self.by_name.iter().find(|(name, _)| **name == *zone);
         named.map_or(0, |(_, weight)| *weight)

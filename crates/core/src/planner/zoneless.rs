@@ -1,4 +1,4 @@
-//! Ready endpoints whose zone is not known, why that is, and what to do about it.
+//! Messages about ready endpoints without a known zone: the cause and the remedy.
 
 use std::fmt::Write as _;
 
@@ -8,11 +8,11 @@ use crate::words::and_more;
 /// Ready endpoints without a known zone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Zoneless {
-    /// The first of them by address; at least one.
+    /// The first few addresses, sorted; never empty.
     pub first: Box<[Box<str>]>,
-    /// How many more there are.
+    /// The number of further endpoints.
     pub more: usize,
-    /// Why, for the first ones, each cause once; at least one.
+    /// The distinct causes for the endpoints in `first`; never empty.
     pub causes: Box<[Cause]>,
 }
 
@@ -32,13 +32,13 @@ pub enum Cause {
     Slice {
         /// The slice's name, empty while it is being created.
         slice: Box<str>,
-        /// What the slice's label says of who manages it.
+        /// The value of `endpointslice.kubernetes.io/managed-by`.
         manager: Option<Box<str>>,
     },
 }
 
 impl Zoneless {
-    /// Who they are and why, with what to do about each cause: the sentence's beginning names `of_all` of them.
+    /// Lists the endpoints, then each cause with its remedy.
     pub fn message(&self) -> String {
         let (endpoints, have) = match self.first.len() + self.more {
             1 => ("Endpoint", "has"),

@@ -1,4 +1,4 @@
-//! What else there is to know of nodes and Services, each in a sentence.
+//! Notes about likely misconfiguration of nodes and Services.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ fn zone_label(node: &Value) -> Option<&str> {
         .as_str()
 }
 
-/// Names cordoned nodes that count, and how to leave out a zone in which every node is cordoned.
+/// Lists counted nodes that are cordoned, and explains how to exclude a fully cordoned zone.
 fn cordoned(nodes: &[Value], capacity: &MeasuredCapacity) -> Option<String> {
     let ignored = |node: &Value| {
         let mut ignored = capacity.capacity.ignored.iter();
@@ -81,7 +81,7 @@ fn cordoned(nodes: &[Value], capacity: &MeasuredCapacity) -> Option<String> {
     ))
 }
 
-/// The zones with their CPU in the smallest whole numbers, as the annotation has them.
+/// Formats the zones' CPU as a `zone-weights` value, reduced to the smallest integers.
 fn weights(zones: &[&Zone]) -> String {
     const MOST: u64 = 1_000_000;
     let gcd = |mut one: u64, mut other: u64| {
@@ -204,7 +204,7 @@ fn is_elsewhere(cluster: &Cluster, endpoint: &Endpoint<Box<str>>) -> bool {
         .is_some_and(|(zone, of_node)| zone != of_node)
 }
 
-/// Names a zone that no Node has, where that of Nodes differs in case and punctuation alone.
+/// Reports an endpoint zone that matches a Node zone except for case or punctuation.
 fn misspelt_zone(cluster: &Cluster, endpoints: &[&Endpoint<Box<str>>]) -> Option<String> {
     let capacity = cluster.capacity();
     let zones = &capacity.capacity.zones;
@@ -250,7 +250,7 @@ fn not_for_cilium<'e>(
     ))
 }
 
-/// Annotations of the Service and of its Namespace that look like zonewise's and do nothing.
+/// Reports zonewise annotations on the Service or its Namespace that are misspelt or on the wrong kind of object.
 fn misspelt(objects: &Objects, service: &str) -> Vec<String> {
     let (namespace, name) = split(service);
     let is_it = |object: &&Value| {

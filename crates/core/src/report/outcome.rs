@@ -1,4 +1,4 @@
-//! The figures of one Service's slices, port by port, and what would help it.
+//! Computes the per-port figures and the remedies of one Service.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,9 +29,9 @@ use crate::settings::Settings;
 /// Slices with their hints, and where traffic goes by them.
 pub(super) struct Outcome {
     capacity: Arc<MeasuredCapacity>,
-    /// In zone order: capacity, or what a person says in its place.
+    /// Each zone's capacity, or its weight in `zonewise.dev/zone-weights`.
     weights: Vec<u64>,
-    /// Ready endpoints behind any port, each address once.
+    /// Ready endpoints behind any port. Duplicates count once.
     pub ready: usize,
     ports: Vec<PortTraffic>,
     threshold: Threshold,
@@ -79,7 +79,7 @@ impl Outcome {
         self.ports.len() > 1
     }
 
-    /// Over the least of the ports.
+    /// The quality on the worst port.
     pub fn quality(&self) -> Option<Quality> {
         traffic::quality(&self.ports)
     }
@@ -130,7 +130,7 @@ impl Outcome {
         zones.enumerate().map(zone).collect()
     }
 
-    /// What decision Hints comes to.
+    /// The message for a `Hints` decision.
     pub fn message(&self) -> String {
         summary::of_ports(&self.ports, &self.weights, &self.capacity)
     }
@@ -143,7 +143,7 @@ impl Outcome {
                 let higher = in_zone.and_then(|in_zone| remedy::higher_threshold(trial, in_zone));
                 higher.into_iter().collect()
             }
-            // Nothing but the annotation is missing, or Overlap does without the zones.
+            // Either only the annotation is missing, or some endpoints lack a zone, which Overlap tolerates.
             Some(Reason::NotOptedIn | Reason::LeftToKubernetes | Reason::NoZoneSpecified(_)) => {
                 remedy::overlap(trial).into_iter().collect()
             }
@@ -226,7 +226,7 @@ fn count(endpoints: usize) -> u32 {
     u32::try_from(endpoints).unwrap_or(u32::MAX)
 }
 
-/// The zones, where they are known, of the Nodes that an endpoint is hinted for.
+/// The zones of the Nodes in an endpoint's `hints.forNodes`; `None` for an unknown zone.
 fn zones_of_node_hints(
     cluster: &Cluster,
     slice: &EndpointSlice<Box<str>>,

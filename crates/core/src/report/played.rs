@@ -1,4 +1,4 @@
-//! The slices of one Service as its decisions leave them.
+//! Applies decisions to the slices of one Service in memory.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ pub(super) struct Played {
     pub deciding: Decision,
     /// The slices as they were read, in the order of their names.
     pub before: Vec<Arc<SliceRecord>>,
-    /// The same once the decisions are carried out.
+    /// The slices after the decisions.
     pub after: Vec<Arc<SliceRecord>>,
     pub reports: Vec<SliceReport>,
     /// The slices as they were read, whole.
@@ -83,7 +83,7 @@ fn weight(decision: &Decision) -> u8 {
     }
 }
 
-/// The slices of the Service that have another address type, which decisions look at too.
+/// The Service's slices of other address types. Decisions read them too.
 fn of_other_types(snapshot: &Snapshot<'_>, address_type: AddressType) -> Vec<Arc<SliceRecord>> {
     let state = snapshot.service().into_iter();
     let slices = state.flat_map(|state| state.slices.iter());

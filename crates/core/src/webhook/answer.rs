@@ -1,20 +1,20 @@
-//! The answer to a review, and what metrics and the log say of it.
+//! The result of handling an AdmissionReview.
 
 use strum::IntoStaticStr;
 
 use super::decided::Decided;
 use super::review::Operation;
 
-/// An answer, and what metrics say of it.
+/// A response body, with its metric labels and log entries.
 #[derive(Debug)]
 pub struct Answer {
-    /// The answered review, JSON.
+    /// The AdmissionReview response, as JSON.
     pub body: Vec<u8>,
-    /// What was asked.
+    /// The `operation` label.
     pub operation: Operation,
-    /// The word of the verdict.
+    /// The `decision` label.
     pub decision: &'static str,
-    /// The word of the reason, empty for hints.
+    /// The `reason` label; empty if the slice gets hints.
     pub reason: &'static str,
     /// What the log is to be told once the answer goes out; nothing of a dry run, which leaves no trace.
     pub decided: Option<Decided>,
@@ -22,14 +22,14 @@ pub struct Answer {
     pub notice: Option<ValidationNotice>,
 }
 
-/// What `/validate` answers.
+/// The result of `/validate`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 pub enum ValidationVerdict {
-    /// The write goes on.
+    /// The write is allowed.
     Allowed,
-    /// It goes on, and whoever sent it is warned.
+    /// The write is allowed with warnings.
     Warned,
-    /// It is refused.
+    /// The write is rejected.
     Denied,
 }
 
@@ -40,7 +40,7 @@ impl ValidationVerdict {
     }
 }
 
-/// A warning or refusal that a person got, for the log.
+/// The log entry for a warning or a denial.
 #[derive(Debug)]
 pub struct ValidationNotice {
     pub(super) verdict: ValidationVerdict,
@@ -51,7 +51,7 @@ pub struct ValidationNotice {
 }
 
 impl ValidationNotice {
-    /// Logs it: a refusal at level info, a warning at debug.
+    /// Logs a denial at info level, or a warning at debug level.
     pub fn log(&self) {
         let Self {
             user,

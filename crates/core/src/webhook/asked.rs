@@ -7,10 +7,10 @@ use crate::VERSION;
 use crate::cluster::selector::is_name;
 use crate::cluster::wire::Wire as _;
 
-/// The label of a slice that asks who is asked; its value comes back.
+/// Marks a slice as a probe. The value is a nonce, which the warning repeats.
 pub const LABEL: &str = "zonewise.dev/check";
 
-/// The warning that a request asks for, from the replica of this name: nothing but for a dry run.
+/// The reply to a probe. `None` unless the request is a dry run with a valid nonce.
 pub fn warning(request: &Request<'_>, replica: &str) -> Option<String> {
     if !request.is_dry_run() {
         return None;
@@ -33,12 +33,12 @@ fn sentence(replica: &str, nonce: &str) -> String {
 
 const DOTS: &str = "...";
 
-/// Who answered.
+/// The replica that answered a probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answered {
     /// The version of the program.
     pub version: String,
-    /// The replica's name, or the end of it.
+    /// The replica's name. A long name is truncated at the front.
     pub replica: String,
 }
 

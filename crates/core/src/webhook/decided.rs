@@ -1,4 +1,4 @@
-//! What was decided, for the log: a line where that is not what it was.
+//! Logs the decision for a Service when it changes.
 
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::sync::Arc;
@@ -11,12 +11,12 @@ use crate::cluster::store::ServiceState;
 use crate::decide::{Decision, Verdict};
 use crate::planner::reason::Reason;
 
-/// A decision that is about to be answered with.
+/// A decision on one slice, to be logged when the response is sent.
 #[derive(Debug)]
 pub struct Decided {
     /// What was known of the Service.
     pub(super) state: Arc<ServiceState>,
-    /// Its `namespace/name`.
+    /// `namespace/name`.
     pub(super) service: String,
     /// The name of the slice.
     pub(super) slice: Box<str>,
@@ -43,11 +43,11 @@ impl Decided {
         }
     }
 
-    /// At which level it is news.
+    /// Records the decision and returns its log level, or `None` to log nothing.
     ///
-    /// Slices of one set need not come to the same: one may wait for its siblings, or be the only one that is short behind
-    /// a port. That they are written in turn changes nothing, so the first is for debugging alone, and after the second
-    /// the Service counts as hinted again only when that slice is.
+    /// Slices of one Service can get different decisions, and alternating writes must not flood the log:
+    /// - A slice that waits for its siblings is logged only at debug level.
+    /// - After `PortBelowMinimum`, hints are logged again only when the affected slice gets them or is deleted.
     fn level(&self) -> Option<Level> {
         if let Some(Reason::SiblingsOutOfStep { .. }) = self.decision.reason {
             return Some(Level::DEBUG);
@@ -76,7 +76,7 @@ impl Decided {
         }
     }
 
-    /// Whether the Service has a slice with this hash, and it is another than this one.
+    /// Whether a different slice of the Service has this name hash.
     fn has_another(&self, slice: u32) -> bool {
         let is_it = |name: &str| hash(name) == slice;
         slice != 0 && !is_it(&self.slice) && self.state.slices.iter().any(|s| is_it(&s.name))
@@ -86,7 +86,7 @@ impl Decided {
 /// What the log was last told, by hashes; zero stands for nothing.
 struct Told {
     outcome: u32,
-    /// The slice that was short behind a port.
+    /// The slice that had too few endpoints for a port (`PortBelowMinimum`).
     short_slice: u32,
 }
 

@@ -1,4 +1,4 @@
-//! JSON, read piece by piece from one text, with nothing built that nobody asked for.
+//! A JSON pull parser that builds only the values that the caller requests.
 //!
 //! A [`Reader`] accepts what `serde_json` accepts and refuses what it refuses, whether a value is used or skipped. What a
 //! body can make it hold is bounded: nesting by [`DEEPEST`], lists and decoded texts by an [allowance](Reader::afford)
@@ -18,31 +18,31 @@ const DIGITS: &[u8] = b"0123456789";
 /// What a decoded text takes beside its bytes: its place in the heap.
 const HEAP_ENTRY: usize = 32;
 
-/// Why reading stopped.
+/// Why parsing failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
     /// A byte that is not UTF-8.
     #[error("a byte that is no UTF-8")]
     NotUtf8,
-    /// The text ends too early.
+    /// The input ends too early.
     #[error("EOF while parsing")]
     End,
-    /// A value should be here.
+    /// A value is missing.
     #[error("expected value")]
     Value,
-    /// A key should be here.
+    /// A key is missing.
     #[error("expected a key in quotes")]
     Key,
-    /// A colon should be here.
+    /// A colon is missing.
     #[error("expected a colon")]
     Colon,
-    /// A comma, or the end of the list or object, should be here.
+    /// A comma or closing bracket is missing.
     #[error("expected a comma or the end of the list or object")]
     CommaOrEnd,
-    /// A digit should be here.
+    /// A number has invalid syntax.
     #[error("invalid number")]
     Number,
-    /// There is no such escape.
+    /// An escape sequence is invalid.
     #[error("invalid escape")]
     Escape,
     /// A string has a control character.
@@ -51,18 +51,18 @@ pub enum Problem {
     /// There are more levels than [`DEEPEST`].
     #[error("too many levels of lists and objects")]
     Depth,
-    /// The text goes on after its value.
+    /// The input continues after the top-level value.
     #[error("trailing characters")]
     Trailing,
     /// There is more to decode than may be held.
     #[error("more escapes and lists than there is room for")]
     Memory,
-    /// The named value has another type than this one.
+    /// A field has the wrong type. Holds the field's name and the expected type.
     #[error("{0} is not {1}")]
     Type(&'static str, &'static str),
 }
 
-/// A problem, and at which byte it was found.
+/// A parse error with a byte offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fault {
     problem: Problem,
@@ -82,7 +82,7 @@ impl Fault {
     }
 }
 
-/// Why a text is not read, and where.
+/// A parse error with a line and column, both starting at 1.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{problem} at line {line} column {column}")]
 pub struct Error {
@@ -94,7 +94,7 @@ pub struct Error {
 /// What reading gives.
 pub type Result<T> = std::result::Result<T, Fault>;
 
-/// A place in a text.
+/// A cursor over JSON text.
 #[derive(Debug)]
 pub struct Reader<'a> {
     text: &'a str,
@@ -116,10 +116,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The same for bytes.
+    /// A reader at the beginning of `bytes`.
     ///
     /// # Errors
-    /// Where they are no UTF-8.
+    /// If the bytes are not UTF-8.
     pub fn of_bytes(bytes: &'a [u8]) -> Result<Self> {
         let text = std::str::from_utf8(bytes).map_err(|error| Fault {
             problem: Problem::NotUtf8,
@@ -133,12 +133,12 @@ impl<'a> Reader<'a> {
         self.at
     }
 
-    /// Where the key begins of the member that is being read; of the last one once its value was read.
+    /// The offset of the most recently read object key.
     pub fn member(&self) -> usize {
         self.member
     }
 
-    /// The text from `start` to where it is.
+    /// The text from `start` to the current position.
     pub fn since(&self, start: usize) -> &'a str {
         &self.text[start..self.at]
     }
@@ -155,7 +155,7 @@ impl<'a> Reader<'a> {
         left.is_some()
     }
 
-    /// A fault here.
+    /// An error at the current position.
     #[cold]
     pub fn fault(&self, problem: Problem) -> Fault {
         Fault {
@@ -164,10 +164,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads white space. The byte after it.
+    /// Skips whitespace and returns the next byte without consuming it.
     ///
     /// # Errors
-    /// At the end.
+    /// At the end of the input.
     #[inline]
     pub fn peek(&mut self) -> Result<u8> {
         while let Some(&byte) = self.text.as_bytes().get(self.at) {
@@ -179,10 +179,10 @@ impl<'a> Reader<'a> {
         Err(self.fault(Problem::End))
     }
 
-    /// Reads the end of the text.
+    /// Expects the end of the input.
     ///
     /// # Errors
-    /// Where there is more than white space.
+    /// If anything but whitespace remains.
     pub fn end(&mut self) -> Result<()> {
         match self.peek() {
             Ok(_) => Err(self.fault(Problem::Trailing)),
@@ -190,10 +190,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads an object; `member` is given each key and reads its value.
+    /// Reads an object. `member` receives each key and must consume its value.
     ///
     /// # Errors
-    /// Where there is no object, and those of `member`.
+    /// If the next value is not a valid object, or if `member` fails.
     #[inline]
     pub fn object(
         &mut self,
@@ -237,7 +237,8 @@ impl<'a> Reader<'a> {
         matches!(rest.get(prefix.len()), Some(b',' | b'}')) && rest.starts_with(prefix.as_bytes())
     }
 
-    /// Reads `value`, a text that was read as a value at the same depth before, if it comes again. Whether it did.
+    /// Skips `value` if it comes next, and returns whether it did. `value` must have been parsed at the same depth
+    /// before.
     #[inline]
     pub fn repeat(&mut self, value: &str) -> bool {
         let repeats = self.goes_on_with(value);
@@ -261,10 +262,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a list; `item` reads each item.
+    /// Reads a list. `item` must consume one item per call.
     ///
     /// # Errors
-    /// Where there is no list, and those of `item`.
+    /// If the next value is not a valid list, or if `item` fails.
     #[inline]
     pub fn list(&mut self, mut item: impl FnMut(&mut Self) -> Result<()>) -> Result<()> {
         self.open(b'[')?;
@@ -280,10 +281,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a string; nothing where its text would have to be decoded and is more than may still be held.
+    /// Reads a string. Returns `None` if decoding its escapes would exceed the memory budget.
     ///
     /// # Errors
-    /// Where there is no string.
+    /// If the next value is not a valid string.
     #[inline]
     pub fn string(&mut self) -> Result<Option<Cow<'a, str>>> {
         let (raw, escaped) = self.raw_string(Problem::Value)?;
@@ -293,10 +294,10 @@ impl<'a> Reader<'a> {
         Ok(self.decode(raw).map(Cow::Owned))
     }
 
-    /// Reads a number: its text.
+    /// Reads a number and returns its text.
     ///
     /// # Errors
-    /// Where there is no number.
+    /// If the next value is not a valid number.
     pub fn number(&mut self) -> Result<&'a str> {
         self.peek()?;
         let start = self.at;
@@ -320,7 +321,7 @@ impl<'a> Reader<'a> {
     /// Reads `true` or `false`.
     ///
     /// # Errors
-    /// Where there is neither.
+    /// If the next value is not a boolean.
     #[inline]
     pub fn bool(&mut self) -> Result<bool> {
         let value = self.peek()? == b't';
@@ -331,16 +332,16 @@ impl<'a> Reader<'a> {
     /// Reads `null`.
     ///
     /// # Errors
-    /// Where there is none.
+    /// If the next value is not `null`.
     pub fn null(&mut self) -> Result<()> {
         self.peek()?;
         self.word("null")
     }
 
-    /// Reads any value, and keeps nothing of it.
+    /// Validates and discards the next value.
     ///
     /// # Errors
-    /// Where there is none.
+    /// If the value is not valid JSON.
     pub fn skip(&mut self) -> Result<()> {
         match self.peek()? {
             b'{' => self.object(|reader, _| reader.skip()),
@@ -352,8 +353,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a key and its colon. A key whose text can't be decoded, since no more may be held, stays as it stands: it
-    /// is longer, or among more, than any that has a meaning.
+    /// Reads a key and its colon. The key stays escaped if decoding would exceed the memory budget. No legitimate
+    /// request has keys of that size or number.
     #[inline]
     fn key(&mut self) -> Result<Cow<'a, str>> {
         self.peek()?;
@@ -388,7 +389,7 @@ impl<'a> Reader<'a> {
         self.depth -= 1;
     }
 
-    /// Reads a comma, after which there must be more, or the closing bracket. Whether it was a comma.
+    /// Reads a comma (returns true) or the closing bracket (returns false).
     #[inline]
     fn comma_or(&mut self, bracket: u8) -> Result<bool> {
         let byte = self.peek()?;
@@ -403,7 +404,7 @@ impl<'a> Reader<'a> {
         Ok(false)
     }
 
-    /// Reads a string: what stands between its quotes, and whether there are escapes in it.
+    /// Returns the text between the quotes, and whether it has escapes.
     #[inline]
     fn raw_string(&mut self, expected: Problem) -> Result<(&'a str, bool)> {
         if self.peek()? != b'"' {
@@ -421,7 +422,7 @@ impl<'a> Reader<'a> {
         Ok((raw, escaped))
     }
 
-    /// Reads on in a string, from an escape to the closing quote.
+    /// Advances from the first escape of a string to its closing quote.
     #[cold]
     fn escapes(&mut self) -> Result<()> {
         loop {
@@ -485,8 +486,8 @@ impl<'a> Reader<'a> {
 
 const EACH: u64 = 0x0101_0101_0101_0101;
 
-/// The highest bit of each byte that is a quote, a backslash or a control character; perhaps of others, but only of
-/// such as stand behind one of those.
+/// Sets the high bit of each byte that is a quote, a backslash or a control character. False positives occur only after
+/// the first real match.
 #[inline]
 fn special_bytes(word: u64) -> u64 {
     let zeros = |word: u64| word.wrapping_sub(EACH) & !word;
@@ -496,7 +497,7 @@ fn special_bytes(word: u64) -> u64 {
     (quotes | backslashes | controls) & (EACH << 7)
 }
 
-/// How many bytes stand before the first quote, backslash or control character.
+/// The number of bytes before the first quote, backslash or control character.
 #[inline]
 fn plain_bytes(bytes: &[u8]) -> usize {
     let mut at = 0;
@@ -518,7 +519,7 @@ fn last_plain_bytes(bytes: &[u8]) -> usize {
     bytes.iter().take_while(plain).count()
 }
 
-/// The text of a string that was read. As in Go, half a surrogate pair becomes U+FFFD.
+/// Decodes a validated string. As in Go, an unpaired surrogate becomes U+FFFD.
 fn unescape(raw: &str) -> String {
     let mut units = Vec::with_capacity(raw.len());
     let mut characters = raw.chars();
@@ -548,7 +549,7 @@ fn unescape(raw: &str) -> String {
         .collect()
 }
 
-/// Writes `text` as a string.
+/// Appends `text` as a JSON string.
 pub fn write_string(json: &mut Vec<u8>, text: &str) {
     if plain_bytes(text.as_bytes()) < text.len() {
         serde_json::to_writer(json, text).expect("memory takes all writes");

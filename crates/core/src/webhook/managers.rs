@@ -1,12 +1,11 @@
-//! Who manages which field of an object: its `metadata.managedFields`.
+//! Compares `metadata.managedFields` lists.
 
 use super::json::{Reader, Result};
 
 /// The longest list, in bytes of JSON, that is compared. An API server's have a few hundred.
 const LONGEST: usize = 256 << 10;
 
-/// Whether two lists say the same but for times and, where one is named, who manages `annotation`. Lists that are too long
-/// never do.
+/// Whether two lists are equal, ignoring timestamps and the ownership of `annotation`. Always false above 256 KiB.
 pub fn agree(one: &str, other: &str, annotation: Option<&str>) -> bool {
     if one.len().max(other.len()) > LONGEST {
         return false;
@@ -34,7 +33,7 @@ fn said(list: &str, path: &[&str]) -> Result<String> {
     Ok(said)
 }
 
-/// Copies a member of an object, or nothing where it is at `path`, or holds nothing else.
+/// Copies an object member. Omits the field at `path`, and any parent that this leaves empty.
 fn copy_member(reader: &mut Reader<'_>, key: &str, path: &[&str], copy: &mut String) -> Result<()> {
     let start = reader.member();
     match path {
@@ -45,7 +44,7 @@ fn copy_member(reader: &mut Reader<'_>, key: &str, path: &[&str], copy: &mut Str
             copy.push('{');
             let empty = copy.len();
             reader.object(|reader, key| copy_member(reader, &key, rest, copy))?;
-            // Beside its fields, a map has a mark for itself.
+            // In FieldsV1, "." denotes the map itself.
             if matches!(&copy[empty..], "" | r#"".":{}"#) {
                 copy.truncate(length);
             } else {

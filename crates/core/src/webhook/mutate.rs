@@ -1,4 +1,4 @@
-//! `/mutate`: from the bytes of a review to the bytes of its answer. Nothing is written and nobody asked.
+//! `/mutate`: sets the hints of a slice. It reads the cache and makes no API calls.
 
 use super::answer::Answer;
 use super::asked;
@@ -13,20 +13,20 @@ use crate::decide::{Snapshot, Verdict, decide};
 use crate::patch::patch;
 use crate::settings::{Mode, Settings, Validation};
 
-/// Answers a review.
+/// Answers an AdmissionReview.
 ///
 /// # Errors
 /// [`BadReview`] for a body that is none. Everything else is allowed.
 ///
 /// # Panics
-/// Never on purpose; the caller catches what happens all the same.
+/// Only because of a bug. The caller catches the panic.
 pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Answer, BadReview> {
     let request = review::parse(body)?;
     let operation = request.operation();
     let Some(object) = request.slice() else {
         return Ok(untouched(&request, "OtherKind"));
     };
-    // The namespace is the request's: the object may not say.
+    // Use the request's namespace, because the object may omit it.
     let service = slice::service_in(request.namespace(), object);
     if let Some(service) = &service {
         settings.panic_where_asked(service);
@@ -67,7 +67,7 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
     })
 }
 
-/// What a person is told whose hints give way.
+/// The warning for a person whose hints are overridden.
 const REPLACED: &str =
     "zonewise decides on the hints of this slice; those that were sent are not stored";
 
@@ -82,7 +82,7 @@ fn is_handmade(request: &Request<'_>, sent: &SliceRecord, settings: &Settings) -
         }
 }
 
-/// The answer that leaves the object as it is.
+/// Allows the write without a patch.
 fn untouched(request: &Request<'_>, reason: &'static str) -> Answer {
     Answer {
         body: review::allow(request, None, &[]),

@@ -1,4 +1,4 @@
-//! Who sent a request: a person, or a program that nobody reads warnings of.
+//! Distinguishes people from programs, because only people read warnings.
 
 use std::borrow::Cow;
 
@@ -7,7 +7,7 @@ use super::json::{Reader, Result};
 /// `userInfo` of a request.
 #[derive(Debug, Default)]
 pub struct User<'a> {
-    /// The name under which the API server knows whoever sent the request.
+    /// The authenticated username.
     pub name: Cow<'a, str>,
     /// Whether a group says that it is a service account or a node.
     pub in_group_of_programs: bool,
@@ -16,25 +16,25 @@ pub struct User<'a> {
 /// What names of Kubernetes' own users begin with: service accounts, nodes and components of the control plane.
 const OF_KUBERNETES: &str = "system:";
 
-/// The one name among them that people go by: the administrator of k3s and OpenShift.
+/// The only `system:` name that people use: the administrator of k3s and OpenShift.
 const ADMINISTRATOR: &str = "system:admin";
 
 /// Groups whose members are programs, whatever their names.
 const GROUPS_OF_PROGRAMS: [&str; 2] = ["system:serviceaccounts", "system:nodes"];
 
 impl User<'_> {
-    /// Whether it is a person, as far as that can be told: somebody with a name that is none of Kubernetes' own, and in no group
-    /// of programs. The group `system:masters` alone makes no program.
+    /// Whether the user appears to be a person: a named user other than a system user, service account or node.
+    /// Members of `system:masters` can be people.
     pub fn is_person(&self) -> bool {
         let is_of_kubernetes = self.name.starts_with(OF_KUBERNETES) && self.name != ADMINISTRATOR;
         !self.name.is_empty() && !is_of_kubernetes && !self.in_group_of_programs
     }
 }
 
-/// Reads the list of groups: whether one is of programs.
+/// Reads `userInfo.groups` and returns whether they identify a service account or a node.
 ///
 /// # Errors
-/// Where there is no value.
+/// If the JSON is invalid.
 pub fn read_groups(reader: &mut Reader<'_>) -> Result<bool> {
     let mut of_programs = false;
     if reader.peek()? != b'[' {

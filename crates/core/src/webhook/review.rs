@@ -1,4 +1,4 @@
-//! The AdmissionReview, borrowed from the request's bytes.
+//! Parses an AdmissionReview, borrowing from the request body, and writes the response.
 
 use std::borrow::Cow;
 
@@ -13,13 +13,13 @@ use super::trigger_time::Idle;
 use crate::cluster::loose::{Loose, Text};
 use crate::cluster::wire::{EndpointSlice, Metadata};
 
-/// Why a body is no review. The sentence goes to whoever sent it.
+/// Why a body is not a valid review. The client receives the message.
 #[derive(Debug, thiserror::Error)]
 pub enum BadReview {
     /// It is not JSON, or a field has the wrong type.
     #[error("the body is no AdmissionReview: {0}")]
     Json(#[from] json::Error),
-    /// It has no request.
+    /// `request` is missing.
     #[error(
         "the AdmissionReview has no request; this endpoint answers reviews that an API server sends"
     )]
@@ -29,7 +29,7 @@ pub enum BadReview {
     NoUid,
 }
 
-/// What is asked. A text that is absent is empty.
+/// An AdmissionRequest. Absent strings are empty.
 #[derive(Debug, Default)]
 pub struct Request<'a> {
     api_version: Cow<'a, str>,
@@ -39,13 +39,13 @@ pub struct Request<'a> {
     namespace: Cow<'a, str>,
     sub_resource: Cow<'a, str>,
     dry_run: bool,
-    /// Who sent it.
+    /// The client that sent the write.
     pub user: User<'a>,
     /// The object as it is about to be written, read as a slice.
     pub object: SentSlice<'a>,
     /// The object as it is stored, read as a slice.
     pub old_object: SentSlice<'a>,
-    /// The text of these two.
+    /// The raw JSON of `object` and `oldObject`.
     texts: [&'a str; 2],
 }
 
@@ -56,15 +56,15 @@ struct GroupVersionKind<'a> {
     kind: Cow<'a, str>,
 }
 
-/// What is being done to the object.
+/// The `operation` of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr)]
 #[strum(serialize_all = "UPPERCASE")]
 pub enum Operation {
-    /// It is new.
+    /// `CREATE`.
     Create,
-    /// It is there.
+    /// `UPDATE`.
     Update,
-    /// Anything else, none of which is ours.
+    /// Any other operation; zonewise ignores it.
     Other,
 }
 
@@ -75,10 +75,10 @@ impl Operation {
     }
 }
 
-/// The version of reviews that is answered when one does not say.
+/// The `apiVersion` of the response if the request has none.
 const V1: &str = "admission.k8s.io/v1";
 
-/// Reads what is asked.
+/// Parses an AdmissionReview and returns its request.
 ///
 /// # Errors
 /// [`BadReview`] for a body that asks nothing.
@@ -176,7 +176,7 @@ fn read_kind<'a>(reader: &mut Reader<'a>) -> json::Result<GroupVersionKind<'a>> 
     Ok(kind)
 }
 
-/// Whether there is an object, all of whose members have been read.
+/// Reads an object (returns true) or `null` (returns false).
 fn object_or_null<'a>(
     reader: &mut Reader<'a>,
     name: &'static str,
@@ -233,7 +233,7 @@ impl<'a> Request<'a> {
         self.dry_run
     }
 
-    /// What is being done.
+    /// The kind of write.
     pub fn operation(&self) -> Operation {
         match &*self.operation {
             "CREATE" => Operation::Create,
@@ -242,12 +242,12 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// The namespace of the request, which stands even where the object has none yet.
+    /// The namespace of the request. It is set even if the object omits it.
     pub fn namespace(&self) -> &str {
         &self.namespace
     }
 
-    /// The slice that is created or updated, where the request is about a discovery.k8s.io/v1 EndpointSlice.
+    /// The new slice, if the request creates or updates a discovery.k8s.io/v1 EndpointSlice.
     pub fn slice(&self) -> Option<&EndpointSlice<Text<'a>>> {
         let is_slice = self.writes("discovery.k8s.io", "EndpointSlice");
         self.object.slice.get().filter(|_| is_slice)
@@ -259,7 +259,7 @@ impl<'a> Request<'a> {
         self.writes("", kind).then_some(self.texts)
     }
 
-    /// Whether it creates or updates an object of this kind, version v1.
+    /// Whether the request creates or updates a v1 object of this kind. Subresources do not count.
     fn writes(&self, group: &str, kind: &str) -> bool {
         let whole = self.sub_resource.is_empty();
         self.is_about(group, kind) && whole && self.operation() != Operation::Other
@@ -269,7 +269,7 @@ impl<'a> Request<'a> {
         self.kind.group == group && self.kind.version == "v1" && self.kind.kind == kind
     }
 
-    /// The object's `namespace/name`, or a Namespace's name. The name is empty where it is yet to be generated.
+    /// The object's `namespace/name`, or a Namespace's name. The name is empty if it has not been generated yet.
     pub fn object_name(&self) -> String {
         let name = self.metadata().and_then(|metadata| metadata.name.text());
         let name = name.unwrap_or_default();
@@ -290,7 +290,7 @@ impl<'a> Request<'a> {
         self.object.slice.get()?.metadata.get()
     }
 
-    /// The slice that is stored.
+    /// The slice in `oldObject`.
     pub fn stored(&self) -> Option<&EndpointSlice<Text<'a>>> {
         self.old_object.slice.get()
     }
@@ -301,7 +301,7 @@ impl<'a> Request<'a> {
     }
 }
 
-/// The answer that allows the request, with a JSON patch (RFC 6902) and warnings where there are any.
+/// Builds a response that allows the request, with an optional JSON patch (RFC 6902) and warnings.
 pub fn allow(request: &Request<'_>, patch: Option<&[u8]>, warnings: &[String]) -> Vec<u8> {
     let length = patch.map_or(0, |patch| patch.len().div_ceil(3) * 4);
     let mut answer = begin(request, length);
@@ -318,7 +318,7 @@ pub fn allow(request: &Request<'_>, patch: Option<&[u8]>, warnings: &[String]) -
     end(answer, warnings)
 }
 
-/// The answer that refuses the request, with a sentence and warnings where there are any.
+/// Builds a response that denies the request with status 403.
 pub fn deny(request: &Request<'_>, message: &str, warnings: &[String]) -> Vec<u8> {
     let mut answer = begin(request, message.len());
     let refused = br#","allowed":false,"status":{"code":403,"reason":"Forbidden","message":"#;
@@ -328,7 +328,7 @@ pub fn deny(request: &Request<'_>, message: &str, warnings: &[String]) -> Vec<u8
     end(answer, warnings)
 }
 
-/// An answer up to what it says, with room for so many bytes of that.
+/// Writes the response up to its uid, and reserves `length` bytes for the patch or message.
 fn begin(request: &Request<'_>, length: usize) -> Vec<u8> {
     const ROOM: usize = 256;
     let mut answer = Vec::with_capacity(ROOM + length);

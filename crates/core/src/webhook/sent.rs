@@ -1,6 +1,7 @@
-//! EndpointSlices as a request brings them: the fields that are used, as wire types, and the text of the rest.
+//! Parses the EndpointSlices in an admission request. Fields that zonewise uses become wire types. The raw JSON is kept
+//! to compare the two slices.
 //!
-//! No list is held that is longer than the API allows: where one is, its field is odd, as one of another type is.
+//! A list that exceeds the API's limit is dropped, and its field is marked as malformed.
 
 use std::borrow::Cow;
 
@@ -24,10 +25,10 @@ const MOST_PAIRS: usize = 10_000;
 /// Members of a slice, or of its metadata, that are compared by their text. There are about half a dozen of each.
 const MOST_MEMBERS: usize = 64;
 
-/// A slice that a request brings.
+/// The `object` or `oldObject` of a request.
 #[derive(Debug, Default)]
 pub struct SentSlice<'a> {
-    /// What is used of it.
+    /// The parsed fields.
     pub slice: Loose<EndpointSlice<Text<'a>>>,
     rest: Rest<'a>,
 }
@@ -39,7 +40,7 @@ struct Rest<'a> {
     endpoints: Vec<HintsApart<'a>>,
     /// Those of the slice except metadata and endpoints.
     members: Vec<&'a str>,
-    /// Those of its metadata except annotations, managedFields, generation and resourceVersion.
+    /// Metadata members except annotations, managedFields, generation and resourceVersion.
     metadata: Vec<&'a str>,
 }
 
@@ -54,7 +55,7 @@ fn are_same(members: &[&str], others: &[&str]) -> bool {
     members.len() <= MOST_MEMBERS && members == others
 }
 
-/// An endpoint's text before and behind its hints; empty where that can't be told.
+/// An endpoint's JSON before and after its hints. Both are empty if the JSON can't be split.
 #[derive(Debug, Default, Clone, Copy)]
 struct HintsApart<'a> {
     before: &'a str,
@@ -83,7 +84,7 @@ impl<'a> HintsApart<'a> {
         !self.before.is_empty()
     }
 
-    /// Whether all but the hints is before them, and what comes next begins the same way.
+    /// Whether the reader's next endpoint starts with all of this endpoint's members, except for trailing hints.
     fn is_next(&self, reader: &Reader<'_>) -> bool {
         self.is_known() && self.behind == "}" && reader.goes_on_with(self.before)
     }
@@ -96,10 +97,10 @@ impl<'a> HintsApart<'a> {
 }
 
 impl<'a> SentSlice<'a> {
-    /// Reads a slice. Endpoints that are in `other` too, at the same place, are not read twice.
+    /// Reads a slice. If `other` has the same endpoint at the same index, the endpoint is cloned instead of parsed.
     ///
     /// # Errors
-    /// Where there is no value.
+    /// If the JSON is invalid.
     pub fn read(reader: &mut Reader<'a>, other: &Self) -> Result<Self> {
         let mut rest = Rest::default();
         let slice = record(reader, |reader, slice: &mut EndpointSlice<_>, key| {
@@ -119,7 +120,7 @@ impl<'a> SentSlice<'a> {
         Ok(Self { slice, rest })
     }
 
-    /// Whether storing this in place of `stored` changes nothing but hints, the trigger time and what goes with it.
+    /// Returns `Some` if this slice differs from `stored` only in hints, the trigger time and related metadata.
     ///
     /// Texts are compared, not values: an API server writes both in one way.
     pub fn idle(&self, stored: &Self) -> Option<Idle<'a>> {
@@ -141,7 +142,7 @@ impl<'a> SentSlice<'a> {
         })
     }
 
-    /// Whether it has the endpoints of `stored`, and other hints on them.
+    /// Whether the endpoints differ from `stored` in their hints and in nothing else.
     pub fn changes_only_hints_of(&self, stored: &Self) -> bool {
         let mut pairs = self.endpoints().iter().zip(stored.endpoints());
         self.has_endpoints_of(stored)
@@ -175,7 +176,7 @@ impl<'a> SentSlice<'a> {
         annotations.is_some_and(|annotations| annotations.has(TRIGGER_TIME))
     }
 
-    /// All annotations but the trigger time; nothing where any is odd.
+    /// All annotations except the trigger time, or `None` if any is malformed.
     fn other_annotations(&self) -> Option<Vec<(&str, Option<&str>)>> {
         let annotations = &self.slice.get()?.metadata.get()?.annotations;
         if annotations.is_odd() || annotations.get().is_some_and(Pairs::has_odd) {
@@ -232,7 +233,8 @@ fn endpoints<'a>(
     })
 }
 
-/// Reads an endpoint, and notes its text among `parts`. `twin` is another one, which it may repeat.
+/// Reads an endpoint and appends its text to `parts`. `peer` has the same index in the other slice, and is reused if
+/// its text matches.
 fn endpoint<'a>(
     reader: &mut Reader<'a>,
     parts: &mut Vec<HintsApart<'a>>,
@@ -276,7 +278,7 @@ fn endpoint<'a>(
     Ok(Loose::Value(endpoint))
 }
 
-/// The conditions of the endpoint before, and their text: most endpoints have the same.
+/// Caches the conditions of the previous endpoint, because most endpoints have the same conditions.
 #[derive(Default)]
 struct LastConditions<'a> {
     text: &'a str,
@@ -295,7 +297,7 @@ impl<'a> LastConditions<'a> {
     }
 }
 
-/// Reads an object into a wire type, given how the value of each key is read.
+/// Reads an object into a wire type. Each rule is `"JSON key" => field = parser`.
 macro_rules! record {
     ($reader:ident, $type:ty, { $($key:literal => $field:ident = $read:expr,)* }) => {
         record($reader, |reader, record: &mut $type, key| {
@@ -340,7 +342,7 @@ fn port<'a>(reader: &mut Reader<'a>) -> Result<Loose<Port<Text<'a>>>> {
     })
 }
 
-/// Reads an object's members, of which the last counts where one stands twice.
+/// Reads an object. If a key appears twice, the last value wins.
 #[inline]
 fn record<'a, T: Default>(
     reader: &mut Reader<'a>,
@@ -354,7 +356,7 @@ fn record<'a, T: Default>(
     Ok(Loose::Value(record))
 }
 
-/// Reads a list; one that has more than `most` items, or more than may be held, is odd.
+/// Reads a list. The list is malformed if it exceeds `max` items or the memory budget.
 #[inline]
 fn list<'a, T>(
     reader: &mut Reader<'a>,
@@ -416,7 +418,7 @@ fn integer(reader: &mut Reader<'_>) -> Result<Loose<i64>> {
         return absent_or_odd(reader);
     }
     let number = reader.number()?;
-    // A minus before zero makes a fraction for serde_json, which reads what is watched.
+    // serde_json, which parses watched objects, treats -0 as a float. Both parsers must agree.
     let integer = number.parse().ok().filter(|_| number != "-0");
     Ok(integer.map_or(Loose::Odd, Loose::Value))
 }
@@ -448,7 +450,7 @@ mod tests {
         SentSlice::read(&mut Reader::new(json), &SentSlice::default()).unwrap()
     }
 
-    /// Reads `stored` after `sent` from one text.
+    /// Reads the JSON list `[sent, stored]`.
     fn read_both<'a>(reader: &mut Reader<'a>) -> (SentSlice<'a>, SentSlice<'a>) {
         let mut slices = Vec::new();
         reader

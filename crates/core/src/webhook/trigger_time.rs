@@ -1,4 +1,4 @@
-//! Leaves the trigger time as it is stored where a write changes nothing else, so that the API server stores nothing.
+//! Restores the stored trigger time if a write changes nothing else. The API server then skips the write.
 
 use crate::cluster::loose::{Pairs, WireText};
 use crate::cluster::wire::EndpointSlice;
@@ -10,7 +10,7 @@ pub const TRIGGER_TIME: &str = "endpoints.kubernetes.io/last-change-trigger-time
 
 const PATH: &str = "/metadata/annotations/endpoints.kubernetes.io~1last-change-trigger-time";
 
-/// That a write changes nothing but hints, the trigger time, and the times of managedFields.
+/// A write that changes only hints, the trigger time and the timestamps in managedFields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Idle<'a> {
     /// The JSON of `metadata.managedFields` as stored.
@@ -36,8 +36,8 @@ pub fn restore<'a, T: WireText>(
     }
 }
 
-/// Where the annotation comes back or goes, the record of who manages which field must be that of the stored object too: the API
-/// server worked it out before it asked.
+/// If the patch adds or removes the annotation, it must also restore managedFields. The API server computes that list
+/// before it calls the webhook.
 fn add_operations<T: WireText>(
     patch: &mut Patch,
     sent: &EndpointSlice<T>,

@@ -1,6 +1,7 @@
-//! `/validate`: checks the annotations and hints that a person writes. It changes nothing and calls nothing.
+//! `/validate`: checks the annotations and hints that a person writes. It changes nothing and makes no API calls.
 //!
-//! A fault is a warning, or with `--validation enforce` a refusal if this write makes it. Writes of programs are not checked.
+//! Each fault causes a warning. With `--validation enforce`, a write that introduces a fault is denied. Writes by
+//! programs are not checked.
 
 mod annotations;
 mod namespace;
@@ -15,7 +16,7 @@ use crate::decide::Snapshot;
 use crate::decide::policy::Policy;
 use crate::settings::{Mode, Settings, Validation};
 
-/// What is wrong with an object.
+/// A problem that validation found in an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Fault {
     /// Its word in metrics.
@@ -26,17 +27,17 @@ struct Fault {
     made_now: bool,
 }
 
-/// Why an object is not judged: a word for metrics.
+/// Why an object is not validated, as the `reason` label in metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct NotJudged(&'static str);
 
-/// Answers a review.
+/// Answers an AdmissionReview.
 ///
 /// # Errors
 /// [`BadReview`] for a body that is none.
 ///
 /// # Panics
-/// Never on purpose; the caller catches what happens all the same.
+/// Only because of a bug. The caller catches the panic.
 pub fn validate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Answer, BadReview> {
     let request = review::parse(body)?;
     let faults = match judge(&request, cluster, settings) {
@@ -88,7 +89,7 @@ fn judge(
     slice::faults(request, slice, cluster, settings)
 }
 
-/// What is known of a Service (`namespace/name`), where that is enough to judge by and zonewise has a say.
+/// Takes a snapshot of a Service (`namespace/name`), or returns the reason to skip its validation.
 fn snapshot<'a>(
     cluster: &'a Cluster,
     service: &str,
@@ -109,7 +110,7 @@ fn snapshot<'a>(
     Ok(snapshot)
 }
 
-/// The answer. One that refuses says what it refuses for; what else is wrong stays a warning.
+/// Builds the response. A denial lists the new faults; existing faults remain warnings.
 fn answer(
     request: &Request<'_>,
     verdict: ValidationVerdict,

@@ -1,4 +1,4 @@
-//! Warnings in answers, which the API server hands on to whoever sent the request.
+//! Admission warnings, which the API server forwards to the client.
 
 use crate::words;
 
@@ -9,8 +9,8 @@ pub const MOST: usize = 120;
 /// Whoever reads a warning is not told which webhook it comes from.
 const BY: &str = "zonewise: ";
 
-/// A sentence as a warning: cut where it is too long, and with control characters written out, since the API server drops a
-/// warning that has any (`NewWarningHeader` of k8s.io/apimachinery/pkg/util/net).
+/// Adds the prefix, truncates, and escapes control characters. The API server drops a warning that contains a control
+/// character (`NewWarningHeader` in k8s.io/apimachinery/pkg/util/net).
 pub fn warning(sentence: &str) -> String {
     BY.to_owned() + &words::at_most(&words::printable(sentence), MOST - BY.len())
 }

@@ -1,4 +1,4 @@
-//! Auto against what Kubernetes' own topology cache gives, and against exact arithmetic (tests/vectors/README.md).
+//! Compares Auto with Kubernetes' topology cache and with exact arithmetic (tests/vectors/README.md).
 
 use std::collections::BTreeMap;
 
@@ -58,7 +58,7 @@ impl Vector {
         self.endpoints.iter().flat_map(of_zone).collect()
     }
 
-    /// Counts with those of zones of equal CPU in order, so that a swap between such zones does not show.
+    /// Sorted (CPU, count) pairs, so that zones of equal CPU are interchangeable.
     fn up_to_swaps(&self, counts: &BTreeMap<String, u32>) -> Vec<(u64, u32)> {
         let count = |zone: &String| counts.get(zone).copied().unwrap_or(0);
         let mut pairs: Vec<_> = self

@@ -1,4 +1,4 @@
-//! Clusters after public reports, in `tests/cases`, and what `explain` says of them.
+//! Tests the `explain` report on the clusters in `tests/cases`, which are modeled on public issue reports.
 
 use std::path::Path;
 
@@ -30,7 +30,7 @@ impl Case {
         }
     }
 
-    /// With the annotation on every Service.
+    /// Annotates every Service with `heuristic`.
     fn with_heuristic(mut self, heuristic: Heuristic) -> Self {
         for service in &mut self.objects.services {
             annotate(
@@ -50,7 +50,7 @@ impl Case {
         Report::new(&cluster, &self.settings, &self.objects, &Filter::default())
     }
 
-    /// The summary of a Service whose slices are decided on one by one.
+    /// Decides each slice of a Service and summarizes the result.
     fn summary(&self, service: &str) -> String {
         let writer = self.objects.load(self.rules.clone(), crate::now());
         let cluster = writer.cluster();
@@ -65,7 +65,7 @@ impl Case {
         summary::hinted(&snapshot, &decisions[0], &slices.iter().collect::<Vec<_>>())
     }
 
-    /// What is reported of the only Service.
+    /// The report for the only Service.
     fn service(&self) -> ServiceReport {
         let [service] =
             <[ServiceReport; 1]>::try_from(self.report().services).expect("one Service");
@@ -81,7 +81,7 @@ fn verdict(service: &ServiceReport) -> String {
     )
 }
 
-/// In percent.
+/// Converts a fraction to a rounded percentage.
 fn rounded(part: Option<f64>) -> i64 {
     #[expect(clippy::cast_possible_truncation)]
     let percent = (part.expect("it is known") * 100.0).round() as i64;

@@ -1,4 +1,4 @@
-//! What is decided for a slice, and what its patch does, on clusters that fit a screen.
+//! Tests decisions and their patches on small clusters.
 
 mod heuristics;
 
@@ -55,7 +55,7 @@ impl World {
         self.objects.load(StoreRules::default(), crate::now())
     }
 
-    /// Decides on `slice`, which is about to be stored in place of `old`.
+    /// Decides on `slice` as an update of `old`.
     fn decide(&self, slice: &Value, old: Option<&Value>) -> Decision {
         let cluster = self.writer().cluster();
         let wire = typed_slice(slice).unwrap();
@@ -81,7 +81,7 @@ impl World {
             .to_owned()
     }
 
-    /// The hints of each endpoint, as `a` or `-`, once the slice is stored in place of `old`.
+    /// The hints of each endpoint after `slice` replaces `old`, such as `a b -`. A dash means no hint.
     fn stored_hints(&self, slice: &Value, old: Option<&Value>) -> String {
         let decision = self.decide(slice, old);
         let (typed, old) = (
@@ -140,8 +140,8 @@ fn node(name: &str, zone: Option<&str>, cpu: &str) -> Value {
         "status": {"allocatable": {"cpu": cpu}, "conditions": [{"type": "Ready", "status": "True"}]}})
 }
 
-/// A slice of shop/web whose endpoints stand in the zones named by the letters of `zones`; a capital is not ready, and
-/// `?` says nothing of its zone. `first` is the number of its first address.
+/// A slice of shop/web with one endpoint for each letter of `zones`. The letter is the zone; uppercase means not ready,
+/// and `?` means no zone. Addresses start at `10.0.0.{first}`.
 fn slice_from(name: &str, zones: &str, first: usize) -> Value {
     let endpoint = |(i, zone): (usize, char)| {
         let mut endpoint = json!({"addresses": [format!("10.0.0.{}", first + i)],
@@ -406,7 +406,7 @@ fn of_one_address_in_one_slice_kube_proxy_sees_the_last_copy_that_does_not_end()
         }
         slice
     };
-    // Zone a has no endpoint, and two are too few; the copy that nobody sees does not count.
+    // The hidden duplicate does not count. That leaves two endpoints for three zones.
     assert_eq!(
         world.verdict(&copies("abca", &[3], &[])),
         "Strip InsufficientNumberOfEndpoints"
@@ -415,7 +415,7 @@ fn of_one_address_in_one_slice_kube_proxy_sees_the_last_copy_that_does_not_end()
         world.stored_hints(&copies("abca", &[0], &[]), None),
         "a b c a"
     );
-    // All that are ready have a hint, seen or not.
+    // Every ready endpoint gets a hint, even a hidden duplicate.
     assert_eq!(
         world.stored_hints(&copies("bbca", &[], &[]), None),
         "a b c a"
@@ -424,7 +424,7 @@ fn of_one_address_in_one_slice_kube_proxy_sees_the_last_copy_that_does_not_end()
         world.stored_hints(&copies("abcaa", &[3], &[]), None),
         "b b c a a"
     );
-    // Of those that end the first counts, unless another does not end.
+    // A non-terminating duplicate wins. If all terminate, the first wins.
     assert_eq!(
         world.stored_hints(&copies("abcc", &[], &[0, 3]), None),
         "a b c a"

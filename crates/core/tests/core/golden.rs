@@ -1,7 +1,7 @@
-//! Pins what the program answers: hashes over the effects of 10,000 random reviews, and the JSON report of an example.
+//! Golden tests: hashes of the responses to 10,000 random reviews, and the JSON report of an example cluster.
 //!
-//! The files in `tests/golden` hold what was answered when they were written. A hash covers what an answer does (allowed, patch,
-//! verdict, reason, warnings by number), not the sentences in it. So a change that only moves code or rewords a message passes.
+//! `tests/golden` holds the expected results. A hash covers the effect of a response (allowed, patch, verdict, reason,
+//! number of warnings), but no message. So refactoring and rewording do not change it.
 
 mod answers;
 mod cluster;
@@ -33,9 +33,9 @@ const REVIEWS: usize = 100;
 /// How many reviews are about one cluster.
 const REVIEWS_OF_A_WORLD: usize = 4;
 
-/// The batch whose reviews and answers are printed, and nothing compared.
+/// Set this variable to a batch number to print its reviews and responses instead of comparing.
 const BATCH: &str = "GOLDEN_BATCH";
-/// `1` where the files are to be written.
+/// Set this variable to `1` to rewrite the golden files.
 const WRITE: &str = "GOLDEN_WRITE";
 
 /// How often each outcome came up.
@@ -135,16 +135,16 @@ fn difference(place: &str, golden: &Value, ours: &Value) -> Option<String> {
     }
 }
 
-/// A hundred reviews, by what their answers do.
+/// The hashed effects of `REVIEWS` reviews.
 struct Batch {
     number: usize,
     hash: u64,
-    /// Two hexadecimal digits for each review, so that the first that differs can be named.
+    /// Two hexadecimal digits per review, to locate the first difference.
     checks: String,
 }
 
 impl Batch {
-    /// Makes up a batch and answers it; `show` gets what there is to see of it, line by line.
+    /// Generates and answers a batch. `show` receives the inputs and effects line by line.
     fn answer(number: usize, coverage: &mut Coverage, mut show: impl FnMut(&str)) -> Self {
         let mut batch = Self {
             number,
@@ -198,7 +198,7 @@ impl Batch {
         format!("{} {:016x} {}\n", self.number, self.hash, self.checks)
     }
 
-    /// What differs from a line of the file.
+    /// Compares the batch with its line in `hashes.txt`.
     fn difference(&self, golden: &str) -> Option<String> {
         if golden == self.line().trim_end() {
             return None;
@@ -217,7 +217,7 @@ impl Batch {
     }
 }
 
-/// Answers a review at both paths, and counts what came of it.
+/// Sends a review to `/mutate` and `/validate`, and counts the outcomes.
 fn answer(review: &Review, cluster: &Cluster, coverage: &mut Coverage) -> String {
     let mut count = |outcome: String| *coverage.entry(outcome).or_default() += 1;
     let mutated = of_mutate(&review.body, cluster, &review.settings);

@@ -1,5 +1,5 @@
-//! No module of either crate uses one that uses it, in however many steps. Modules are compared with those beside them, and what
-//! is inside a module counts as that module: so no folder uses one that uses it either.
+//! Neither crate has a dependency cycle between modules. The check compares sibling modules, each including its
+//! submodules, so it also finds cycles between folders.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -74,7 +74,7 @@ fn read(folder: &Path, module: &Module, texts: &mut BTreeMap<Module, String>) {
     }
 }
 
-/// Which modules each module names in its code, except those around it and inside it.
+/// The modules that each module refers to, except its ancestors and descendants.
 fn uses(texts: &BTreeMap<Module, String>) -> Uses {
     let of_module = |(module, text): (&Module, &String)| {
         let code = text.split("#[cfg(test)]\nmod tests").next();
@@ -93,7 +93,7 @@ fn uses(texts: &BTreeMap<Module, String>) -> Uses {
     texts.iter().map(of_module).collect()
 }
 
-/// All paths that begin at the crate or near the module, from the crate on.
+/// All `crate::` and `super::` paths in the code, resolved from the crate root.
 fn paths(code: &str, module: &Module) -> Vec<Module> {
     let mut paths = Vec::new();
     let words = code.split(|c: char| !(c.is_alphanumeric() || "_:{},*\n ".contains(c)));
@@ -121,7 +121,7 @@ fn paths(code: &str, module: &Module) -> Vec<Module> {
     paths
 }
 
-/// Reads `a::b`, `a::*` or `a::{b, c::d}` behind a path.
+/// Parses a use tree (`a::b`, `a::*` or `a::{b, c::d}`) that follows the prefix `before`.
 fn tree(before: &Module, rest: &mut &str, paths: &mut Vec<Module>) {
     let mut path = before.clone();
     loop {

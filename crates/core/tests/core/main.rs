@@ -18,7 +18,7 @@ mod replica_table;
 
 use jiff::Timestamp;
 
-/// The time at which clusters are loaded, fixed since the age of a node decides whether it counts.
+/// A fixed time for loading clusters, because a node's age affects capacity.
 fn now() -> Timestamp {
     "2026-01-01T00:00:00Z".parse().expect("a time")
 }

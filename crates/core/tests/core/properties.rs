@@ -1,7 +1,7 @@
-//! What holds whatever the cluster looks like, tried on many random ones: the same ones in every run.
+//! Property tests on random clusters. The seeds are fixed, so every run uses the same cases.
 //!
-//! The properties are in `plans`, `overlap`, `decisions`, `rounds`, `cilium`, `remedies`, `traffic`, `quantities`, `json` and `oddities`; `model`
-//! works out a second time, in the plainest way, what must come of the clusters that `cluster` makes up.
+//! `cluster` and `malformed_json` generate inputs, `model` is a simple reference implementation, and `checks` has
+//! shared assertions. The other modules hold the properties.
 
 #![expect(
     clippy::cast_possible_truncation,

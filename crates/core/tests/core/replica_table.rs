@@ -1,6 +1,6 @@
-//! The replica table of docs/heuristics.md: what hints give Services whose pods are spread evenly over zones of equal CPU.
+//! The replica table in docs/heuristics.md: the effect of hints if pods are spread evenly over zones of equal CPU.
 //!
-//! Kubernetes' hints are those of its own code (`tests/vectors/README.md`); zonewise's are decided here.
+//! Kubernetes' hints come from its own code (`tests/vectors/README.md`); this test computes zonewise's.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -23,7 +23,7 @@ const DOCUMENT: &str = "docs/heuristics.md";
 const BEGIN: &str = "<!-- `make replica-table` writes what follows. -->\n";
 const END: &str = "<!-- The end of what `make replica-table` writes. -->\n";
 
-/// `1` where the document is to be written, as in the golden tests.
+/// Set this variable to `1` to rewrite the table, as in the golden tests.
 const WRITE: &str = "GOLDEN_WRITE";
 
 /// Kubernetes' hints. Endpoint `i` is in zone `i % zones`.
@@ -93,7 +93,7 @@ impl Replicas {
         Some(hints.into_iter().map(numbers).collect())
     }
 
-    /// The traffic that stays in its zone and the load of the busiest endpoint above the average, or `-` without hints.
+    /// The in-zone share and the worst overload, or `-` without hints.
     fn cell(&self, hints: Option<Vec<Vec<usize>>>) -> String {
         let Some(hints) = hints else {
             return "-".to_owned();

@@ -1,4 +1,4 @@
-//! From JSON or YAML text to objects. Each object takes its final form as it is read, so that a long List is never in memory twice.
+//! Parses JSON or YAML into objects. Each object is converted as it is parsed, so a long List is never in memory twice.
 
 use std::path::Path;
 
@@ -118,7 +118,7 @@ fn document_at(text: &str, line: u64) -> usize {
     document
 }
 
-/// The first line of an object, given the places that lead to it through Lists. `serde_json` reports only where it stopped.
+/// Finds the first line of an object, given its index in each nested List. `serde_json` only reports where it stopped.
 fn line_in_json(text: &str, document: usize, items: &[usize]) -> Option<u64> {
     #[derive(Deserialize)]
     struct List<'a> {
@@ -146,11 +146,11 @@ pub(super) trait Form {
 #[serde(from = "Loose<Fields<T>>", bound = "T: Form")]
 enum Entry<T> {
     Object(Resource, T),
-    /// With the kind of the List.
+    /// The kind of the List, and its items.
     List(String, Vec<Spanned<Self>>),
     /// Empty, or of a kind that is not used.
     Other,
-    /// An item whose kind follows from that of its List.
+    /// An item that inherits its kind from the enclosing List.
     WithoutKind(Map<String, Value>),
     Invalid(String),
 }
@@ -158,13 +158,13 @@ enum Entry<T> {
 /// Why an entry can't be used.
 struct Invalid {
     problem: String,
-    /// The first line of the object, where the parser reports it.
+    /// The first line of the object, if the parser reports it.
     line: Option<u64>,
-    /// The places that lead to the object through Lists.
+    /// The object's index in each nested List, outermost first.
     items: Vec<usize>,
 }
 
-/// The fields of an object; items by themselves.
+/// The fields of an object. `items` is separate so that each item is converted as it is parsed.
 #[derive(Deserialize)]
 #[serde(bound = "T: Form")]
 struct Fields<T> {

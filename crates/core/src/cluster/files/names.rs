@@ -1,4 +1,4 @@
-//! Names as API servers accept them.
+//! Validates object names by the API server's rules.
 
 use serde_json::{Map, Value};
 

@@ -1,4 +1,4 @@
-//! The one writer of the store.
+//! Applies lists and watch events to the store.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,12 +16,12 @@ use crate::cluster::slice::{self, SliceRecord};
 use crate::cluster::wire::{EndpointSlice, Namespace, Node, Service, Wire};
 use crate::planner::capacity;
 
-/// How the store reads and sums up.
+/// Settings for computing capacity.
 #[derive(Debug, Clone)]
 pub struct StoreRules {
-    /// How Nodes are read.
+    /// Which nodes count.
     pub nodes: NodeRules,
-    /// The part of the nodes that may be NotReady before capacity is held as it was.
+    /// Capacity freezes while more than this fraction of the nodes is NotReady.
     pub freeze_not_ready: f64,
 }
 
@@ -34,7 +34,7 @@ impl Default for StoreRules {
     }
 }
 
-/// Objects by name, each with the epoch in which it was last seen, so that a list sweeps away what it does not name.
+/// Objects by name. Each list starts a new epoch, so entries with an older epoch were not listed and can be removed.
 #[derive(Debug)]
 struct Seen<V> {
     epoch: u32,
@@ -93,7 +93,7 @@ pub struct Writer {
     /// The Service that each slice names.
     slices: Seen<Option<Box<str>>>,
     capacity_is_stale: bool,
-    /// When the next young node is old.
+    /// When the next grace period of a node ends.
     settles_at: Option<Timestamp>,
     nodes_listed: bool,
     freeze: Option<Freeze>,
@@ -108,12 +108,12 @@ impl Writer {
         }
     }
 
-    /// What it writes to.
+    /// A handle for readers.
     pub fn cluster(&self) -> Arc<Cluster> {
         self.cluster.clone()
     }
 
-    /// A full list of a resource begins.
+    /// Starts a full list of a resource.
     pub fn begin(&mut self, resource: Resource) {
         match resource {
             Resource::Nodes => self.nodes.begin(),
@@ -123,7 +123,7 @@ impl Writer {
         }
     }
 
-    /// A full list has ended: what it did not name is gone.
+    /// Ends a full list and removes the objects that it did not contain.
     pub fn finish(&mut self, resource: Resource, now: Timestamp) {
         let (unseen, remove): (_, fn(&mut Self, &str)) = match resource {
             Resource::Nodes => (self.nodes.unseen(), Self::remove_node),
@@ -142,7 +142,7 @@ impl Writer {
         self.cluster.synced[resource as usize].store(true, Ordering::Release);
     }
 
-    /// Replaces all that is known by what `apply` applies.
+    /// Replaces the contents of the store with the objects that `apply` adds.
     pub fn replace_all(&mut self, now: Timestamp, apply: impl FnOnce(&mut Self)) {
         for resource in Resource::ALL {
             self.begin(resource);
@@ -153,7 +153,7 @@ impl Writer {
         }
     }
 
-    /// A Node was added or changed.
+    /// Adds or updates a Node.
     pub fn apply_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
         self.note_odd(wire, Resource::Nodes);
         let mut record = NodeRecord::read(wire, &self.rules.nodes, now);
@@ -166,14 +166,14 @@ impl Writer {
         }
     }
 
-    /// A Node is gone.
+    /// Removes a Node.
     pub fn remove_node(&mut self, name: &str) {
         self.nodes.remove(name);
         self.cluster.zones_of_nodes.pin().remove(&Key::of(name));
         self.capacity_is_stale = true;
     }
 
-    /// A Namespace was added or changed.
+    /// Adds or updates a Namespace.
     pub fn apply_namespace(&mut self, wire: &Namespace<Box<str>>) {
         self.note_odd(wire, Resource::Namespaces);
         let name = wire.full_name();
@@ -181,7 +181,7 @@ impl Writer {
         self.update_namespace(&name, NamespaceRecord::read(wire));
     }
 
-    /// A Namespace is gone.
+    /// Removes a Namespace.
     pub fn remove_namespace(&mut self, name: &str) {
         self.namespaces.remove(name);
         self.update_namespace(name, NamespaceRecord::default());
@@ -206,7 +206,7 @@ impl Writer {
         }
     }
 
-    /// A Service was added or changed.
+    /// Adds or updates a Service.
     pub fn apply_service(&mut self, wire: &Service<Box<str>>) {
         self.note_odd(wire, Resource::Services);
         let name = wire.full_name();
@@ -226,7 +226,7 @@ impl Writer {
         }
     }
 
-    /// A Service is gone.
+    /// Removes a Service by `namespace/name`. Its slices stay.
     pub fn remove_service(&mut self, name: &str) {
         self.services.remove(name);
         self.update(name, |state| {
@@ -239,7 +239,7 @@ impl Writer {
         self.cluster.changes.note_service(name);
     }
 
-    /// An EndpointSlice was added or changed.
+    /// Adds or updates an EndpointSlice.
     pub fn apply_slice(&mut self, wire: &EndpointSlice<Box<str>>) {
         self.note_odd(wire, Resource::EndpointSlices);
         let name = wire.full_name();
@@ -266,7 +266,7 @@ impl Writer {
         }
     }
 
-    /// An EndpointSlice is gone.
+    /// Removes an EndpointSlice by `namespace/name`.
     pub fn remove_slice(&mut self, full_name: &str) {
         let Some(service) = self.slices.remove(full_name).flatten() else {
             return;
@@ -275,10 +275,10 @@ impl Writer {
         self.take_slice_from(&service, name);
     }
 
-    /// Brings capacity up to date with the nodes and the clock; when that will be needed again without any event.
+    /// Recomputes capacity if nodes changed or a grace period ended. Returns when the next grace period ends.
     pub fn settle(&mut self, now: Timestamp) -> Option<Timestamp> {
         let due = self.settles_at.is_some_and(|at| at <= now);
-        // Half a list says nothing of the shares.
+        // An incomplete list would give wrong shares.
         if !self.nodes_listed || (!due && !self.capacity_is_stale) {
             return self.settles_at;
         }
@@ -337,7 +337,7 @@ impl Writer {
         self.cluster.changes.note_slice(service, name, None);
     }
 
-    /// Replaces the state of a Service, if it changes; one with nothing left is forgotten.
+    /// Applies `change` and returns whether the state changed. An entry without a Service or slices is removed.
     fn update(
         &mut self,
         name: &str,
@@ -394,7 +394,7 @@ mod tests {
         serde_json::from_str(&json).unwrap()
     }
 
-    /// A writer whose list of Nodes has ended, empty.
+    /// A writer that has completed an empty list of Nodes.
     fn listed() -> Writer {
         let mut writer = Writer::new(StoreRules::default());
         writer.begin(Resource::Nodes);
@@ -542,7 +542,7 @@ mod tests {
         writer.settle(time);
     }
 
-    /// Each zone with its counted nodes, such as `a10 b10`, and `frozen` where it is.
+    /// Formats the counted nodes per zone, such as `a10 b10` or `a10 b10 frozen`.
     fn zones(writer: &Writer) -> String {
         let measured = writer.cluster().capacity();
         let zones = measured.capacity.zones.iter();
@@ -583,7 +583,7 @@ mod tests {
         set(&mut writer, &["a"], 0..10, "False", now());
         set(&mut writer, &["b"], 0..8, "False", now());
         delete(&mut writer, "a", 0..9, now());
-        // Of 21 nodes 9 are NotReady.
+        // 9 of 21 nodes are NotReady.
         assert_eq!(zones(&writer), "b2 c10");
         set(&mut writer, &["c"], 0..5, "False", now());
         // Now 14 are.
@@ -667,7 +667,7 @@ mod tests {
         writer.begin(Resource::Nodes);
         set(&mut writer, &["a"], 0..10, "True", minutes_later(60));
         for i in 0..10 {
-            // Those of b went within a minute, an hour ago; some of c long before, and never counted in this storm.
+            // The nodes of b and c failed an hour ago. Four nodes of c failed much earlier, so they are not held.
             let long_before = if i < 4 { -600 } else { 0 };
             writer.apply_node(
                 &gone(&format!("b{i}"), "b", minutes_later(0)),

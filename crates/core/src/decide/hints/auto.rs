@@ -1,4 +1,4 @@
-//! Heuristic Auto for one slice beside those that the other slices of its Service have.
+//! The Auto heuristic for one slice, planned around the hints of its siblings.
 
 use std::cell::OnceCell;
 
@@ -13,16 +13,19 @@ use crate::planner::plan::{self, Endpoint, Fixed, Planner};
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 
-/// For each member of a set the zone that it is hinted for; nothing for one that another slice hints for a zone without
-/// capacity.
+/// The hinted zone of each member; `None` if a sibling hints the member for a zone without capacity.
 type MemberHints = Vec<Option<u16>>;
 
 /// Plans hints for the request's slice.
 ///
-/// One request can't change other slices, so its own hints are planned around theirs. Where none fit, it gets its part of
-/// a plan for all, if kube-proxy does not follow hints yet because another slice still lacks some. Else it goes without:
-/// kube-proxy then uses all endpoints for every zone, until the others are written. So no write of a slice with a ready
-/// endpoint breaks the guarantee behind any of its ports. (One without has no say: what the others have stays in force.)
+/// A request can't change siblings, so the options are, in order:
+///
+/// 1. Plan around the siblings' hints.
+/// 2. Use this slice's part of a plan for all slices, if that is safe now (for example, a sibling still lacks hints).
+/// 3. Give no hints. kube-proxy then uses all endpoints until the siblings are written.
+///
+/// So writing a slice with a ready endpoint never exceeds the ceiling on any of its ports. A slice without ready
+/// endpoints has no such control: the siblings' hints stay in effect.
 ///
 /// # Errors
 /// Why the request's slice gets no hints.
@@ -34,12 +37,12 @@ pub(super) fn plan(ground: &Ground<'_>) -> Result<MemberHints, Reason> {
     problem.plan()
 }
 
-/// What a plan can do with a member.
+/// Whether a plan can change a member's hint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
     /// Give it any hint.
     Free,
-    /// Nothing: another slice hints it for this zone, or for one without capacity.
+    /// A sibling hints the member for this zone; `None` for a zone without capacity.
     Fixed(Option<u16>),
 }
 
@@ -75,7 +78,7 @@ impl Problem<'_> {
         Err(self.ground.siblings_out_of_step())
     }
 
-    /// That the minima of all can be had, which parts that are empty do not tell.
+    /// Checks that all endpoints together can meet the zone minima. Planning by parts misses this if parts are empty.
     fn check_minima(&self) -> Result<(), Reason> {
         let of = |endpoints: usize| {
             let endpoints = u32::try_from(endpoints).unwrap_or(u32::MAX);
@@ -121,7 +124,7 @@ impl Problem<'_> {
         behind.any(|(_, backends)| backends.iter().any(|b| is_foreign(&members[b.member])))
     }
 
-    /// The best plan when every hint can be changed, if it meets the guarantee behind each port too.
+    /// The best plan if every hint can change. It must also meet the minima behind each port.
     fn solve_all(&self) -> Result<MemberHints, Reason> {
         if let Some(hints) = self.by_parts() {
             return Ok(hints.clone());
@@ -137,10 +140,10 @@ impl Problem<'_> {
         solved.ok_or_else(|| refused.expect("minima that fit can be had when no hint is fixed"))
     }
 
-    /// The best plan that fits, of those in which members of these roles meet the guarantee together.
+    /// The best plan that respects `roles`, stays under the ceiling and passes `fits`.
     ///
-    /// Where ports are uneven, each set of slices that have the same is planned by itself if that can be done: what meets
-    /// the guarantee in its parts does so behind any port, and no such part waits for another.
+    /// If ports are uneven, each part (the slices with the same ports) is planned separately when possible. The ceiling
+    /// then holds behind every port, and no part waits for another.
     fn solve(
         &self,
         roles: &[Role],
@@ -154,7 +157,7 @@ impl Problem<'_> {
             .map_err(Reason::Shortfall)
     }
 
-    /// The plan for all in which each set of slices with the same ports meets the guarantee by itself, where there is one.
+    /// A plan for all slices in which each part meets the minima on its own, if one exists.
     fn by_parts(&self) -> Option<&MemberHints> {
         let plan = || {
             if self.ground.ports.is_empty() {
@@ -169,7 +172,7 @@ impl Problem<'_> {
         self.by_parts.get_or_init(plan).as_ref()
     }
 
-    /// Nothing where the part of the request's slice can't be planned.
+    /// Returns `None` if the part with the request's slice has no plan.
     fn plan_parts(&self, roles: &[Role]) -> Option<MemberHints> {
         let stored = |role: &Role| match role {
             Role::Fixed(zone) => *zone,
@@ -194,7 +197,7 @@ impl Problem<'_> {
         Some(hints)
     }
 
-    /// The best plan that fits, for some of the members.
+    /// The best plan for `members` that passes `fits`.
     fn plan_together(
         &self,
         members: &[usize],
@@ -227,7 +230,7 @@ impl Problem<'_> {
         Ok(planner.plans().map(hints).find(fits))
     }
 
-    /// The first of these ports whose endpoints are short in a zone.
+    /// Reports the first port on which a zone is below its minimum.
     fn short_port<'g>(
         &self,
         ports: impl IntoIterator<Item = &'g PortGroup<'g>>,
@@ -262,7 +265,7 @@ impl Problem<'_> {
         evaluation.below_minimum(self.ground.rules.threshold).next()
     }
 
-    /// Whether the guarantee holds with the request's part of `hints` and the others as they are.
+    /// Whether the ceiling holds if only the request's slice gets `hints`.
     fn is_safe_now(&self, hints: &[Option<u16>]) -> bool {
         let hints: Vec<ZoneSet> = hints.iter().copied().map(ZoneSet::from).collect();
         self.ground.is_safe_now(&hints, Heuristic::Auto)

@@ -1,8 +1,8 @@
-//! Hints for endpoints that are not ready, terminating ones included.
+//! Hints for endpoints that are not ready, including terminating endpoints.
 //!
-//! kube-proxy ignores these hints. Cilium 1.19.1 and 1.20.1 also select starting backends: one without a hint makes them
-//! ignore all hints of the Service, and one that alone names a zone leaves that zone without a usable backend. So each of
-//! these endpoints has a hint while a ready one has, and names only zones that a ready endpoint names.
+//! kube-proxy ignores these hints, but Cilium 1.19.1 and 1.20.1 also select starting backends. If such a backend has no
+//! hint, Cilium ignores all hints of the Service. If it is the only backend hinted for a zone, that zone has no usable
+//! backend. So unready endpoints get hints too, but only for zones that a ready endpoint serves.
 
 use super::{Ground, Serves};
 use crate::cluster::slice::EndpointRecord;
@@ -36,8 +36,7 @@ impl Ground<'_> {
         }
     }
 
-    /// Whether an endpoint that is not ready, in another slice, would name a zone that no ready endpoint names any more, once the
-    /// request's slice has its part of the members' hints.
+    /// Whether the new hints would leave a zone with only a sibling's unready endpoints.
     pub(super) fn leaves_zones_to_unready(&self, members: &[ZoneSet]) -> bool {
         let unready = |slice: usize| {
             let endpoints = self.slices[slice].endpoints.iter();
@@ -55,7 +54,7 @@ impl Ground<'_> {
             if zones.iter().all(ZoneSet::is_empty) {
                 return false;
             }
-            // With one bare endpoint no hint is followed.
+            // One endpoint without a hint disables all hints.
             let is_hinted = |backend: &Backend<'_>| self.serves_now(*backend, members).is_some();
             let is_followed = backends.iter().all(is_hinted);
             let serving = self.serving(backends, members, |_| true);
@@ -87,7 +86,7 @@ impl Ground<'_> {
         named
     }
 
-    /// How many of the ready endpoints that count name each zone for certain.
+    /// For each zone, the number of backends that pass `counts` and are certain to serve it.
     fn serving<'g>(
         &self,
         backends: impl IntoIterator<Item = Backend<'g>>,
@@ -111,7 +110,7 @@ impl Ground<'_> {
 pub(in crate::decide) struct Named {
     /// The weight of each of them, and 0 for the other zones.
     weights: Vec<u64>,
-    /// Ready endpoints that name each zone, behind any port.
+    /// The number of ready endpoints that serve each zone, behind any port.
     serving: Vec<u32>,
 }
 
@@ -154,7 +153,7 @@ impl Named {
             .collect()
     }
 
-    /// The zone whose endpoints carry the most, the first of several.
+    /// The zone with the highest load per endpoint. The first zone wins a tie.
     fn busiest(&self) -> Option<u16> {
         let others: Vec<u32> = self.serving.iter().map(|n| n.saturating_sub(1)).collect();
         let busiest = most_short(&self.weights, &others);

@@ -1,4 +1,4 @@
-//! Hints as they are, and whether an endpoint carries too much by them.
+//! Checks whether existing hints overload an endpoint.
 
 use std::sync::Arc;
 
@@ -10,29 +10,29 @@ use crate::planner::reason::{Overload, percent};
 use crate::planner::zone_set::ZoneSet;
 use crate::words;
 
-/// Hints by which an endpoint carries more than the threshold allows.
+/// Describes hints that load an endpoint above the ceiling.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Overloaded {
-    /// The port behind which it does, where ports have different endpoints.
+    /// The affected port, if ports have different endpoints.
     pub port: Option<Box<str>>,
-    /// How far above the average the busiest endpoint is loaded.
+    /// The busiest endpoint's load above the average.
     pub worst_overload: Overload,
-    /// The overload threshold.
+    /// The allowed overload.
     pub threshold: Threshold,
-    /// A zone that too few endpoints serve; none where it is several zones together that load the busiest.
+    /// A zone with too few endpoints; `None` if several zones together cause the overload.
     pub short: Option<ShortZone>,
 }
 
 /// A zone that too few endpoints serve.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShortZone {
-    /// Its name.
+    /// The zone name.
     pub zone: Arc<str>,
-    /// How many serve it.
+    /// The number of endpoints hinted for the zone.
     pub hinted: u32,
-    /// How many it needs.
+    /// The number of endpoints that the zone needs.
     pub minimum: u32,
-    /// Of how many.
+    /// The number of ready endpoints in all zones.
     pub endpoints: u32,
 }
 
@@ -86,7 +86,7 @@ impl Ground<'_> {
 
     fn short_zone(&self, evaluation: &Evaluation<'_>) -> Option<ShortZone> {
         let mut below = evaluation.below_minimum(self.rules.threshold);
-        // A zone that none names is served by all.
+        // A zone without hinted endpoints uses all endpoints.
         let short = below.find(|zone| zone.hinted > 0)?;
         Some(ShortZone {
             zone: self.zones.name(short.zone),

@@ -1,5 +1,7 @@
-//! Heuristics Overlap and PreferZone for one slice: endpoints may serve several zones, or none serve a zone, so that what
-//! counts is what each endpoint carries, not how many serve a zone.
+//! The Overlap and PreferZone heuristics for one slice.
+//!
+//! Zones may share endpoints, and a zone may have no hinted endpoint. So these heuristics check the load of each
+//! endpoint, not the endpoint count of each zone.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +17,8 @@ use crate::planner::prefer_zone;
 use crate::planner::reason::{Overload, Reason};
 use crate::planner::zone_set::ZoneSet;
 
-/// Heuristic Overlap: Auto's plan, unless there is none that gains anything, or endpoints for several zones keep more traffic
-/// in its zone.
+/// Plans with Overlap. It uses Auto's plan unless that fails, gains nothing, or keeps less traffic in zone than
+/// multi-zone hints.
 ///
 /// # Errors
 /// Why the request's slice gets no hints.
@@ -54,12 +56,12 @@ pub(super) fn overlap(ground: &Ground<'_>) -> Result<Vec<ZoneSet>, Reason> {
         (Err(_), Err(Reason::NoBetterThanNone { .. })) if !ground.bears_own_zones() => {
             Err(ground.no_overlap(ground.origins.len()))
         }
-        // What Auto would need can be had; what Overlap says is how things are.
+        // Overlap's reason describes the actual obstacle; Auto's only describes Auto's requirements.
         (Err(_), Err(reason)) => Err(reason),
     }
 }
 
-/// Heuristic PreferZone: every endpoint for its own zone, if that overloads none.
+/// Plans with PreferZone: each endpoint serves its own zone, unless that overloads an endpoint.
 ///
 /// # Errors
 /// Why the request's slice gets no hints.
@@ -87,9 +89,9 @@ pub(super) fn prefer_zone(ground: &Ground<'_>) -> Result<Vec<ZoneSet>, Reason> {
     ground.if_safe(hints)
 }
 
-/// That hints overload an endpoint.
+/// A load above the ceiling.
 struct Excess<'a> {
-    /// The port behind which they do, where ports are uneven.
+    /// The affected port, if ports are uneven.
     port: Option<&'a str>,
     worst_overload: Overload,
 }
@@ -117,8 +119,8 @@ impl Ground<'_> {
         self.if_safe(whole)
     }
 
-    /// These hints, unless they overload an endpoint beside what the other slices have. kube-proxy follows no hints while one slice
-    /// is without, so that the others can change.
+    /// Rejects `hints` if they overload an endpoint in combination with the siblings' hints. The slice is then
+    /// stripped, so kube-proxy ignores all hints and the siblings can change safely.
     fn if_safe(&self, hints: Vec<ZoneSet>) -> Result<Vec<ZoneSet>, Reason> {
         let is_safe = self.bears_now(&hints);
         is_safe
@@ -126,8 +128,8 @@ impl Ground<'_> {
             .ok_or_else(|| self.siblings_out_of_step())
     }
 
-    /// A plan that keeps the guarantee behind each port: where ports are uneven, one for each set of slices that have the
-    /// same, if those keep it together too.
+    /// Finds a plan that stays under the ceiling on every port. If ports are uneven, it first plans each part
+    /// separately.
     fn plan_overlap(&self, fixed: &[Option<ZoneSet>]) -> Result<Vec<ZoneSet>, Reason> {
         let all: Vec<usize> = (0..self.origins.len()).collect();
         if !self.ports.is_empty()
@@ -140,7 +142,7 @@ impl Ground<'_> {
         let Some(excess) = self.excess(&hints) else {
             return Ok(hints);
         };
-        // What is best for all endpoints may be too much for those behind one port.
+        // The best plan for all endpoints may still overload a single port.
         let by_port = self.plan_port_by_port(fixed);
         let by_port = by_port.filter(|hints| self.excess(hints).is_none());
         by_port.ok_or_else(|| match excess.port {
@@ -149,7 +151,7 @@ impl Ground<'_> {
         })
     }
 
-    /// Plans the endpoints behind the port that has the fewest, then those behind the next around them, and so on.
+    /// Plans one port at a time, starting with the fewest endpoints. Each port keeps the hints of the earlier ports.
     fn plan_port_by_port(&self, fixed: &[Option<ZoneSet>]) -> Option<Vec<ZoneSet>> {
         let members = |group| {
             let backends = self.set.behind(group).into_iter();
@@ -172,7 +174,8 @@ impl Ground<'_> {
         hints.into_iter().collect()
     }
 
-    /// Nothing where a part that has a port of the request's slice has no plan, but may have one together with others.
+    /// Plans each part separately. Returns `None` if a part behind the request's ports fails, but a joint plan may
+    /// work.
     fn plan_parts(&self, fixed: &[Option<ZoneSet>]) -> Result<Option<Vec<ZoneSet>>, Reason> {
         let members = self.set.members().iter();
         let stored = members.map(|member| self.stored(member).unwrap_or_default());
@@ -182,7 +185,7 @@ impl Ground<'_> {
             .flat_map(|group| self.set.behind(group));
         let behind_own: BTreeSet<usize> = behind.map(|backend| backend.member).collect();
         for part in self.parts().values() {
-            // What nobody can change now is not planned.
+            // Skip parts that this request can't change.
             if part.iter().all(|&member| fixed[member].is_some()) {
                 continue;
             }
@@ -191,7 +194,7 @@ impl Ground<'_> {
                     .iter()
                     .zip(planned)
                     .for_each(|(&member, zones)| hints[member] = zones),
-                // What happens behind other ports alone is no matter of the request's.
+                // A slice is not affected by ports that it lacks.
                 Err(_) if part.iter().all(|member| !behind_own.contains(member)) => {}
                 Err(reason) if behind_own.iter().all(|member| part.contains(member)) => {
                     return Err(reason);
@@ -225,7 +228,7 @@ impl Ground<'_> {
             .map_err(|refusal| self.why(&refusal, members.len()))
     }
 
-    /// For each slice a number that does not tell which one is the request's: the order of their first addresses.
+    /// Numbers the slices by their first address, so that the plan does not depend on which slice is in the request.
     fn slice_ranks(&self) -> Vec<u32> {
         let mut ranks = vec![u32::MAX; self.slices.len()];
         let mut next = 0;
@@ -271,15 +274,14 @@ impl Ground<'_> {
             && (!is_followed || self.excess(&stored).is_none())
     }
 
-    /// Heuristic PreferZone, where `kept` says what endpoints in no zone with weight keep.
+    /// Computes PreferZone hints. `kept` returns the hint to keep for an endpoint outside the weighted zones.
     fn own_zones(&self, kept: impl Fn(&Member<'_>) -> ZoneSet) -> Vec<ZoneSet> {
         let members = self.set.members().iter().zip(&self.origins);
         let endpoints = members.map(|(member, origin)| (*origin, kept(member).only()));
         prefer_zone::hints(&self.zones.weights, endpoints)
     }
 
-    /// What is too much once all slices have their part: behind one of the ports that are connected with the request's slice, where
-    /// ports are uneven, else for all endpoints.
+    /// Finds an overload, assuming that all slices have `hints`. If ports are uneven, it checks each connected port.
     fn excess(&self, hints: &[ZoneSet]) -> Option<Excess<'_>> {
         let mut behind = self.behind(self.connected_ports());
         behind.find_map(|(port, backends)| {
@@ -314,7 +316,7 @@ impl Ground<'_> {
         self.is_safe_now(hints, self.rules.heuristic)
     }
 
-    /// Whether hints leave all that are stored as they are.
+    /// Whether `hints` changes no stored hint.
     fn keeps(&self, hints: &[ZoneSet]) -> bool {
         let mut members = self.set.members().iter().zip(hints);
         members.all(|(member, zones)| {
@@ -323,7 +325,7 @@ impl Ground<'_> {
         })
     }
 
-    /// What another slice hints a member for, if that has it and it has hints.
+    /// The member's hint in a sibling, if any.
     fn stored(&self, member: &Member<'_>) -> Option<ZoneSet> {
         let copy = elsewhere(member).filter(|copy| copy.hints != HintSet::Empty)?;
         Some(self.zone_set(&copy.hints))

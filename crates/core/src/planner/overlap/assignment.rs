@@ -1,21 +1,22 @@
-//! From groups of endpoints to single ones: as few changed hints as can be, then as few slices with foreign hints.
+//! Assigns the hints of groups to individual endpoints. It minimizes first the changed hints, then the number of slices
+//! with foreign hints.
 //!
-//! The EndpointSlice controller rewrites a slice that is not hinted for own zones exactly at every sync, so foreign hints
-//! gather in few slices.
+//! A hint is foreign unless it names only the endpoint's own zone. The EndpointSlice controller rewrites a slice with
+//! foreign hints at every sync.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::crowd::{Group, HOMELESS, Names, is_foreign};
 
-/// An endpoint to be given what its home has to give.
+/// An endpoint, which gets the hints of one group of its home zone.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Seat {
     pub(super) home: usize,
     /// The zones that it names now.
     pub(super) names: Names,
     pub(super) slice: u32,
-    /// Whether that can change.
+    /// Whether the hints may change.
     pub(super) free: bool,
 }
 
@@ -39,7 +40,7 @@ struct Assignment<'a> {
     given: Vec<Option<Names>>,
     /// Slices that have foreign hints.
     foreign_slices: BTreeSet<u32>,
-    /// The homes in each slice that have foreign hints to give.
+    /// For each slice, the home zones that have foreign hints to assign.
     giving: BTreeMap<u32, BTreeSet<usize>>,
 }
 
@@ -69,7 +70,7 @@ impl<'a> Assignment<'a> {
         let mut order = self.foreign_first(groups[0].home);
         let mut groups: Vec<&Group> = groups.iter().collect();
         groups.sort_by_key(|group| !group.is_foreign());
-        // 1. Who has what a group names keeps it.
+        // 1. Endpoints that already have a group's hints keep them.
         let left = groups.iter().map(|group| self.keep(group, &order));
         let left: Vec<usize> = left.collect();
         // 2. What is left goes to the others.
@@ -82,7 +83,7 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Lets seats keep what a group names; how many more it has for others.
+    /// Lets endpoints keep hints that match `group`. Returns how many more endpoints the group needs.
     fn keep(&mut self, group: &Group, foreign_first: &[usize]) -> usize {
         let places = foreign_first.iter().copied();
         let mut keeping: Vec<usize> = places
@@ -106,8 +107,8 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// The free seats of a home: those first whose slice has foreign hints anyway, then those of the slices where the most
-    /// homes have some to give, then those of the slices with the most seats.
+    /// Sorts a zone's free endpoints by how well their slice suits foreign hints. It prefers slices that already have
+    /// some, then slices with the most zones in `giving`, then slices with the most of these endpoints.
     fn foreign_first(&self, home: usize) -> Vec<usize> {
         let is_free = |seat: &Seat| seat.free && seat.home == home;
         let mut places: Vec<usize> = (0..self.seats.len())

@@ -1,33 +1,33 @@
-//! By how many endpoints a zone could be served.
+//! The choices for one zone: how many endpoints could serve it.
 
 use super::crowd::{ByZone, Crowd};
 
-/// How many endpoints serve one zone, and what comes of it.
+/// How many endpoints serve one zone, with the resulting load and in-zone share.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Choice {
-    /// Free endpoints of the zone itself that serve it.
+    /// Free endpoints from this zone.
     pub(super) own: u32,
-    /// Free endpoints from elsewhere that serve it.
+    /// Free endpoints from other zones.
     pub(super) foreign: u32,
-    /// All that serve it.
+    /// The total, including fixed endpoints.
     pub(super) served_by: u32,
-    /// What each of those gets of the zone's traffic, where 1 is an endpoint's average load.
+    /// The load that the zone puts on each serving endpoint; 1 is the average load.
     pub(super) part: f64,
-    /// The part of all traffic that the zone keeps.
+    /// The zone's contribution to the in-zone share.
     pub(super) in_zone: f64,
     pub(super) naming: NamedBy,
 }
 
-/// Who names a zone.
+/// Which endpoints name a zone in their hints. Except with `Some`, all endpoints serve the zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NamedBy {
-    /// Those that serve it.
+    /// Only the endpoints that serve the zone.
     Some,
-    /// All serve it, and all name it, since fixed ones do.
+    /// All endpoints, because all fixed endpoints do.
     All,
-    /// All serve it, and none names it, since no fixed one does.
+    /// No endpoint, because no fixed endpoint does.
     None,
-    /// All serve it, and either all or none name it.
+    /// Either all endpoints or none; the effect is the same.
     AllOrNone,
 }
 
@@ -53,7 +53,7 @@ impl Choice {
     };
 }
 
-/// The part of all traffic that stays in its zone.
+/// The share of the traffic that stays in its zone.
 pub(super) fn in_zone(choices: &Choices) -> f64 {
     choices.iter().map(|choice| choice.in_zone).sum()
 }
@@ -62,7 +62,7 @@ pub(super) fn in_zone(choices: &Choices) -> f64 {
 pub(super) struct HeldByFixed {
     /// How many serve it.
     serving: u32,
-    /// How many of those stand in it.
+    /// Fixed endpoints that serve the zone and run in it.
     at_home: u32,
     all: u32,
 }
@@ -76,7 +76,7 @@ impl HeldByFixed {
         }
     }
 
-    /// How many free endpoints must serve a zone which needs so many.
+    /// How many free endpoints the zone needs to reach a total of `needed`.
     pub(super) fn missing(&self, needed: u32) -> u32 {
         needed.saturating_sub(self.serving)
     }
@@ -135,7 +135,7 @@ pub(super) fn best_in_zone(crowd: &Crowd, zone: usize) -> f64 {
     in_zone.fold(0.0, f64::max)
 }
 
-/// All that could be chosen for a zone and keeps at least `least` of all traffic, what keeps the most first.
+/// A zone's choices that contribute at least `floor` to the in-zone share, best first.
 ///
 /// In large Services only so many counts are looked at that the work stays small.
 pub(super) fn for_zone(crowd: &Crowd, zone: usize, least: f64) -> Vec<Choice> {

@@ -1,4 +1,4 @@
-//! The endpoints of one Service as a search sees them: in groups, among which it makes no difference which is which.
+//! The input of a search: a Service's endpoints, in groups of interchangeable endpoints.
 
 use super::super::allocation::{Threshold, minimum};
 use super::super::ceiling::Ceiling;
@@ -11,7 +11,7 @@ pub(super) const MOST: usize = ZoneSet::MOST;
 /// The home of endpoints that stand in no counted zone.
 pub(super) const HOMELESS: usize = MOST;
 
-/// Counted zones, by their places among the counted ones.
+/// A bit set of indices into the counted zones.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Names(u8);
 
@@ -29,12 +29,12 @@ impl Names {
             .fold(Self::NONE, Self::with)
     }
 
-    /// The first zones, so many.
+    /// The set `0..zones`.
     pub(super) fn first(zones: usize) -> Self {
         Self::all(0..zones)
     }
 
-    /// All sets of the first zones, the empty one first.
+    /// All subsets of `0..zones`, starting with the empty set.
     pub(super) fn subsets(zones: usize) -> impl Iterator<Item = Self> {
         (0..=Self::first(zones).0).map(Self)
     }
@@ -65,7 +65,7 @@ impl Names {
     }
 }
 
-/// Endpoints of one home that name the same zones.
+/// Endpoints with the same home zone and the same hints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Group {
     /// The zone that they stand in, or [`HOMELESS`].
@@ -85,7 +85,7 @@ pub(super) fn is_foreign(home: usize, names: Names) -> bool {
     home == HOMELESS || names != Names::one(home)
 }
 
-/// Groups in order, each once.
+/// Sorts the groups and merges equal ones.
 pub(super) fn merge(mut groups: Vec<Group>) -> Vec<Group> {
     groups.sort_unstable();
     groups.dedup_by(|again, group| {
@@ -99,20 +99,20 @@ pub(super) fn merge(mut groups: Vec<Group>) -> Vec<Group> {
 /// Something of each counted zone.
 pub(super) type ByZone<T> = [T; MOST];
 
-/// Counted zones and all ready endpoints, those whose hints are to be found and those whose hints are fixed.
+/// The counted zones and all ready endpoints. The search hints the free endpoints; fixed endpoints keep their hints.
 #[derive(Debug, Clone)]
 pub(super) struct Crowd {
     /// How many zones are counted; only so many of each `ByZone` mean something.
     pub(super) zones: usize,
     pub(super) weights: ByZone<u64>,
-    /// A zone's part of all traffic.
+    /// Each zone's share of the traffic.
     pub(super) shares: ByZone<f64>,
-    /// The least number of endpoints that can serve a zone, if they serve no other.
+    /// The fewest endpoints that a zone needs if they serve no other zone.
     pub(super) minimum: ByZone<u32>,
     /// How many endpoints of each home are free.
     pub(super) free: [u32; MOST + 1],
     pub(super) fixed: Vec<Group>,
-    /// All endpoints.
+    /// Free and fixed endpoints together.
     pub(super) endpoints: u32,
     pub(super) ceiling: Ceiling,
 }
@@ -151,13 +151,13 @@ impl Crowd {
         self.free.iter().sum()
     }
 
-    /// How many fixed endpoints there are, of those that `which` is true of.
+    /// How many fixed endpoints match `which`.
     pub(super) fn fixed(&self, which: impl Fn(&Group) -> bool) -> u32 {
         let groups = self.fixed.iter().filter(|group| which(group));
         groups.map(|group| group.count).sum()
     }
 
-    /// How many endpoints stand in a zone.
+    /// How many endpoints run in a zone.
     pub(super) fn at_home(&self, zone: usize) -> u32 {
         self.free[zone] + self.fixed(|group| group.home == zone)
     }
@@ -176,7 +176,7 @@ impl Crowd {
             .sum()
     }
 
-    /// The part of all traffic that a zone keeps, where so many of those that serve it stand in it.
+    /// A zone's contribution to the in-zone share if `at_home` of its `served_by` endpoints run in it.
     pub(super) fn in_zone(&self, zone: usize, at_home: u32, served_by: u32) -> f64 {
         self.shares[zone] * f64::from(at_home) / f64::from(served_by)
     }

@@ -1,4 +1,4 @@
-//! All that could be chosen for all zones together, in the order of the traffic that stays in its zone.
+//! Enumerates combinations of one choice per zone, highest in-zone share first.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -6,7 +6,7 @@ use std::collections::BinaryHeap;
 use super::choice::{Choice, Choices};
 use super::crowd::{ByZone, MOST};
 
-/// Starts with the best choice for each zone by itself; from each state the next one of a zone leads to further states.
+/// A best-first queue. It starts with each zone's best choice; a successor moves one zone to its next choice.
 pub(super) struct Frontier {
     lists: Vec<Vec<Choice>>,
     /// The zone before that is just like a zone.
@@ -18,7 +18,7 @@ pub(super) struct Frontier {
     waiting: BinaryHeap<(Kept, Reverse<usize>)>,
 }
 
-/// For each zone one of what could be chosen, by its place in the list.
+/// One choice per zone, as an index into the zone's list.
 #[derive(Clone, Copy)]
 struct State {
     in_zone: f64,
@@ -27,12 +27,12 @@ struct State {
     from: usize,
 }
 
-/// The traffic that stays in its zone, in an order: floats above zero are in the order of their bits.
+/// An in-zone share that implements `Ord`: positive floats sort like their bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Kept(u64);
 
 impl Frontier {
-    /// Of lists for each zone, what keeps the most first; nothing where a list is empty.
+    /// Takes one list per zone, sorted by descending in-zone share. Returns `None` if a list is empty.
     pub(super) fn new(
         lists: Vec<Vec<Choice>>,
         twins: Vec<Option<usize>>,
@@ -57,7 +57,7 @@ impl Frontier {
         Some(frontier)
     }
 
-    /// The choices that keep the most of those which have not come up.
+    /// Returns the best remaining combination.
     pub(super) fn next(&mut self) -> Option<Choices> {
         let (_, Reverse(number)) = self.waiting.pop()?;
         let state = self.states[number];

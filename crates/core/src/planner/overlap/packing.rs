@@ -1,8 +1,8 @@
-//! Which endpoints serve which zones, once it is chosen by how many each zone is served.
+//! Selects the endpoints that serve each zone, given how many serve it.
 //!
-//! Endpoints are bins that hold as much as the ceiling allows, and what a zone gives to each of those that serve it is an
-//! item: a packing of bins in which each item of a zone lies in another bin. Zones are placed one after another, those
-//! with the largest items first, each in the least loaded endpoints; where that leads nowhere, others are tried.
+//! This is bin packing. An endpoint is a bin, and the ceiling is its size. An item is the load that a zone puts on one
+//! endpoint; the items of a zone must go into different bins. The packer places the zones with the largest items first,
+//! prefers the least loaded endpoints, and backtracks at a dead end.
 
 use std::ops::Range;
 
@@ -13,11 +13,11 @@ use super::crowd::{Crowd, Group, HOMELESS, Names, merge};
 /// The most steps to pack one choice.
 const MOST_STEPS: u32 = 200;
 
-/// Finds packings for one crowd, and counts what that takes.
+/// Finds packings for one population, within a budget of steps.
 pub(super) struct Packer<'a> {
     crowd: &'a Crowd,
     pub(super) expansions_left: u32,
-    /// Whether there may be a packing that was not found, for a choice that was given up after so many steps.
+    /// Whether an attempt ran out of steps and so may have missed a packing.
     pub(super) gave_up: bool,
 }
 
@@ -30,8 +30,8 @@ impl<'a> Packer<'a> {
         }
     }
 
-    /// The free endpoints in groups, all of which keep to the ceiling and name a zone; nothing where there is no such
-    /// packing, or none was found in so many steps.
+    /// Groups the free endpoints so that each stays under the ceiling and has a hint. Returns `None` if it finds no
+    /// such packing within the step limit.
     pub(super) fn pack(&mut self, choices: &Choices) -> Option<Vec<Group>> {
         self.expansions_left = self.expansions_left.checked_sub(1)?;
         if !self.could_fit(choices) {
@@ -45,11 +45,11 @@ impl<'a> Packer<'a> {
         packed.then(|| attempt.packed())
     }
 
-    /// Whether a packing is not out of the question, by how many bins its items need at least.
+    /// Rules out packings by a lower bound on the number of bins.
     ///
-    /// For any `k`, what fits into one bin counts at most `k` where each item counts as the whole number of times that it
-    /// exceeds a `k + 1`th of the bin: for 1, two items of more than half a bin need two bins. (Dual feasible functions;
-    /// Fekete and Schepers, New classes of fast lower bounds for bin packing problems, 2001.)
+    /// For any `k`, score an item by how many times it exceeds `1 / (k + 1)` of a bin. The items in one bin then score
+    /// at most `k`. For `k = 1`, this means that two items larger than half a bin need two bins. (Dual feasible
+    /// functions; Fekete and Schepers, New classes of fast lower bounds for bin packing problems, 2001.)
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn could_fit(&self, choices: &Choices) -> bool {
         let zones = || choices[..self.crowd.zones].iter();
@@ -68,7 +68,7 @@ impl<'a> Packer<'a> {
     }
 }
 
-/// A packing that is being looked for.
+/// A packing in progress.
 struct Attempt<'a> {
     crowd: &'a Crowd,
     choices: &'a Choices,
@@ -83,14 +83,14 @@ struct Attempt<'a> {
     steps: u32,
 }
 
-/// Endpoints that are alike so far.
+/// Endpoints that are interchangeable so far.
 #[derive(Clone, Copy)]
 struct Bins {
     alike: Group,
     load: f64,
 }
 
-/// Endpoints that have yet to be found for a zone.
+/// How many more endpoints a zone needs.
 #[derive(Clone, Copy)]
 struct Wanted {
     own: u32,
@@ -114,8 +114,7 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Puts in what leaves no choice: zones that everyone serves, and zones that all of their own endpoints serve. Whether
-    /// there is room for that.
+    /// Places the forced items: shared zones, and zones that use all of their own endpoints. Returns whether they fit.
     fn start(&mut self) -> bool {
         let everyones = self.everyones.zones();
         let named_by_all = everyones.filter(|&zone| self.choices[zone].naming == NamedBy::All);
@@ -257,13 +256,13 @@ impl<'a> Attempt<'a> {
         self.nameable().is_some() || !self.bins.iter().any(names_none)
     }
 
-    /// A zone that everyone serves and all could name.
+    /// A shared zone that can be added to the hints of all endpoints.
     fn nameable(&self) -> Option<usize> {
         let mut zones = self.everyones.zones();
         zones.find(|&zone| self.choices[zone].naming == NamedBy::AllOrNone)
     }
 
-    /// What was placed. Where an endpoint would name no zone, all name one that all serve.
+    /// Returns the packing. If an endpoint would have no hint, all endpoints also get a hint for a shared zone.
     fn packed(&self) -> Vec<Group> {
         let groups = self.bins.iter().map(|bins| bins.alike);
         let mut groups = merge(groups.filter(|group| group.count > 0).collect());

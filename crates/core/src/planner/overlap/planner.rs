@@ -1,4 +1,4 @@
-//! A fresh plan, plans that keep hints, and which of them is taken.
+//! Chooses between a fresh plan and plans that keep the current hints.
 
 use std::collections::BTreeSet;
 
@@ -20,16 +20,16 @@ const MOST_FRESH: u32 = 15_000;
 /// The most expansions of all other searches.
 const MOST_OTHER: u32 = 5_000;
 
-/// The endpoints of one Service in zones that have weight.
+/// Plans one Service over the zones that have weight.
 pub(super) struct OverlapPlanner<'a> {
     all_weights: &'a [u64],
-    /// The numbers of the zones that have weight.
+    /// The indices of the zones that have weight.
     counted: Vec<u16>,
-    /// What these weigh.
+    /// The weights of the `counted` zones.
     weights: Vec<u64>,
     threshold: Threshold,
     endpoints: &'a [OverlapEndpoint],
-    /// What each endpoint is hinted for, without zones that have no weight.
+    /// Each endpoint's current hints, restricted to the `counted` zones.
     hints: Vec<ZoneSet>,
 }
 
@@ -39,11 +39,11 @@ struct Hinted {
     quality: Quality,
 }
 
-/// What a plan that keeps hints must come to, so that a fresh one is not better by the margin.
+/// The quality that a plan with kept hints needs to be preferred over the fresh plan.
 struct Bounds {
-    /// It keeps more than this part of the traffic in its zone.
+    /// Exclusive lower bound of the in-zone share.
     in_zone: f64,
-    /// Its worst overload is at most this.
+    /// Inclusive upper bound of the worst overload.
     overload: f64,
 }
 
@@ -124,18 +124,18 @@ impl<'a> OverlapPlanner<'a> {
             .filter(|&place| self.is_free(place) && !self.hints[place].is_empty())
             .peekable();
         hinted.peek()?;
-        // Each counts, so that their number is bounded too.
+        // Each attempt costs one expansion, so the budget also limits the number of attempts.
         let mut without = |one: Option<usize>| {
             *expansions_left = expansions_left.checked_sub(1)?;
             let may_change = |place| is_new(place) || Some(place) == one;
             self.around(may_change, bounds, expansions_left)
         };
-        // 1. All of them.
+        // 1. Keep all hints.
         let all = without(None);
         if all.is_some() {
             return all;
         }
-        // 2. All but one: of those that are alike, the first.
+        // 2. Keep all but one. Try only the first of several interchangeable endpoints.
         let mut seen = BTreeSet::new();
         let different =
             hinted.filter(|&place| seen.insert((self.endpoints[place].origin, self.hints[place])));
@@ -146,7 +146,7 @@ impl<'a> OverlapPlanner<'a> {
         })
     }
 
-    /// Plans the endpoints that may change around all others.
+    /// Plans the endpoints that match `may_change`; the others keep their hints.
     fn around(
         &self,
         may_change: impl Fn(usize) -> bool,
@@ -179,7 +179,7 @@ impl<'a> OverlapPlanner<'a> {
         meets.then_some(Hinted { hints, quality })
     }
 
-    /// Fixed endpoints as they are, with zones that have no weight.
+    /// Restores the original hints of fixed endpoints, including zones without weight.
     fn with_fixed(&self, hints: Vec<ZoneSet>) -> Vec<ZoneSet> {
         let planned = self.endpoints.iter().zip(hints);
         let fixed = |e: &OverlapEndpoint| e.fixed.then_some(e.hints);

@@ -1,8 +1,7 @@
-//! The search for the plan that keeps the most traffic in its zone.
+//! Searches for the plan with the highest in-zone share.
 //!
-//! 1. Plans in which every endpoint serves one zone, beside some zones that everyone serves: few, and often the best.
-//! 2. All choices by how many endpoints each zone is served, those that keep the most traffic first. The first that can be
-//!    packed is the best of all, if it is better than what step 1 found.
+//! 1. Try the simple plans of `single`. They are few, and one of them is often the best.
+//! 2. Try all better combinations of choices, best first. The first one that can be packed is optimal.
 
 use super::super::counts::ROUNDING;
 use super::choice::{self, Choices, in_zone};
@@ -16,9 +15,9 @@ use super::single;
 pub(super) struct SearchResult {
     /// The free endpoints of the best plan found.
     pub(super) groups: Option<Vec<Group>>,
-    /// Whether the search ended early, so that there may be a better one.
+    /// Whether the search hit a limit, so that a better plan may exist.
     pub(super) ended_early: bool,
-    /// Choices that were looked at, and steps of packing them.
+    /// The number of combinations tried, plus their packing steps.
     pub(super) expansions: u32,
 }
 
@@ -71,7 +70,7 @@ impl Search<'_> {
         plans.iter().any(|choices| self.packs(choices));
     }
 
-    /// Step 2, with the best of each zone by itself; whether no choice was left out.
+    /// Step 2. `best` is each zone's highest possible in-zone share. Returns whether the search was exhaustive.
     fn best_first(&mut self, best: &[f64]) -> bool {
         let zones = 0..self.crowd.zones;
         // What one zone can lose of its best before all together are no better than what there is.

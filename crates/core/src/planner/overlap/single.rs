@@ -1,4 +1,4 @@
-//! Choices in which every endpoint serves one zone, beside zones that everyone serves.
+//! Simple plans: some zones are shared by all endpoints, and each endpoint serves at most one other zone.
 
 use std::cmp::Reverse;
 
@@ -6,7 +6,7 @@ use super::super::counts::ROUNDING;
 use super::choice::{self, Choice, Choices, HeldByFixed};
 use super::crowd::{Crowd, HOMELESS, MOST, Names};
 
-/// How many endpoints of each home serve a zone of their own, and how many could serve another.
+/// How the free endpoints are distributed over the zones.
 struct Counts {
     own: [u32; MOST],
     /// From elsewhere, for each zone.
@@ -74,8 +74,8 @@ impl Counts {
     }
 }
 
-/// How many endpoints must serve a zone, each of which can take so much of its traffic; nothing where all are too few.
-/// Packing checks it to the last digit.
+/// How many endpoints a zone needs if each can take a load of `ceiling`; `None` if the Service has too few. Packing
+/// repeats the check exactly.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 fn needed(crowd: &Crowd, zone: usize, ceiling: f64) -> Option<u32> {
     let all = crowd.ceiling.part(crowd.weights[zone], 1);

@@ -1,4 +1,4 @@
-//! Plans that keep the hints which endpoints have, and change as few as the guarantee asks for.
+//! Plans that keep the current hints and change only as many as the guarantee requires.
 
 use super::super::allocation::{self, Needs};
 use super::super::auto::Origin;
@@ -52,7 +52,7 @@ struct Mending<'a> {
     needs: &'a Needs,
     free: &'a [Endpoint],
     hints: Hints,
-    /// All hints by zone.
+    /// The number of hints per zone, including fixed hints.
     hinted: Vec<u32>,
     movable: Option<Movable>,
 }
@@ -82,12 +82,13 @@ impl Mending<'_> {
         }
     }
 
-    /// What each endpoint that serves a zone carries once that has given `given` of them, as a fraction of all traffic.
+    /// A zone's load per endpoint after it gives up `given` endpoints, as a fraction of all traffic.
     fn load(&self, zone: usize, given: u32) -> f64 {
         self.needs.share(zone) / f64::from(self.hinted[zone] - given)
     }
 
-    /// Moves one hint to `receiver` from a zone that stays above its minimum and below `load`; whether there is any.
+    /// Moves one hint to `receiver` from a zone that keeps its minimum and stays below `load`. Returns false if there
+    /// is no such zone.
     fn shift_to(&mut self, receiver: usize, load: f64) -> bool {
         let mut movable = self
             .movable
@@ -109,7 +110,7 @@ impl Mending<'_> {
     }
 }
 
-/// Endpoints that could serve another zone, in groups among which it makes no difference which.
+/// Endpoints that could serve another zone. Endpoints within a group are interchangeable.
 struct Movable {
     groups: Vec<Group>,
 }
@@ -122,8 +123,8 @@ struct Group {
     places: Vec<usize>,
 }
 
-/// What moving an endpoint does, the best first. One that comes home stays there, which in the long run costs fewer changes
-/// than a new one that is sent abroad.
+/// The kinds of move, best first. An endpoint that returns to its own zone stays there. Over time, that costs fewer
+/// changes than hinting a new endpoint for another zone.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Move {
     BringsHome,
@@ -154,7 +155,7 @@ impl Movable {
         }
     }
 
-    /// Takes the endpoint that can best serve `receiver`, from a zone that can give.
+    /// Takes the best endpoint for `receiver` from a zone that can spare one.
     fn take_for(
         &mut self,
         receiver: u16,

@@ -1,4 +1,4 @@
-//! Faults of annotations, which Services and Namespaces have in common.
+//! Annotation checks that Services and Namespaces share.
 
 use super::Fault;
 use crate::cluster::annotations::{Invalid, MODE, own_keys};
@@ -8,7 +8,8 @@ use crate::words;
 /// How many keys that do not exist are reported: an object may have tens of thousands.
 const MOST_REPORTED: usize = 10;
 
-/// Faults of values (`mistakes`) and of keys (`misplaced`), given the metadata that is written and the one that is stored.
+/// Reports invalid values (`errors`) and invalid keys (`misplaced`). A fault is new if the write changes its
+/// annotation.
 pub(super) fn annotation_faults(
     mistakes: impl Iterator<Item = Invalid>,
     misplaced: fn(&str) -> Option<String>,
@@ -39,7 +40,7 @@ pub(super) fn value<'a>(metadata: Option<&'a Metadata<Box<str>>>, key: &str) -> 
     metadata?.annotation(key)
 }
 
-/// Why a value can't be used. The key goes without its domain to leave room for the reason.
+/// The message for an invalid value. It omits the key's prefix, so that more of `problem` fits in a warning.
 pub(super) fn unusable(key: &str, value: &str, problem: &str) -> String {
     const SHOWN: usize = 40;
     let key = key.rsplit('/').next().unwrap_or(key);

@@ -1,4 +1,4 @@
-//! Faults of a Namespace's annotations.
+//! Validates the annotations of a Namespace.
 
 use super::annotations::annotation_faults;
 use super::{Fault, NotJudged};
@@ -9,8 +9,8 @@ use crate::cluster::wire::{Namespace, Wire as _};
 use crate::decide::policy::Policy;
 use crate::settings::{Mode, Settings};
 
-/// Validates a Namespace, given its text and the stored one's. What its Services come to is not evaluated: a Namespace may
-/// have thousands.
+/// Validates a Namespace, given its new and stored JSON. Its Services are not evaluated, because there may be
+/// thousands.
 pub(super) fn faults(
     [object, stored]: [&str; 2],
     settings: &Settings,

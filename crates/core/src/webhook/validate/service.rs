@@ -1,4 +1,4 @@
-//! What is wrong with a Service's annotations, and what they will come to.
+//! Validates the annotations of a Service, and warns if it would get no hints.
 
 use super::annotations::{annotation_faults, unusable, value};
 use super::{Fault, NotJudged, snapshot};
@@ -12,7 +12,7 @@ use crate::planner::reason::Reason;
 use crate::settings::Settings;
 use crate::webhook::review::Request;
 
-/// Judges a Service, given its text and that of the one that is stored.
+/// Validates a Service, given its new and stored JSON.
 pub(super) fn faults(
     request: &Request<'_>,
     [object, stored]: [&str; 2],

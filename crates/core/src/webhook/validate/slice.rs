@@ -1,4 +1,4 @@
-//! What is wrong with the hints of a slice, as they will be stored.
+//! Validates the hints of a slice after mutation.
 
 use super::{Fault, NotJudged, snapshot};
 use crate::cluster::loose::{Loose, Text};
@@ -11,7 +11,7 @@ use crate::settings::Settings;
 use crate::webhook::review::{Operation, Request};
 use crate::words;
 
-/// Judges a slice of a Service that asks for hints.
+/// Validates a slice if its Service is opted in.
 pub(super) fn faults(
     request: &Request<'_>,
     object: &EndpointSlice<Text<'_>>,
@@ -40,7 +40,7 @@ pub(super) fn faults(
     Ok(faults.chain(for_nodes).map(fault).collect())
 }
 
-/// Hints for nodes, which kube-proxy there follows before those for zones.
+/// Reports node hints, because kube-proxy prefers them to zone hints.
 fn hinted_for_nodes(object: &EndpointSlice<Text<'_>>) -> Option<String> {
     let endpoint = object
         .endpoints()

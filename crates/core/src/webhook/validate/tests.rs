@@ -8,7 +8,7 @@ use super::*;
 use crate::cluster::files::Objects;
 use crate::cluster::store::{StoreRules, Writer};
 
-/// Three zones of 4 CPUs; `shop/web` asks for hints, and another slice of it has two hinted endpoints in each zone.
+/// Three zones of 4 CPUs. `shop/web` is opted in, and its slice `web-2` has two hinted endpoints in each zone.
 fn cluster() -> Arc<Cluster> {
     let mut objects = Objects::default();
     let mut add = |object: Value| {
@@ -67,12 +67,12 @@ fn service(name: &str, annotations: &Value) -> Value {
     })
 }
 
-/// Endpoints in these zones, each hinted for its own.
+/// Endpoints in these zones, each hinted for its own zone.
 fn zones<'a>(zones: &[&'a str]) -> Vec<(&'a str, Option<&'a str>)> {
     zones.iter().map(|zone| (*zone, Some(*zone))).collect()
 }
 
-/// A slice of `shop/web`: of each endpoint its zone and its hint.
+/// A slice of `shop/web`. Each endpoint is `(zone, hint)`.
 fn slice(name: &str, network: &str, endpoints: &[(&str, Option<&str>)]) -> Value {
     let endpoint = |(i, (zone, hint)): (usize, &(&str, Option<&str>))| {
         let mut endpoint = json!({"addresses": [format!("{network}.{i}")], "zone": zone});
@@ -94,7 +94,7 @@ fn slice(name: &str, network: &str, endpoints: &[(&str, Option<&str>)]) -> Value
     })
 }
 
-/// A review of a write by a person; of a new object where none is stored.
+/// A write by a person: an UPDATE if `stored` is given, otherwise a CREATE.
 fn review(object: &Value, stored: Option<&Value>) -> Value {
     let (group, kind) = match object["kind"].as_str().unwrap() {
         kind @ ("Service" | "Namespace") => ("", kind),
@@ -461,7 +461,7 @@ fn a_namespace_is_validated_before_the_caches_have_synced_and_not_where_a_progra
     assert_eq!(answered(&empty, &settings, &wrong), allowed("NotAPerson"));
 }
 
-/// A slice of `shop/web` with endpoints in these zones, written over the same with hints for their own zones.
+/// An update of a `shop/web` slice that changes only hints. The stored endpoints are hinted for their own zones.
 fn rehinted(endpoints: &[(&str, Option<&str>)]) -> Value {
     let before = zones(&endpoints.iter().map(|(zone, _)| *zone).collect::<Vec<_>>());
     review(
@@ -475,7 +475,7 @@ const MOST_WARNINGS: usize = 12;
 
 const PARTIAL: [(&str, Option<&str>); 3] = [("a", Some("a")), ("b", None), ("c", Some("c"))];
 
-/// Beside the two of each zone in the other slice, a has 2 of 9.
+/// Together with `web-2`, this leaves zone a with 2 of 9 endpoints.
 const OVERLOADING: [(&str, Option<&str>); 3] =
     [("a", Some("b")), ("b", Some("b")), ("c", Some("c"))];
 

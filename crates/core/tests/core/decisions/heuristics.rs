@@ -1,4 +1,4 @@
-//! Heuristics, thresholds and weights, and who asks for them.
+//! Tests heuristics, thresholds, zone weights and opt-in precedence.
 
 use std::collections::BTreeMap;
 
@@ -85,7 +85,7 @@ fn what_overlap_planned_it_leaves_as_it_is() {
     }
 }
 
-/// The slice with the hints that `stored_hints` tells.
+/// Sets hints, given in the format of `stored_hints`.
 fn with_hints(mut slice: Value, hints: &str) -> Value {
     let endpoints = slice["endpoints"].as_array_mut().unwrap().iter_mut();
     for (endpoint, hint) in endpoints.zip(hints.split(' ')) {
@@ -109,7 +109,7 @@ fn hints_of_kubernetes_that_keep_the_guarantee_stay_as_they_are() {
         by_distribution().stored_hints(&kubernetes, Some(&kubernetes)),
         "a b"
     );
-    // With a single endpoint hints say nothing, and Kubernetes' own do no harm.
+    // With a single endpoint, hints have no effect, so Kubernetes' hints can stay.
     let one = hinted(slice("a"), "a");
     assert_eq!(
         by_distribution().verdict(&one),
@@ -332,7 +332,7 @@ fn a_port_that_hints_gain_nothing_is_no_matter_of_another_port() {
     assert_eq!(world.verdict(&metrics), "Strip NoBetterThanNone");
 }
 
-/// Beside each other's own zones the two can do no better than 58 %.
+/// If each slice only plans around the other's same-zone hints, the in-zone share stays at 58%.
 #[test]
 fn two_slices_come_to_what_one_of_their_endpoints_would() {
     let mut world = overlap();
@@ -442,7 +442,7 @@ fn without_ready_endpoints_every_heuristic_says_the_same() {
     }
 }
 
-/// How far above the average the busiest endpoint is; nothing where kube-proxy follows no hints.
+/// The busiest endpoint's load above the average; `None` if kube-proxy ignores the hints.
 fn worst_overload(slices: &[Value]) -> Option<f64> {
     let number = |zone: &Value| u16::from(zone.as_str().unwrap().as_bytes()[0] - b'a');
     let mut endpoints = Vec::new();
@@ -479,7 +479,7 @@ fn slices_that_are_decided_at_once_come_to_rest_under_the_ceiling() {
                 let hints = world.stored_hints(slice, Some(slice));
                 with_hints(slice.clone(), &hints)
             };
-            // Each by a replica that has yet to hear of the others.
+            // Decide all slices concurrently: no decision sees the other results.
             for slice in &slices {
                 world.add(slice.clone());
             }
@@ -509,7 +509,7 @@ fn slices_that_are_decided_at_once_come_to_rest_under_the_ceiling() {
     }
 }
 
-/// What the EndpointSlice controller sends for a trafficDistribution.
+/// Adds the hints that the EndpointSlice controller sends for a trafficDistribution.
 fn in_own_zones(slice: Value) -> Value {
     let endpoints = slice["endpoints"].as_array().unwrap();
     let zones: Vec<&str> = endpoints
@@ -532,7 +532,7 @@ fn no_write_of_the_controller_is_let_pass_that_overloads_an_endpoint() {
                 ("web-2", other, 21),
                 ("web-1", after, 41),
             ];
-            // At last each is looked at, as drift is.
+            // Finally, resubmit both slices as the drift controller would.
             let all = writes.iter().chain(&writes[1..]);
             for &(name, zones, first) in all {
                 let sent = in_own_zones(slice_from(name, zones, first));

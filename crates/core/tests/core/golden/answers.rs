@@ -1,4 +1,4 @@
-//! What an answer does, without the sentences that it says it in.
+//! Reduces a webhook response to its effect, without messages.
 
 use std::fmt::Write as _;
 
@@ -11,13 +11,13 @@ use zonewise_core::webhook::answer::Answer;
 use zonewise_core::webhook::mutate::mutate;
 use zonewise_core::webhook::validate::validate;
 
-/// What one endpoint does with a review.
+/// The effect of one response from `/mutate` or `/validate`.
 pub struct Effect {
-    /// `Hints`, `Denied` and the like; nothing where the body is no review.
+    /// Such as `Hints` or `Denied`; empty if the body is not a review.
     pub verdict: &'static str,
-    /// The reason's word; empty where there is none.
+    /// Empty if the response has no reason.
     pub reason: &'static str,
-    /// What is hashed.
+    /// The input of the hash.
     pub line: String,
 }
 

@@ -1,4 +1,4 @@
-//! Random clusters with one Service that matters, as JSON.
+//! Random clusters around the Service `shop/web`, as JSON.
 
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -24,15 +24,15 @@ const YEARS_AGO: &str = "2020-01-01T00:00:00Z";
 
 pub const ZONES: [&str; 10] = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j"];
 
-/// A cluster, and what the slices of a review are made from.
+/// The objects of a cluster, and a generator for more slices.
 pub struct World {
     pub objects: Vec<Value>,
     pub slices: Slices,
-    /// One that has not listed its objects yet knows nothing.
+    /// If false, the store is still waiting for its initial lists.
     pub synced: bool,
 }
 
-/// A Service of which more than 256 slices have a port of their own.
+/// Enough slices, each with its own port, to exceed 256 ports in one Service.
 const MANY_PORTS: usize = 257;
 
 impl World {
@@ -94,7 +94,7 @@ impl World {
         objects.load(rules, now())
     }
 
-    /// Gives the stored slices the hints that they have once each was written.
+    /// Passes each stored slice through the webhook once.
     pub fn settle(&mut self) {
         let mut writer = self.load(&[]);
         let is_slice = |object: &&mut Value| object["kind"] == "EndpointSlice";
@@ -126,7 +126,7 @@ fn one_port(number: usize) -> Value {
         "endpoints": []})
 }
 
-/// One to three nodes in each zone, and rarely one that spoils capacity.
+/// One to three nodes per zone. A few lack a zone or CPU.
 fn nodes(dice: &mut Dice, zones: usize) -> Vec<Value> {
     let equal = dice.one_in(2);
     let mut nodes = Vec::new();

@@ -15,11 +15,11 @@ const TRIGGER_TIME: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 
 const MANAGER: &str = "endpointslice-controller.k8s.io";
 
-/// The bytes of a review, the settings that it is answered with, and what the cluster has stored.
+/// A request body and the settings for answering it.
 pub struct Review {
     pub body: Vec<u8>,
     pub settings: Settings,
-    /// The slice that is written, as the cluster knows it.
+    /// The cached version of the slice in the request.
     pub stored: Option<Value>,
 }
 
@@ -143,12 +143,12 @@ fn of_slice(
     (request, stored)
 }
 
-/// A slice about to be stored in place of `stored`.
+/// A random update of `stored`.
 fn updated(dice: &mut Dice, world: &mut World, stored: &Value) -> Value {
     let mut object = stored.clone();
     let family = world.slices.family(dice);
     let change = dice.below(12);
-    // The EndpointSlice controller writes no hints that it has not planned itself.
+    // The EndpointSlice controller drops the hints of other writers.
     let leaves_out_hints = matches!(change, 0..7) && !dice.one_in(6);
     if let Some(endpoints) = object["endpoints"].as_array_mut() {
         if leaves_out_hints {
@@ -195,7 +195,7 @@ fn updated(dice: &mut Dice, world: &mut World, stored: &Value) -> Value {
     object
 }
 
-/// Sets a field, given the keys that lead to it, unless what is on the way has another type.
+/// Sets the field at a path of space-separated keys, unless a parent is not an object.
 fn put(mut object: &mut Value, keys: &str, value: Value) {
     for key in keys.split(' ') {
         if object.is_null() {
@@ -290,8 +290,8 @@ fn request(dice: &mut Dice, group: &str, kind: &str, namespace: &Value) -> Value
     request
 }
 
-/// Writes a review with the members of its request in any order, and rarely breaks it. Members below are in order of their
-/// names, whatever features serde_json has.
+/// Serializes a review. Sometimes shuffles the request's fields, and rarely corrupts the bytes. Nested fields are
+/// sorted, so that serde_json's features do not affect the output.
 fn bytes(dice: &mut Dice, request: &Value) -> Vec<u8> {
     let mut request = request.clone();
     request.sort_all_objects();

@@ -32,11 +32,11 @@ impl Family {
     }
 }
 
-/// What the slices of one Service have in common.
+/// Generates the slices of one Service.
 pub struct Slices {
     zones: usize,
     family: Family,
-    /// In how many of eight slices the ports are `http` alone.
+    /// The probability, in eighths, that a slice has only the port `http`.
     plain_ports: usize,
     /// The most endpoints of a slice.
     most: usize,
@@ -64,7 +64,7 @@ impl Slices {
         }
     }
 
-    /// A slice that already has hints, as often as not.
+    /// A slice that may already have hints.
     pub fn stored(&mut self, dice: &mut Dice, name: &str, family: Family) -> Value {
         let mut slice = self.bare(dice, name, family);
         self.hint(dice, &mut slice);
@@ -175,7 +175,7 @@ impl Slices {
     }
 }
 
-/// Puts a value of another type, or none, in one place of an object.
+/// Replaces a random field with null or a value of a random type.
 pub fn break_field(dice: &mut Dice, object: &mut Value) {
     const FIELDS: [&str; 16] = [
         "/metadata",

@@ -1,4 +1,4 @@
-//! What the hints of any Service must be like.
+//! Invariants of every Service's hints.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,7 +54,8 @@ pub fn check_completeness(world: &World, hints_of_all: &Hints, cpus: &Cpus) -> T
     Ok(())
 }
 
-/// The zones that ready endpoints name behind every port of a slice that has some, or behind any port where none has.
+/// The zones that have a hinted, ready endpoint behind every port of `slice`. Ports without ready endpoints are
+/// skipped; if that leaves none, any port of the Service counts.
 fn named_behind_ports(world: &World, hints: &Hints, slice: &Slice) -> BTreeSet<String> {
     let named = |ready: Vec<Spot>| -> BTreeSet<String> {
         let hints = ready.into_iter().filter_map(|(s, e)| hints[s][e].clone());
@@ -85,8 +86,7 @@ pub fn check_not_ready(world: &World, hints: &Hints) -> TestCaseResult {
     Ok(())
 }
 
-/// Every endpoint that kube-proxy uses is hinted, and every zone has its minimum of the endpoints behind all ports and
-/// of those behind each.
+/// Every endpoint that kube-proxy uses has a hint. Every zone has its minimum, both per port and over all ports.
 pub fn check_guarantee(
     world: &World,
     hints: &Hints,
@@ -134,8 +134,8 @@ pub fn check_ports(
     Ok(())
 }
 
-/// Behind each port of a slice whose endpoints are all hinted as stored, every zone has its minimum: kube-proxy follows
-/// these hints and ignores others.
+/// Every zone has its minimum behind each fully hinted port of the slice. kube-proxy ignores the hints of the other
+/// ports.
 pub fn check_followed_hints(world: &World, slice: usize) -> TestCaseResult {
     let cpus = model::capacity(world).unwrap_or_default();
     let numbers: BTreeMap<&String, usize> = cpus.keys().zip(0..).collect();

@@ -1,5 +1,5 @@
-//! Cilium's selection of backends by zone hints, written after `DefaultSelectBackends` in
-//! pkg/loadbalancer/writer/writer.go of its releases: hints leave no zone without a usable backend.
+//! Hints leave no zone without a usable backend in Cilium. The model follows `DefaultSelectBackends` in
+//! pkg/loadbalancer/writer/writer.go of each release.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ use crate::decisions::annotate;
 use crate::for_all::{for_all, is_often};
 use zonewise_core::cluster::files::Objects;
 
-/// Releases that select in different ways.
+/// Cilium releases that differ in backend selection.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Release {
     V1_19_1,
@@ -34,14 +34,14 @@ enum State {
 #[derive(Debug)]
 struct Backend {
     state: State,
-    /// Whether it is ready. One that terminates too takes traffic where no other does.
+    /// Whether it is ready. A ready, terminating backend gets traffic only if no other backend does.
     usable: bool,
-    /// None for an endpoint without a zone, whose hints Cilium does not read.
+    /// Empty for an endpoint without a zone: Cilium does not read its hints.
     zones: BTreeSet<String>,
 }
 
 impl Release {
-    /// Whether the hint of a backend of a frontend is asked for.
+    /// Whether a backend in this state affects the decision to follow hints.
     fn counts(self, state: State) -> bool {
         match self {
             Self::V1_19_1 => true,
@@ -50,7 +50,7 @@ impl Release {
         }
     }
 
-    /// Those of a port that a node of `zone` uses, where the Service has `all` backends.
+    /// Selects the `backends` of one port for a node in `zone`. `all` holds every backend of the Service.
     fn select<'b>(self, backends: &'b [Backend], all: &[Backend], zone: &str) -> Vec<&'b Backend> {
         let asked = match self {
             Self::V1_19_1 => all,
@@ -64,8 +64,8 @@ impl Release {
         backends.iter().filter(is_used).collect()
     }
 
-    /// The gap of 1.19.1 that docs/data-planes.md names: hints behind other ports, or of the other address family, name a zone that
-    /// none behind this port does.
+    /// The known gap in 1.19.1 (docs/data-planes.md): a zone is hinted on another port or address family, but not on
+    /// this port.
     fn follows_other_ports(self, backends: &[Backend], zone: &str) -> bool {
         let mut zones = backends.iter().flat_map(|backend| &backend.zones);
         self == Self::V1_19_1 && zones.all(|named| named != zone)
@@ -76,7 +76,7 @@ fn ports(slice: &Value) -> impl Iterator<Item = &Value> {
     slice["ports"].as_array().into_iter().flatten()
 }
 
-/// Whether a slice is of a family and has a port.
+/// Whether the slice has this address family and this port.
 fn is_behind(slice: &Value, family: &str, port: &Value) -> bool {
     let key = |port: &Value| {
         let protocol = port["protocol"].as_str().unwrap_or("TCP").to_owned();

@@ -1,4 +1,4 @@
-//! Random clusters with one Service, as they would stand in the API.
+//! Generates random clusters with one Service, as API objects.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -59,7 +59,7 @@ pub enum Family {
     Fqdn,
 }
 
-/// What stands at `ports`.
+/// The value of a slice's `ports` field.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Ports {
     Http,
@@ -91,18 +91,18 @@ pub struct Place {
     pub node: Option<String>,
 }
 
-/// What a second copy of an address may be.
+/// Why an address occurs twice.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Twin {
     /// The same pod, which moves from one slice to another.
     Moved,
-    /// Another pod that terminates while its IP is given out again.
+    /// A terminating pod whose IP was reused.
     Terminating,
-    /// Another pod that runs: no two should have one IP, and kube-proxy takes either.
+    /// Another running pod. This should not happen; kube-proxy uses either.
     Running,
 }
 
-/// One line for each node and endpoint, so that a world that fails is read at a glance.
+/// One line per node and endpoint, to keep failures readable.
 impl fmt::Debug for World {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for node in &self.nodes {
@@ -181,12 +181,12 @@ impl Endpoint {
 }
 
 impl Ports {
-    /// Whether kube-proxy can use any.
+    /// Whether kube-proxy can use any of the ports.
     pub fn are_usable(self) -> bool {
         !self.usable().is_empty()
     }
 
-    /// Name and protocol of those that kube-proxy can use.
+    /// The name and protocol of each port that kube-proxy can use.
     pub fn usable(self) -> Vec<(String, String)> {
         let parts = self.parts().iter();
         parts
@@ -263,7 +263,7 @@ impl Slice {
         )
     }
 
-    /// Decides on the slice as it stands, with what is stored around it.
+    /// Decides the slice, with its siblings from `cluster`.
     pub fn decide(&self, cluster: &Cluster) -> Decision {
         let snapshot = Snapshot::take(cluster, Some(SERVICE));
         decide(
@@ -275,7 +275,7 @@ impl Slice {
         )
     }
 
-    /// The hints that the slice has once `decision` is carried out.
+    /// The slice's hints after `decision` is applied.
     pub fn hints_after(&self, decision: &Decision) -> Vec<Option<String>> {
         let zones = &decision.capacity.capacity.zones;
         let hint = |place| match decision.endpoint(place) {
@@ -313,12 +313,12 @@ impl Node {
 
 const SERVICE_TEXT: &str = r#"{"kind":"Service","metadata":{"name":"web","namespace":"shop","annotations":{"service.kubernetes.io/topology-mode":"Auto"}},"spec":{"clusterIP":"10.96.0.1"}}"#;
 
-/// A further member of an object, if there is one.
+/// An optional JSON member with a leading comma.
 fn member(value: Option<&str>, before: &str, after: &str) -> String {
     value.map_or_else(String::new, |value| format!(",{before}\"{value}\"{after}"))
 }
 
-/// Reads a text in the wanted form: by way of values it takes three times as long.
+/// Parses directly from text: going through `Value` takes three times as long.
 fn read<T: DeserializeOwned>(text: &str) -> T {
     serde_json::from_str(text).expect("it is an object")
 }
@@ -336,7 +336,7 @@ impl World {
         }
     }
 
-    /// A store that holds it.
+    /// Loads the objects into a new store.
     pub fn load(&self) -> Writer {
         let mut writer = Writer::new(StoreRules::default());
         writer.replace_all(now(), |writer| {
@@ -351,7 +351,7 @@ impl World {
         writer
     }
 
-    /// Decides on every slice, each beside the others as they are stored.
+    /// Decides each slice against the stored siblings, without storing the results.
     pub fn decide_each(&self) -> Vec<Decision> {
         let cluster: Arc<Cluster> = self.load().cluster();
         self.slices
@@ -360,7 +360,7 @@ impl World {
             .collect()
     }
 
-    /// The hints that every slice has once its decision is carried out.
+    /// The hints of all slices after `decisions` are applied.
     pub fn hints_after(&self, decisions: &[Decision]) -> Hints {
         self.slices
             .iter()
@@ -377,8 +377,8 @@ impl World {
             .collect()
     }
 
-    /// The same with nodes, slices and endpoints in another order, but for copies of one address in one slice: of these
-    /// kube-proxy goes by the last that runs.
+    /// Shuffles nodes, slices and endpoints. Duplicates within a slice keep their order, because kube-proxy uses the
+    /// last non-terminating one.
     pub fn shuffled(&self, seed: u64) -> Self {
         let mut world = self.clone();
         let mut dice = Dice(seed);
@@ -437,7 +437,7 @@ pub fn http_slice(number: usize, endpoints: Vec<Endpoint>) -> Slice {
     }
 }
 
-/// Zone names; the last two never have a node that counts.
+/// The last two zones never have a counted node.
 const ZONES: [&str; 6] = [
     "zone-a",
     "zone-b",
@@ -513,7 +513,7 @@ fn worlds_with(
         })
 }
 
-/// How many zones the nodes are spread over, and the nodes.
+/// The number of zones, and the nodes.
 fn nodes() -> impl Strategy<Value = (usize, Vec<Node>)> {
     let zones = prop_oneof![8 => Just(2usize), 8 => Just(3), 3 => Just(4), 1 => Just(1)];
     let state = prop_oneof![
@@ -593,7 +593,7 @@ fn ready() -> impl Strategy<Value = Option<bool>> {
     prop_oneof![3 => Just(Some(true)), 2 => Just(None), 1 => Just(Some(false))]
 }
 
-/// Where a pod says that it is: in a zone of those with nodes or of those without, on a node, or both.
+/// The indices of a pod's zone and node. The zone is `Err` if it has no counted nodes.
 #[derive(Debug, Clone, Copy)]
 struct Spot {
     zone: Option<Result<usize, usize>>,

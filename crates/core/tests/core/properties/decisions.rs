@@ -1,4 +1,4 @@
-//! Whole decisions on slices none of which is hinted yet.
+//! Decisions for Services that have no hints yet.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,10 +14,10 @@ use super::cluster::{
 use super::model;
 use crate::for_all::{for_all, is_often};
 
-/// What stands for slices that are hinted among the reasons why others are not.
+/// The placeholder reason of a hinted slice.
 const HINTED: &str = "Hints";
 
-/// All that random worlds come to.
+/// Every reason that random worlds produce.
 const REASONS: [&str; 7] = [
     HINTED,
     "InsufficientNodeInfo",
@@ -28,7 +28,7 @@ const REASONS: [&str; 7] = [
     "PortBelowMinimum",
 ];
 
-/// Why all slices of a family were decided on as they were; nothing where it has no slice.
+/// The reason that all slices of a family share; `None` if the family has no slice.
 fn reason_for(
     world: &World,
     decisions: &[Decision],
@@ -134,7 +134,7 @@ fn each_port_meets_the_guarantee_while_the_numbers_of_ports_change() {
     assert!(is_often(hinted.get(), 1000), "{} are hinted", hinted.get());
 }
 
-/// The hint of each ready endpoint by slice and address; copies of an address have the same in a slice.
+/// The hint of each ready endpoint, by slice and address. Duplicates within a slice have the same hint.
 type HintsByAddress = BTreeMap<(String, String), Option<String>>;
 
 fn hints_by_address(world: &World) -> Result<HintsByAddress, TestCaseError> {

@@ -1,4 +1,4 @@
-//! Addresses that stand in several slices, ready in some and not ready in others: kube-proxy uses any of these copies.
+//! Duplicate addresses that are ready in one slice and not ready in another. kube-proxy may use either.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,7 +69,8 @@ fn objects((cpus, zones, slices): &Case, mode: &str) -> Objects {
     objects
 }
 
-/// All that kube-proxy may have: for each address one of its copies, where that is ready with its zone and hints.
+/// Every view that kube-proxy may have: it picks one duplicate per address. A view lists the zone and hints of each
+/// ready endpoint.
 fn views(slices: &[Arc<SliceRecord>]) -> Vec<Vec<(u8, BTreeSet<u8>)>> {
     let mut copies: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for endpoint in slices.iter().flat_map(|slice| &slice.endpoints) {

@@ -1,4 +1,4 @@
-//! Bodies of requests, right and broken, as `serde_json` reads them.
+//! Compares the JSON reader with `serde_json`, on valid and invalid request bodies.
 
 use std::any::type_name;
 use std::cell::Cell;
@@ -17,7 +17,7 @@ use zonewise_core::webhook::review::{self, BadReview};
 use super::odd_json::{anything, odd_slices};
 use crate::for_all::{for_all, is_often};
 
-/// Pieces that JSON is made of, or could be taken for.
+/// JSON tokens and near misses.
 const PIECES: [&str; 48] = [
     "{",
     "}",
@@ -69,7 +69,7 @@ const PIECES: [&str; 48] = [
     "//",
 ];
 
-/// One change of a text: at a place, so many bytes are replaced by a piece.
+/// An edit: the position, the number of bytes to remove, and the replacement.
 type Change = (Index, usize, &'static str);
 
 fn changes() -> impl Strategy<Value = Vec<Change>> {
@@ -127,7 +127,7 @@ fn spell_string(string: &str, style: u8, text: &mut String) {
     text.push('"');
 }
 
-/// Texts of JSON, most of them broken.
+/// JSON texts, mostly invalid.
 fn texts() -> impl Strategy<Value = Vec<u8>> {
     let spelled = (anything(), any::<u8>(), changes()).prop_map(|(value, style, changes)| {
         let mut text = String::new();
@@ -138,7 +138,7 @@ fn texts() -> impl Strategy<Value = Vec<u8>> {
     prop_oneof![3 => spelled, 1 => soup]
 }
 
-/// Whether it is JSON. What is ignored needs be no UTF-8 for `serde_json`.
+/// Checks UTF-8 separately, because `serde_json` does not validate it in ignored values.
 fn is_json(text: &[u8]) -> bool {
     std::str::from_utf8(text).is_ok() && serde_json::from_slice::<IgnoredAny>(text).is_ok()
 }
@@ -155,7 +155,7 @@ fn whole<'a, T>(text: &'a [u8], read: impl FnOnce(&mut Reader<'a>) -> Result<T>)
     Ok(value)
 }
 
-/// Reads whatever comes.
+/// Reads any JSON value.
 fn value(reader: &mut Reader<'_>) -> Result<Value> {
     Ok(match reader.peek()? {
         b'{' => {
@@ -191,8 +191,8 @@ fn what_is_json_is_what_serde_json_says_and_its_values_are_the_same() {
         prop_assert_eq!(whole(&text, Reader::skip).is_ok(), is_json);
         let read = whole(&text, value);
         prop_assert_eq!(read.is_ok(), is_json);
-        // Of numbers beyond all ranges and halves of surrogate pairs serde_json makes no values, and of objects with its
-        // private keys other ones.
+        // serde_json builds no `Value` from out-of-range numbers or lone surrogates, and treats its private keys
+        // specially.
         if let (Ok(read), Ok(expected)) = (read, serde_json::from_slice::<Value>(&text))
             && !read.to_string().contains("$serde_json::private")
         {

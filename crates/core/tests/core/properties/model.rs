@@ -1,10 +1,10 @@
-//! What must come out, worked out a second time and in the plainest way.
+//! A simple, independent reference implementation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cluster::{Endpoint, Family, NodeState, Place, Ports, Slice, World};
 
-/// A threshold in millionths of the average load.
+/// Kubernetes' threshold, in millionths of the average load.
 pub const KUBERNETES: u32 = 200_000;
 
 /// `ceil(cpu · endpoints / (total · (1 + threshold)))` for each zone.
@@ -16,13 +16,13 @@ pub fn minima(cpus: &[u64], endpoints: usize, millionths: u32) -> Vec<u128> {
         .collect()
 }
 
-/// Whether every zone can have its minimum, and an endpoint at all.
+/// Whether every zone can get its minimum and at least one endpoint.
 pub fn fits(cpus: &[u64], endpoints: usize, millionths: u32) -> bool {
     endpoints >= cpus.len()
         && minima(cpus, endpoints, millionths).iter().sum::<u128>() <= endpoints as u128
 }
 
-/// The zones that have too few of the endpoints that are hinted, `counts` for each zone.
+/// `counts` is the number of hints per zone.
 pub fn zones_below_minimum(cpus: &[u64], counts: &[usize], millionths: u32) -> Vec<usize> {
     let minima = minima(cpus, counts.iter().sum(), millionths);
     (0..cpus.len())
@@ -41,7 +41,7 @@ pub fn zones_overloaded(cpus: &[u64], counts: &[usize], millionths: u32) -> Vec<
         .collect()
 }
 
-/// The CPU of each zone by name, or Kubernetes' word for why it can't be known.
+/// The CPU of each zone by name, or the reason why the nodes allow no hints.
 pub fn capacity(world: &World) -> Result<BTreeMap<String, u64>, &'static str> {
     let mut zones = BTreeMap::new();
     for node in world
@@ -113,7 +113,7 @@ fn merge<'a>(
         .collect();
     let mut merged: BTreeMap<(&str, Option<u16>), (Spot, &Endpoint)> = BTreeMap::new();
     for (s, slice) in slices {
-        // An address with two numbers of a port is two endpoints.
+        // An address counts twice if the port has two numbers.
         let number = number(slice.ports).filter(|_| numbers.len() > 1);
         for (e, endpoint) in slice.endpoints.iter().enumerate() {
             let known = merged.get(&(&*endpoint.address, number));
@@ -154,7 +154,7 @@ pub fn refusal(world: &World, family: Family) -> Option<&'static str> {
         (!fits(&cpus, endpoints, KUBERNETES)).then_some("MinAllocationExceedsOverloadThreshold")
     };
     let of_all = shortfall(ready.len())?;
-    // Where ports differ, the first that is short is named.
+    // If ports differ, the first port with a shortfall gives the reason.
     let ports = behind_each_port(world, family).into_values();
     let ports = ports.filter(|ready| !ready.is_empty());
     let of_port = ports.map(|ready| ready.len()).find_map(shortfall);
@@ -175,8 +175,8 @@ fn is_placed(world: &World, endpoint: &Endpoint) -> bool {
     }
 }
 
-/// The endpoints that kube-proxy in `zone` uses, given the zones that each ready endpoint is hinted for: Kubernetes'
-/// `CategorizeEndpoints` in words.
+/// The endpoints that kube-proxy uses in `zone`, given each ready endpoint's hints. Follows Kubernetes'
+/// `CategorizeEndpoints`.
 pub fn used_in_zone(hints: &[BTreeSet<u8>], zone: u8) -> Vec<usize> {
     let all: Vec<usize> = (0..hints.len()).collect();
     if hints.iter().any(BTreeSet::is_empty) {
@@ -190,8 +190,8 @@ pub fn used_in_zone(hints: &[BTreeSet<u8>], zone: u8) -> Vec<usize> {
     if named.is_empty() { all } else { named }
 }
 
-/// How much each endpoint gets, where 1 is the average, and the part of all traffic that stays in its zone. Endpoints
-/// are given by their zone, which has traffic when it has a weight, and by the zones that they are hinted for.
+/// Returns each endpoint's load (1 is the average) and the in-zone share. An endpoint is a pair of its zone and its
+/// hints. Only zones with a weight send traffic.
 pub fn traffic(weights: &[u64], endpoints: &[(u8, BTreeSet<u8>)]) -> (Vec<f64>, f64) {
     let hints: Vec<BTreeSet<u8>> = endpoints.iter().map(|(_, hints)| hints.clone()).collect();
     let total = weights.iter().sum::<u64>() as f64;

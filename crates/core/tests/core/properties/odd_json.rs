@@ -1,4 +1,4 @@
-//! Objects in which anything may stand anywhere.
+//! Generates objects with arbitrary JSON in arbitrary fields.
 
 use proptest::collection::{hash_map, vec};
 use proptest::prelude::*;
@@ -13,7 +13,7 @@ pub enum Kind {
     EndpointSlice,
 }
 
-/// An object that has every field that is read.
+/// A valid object with every field that zonewise reads.
 fn full(kind: Kind) -> Value {
     let metadata = json!({
         "name": "web",
@@ -87,7 +87,7 @@ fn pointers(value: &Value) -> Vec<String> {
     children.into_iter().flat_map(below).collect()
 }
 
-/// Any JSON, often with keys that have a meaning somewhere.
+/// Arbitrary JSON, often with keys that zonewise or `serde_json` recognizes.
 pub fn anything() -> impl Strategy<Value = Value> {
     let known = [
         "name",

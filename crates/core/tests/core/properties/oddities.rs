@@ -1,4 +1,4 @@
-//! Objects with anything in them.
+//! How zonewise handles malformed objects.
 
 use std::cell::Cell;
 
@@ -27,7 +27,7 @@ fn name_of<W: Wire>(object: &W) -> Option<&str> {
     object.metadata().and_then(|metadata| metadata.name.text())
 }
 
-/// The object, which has the name that stands there whether it is read from text or from a value.
+/// Parses the object from a `Value` and from text, and checks that both keep its name.
 fn read<W: Wire + DeserializeOwned>(json: &Value) -> Result<W, TestCaseError> {
     let odd = |error: serde_json::Error| TestCaseError::fail(format!("{}: {error}", W::KIND));
     let from_value = W::deserialize(json).map_err(odd)?;

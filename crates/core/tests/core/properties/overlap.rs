@@ -1,5 +1,4 @@
-//! Heuristic Overlap: what its hints come to is worked out anew here, in whole numbers and as kube-proxy would use them,
-//! and compared with all hints that there could be.
+//! Checks the Overlap heuristic against an integer model of kube-proxy and against a brute-force search.
 
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::auto::Origin;
@@ -12,7 +11,7 @@ use zonewise_core::planner::zone_set::ZoneSet;
 use crate::dice::Dice;
 use crate::for_all::{cases, is_often, scaled};
 
-/// The least common multiple of 1 to 40: what any zone gives to each of up to 40 endpoints is a whole number of parts.
+/// The least common multiple of 1 to 40, so that a zone's traffic divides evenly over up to 40 endpoints.
 const PARTS: u128 = 5_342_931_457_063_200;
 
 /// Hints as kube-proxy uses them, in whole numbers.
@@ -64,7 +63,7 @@ impl Use {
     }
 }
 
-/// A Service with fewer than six endpoints a zone.
+/// A Service with fewer than six endpoints per zone.
 #[derive(Debug, Clone)]
 struct Service {
     weights: Vec<u64>,
@@ -74,7 +73,7 @@ struct Service {
 
 impl Service {
     fn random(dice: &mut Dice) -> Self {
-        // Services over three zones are the most common, and those over eight take the most work.
+        // Three zones are the most common case; eight zones take the most work.
         let zones = [2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 6, 7, 8][dice.below(13)];
         let mut weights = weights(dice, zones);
         if dice.below(8) == 0 {
@@ -100,7 +99,7 @@ impl Service {
         service
     }
 
-    /// New endpoints in zones of these weights, so many in each, under Kubernetes' threshold.
+    /// `counts[zone]` unhinted endpoints per zone, with Kubernetes' threshold.
     fn new(weights: &[u64], counts: &[usize]) -> Self {
         let mut service = Self {
             weights: weights.into(),
@@ -134,7 +133,7 @@ impl Service {
         )
     }
 
-    /// The share of a fresh plan; nothing where there is none.
+    /// Plans without the current hints of the free endpoints.
     fn fresh(&self) -> Option<Plan> {
         let mut service = self.clone();
         for endpoint in service
@@ -158,7 +157,7 @@ impl Service {
         Use::of(&self.weights, &endpoints.collect::<Vec<_>>())
     }
 
-    /// What must hold of every plan, fresh or not.
+    /// Asserts the invariants of every plan.
     fn check(&self, plan: &Plan) {
         let told = || format!("{self:?}\n{plan:?}");
         assert_eq!(plan.hints.len(), self.endpoints.len());
@@ -208,7 +207,7 @@ fn zone_set(bits: u32) -> ZoneSet {
     set
 }
 
-/// Equal, in small proportions, or as CPU in millicores.
+/// Random weights: all equal, small integers, or millicores.
 fn weights(dice: &mut Dice, zones: usize) -> Vec<u64> {
     let kind = dice.below(3);
     let weight = |_| match kind {
@@ -274,7 +273,7 @@ fn through_a_life_every_plan_meets_the_threshold_and_few_hints_change() {
                 service.add(Origin::Zone(zone), dice.below(3) as u32);
             }
             let Ok(plan) = service.plan() else {
-                // What is stripped has no hints the next time.
+                // Without a plan, the Service is stripped.
                 service
                     .endpoints
                     .iter_mut()
@@ -384,7 +383,7 @@ fn each_of(
         return each_of(endpoints, service, next + 1, names, see);
     }
     for hints in names.clone() {
-        // Endpoints of one zone that stand side by side are alike: their hints need not be tried in another order.
+        // Adjacent endpoints of one zone are interchangeable, so skip permutations of their hints.
         let alike = next > 0
             && !service.endpoints[next - 1].fixed
             && service.endpoints[next - 1].origin == endpoint.origin;
@@ -447,7 +446,7 @@ fn small_services() -> Vec<(Vec<usize>, usize)> {
     services
 }
 
-/// In four zones there is more to choose from than the search goes through one by one.
+/// With four zones, the search no longer tries every option.
 #[test]
 fn the_share_is_the_best_of_all_hints_in_four_zones_too() {
     let mut dice = Dice(8);
@@ -525,7 +524,7 @@ fn known_services_keep_as_much_traffic_in_its_zone_as_they_can() {
     for balanced in [[2, 2, 3], [3, 2, 2], [5, 5, 4]] {
         assert_eq!(equal(&balanced), 1000);
     }
-    // Loads at the ceiling exactly, which floats would refuse.
+    // The loads are exactly at the ceiling; a float comparison would reject them.
     assert_eq!(equal(&[2, 1, 1, 1, 1]), 1000);
     assert_eq!(in_zone(&[6, 4], &[1, 1]), 1000);
 }
@@ -562,7 +561,7 @@ fn hints_that_would_say_nothing_are_refused() {
 
 #[test]
 fn foreign_hints_gather_in_few_slices() {
-    // One of three endpoints of the first zone serves the third; which one is for the slices to say.
+    // One of the first zone's three endpoints serves the third zone. The slices determine which one.
     let mut service = Service::new(&[1, 1, 1], &[3, 3, 0]);
     for (endpoint, slice) in service.endpoints.iter_mut().zip([0, 1, 0, 1, 1, 2]) {
         endpoint.slice = slice;

@@ -1,4 +1,4 @@
-//! The guarantee, for plans: every zone gets its minimum whenever all minima fit, and no hint is given otherwise.
+//! Auto's guarantee: if all minima fit, every zone gets its minimum; otherwise there are no hints.
 
 use std::cell::Cell;
 
@@ -24,9 +24,9 @@ struct Crowd {
     homeless: usize,
     /// The overload threshold.
     millionths: u32,
-    /// A node beside those of the zones.
+    /// One additional node.
     extra: Extra,
-    /// What orders and splits follow from.
+    /// Seeds the shuffles and the split of CPU over nodes.
     seed: u64,
 }
 
@@ -47,7 +47,7 @@ enum Extra {
     WithoutCpu,
 }
 
-/// How CPU and endpoints lie over the zones.
+/// How CPU and endpoints are distributed over the zones.
 #[derive(Debug, Clone, Copy)]
 enum Spread {
     Anyhow,
@@ -134,7 +134,7 @@ impl Crowd {
         self.zones.len() < 2 || matches!(self.extra, Extra::WithoutZone | Extra::WithoutCpu)
     }
 
-    /// One to three nodes for each zone, whose CPU is split among them, and the extra one, in any order.
+    /// Splits each zone's CPU over one to three nodes, adds the extra node, and shuffles.
     fn nodes(&self) -> Vec<CapacityNode> {
         let mut dice = Dice(self.seed);
         let mut nodes: Vec<CapacityNode> = self.extra.node().into_iter().collect();

@@ -1,4 +1,4 @@
-//! CPU quantities out of any text.
+//! Parsing arbitrary text as a CPU quantity.
 
 use proptest::prelude::*;
 use zonewise_core::planner::quantity::{Millicores, parse_cpu};

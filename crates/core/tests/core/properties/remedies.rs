@@ -1,4 +1,4 @@
-//! What `explain` says would help does help.
+//! The remedies that `explain` suggests work.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -121,7 +121,7 @@ pub fn rest(mut objects: Objects) -> Objects {
 
 fn promise(remedy: &RemedyReport) -> (&'static str, f64) {
     match *remedy {
-        // Which share they keep depends on their addresses too.
+        // The in-zone share also depends on the addresses of the new endpoints.
         RemedyReport::Endpoints { .. } => ("Endpoints", 0.0),
         RemedyReport::Threshold { in_zone_share, .. } => ("Threshold", in_zone_share),
         RemedyReport::Overlap { in_zone_share, .. } => ("Overlap", in_zone_share),
@@ -152,7 +152,7 @@ fn applied(remedy: &RemedyReport, service: &ServiceReport, mut objects: Objects)
     objects
 }
 
-/// Adds so many endpoints in each zone to a slice with these ports, or to any.
+/// Adds `zones[zone]` endpoints per zone to a slice with `ports`, or with any port if that is `None`.
 fn add<Z: std::fmt::Display>(
     slices: &mut [Value],
     service: &ServiceReport,

@@ -1,4 +1,4 @@
-//! Decisions one after the other, each stored before the next.
+//! Convergence: slices are decided one at a time, and each result is stored before the next decision.
 
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
@@ -80,7 +80,7 @@ impl World {
     }
 }
 
-/// Two rounds from no hints at all reach a complete plan, and a third changes nothing.
+/// Starting without hints, two rounds reach a complete plan, and a third changes nothing.
 fn settles(mut world: World, seed: u64) -> TestCaseResult {
     let (mut writer, mut dice) = (world.load(), Dice(seed));
     world.decide_in_turn(&mut writer, &mut dice)?;

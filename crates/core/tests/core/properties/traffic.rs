@@ -1,4 +1,4 @@
-//! What kube-proxy does with any hints, against what Kubernetes says in words.
+//! Compares the kube-proxy model with Kubernetes' documented behaviour, on random hints.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::for_all::for_all;
 #[test]
 fn the_mode_of_kube_proxy_tells_which_endpoints_it_uses_and_why() {
     let hints = || btree_set(0u8..4, 0..=3);
-    // Half of the cases have no node hints, as nearly all clusters.
+    // Half of the cases have no node hints, like nearly all real clusters.
     let nodes = || prop_oneof![Just(BTreeSet::new()), btree_set(0u8..4, 1..=3)];
     let endpoints = prop_oneof![
         vec((Just(BTreeSet::new()), hints()), 0..8),
