@@ -72,7 +72,7 @@ struct ClusterCollector(Arc<Cluster>);
 
 type Encoded = Result<(), std::fmt::Error>;
 
-/// A gauge with one label whose values are known at the time of asking.
+/// Encodes a gauge with one label.
 fn gauges<'a>(
     encoder: &mut DescriptorEncoder<'_>,
     (name, help): (&str, &str),
@@ -151,7 +151,7 @@ fn one_if(condition: bool) -> f64 {
     if condition { 1.0 } else { 0.0 }
 }
 
-/// `process_*`, as other Prometheus clients give them.
+/// The standard `process_*` metrics of Prometheus clients.
 #[derive(Debug)]
 struct ProcessCollector;
 

@@ -1,4 +1,4 @@
-//! Calls to the API server: kube's `Api` for the core crate's wire types, a time limit for each call, one error for all.
+//! Calls to the API server: timeouts, a common error type, and kube's `Api` for the core crate's wire types.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -13,14 +13,14 @@ use crate::telemetry::Human;
 use zonewise_core::cluster::wire::{Metadata, Wire};
 use zonewise_core::words::{for_a_line, with_causes};
 
-/// The time limit of a call that reads or writes one object. With the 10 s for which leadership holds it is less than the
-/// 15 s after which another replica may lead, so no write of a former leader comes later.
+/// The timeout for reading or writing one object. This plus the renew deadline (10 s) is below the lease duration (15
+/// s), so a former leader's writes end before the next leader starts.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The time limit of one page of a list.
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// How many objects one page of a list has.
+/// Objects per page of a list.
 pub(crate) const PAGE_SIZE: u32 = 500;
 
 /// Why a call to the API server failed.
@@ -32,7 +32,7 @@ pub(crate) enum ApiError {
     /// The object has another version or exists already.
     #[error("{0} (409)")]
     Conflict(String),
-    /// The API server refuses the object or patch, also where a JSON patch's `test` fails.
+    /// The object or patch is invalid, or a JSON patch's `test` failed.
     #[error("{0} (422)")]
     Invalid(String),
     /// The client lacks the permission.
@@ -41,7 +41,7 @@ pub(crate) enum ApiError {
     /// Any other HTTP status.
     #[error("{1} ({0})")]
     Status(u16, String),
-    /// No answer, or none that can be read.
+    /// The response is missing or can't be parsed.
     #[error("{0}")]
     Unanswered(String),
 }
@@ -63,7 +63,7 @@ impl ApiError {
     pub(crate) fn of_status(code: u16, reason: &str, message: &str) -> Self {
         let message = for_a_line(message);
         match code {
-            // A proxy on the way answers 403 without Kubernetes' reason, and no permission helps there.
+            // A proxy's 403 lacks this reason, and RBAC can't fix it.
             403 if reason == "Forbidden" => Self::Forbidden(message),
             404 => Self::NotFound(message),
             409 => Self::Conflict(message),
@@ -77,7 +77,7 @@ impl ApiError {
         Self::Unanswered(format!("no answer within {}", Human(limit)))
     }
 
-    /// The sentence with a remedy where one is known: the permission that the call `needs`, or what may cut the connection.
+    /// The message, plus a remedy if one is known: grant the permission that the call `needs`, or check the network.
     #[must_use]
     pub(crate) fn advised(&self, needs: &str) -> String {
         match self {
@@ -104,7 +104,7 @@ pub(crate) async fn call_within<T>(
     Ok(answer.map_err(|_| ApiError::timeout(limit))??)
 }
 
-/// Passes on each object of a list, page by page, so that no more than a page is held.
+/// Calls `each` for every object of a list. Holds only one page in memory.
 pub(crate) async fn for_each<K>(
     api: &Api<K>,
     mut parameters: ListParams,
@@ -132,8 +132,8 @@ pub(crate) fn objects<W: Wire>(client: &Client, namespace: Option<&str>) -> Api<
     }
 }
 
-/// An object of the core crate's wire types, with the metadata that kube's `Api` wants. `Api::all` and `Api::namespaced_with`
-/// both take it.
+/// A wire type of the core crate, plus the metadata that kube's `Api` requires. Works with both `Api::all` and
+/// `Api::namespaced_with`.
 #[derive(Debug, Clone)]
 pub(crate) struct Watched<W> {
     pub(crate) metadata: ObjectMeta,

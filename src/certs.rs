@@ -1,4 +1,4 @@
-//! Certificates that zonewise makes itself, and what certificates say.
+//! Issues, parses and verifies X.509 certificates.
 
 pub(crate) mod issuer;
 pub(crate) mod read;
@@ -17,7 +17,7 @@ use rustls::crypto::CryptoProvider;
 use rustls_pki_types::CertificateDer;
 use time::{Duration, OffsetDateTime};
 
-/// What is wrong with a certificate or a key, or why a certificate is not trusted.
+/// A certificate or key is invalid or not trusted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct CertificateError(pub(crate) String);
@@ -56,16 +56,16 @@ pub struct Bundle {
 pub struct Pair {
     /// The certificate.
     pub certificate: String,
-    /// Its private key, PKCS #8.
+    /// PKCS #8.
     pub key: String,
 }
 
-/// From when to when a certificate is valid.
+/// A certificate's validity period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Validity {
-    /// From this second on.
+    /// Inclusive.
     pub from: OffsetDateTime,
-    /// Until this second.
+    /// Exclusive.
     pub until: OffsetDateTime,
 }
 
@@ -90,7 +90,7 @@ impl Validity {
         (self.until - self.from - Self::BACKDATED).max(Duration::ZERO)
     }
 
-    /// As much of it as lies within another's.
+    /// The intersection of both periods.
     #[must_use]
     pub fn within(self, other: Self) -> Self {
         Self {
@@ -106,12 +106,12 @@ impl Validity {
     }
 }
 
-/// Makes a CA, which forgets its key at once, and a server certificate for `names`, DNS names or IP addresses.
+/// Creates a CA and a server certificate for `names` (DNS names or IP addresses), and discards the CA's key.
 ///
-/// Both are valid from an hour ago, so that clocks may differ, for `lifetime`.
+/// Both are valid from an hour ago until `lifetime` from now.
 ///
 /// # Errors
-/// When a name can't stand in a certificate.
+/// If a name is not valid in a certificate.
 pub fn generate(names: &[String], lifetime: Duration) -> Result<Bundle, rcgen::Error> {
     let validity = Validity::beginning(OffsetDateTime::now_utc(), lifetime);
     let ca = make_ca(validity)?;
@@ -123,10 +123,10 @@ pub fn generate(names: &[String], lifetime: Duration) -> Result<Bundle, rcgen::E
     })
 }
 
-/// Makes a CA that signs itself. Part of its name comes from its key, so that no two have one name.
+/// Creates a self-signed CA. Its name includes the key's fingerprint, so names are unique.
 ///
 /// # Errors
-/// When there is no randomness to be had.
+/// If the random number generator fails.
 pub fn make_ca(validity: Validity) -> Result<Pair, rcgen::Error> {
     let key = KeyPair::generate()?;
     let mut ca = CertificateParams::default();
@@ -141,7 +141,7 @@ pub fn make_ca(validity: Validity) -> Result<Pair, rcgen::Error> {
     })
 }
 
-/// A public key in short, for names and messages.
+/// Eight hex digits that identify a public key in names and messages.
 #[must_use]
 pub fn fingerprint(public_key: &[u8]) -> String {
     hash(public_key)[..8].to_owned()
@@ -162,10 +162,10 @@ pub(crate) fn hash(data: &[u8]) -> String {
 pub struct Signer(Issuer<'static, KeyPair>);
 
 impl Signer {
-    /// From the CA's certificate and key, in PEM.
+    /// Parses the CA's certificate and key from PEM.
     ///
     /// # Errors
-    /// When either can't be read.
+    /// If the certificate or the key can't be parsed.
     pub fn new(certificate: &str, key: &str) -> Result<Self, rcgen::Error> {
         Issuer::from_ca_cert_pem(certificate, KeyPair::from_pem(key)?).map(Self)
     }
@@ -173,16 +173,16 @@ impl Signer {
     /// The same from the certificate's DER.
     ///
     /// # Errors
-    /// When either can't be read.
+    /// If the certificate or the key can't be parsed.
     pub fn from_der(certificate: &CertificateDer<'_>, key: &str) -> Result<Self, rcgen::Error> {
         Issuer::from_ca_cert_der(certificate, KeyPair::from_pem(key)?).map(Self)
     }
 }
 
-/// Makes a server certificate for `names`, DNS names or IP addresses, that `ca` signs.
+/// Issues a server certificate for `names` (DNS names or IP addresses).
 ///
 /// # Errors
-/// When a name can't stand in a certificate.
+/// If a name is not valid in a certificate.
 pub fn sign_server(
     ca: &Signer,
     names: &[String],
@@ -207,7 +207,7 @@ fn common_name(name: &str) -> DistinguishedName {
     distinguished
 }
 
-/// Whether a text can be the name of a server: an IP address or a DNS name.
+/// Whether `name` is an IP address or a DNS name, optionally with a wildcard.
 #[must_use]
 pub fn is_server_name(name: &str) -> bool {
     let label = |label: &str| {

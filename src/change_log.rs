@@ -1,4 +1,4 @@
-//! Logs what is wrong when it begins, changes or ends, not at each try.
+//! Logs a problem when it starts, changes or ends, not on every retry.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ impl ChangeLog {
         }
     }
 
-    /// Whether the problem of a subject differs from the one before, for callers with a sentence of their own.
+    /// Records the problem and returns whether it changed. For callers that log their own message.
     pub(crate) fn is_new(&mut self, subject: &str, problem: Option<&str>) -> bool {
         let before = match problem {
             Some(problem) => self.0.insert(subject.to_owned(), problem.to_owned()),

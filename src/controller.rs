@@ -1,4 +1,4 @@
-//! What one replica does for all of them.
+//! The controller: drift, Events and self-managed certificates.
 //!
 //! Every replica answers reviews and evaluates what differs from fresh decisions; writing to the cluster is the work of the
 //! one that holds the [`lease`].

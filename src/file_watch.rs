@@ -1,4 +1,4 @@
-//! Notices of changed files.
+//! Detects changes to files.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 
 use crate::certs::CertificateError;
 
-/// How often to look when no notice comes: some volumes send none.
+/// Some volumes send no notifications, so files are also polled.
 const POLL: Duration = Duration::from_secs(5);
 
 /// How long to let a burst of changes come to its end.
@@ -20,25 +20,25 @@ fn is_only_read(kind: EventKind) -> bool {
     kind.is_access() && kind != WRITTEN
 }
 
-/// Tells when files may have changed.
+/// Signals when files may have changed.
 ///
-/// Folders are watched rather than files: a Secret or ConfigMap volume changes by swapping the link `..data`, which a
-/// watch on a file misses, and a file that is gone for a while comes back unseen.
+/// It watches directories, not files. A watch on a file misses the swap of the `..data` symlink in a Secret or
+/// ConfigMap volume. It also misses a file that is deleted and recreated.
 #[derive(Debug)]
 pub(crate) struct FileWatch {
     notices: mpsc::Receiver<()>,
-    /// Lives as long as the watch; without it there is only the polling.
+    /// Dropping the watcher stops notifications. With `None`, only polling remains.
     _watcher: Option<RecommendedWatcher>,
 }
 
 impl FileWatch {
-    /// Watches files, and folders for the files in them.
+    /// `paths` may be files or directories.
     #[must_use]
     pub(crate) fn new(paths: &[PathBuf]) -> Self {
         let (sender, notices) = mpsc::channel(1);
         // A full channel already holds a notice.
         let wake = move |event: notify::Result<notify::Event>| {
-            // Reading is an event too, and would wake its own reader for ever.
+            // Ignore reads, or each reload would trigger the next.
             if !event.is_ok_and(|event| is_only_read(event.kind)) {
                 let _ = sender.try_send(());
             }
@@ -77,8 +77,8 @@ impl FileWatch {
     }
 }
 
-/// Reads files again whenever they may have changed, for as long as the process lives. `take` gets what was read where the
-/// bytes or the error differ from those before, which were `seen`.
+/// Calls `read` whenever the files may have changed, until the process exits. Calls `on_change` if the bytes or the
+/// error differ from the previous read. `seen` holds the initial bytes.
 pub(crate) async fn reload<T: Send + 'static>(
     paths: &[PathBuf],
     seen: Vec<u8>,
@@ -88,7 +88,7 @@ pub(crate) async fn reload<T: Send + 'static>(
     let mut watch = FileWatch::new(paths);
     let mut seen = Ok(seen);
     loop {
-        // A file may be on a slow volume: no request waits with it.
+        // A slow volume must not delay requests.
         let read = tokio::task::spawn_blocking(read.clone()).await;
         let (bytes, next) = match read.unwrap_or_else(|error| Err(CertificateError::of(error))) {
             Ok((bytes, next)) => (Ok(bytes), Ok(next)),
@@ -123,7 +123,7 @@ mod tests {
         for _ in 0..3 {
             std::fs::read(&file).unwrap();
         }
-        // Events come in their order, so the first that is a change tells of this.
+        // Events arrive in order, so the first change must be this removal.
         std::fs::remove_file(&file).unwrap();
         let kinds = std::iter::from_fn(|| events.recv_timeout(PATIENCE).ok());
         let mut changes = kinds

@@ -1,4 +1,4 @@
-//! Files that are read again when they change.
+//! Keeps the store in sync with the files of `--from-files`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub(crate) async fn follow(paths: Vec<PathBuf>, read: Signature, mut writer: Wri
         let due = writer
             .settle(now)
             .and_then(|at| Duration::try_from(at.duration_since(now)).ok());
-        // Files may be large, or pipes that wait for their writer: no request waits with them.
+        // Large files and pipes can block, which must not delay requests.
         let from = paths.clone();
         let again = tokio::task::spawn_blocking(move || {
             last.look_again(&from, LeanObjects::read, &mut writer);
@@ -68,7 +68,7 @@ impl LastRead {
                 if self.log.is_new("files", Some(&error.to_string())) {
                     tracing::warn!(%error, "the files can't be read; what they said before stays");
                 }
-                // They may be the same when they can be read, so they have not been seen yet.
+                // An I/O error can clear without a change to the files. Keep the old stamps to force a retry.
                 if matches!(error, FileError::Read { .. }) {
                     return;
                 }
@@ -78,11 +78,11 @@ impl LastRead {
     }
 }
 
-/// What tells a changed file without reading it: its inode, length and time of change.
+/// File metadata that reveals a change without reading the files.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Signature(Vec<(PathBuf, Option<FileState>)>);
 
-/// Inode, length, and time of change in seconds and nanoseconds.
+/// Inode, length, and ctime in seconds and nanoseconds.
 type FileState = (u64, u64, i64, i64);
 
 impl Signature {

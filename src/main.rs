@@ -1,4 +1,4 @@
-//! Parse arguments, run; nothing else.
+//! The `zonewise` binary.
 
 fn main() -> std::process::ExitCode {
     zonewise::cli::main()

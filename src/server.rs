@@ -1,4 +1,4 @@
-//! The webhook's HTTPS server and the plain HTTP server beside it.
+//! The accept loop of the webhook's HTTPS server and of the plain HTTP admin server.
 //!
 //! A listener accepts, a connection ([`connection`]) serves HTTP/1.1 within its time limits, [`routes`] answers within
 //! limits on bytes, and [`drain`] brings all of it to an end without a request lost.
@@ -42,10 +42,10 @@ pub(crate) struct Limits {
     pub connections: usize,
 }
 
-/// Binds an address; `[::]` takes IPv4 too, and falls back to `0.0.0.0` where there is no IPv6.
+/// Binds an address. `[::]` also accepts IPv4, and falls back to `0.0.0.0` on hosts without IPv6.
 ///
 /// # Errors
-/// When the address can't be bound; the sentence names it.
+/// If the address can't be bound. The message includes the address.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     let all_ipv4 = SocketAddr::from((Ipv4Addr::UNSPECIFIED, address.port()));
     let listener = try_bind(address).or_else(|error| {
@@ -81,13 +81,13 @@ fn try_bind(address: SocketAddr) -> io::Result<TcpListener> {
 /// A server that is about to run.
 #[derive(Debug)]
 pub(crate) struct Server {
-    /// What it is in metrics.
+    /// The value of the `server` label in metrics.
     pub name: &'static str,
     /// Where connections come from.
     pub listener: TcpListener,
-    /// How they are encrypted; `None` for plain HTTP.
+    /// `None` for plain HTTP.
     pub tls: Option<Arc<rustls::ServerConfig>>,
-    /// Who may ask, where that is not everybody.
+    /// `None` if clients need no certificate.
     pub clients: Option<Arc<ClientCa>>,
     /// What answers.
     pub router: Router,
@@ -122,7 +122,7 @@ impl Server {
                     if std::mem::take(&mut accepts) {
                         tracing::warn!(server = self.name, %error, "can't accept connections for now");
                     }
-                    // Out of file descriptors, most likely: trying at once would spin.
+                    // The likely cause is a lack of file descriptors, so an immediate retry would spin.
                     tokio::time::sleep(Duration::from_millis(100)).await;
                     continue;
                 }
@@ -157,7 +157,7 @@ impl Server {
         );
         let (name, clients) = (self.name, self.clients.clone());
         async move {
-            // Answers are small and waited for.
+            // Responses are small and latency matters.
             let _ = stream.set_nodelay(true);
             let _open = OpenConnection::count(&metrics, name);
             let overdue = |limit| metrics.count_rejected_connection(name, limit);
@@ -196,7 +196,7 @@ fn is_of_one_connection(error: &io::Error) -> bool {
     )
 }
 
-/// Counts a connection for as long as it lives, however it ends.
+/// Counts a connection in the gauge until it is dropped.
 struct OpenConnection(Gauge);
 
 impl OpenConnection {
@@ -218,7 +218,7 @@ impl Drop for OpenConnection {
 /// A duration within a tenth of `duration` either way, so that connections made together do not end together.
 fn spread(duration: Duration) -> Duration {
     use std::hash::BuildHasher as _;
-    // Each RandomState has keys of its own, which is randomness enough.
+    // Each RandomState has its own keys, which is random enough.
     let random = std::hash::RandomState::new().hash_one(0);
     let per_mille = u32::try_from(random % 201).unwrap_or(100);
     duration.saturating_mul(900 + per_mille) / 1000

@@ -1,4 +1,4 @@
-//! Plays traces through the same decisions as the webhook, and measures what comes of them.
+//! Replays traces through the webhook's decision logic and measures the results.
 
 pub(crate) mod chart;
 pub(crate) mod event;
@@ -29,14 +29,14 @@ pub(crate) struct PlayRules {
     pub store: StoreRules,
 }
 
-/// A state of a played trace, for a chart.
+/// A chart's data point: the state after one event.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Point {
-    /// The part of the traffic that stays in its zone.
+    /// The fraction of traffic that stays in its zone.
     pub in_zone_share: Option<f64>,
-    /// How far above the average the busiest endpoint is loaded.
+    /// The busiest endpoint's load above the average: 0.2 is 20%.
     pub worst_overload: Option<f64>,
-    /// Changed hints of endpoints that stayed, since the start.
+    /// Hint changes on existing endpoints since the start of the trace.
     pub hint_changes: u64,
 }
 

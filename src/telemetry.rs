@@ -20,10 +20,10 @@ use tracing_subscriber::fmt::format::{self, Writer};
 /// How log lines look.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct InvalidLogLevel {
 /// Sends logs to standard error, and panics to the logs.
 pub(crate) fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLogLevel> {
     use std::io::IsTerminal as _;
-    // kube tells each failure too, with the whole body of an answer; what matters of it is told here.
+    // kube logs each failed call with the full response body. zonewise logs these failures itself.
     let filter = format!("kube_client::client=off,{level}");
     let filter = check_words(level)
         .and_then(|()| EnvFilter::try_new(filter).map_err(|error| error.to_string()))
@@ -79,8 +79,8 @@ pub(crate) fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLog
     Ok(())
 }
 
-/// Fields as text that stays on its line and in its colour: names from files and requests may hold anything, and
-/// tracing's own format lets line ends through. JSON needs none of this.
+/// Formats fields with control characters escaped. Names from files and requests can contain anything, and tracing's
+/// text format does not escape line breaks. The JSON format does its own escaping.
 fn one_line_fields() -> impl for<'a> FormatFields<'a> + Send + Sync + 'static {
     let write_field = |writer: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug| {
         match field.name() {
@@ -95,7 +95,7 @@ fn one_line_fields() -> impl for<'a> FormatFields<'a> + Send + Sync + 'static {
     format::debug_fn(write_field).delimited(" ")
 }
 
-/// Escapes what would end a line, turn its direction or steer a terminal.
+/// Escapes line breaks, bidirectional text controls and terminal control characters.
 struct OneLine<W>(W);
 
 impl<W: fmt::Write> fmt::Write for OneLine<W> {
@@ -113,12 +113,12 @@ impl<W: fmt::Write> fmt::Write for OneLine<W> {
     }
 }
 
-/// Labels of a metric, in the order in which they are shown.
+/// Labels of a metric, in output order.
 pub(crate) type Labels<const N: usize> = [(&'static str, &'static str); N];
 
 /// Makes metrics as it registers them.
 pub(crate) trait AddMetric {
-    /// A new metric; its clones count into the same.
+    /// Creates and registers a metric. Clones share its value.
     fn add<M: Clone + Default + registry::Metric>(&mut self, name: &str, help: &str) -> M;
 }
 
@@ -147,7 +147,7 @@ pub(crate) struct Metrics {
 
 impl Metrics {
     pub(crate) fn register(registry: &mut Registry) -> Self {
-        // 50 microseconds to about 1.6 seconds: the webhook's timeout is one.
+        // 50 µs to about 1.6 s, which covers the webhook's timeout of 1 s.
         let admission_duration = Histogram::new(exponential_buckets(50e-6, 2.0, 16));
         registry.register(
             "zonewise_admission_duration_seconds",
@@ -177,7 +177,7 @@ impl Metrics {
         }
     }
 
-    /// Tells when the certificate of a usage ends, in seconds since 1970.
+    /// `not_after` is in Unix seconds.
     pub(crate) fn set_certificate_expiration(&self, usage: &'static str, not_after: i64) {
         #[expect(clippy::cast_precision_loss)]
         let not_after = not_after as f64;
@@ -207,7 +207,7 @@ impl Metrics {
     }
 }
 
-/// Whether the process is ready as far as that is not read off what is known of the cluster.
+/// The conditions for `/readyz` other than cache sync.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Readiness {
     shutting_down: Arc<AtomicBool>,
@@ -215,7 +215,7 @@ pub(crate) struct Readiness {
 }
 
 impl Readiness {
-    /// It is not ready, and this is why, as behind "waiting: ".
+    /// Makes `/readyz` fail with `waiting: {what}`.
     pub(crate) fn wait_for(&self, what: String) {
         self.waits_for.store(Some(Arc::new(what)));
     }
@@ -231,7 +231,7 @@ impl Readiness {
         self.waits_for.load_full()
     }
 
-    /// From now on it is not ready.
+    /// Makes `/readyz` fail permanently.
     pub(crate) fn shut_down(&self) {
         self.shutting_down.store(true, Ordering::Release);
     }

@@ -1,11 +1,14 @@
-//! Nodes, Namespaces, Services and EndpointSlices from the API server.
+//! Lists and watches Nodes, Namespaces, Services and EndpointSlices.
 //!
-//! Each resource is listed in pages, every object being turned into its record as it arrives, and then watched from the
-//! list's version on. What fails is tried again with growing, random pauses, while the store keeps what it has.
+//! Each resource is listed in pages, then watched from the list's resourceVersion. Objects are converted to records as
+//! they arrive. Failures are retried with jittered backoff, and the store keeps its contents meanwhile.
 //!
-//! The loop over kube's list and watch calls is our own. kube's `watcher` opens a watch that ends at once again without
-//! a pause, never recovers from a watch that is answered with status 410, goes on behind an event that it could not
-//! parse, and shows no bookmarks, so that a quiet resource looks like a dead one.
+//! This module does not use kube's `watcher`, because that:
+//!
+//! - reopens a watch without backoff if it ends immediately;
+//! - never recovers if the watch request gets status 410;
+//! - skips events that it can't parse;
+//! - hides bookmarks, so an idle watch can't be distinguished from a dead one.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -39,11 +42,10 @@ fn silence_allowed(life_seconds: u32) -> Duration {
     life + life / 24
 }
 
-/// A watch that ends sooner than this did not work: the next waits.
+/// A watch that ends sooner without progress causes backoff.
 const SHORT_WATCH: Duration = Duration::from_secs(1);
 
-/// A configuration whose calls end when the API server falls silent, and that tells each failure: kube retries some
-/// of them by itself, unseen, and for as long as an answer's `Retry-After` says.
+/// Sets client timeouts and disables kube's retries, which hide failures and obey any `Retry-After`.
 #[must_use]
 pub(crate) fn with_timeouts(mut config: kube::Config) -> kube::Config {
     config.connect_timeout = Some(Duration::from_secs(10));
@@ -54,22 +56,22 @@ pub(crate) fn with_timeouts(mut config: kube::Config) -> kube::Config {
     config
 }
 
-/// What the watches report as metrics, by `resource`.
+/// Labelled by `resource`.
 #[derive(Debug, Default)]
 pub(crate) struct WatchStatus {
     /// Failed lists and watches.
     pub(crate) errors: Family<Labels<1>, Counter>,
-    /// When something was last heard, in seconds since 1970; 0 for never.
+    /// The time of the last object or bookmark, in Unix seconds; 0 for never.
     pub(crate) last_event: Family<Labels<1>, Gauge>,
 }
 
 /// A change of the store, made by the task that owns its writer.
 type Change = Box<dyn FnOnce(&mut Writer, Timestamp) + Send>;
 
-/// The HTTP status of a version that is no longer kept: only a new list helps.
+/// The HTTP status for an expired resourceVersion, which requires a relist.
 const GONE: u16 = 410;
 
-/// What all watches share.
+/// State shared by all reflectors.
 struct Watches {
     client: Client,
     changes: mpsc::Sender<Change>,
@@ -126,7 +128,7 @@ where
         }
     }
 
-    /// Takes in a full list, page by page; its version.
+    /// Applies a full list, page by page, and returns its resourceVersion.
     async fn list(&self) -> Result<String, ApiError> {
         let mut page = ListParams::default().limit(PAGE_SIZE);
         let mut begun = false;
@@ -159,7 +161,7 @@ where
         }
     }
 
-    /// Takes in changes from `version` on, and keeps it up to date, until the watch ends.
+    /// Applies events and advances `version` until the watch ends.
     async fn watch(&self, version: &mut String) -> Result<(), ApiError> {
         let parameters = WatchParams::default().timeout(self.watches.life_seconds);
         let watch = call_within(PAGE_TIMEOUT, self.api.watch(&parameters, version)).await?;
@@ -202,7 +204,7 @@ where
             .await;
     }
 
-    /// Waits where the writer is behind.
+    /// Waits if the writer falls behind.
     async fn send(&self, change: impl FnOnce(&mut Writer, Timestamp) + Send + 'static) {
         self.heard();
         // The writer ends with the process alone.

@@ -1,5 +1,5 @@
-//! Mutating and validating webhook configurations as one type: which webhooks call zonewise, where, for which slices, and
-//! which certificates the API server trusts there.
+//! One type for mutating and validating webhook configurations. It identifies the webhooks that call zonewise, and
+//! provides their addresses, scopes and CA bundles.
 
 pub(crate) mod scope;
 
@@ -23,10 +23,10 @@ use crate::certs::trust;
 use zonewise_core::settings::FIELD_MANAGER;
 use zonewise_core::webhook::{MUTATE_PATH, VALIDATE_PATH};
 
-/// The suffix of the names of zonewise's webhooks, whatever their configuration is called.
+/// The name suffix of zonewise's webhooks. It does not depend on the configuration's name.
 pub(crate) const DOMAIN: &str = ".zonewise.dev";
 
-/// The port of a webhook's Service or URL where none is given.
+/// The default port of a webhook's Service or URL.
 pub(crate) const DEFAULT_PORT: u16 = 443;
 
 /// Which of the two kinds.
@@ -129,8 +129,9 @@ impl ConfigurationName {
         call(api(client, self.kind).get(&self.name)).await
     }
 
-    /// Sets the CA bundle of each webhook that calls zonewise, by server-side apply. The uid and resourceVersion of what was
-    /// `read` go along, so that a configuration that changed is a conflict and a deleted one is never made again.
+    /// Sets the CA bundle of each webhook that calls zonewise, by server-side apply. The patch includes the uid and
+    /// resourceVersion of `read`, so a concurrent change causes a conflict and a deleted configuration is not
+    /// recreated.
     pub(crate) async fn set_ca_bundle(
         &self,
         client: &Client,
@@ -185,7 +186,7 @@ pub(crate) enum Trust {
     Unknown(String),
 }
 
-/// The first that distrusts, else the first that is unknown.
+/// Returns the first `Distrusted`, else the first `Unknown`, else `Trusted`.
 pub(crate) fn worst(all: impl Iterator<Item = Trust>) -> Trust {
     let worst = all.min_by_key(|trust| match trust {
         Trust::Distrusted(_) => 0,
@@ -225,7 +226,7 @@ impl WebhookConfiguration {
         self.zonewises().all(|webhook| webhook.cas().contains(ca))
     }
 
-    /// The CAs in the bundles of the webhooks that call zonewise, each once.
+    /// The distinct CAs in the bundles of the webhooks that call zonewise.
     pub(crate) fn cas(&self) -> Vec<Certificate> {
         let mut cas = Vec::new();
         for ca in self.zonewises().flat_map(Webhook::cas) {
@@ -236,8 +237,8 @@ impl WebhookConfiguration {
         cas
     }
 
-    /// Whether the CAs of the API server's host decide for some webhook: one with a URL and without a bundle. No public CA signs
-    /// the name of a Service.
+    /// Whether any webhook relies on the CAs of the API server's host: it has a URL and no bundle. Services do not
+    /// count, because no public CA signs a Service's name.
     pub(crate) fn uses_host_cas(&self) -> bool {
         self.zonewises().any(|webhook| {
             webhook.ca_bundle().is_empty() && webhook.client_config.service.is_none()
@@ -253,7 +254,7 @@ impl WebhookConfiguration {
 }
 
 impl Webhook {
-    /// By its name or, since it may have another, by its path.
+    /// Matches by name, or by path in case the webhook was renamed.
     pub(crate) fn calls_zonewise(&self) -> bool {
         let is_path = |path: String| matches!(&*path, MUTATE_PATH | VALIDATE_PATH);
         self.name.ends_with(DOMAIN) || self.path().is_some_and(is_path)
@@ -281,7 +282,7 @@ impl Webhook {
         Some(url.path().to_owned())
     }
 
-    /// The CA bundle, PEM.
+    /// PEM-encoded; empty if unset.
     pub(crate) fn ca_bundle(&self) -> &[u8] {
         self.client_config
             .ca_bundle

@@ -1,11 +1,11 @@
-//! Whom an API server takes for an issuer of a server's certificate, by the rules of Go's `crypto/x509`. Of roots rustls
-//! looks at none of this.
+//! The rules of Go's `crypto/x509` for issuers of server certificates. API servers apply them to roots too; rustls does
+//! not.
 
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, GeneralSubtree, ParsedExtension, X509Extension};
 use x509_parser::x509::X509Version;
 
-/// What an API server has against this certificate as an issuer, if anything: a sentence about "it".
+/// Why an API server would reject this certificate as an issuer. The text refers to the certificate as "it".
 #[must_use]
 pub(crate) fn objection(certificate: &X509Certificate<'_>) -> Option<&'static str> {
     // CheckSignatureFrom: before version 3 nothing said who is a CA.
@@ -31,7 +31,7 @@ fn may_sign_certificates(certificate: &X509Certificate<'_>) -> bool {
     }
 }
 
-/// `checkChainForKeyUsage`: usages narrow from the root to the leaf, and none at all means any.
+/// Go's `checkChainForKeyUsage`: an issuer's usages restrict the leaf. Without the extension, any usage is allowed.
 fn is_for_servers(certificate: &X509Certificate<'_>) -> bool {
     match certificate.extended_key_usage() {
         Ok(None) => true,
@@ -40,7 +40,7 @@ fn is_for_servers(certificate: &X509Certificate<'_>) -> bool {
     }
 }
 
-/// `processExtensions`: what is critical and not among these makes a certificate useless.
+/// Go's `processExtensions`: any other critical extension makes a certificate invalid.
 fn is_known(extension: &X509Extension<'_>) -> bool {
     match extension.parsed_extension() {
         ParsedExtension::NameConstraints(names) => {

@@ -1,4 +1,4 @@
-//! What a certificate says.
+//! Parses X.509 certificates.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -12,7 +12,7 @@ use x509_parser::extensions::GeneralName;
 
 use super::{CertificateError, Validity, issuer};
 
-/// A certificate, as far as it matters here.
+/// The fields of a certificate that zonewise uses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
     /// The whole of it.
@@ -25,7 +25,7 @@ pub struct Certificate {
     pub public_key: Vec<u8>,
     /// The common name, if there is one.
     pub common_name: Option<String>,
-    /// The names that it is for: DNS names in lower case, IP addresses, email addresses and URIs.
+    /// Subject alternative names: DNS names in lower case, IP addresses, email addresses and URIs.
     pub names: BTreeSet<String>,
 }
 
@@ -33,7 +33,7 @@ impl Certificate {
     /// Reads one.
     ///
     /// # Errors
-    /// A sentence about what is wrong with it.
+    /// If `der` is not an X.509 certificate.
     pub fn read(der: &CertificateDer<'static>) -> Result<Self, CertificateError> {
         let (_, parsed) = x509_parser::parse_x509_certificate(der).map_err(CertificateError::of)?;
         let validity = parsed.validity();
@@ -83,7 +83,7 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
         .ok()
 }
 
-/// Reads a file in PEM; the bytes, and what `parse` makes of them. The error names the file.
+/// Reads a PEM file and returns its bytes and the parsed value. Errors name the file.
 pub(crate) fn file<T>(
     path: &Path,
     parse: impl FnOnce(&[u8]) -> Result<T, CertificateError>,
@@ -93,7 +93,7 @@ pub(crate) fn file<T>(
     read.map_err(|error| CertificateError(format!("{}: {error}", path.display())))
 }
 
-/// The certificates of a PEM text that can be read, and whether that was all that was in there.
+/// Returns the certificates that parse, and whether all of them did.
 #[must_use]
 pub(crate) fn certificates(pem: &[u8]) -> (Vec<Certificate>, bool) {
     let mut all_read = true;

@@ -1,4 +1,4 @@
-//! What a server shows: a chain with its key, and the one of the moment.
+//! The serving certificate, which can be replaced at run time.
 
 use std::sync::Arc;
 
@@ -12,11 +12,11 @@ use super::read::Certificate;
 use super::{CertificateError, provider};
 use crate::telemetry::Metrics;
 
-/// A certificate chain with its key, and when it ends.
+/// A certificate chain with its private key.
 #[derive(Debug, Clone)]
 pub struct ServingCertificate {
     key: Arc<CertifiedKey>,
-    /// End of the leaf's validity, in seconds since 1970.
+    /// The leaf's expiry, in Unix seconds.
     not_after: i64,
 }
 
@@ -43,7 +43,7 @@ impl ServingCertificate {
         &self.key.cert
     }
 
-    /// When its leaf ends, in seconds since 1970.
+    /// The leaf's expiry, in Unix seconds.
     #[must_use]
     pub fn not_after(&self) -> i64 {
         self.not_after
@@ -52,7 +52,7 @@ impl ServingCertificate {
     /// Makes one from DER.
     ///
     /// # Errors
-    /// What is wrong with the pair.
+    /// If the chain is empty or malformed, or the key does not match the leaf.
     pub fn new(
         chain: Vec<CertificateDer<'static>>,
         key: PrivateKeyDer<'static>,
@@ -67,7 +67,7 @@ impl ServingCertificate {
     }
 }
 
-/// Hands every new connection the certificate of the moment. Without one, handshakes are refused.
+/// Provides the certificate for new connections. Handshakes fail while there is none.
 #[derive(Debug)]
 pub(crate) struct CurrentCertificate {
     current: ArcSwapOption<ServingCertificate>,
@@ -98,7 +98,7 @@ impl CurrentCertificate {
         self.current.load_full()
     }
 
-    /// Connections from now on get `certificate`; those that are open keep what they have.
+    /// Affects only new connections.
     pub(crate) fn replace(&self, certificate: &ServingCertificate) {
         self.current.store(Some(Arc::new(certificate.clone())));
         self.metrics

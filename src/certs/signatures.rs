@@ -1,5 +1,5 @@
-//! Whether a handshake is signed with the key of the certificate that is shown, for verifiers that take any certificate and
-//! judge it afterwards.
+//! Verifies that the peer signed the handshake with its certificate's key. For verifiers that accept any certificate
+//! during the handshake and validate it later.
 
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
@@ -34,7 +34,7 @@ pub(crate) fn verify_tls13(
     verify_tls13_signature(message, certificate, signature, &algorithms)
 }
 
-/// The schemes of either.
+/// The schemes for both TLS 1.2 and TLS 1.3.
 #[must_use]
 pub(crate) fn schemes() -> Vec<SignatureScheme> {
     provider()

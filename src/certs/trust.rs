@@ -1,4 +1,4 @@
-//! Whether a client that goes by a CA bundle trusts what a server shows.
+//! Verifies a server's certificate chain against a CA bundle.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use time::OffsetDateTime;
 use super::read::Certificate;
 use super::{CertificateError, provider};
 
-/// Checks a chain, leaf first, as an API server does at `now`: by the CAs of a bundle, for a DNS name or an IP address.
+/// Verifies a chain, leaf first, for a DNS name or an IP address, as an API server does at `now`.
 ///
 /// # Errors
 /// Why it is not trusted, in words that are the same at the next look.
@@ -48,7 +48,7 @@ pub(crate) fn check_by(
     }
 }
 
-/// By these roots and these certificates in between, whatever they are for.
+/// Verifies with rustls only, without the [issuer](super::issuer) rules.
 fn verify(
     leaf: &CertificateDer<'_>,
     between: &[CertificateDer<'_>],

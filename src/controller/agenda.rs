@@ -1,4 +1,6 @@
-//! When to evaluate which Service, and which slices to write when. It knows no clock and makes no calls.
+//! The work queue: schedules Service evaluations and slice writes. Reads no clock and makes no API calls.
+//!
+//! A write is "foreign" if another client made it, usually the EndpointSlice controller.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -34,7 +36,7 @@ const LONGEST_RETRY: Duration = Duration::from_mins(1);
 /// How long a stored write may take to come back by the watch.
 const ECHO: Duration = Duration::from_secs(5);
 
-/// A slice of a Service, both by name; the Service as `namespace/name`.
+/// The Service's `namespace/name` and the slice's name.
 pub(crate) type SliceName = (Arc<str>, Box<str>);
 
 /// What came of asking the API server to write a slice.
@@ -44,9 +46,9 @@ pub(crate) enum WriteOutcome {
     Stored(Key),
     /// Nothing changed.
     Unchanged,
-    /// It is gone.
+    /// The slice was deleted.
     Gone,
-    /// Others wrote it meanwhile, so that it has to be evaluated again.
+    /// A foreign write came first, so the slice must be evaluated again.
     Conflict,
     /// The call failed.
     Failed,
@@ -79,7 +81,7 @@ struct Service {
     ours: Option<OurWrite>,
 }
 
-/// Writes of others that have not paused yet.
+/// A series of foreign writes without a quiet period between them.
 #[derive(Debug)]
 struct Writes {
     since: Instant,
@@ -88,7 +90,7 @@ struct Writes {
     waited_out: bool,
 }
 
-/// A write of ours: in flight, then awaited from the watch.
+/// A write by this replica, until the watch shows it.
 #[derive(Debug)]
 struct OurWrite {
     slice: Box<str>,
@@ -98,7 +100,7 @@ struct OurWrite {
     awaited: Option<(Key, Instant)>,
 }
 
-/// A slice that differs from a fresh decision.
+/// The retry state of a drifted slice.
 #[derive(Debug, Default)]
 struct Drifted {
     /// How often it was written without effect.
@@ -290,7 +292,7 @@ impl Agenda {
         }
     }
 
-    /// When something is due next.
+    /// The time of the next evaluation or resync.
     #[must_use]
     pub(crate) fn wakes_at(&self) -> Option<Instant> {
         let look = self.looks.first().map(|(at, _)| *at);
@@ -304,7 +306,7 @@ impl Agenda {
         !self.queue.is_empty()
     }
 
-    /// How many slices wait to be written or tried again, and how many are left until something changes.
+    /// Counts the drifted slices that wait for a write, and the parked ones.
     #[must_use]
     pub(crate) fn waiting_and_parked(&self) -> (usize, usize) {
         let slices = || self.services.values().flat_map(|s| s.slices.values());
@@ -406,7 +408,7 @@ impl Drifted {
     }
 }
 
-/// A write of ours that others may undo, after which it is repeated less and less often: 1, 2, 4 … 60 s after the last.
+/// Backoff for a write that other clients keep reverting: 1, 2, 4 … 60 s.
 #[derive(Debug)]
 pub(crate) struct Repetition {
     /// How often it was written in a row.

@@ -1,4 +1,4 @@
-//! The calls of the controller: to write a slice, and to read the webhook configuration.
+//! The drift controller's API calls: write a slice, read the webhook configuration.
 
 use kube::Client;
 use kube::api::{Patch, PatchParams};
@@ -14,7 +14,7 @@ use zonewise_core::cluster::key::Key;
 use zonewise_core::decide::Decision;
 use zonewise_core::settings::FIELD_MANAGER;
 
-/// Writes a slice of which `version` was evaluated.
+/// Writes a slice. `version` is the hash of the evaluated resourceVersion.
 pub(super) async fn write(
     client: &Client,
     (service, slice): &SliceName,
@@ -40,7 +40,7 @@ pub(super) async fn write(
         }
         Err(ApiError::NotFound(_)) => Ok(WriteOutcome::Gone),
         Err(ApiError::Conflict(_)) => Ok(WriteOutcome::Conflict),
-        // The API server's answer where the version that the removal names was replaced.
+        // The patch's resourceVersion test failed.
         Err(ApiError::Invalid(_)) if matches!(write, SliceWrite::Remove(_)) => {
             Ok(WriteOutcome::Conflict)
         }
@@ -54,7 +54,7 @@ async fn resubmit(client: &Client, namespace: &str, slice: &str) -> Result<Store
     Ok(call(slices.patch(slice, &parameters, &empty)).await?.wire)
 }
 
-/// Removes the hints of the version that was evaluated, and of no other.
+/// Removes the hints, but only from the evaluated version.
 async fn remove_hints(
     client: &Client,
     namespace: &str,
@@ -73,7 +73,7 @@ async fn remove_hints(
     }
 }
 
-/// One version of a webhook configuration, or that there is none.
+/// The scopes of one version of the webhook configuration. Empty if the configuration does not exist.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Configuration {
     version: Option<String>,

@@ -1,4 +1,4 @@
-//! Certificates that look after themselves.
+//! Self-managed certificates.
 //!
 //! One Secret holds a CA and a server certificate. The replica that leads makes them, renews them, and puts the CA into the
 //! webhook configurations; every replica, the leader too, serves what it reads in the Secret, and looks whether the webhook
@@ -57,19 +57,19 @@ pub(crate) struct Certificates {
     pub secret: SecretName,
     /// Names and lifetimes.
     pub rules: CertificateRules,
-    /// Whose CA bundles are looked after.
+    /// The configurations that get the CA bundle.
     pub configurations: Vec<ConfigurationName>,
-    /// What owns the Secret.
+    /// The owner of the Secret.
     pub owner: Option<OwnerDeployment>,
     /// Whether this replica leads.
     pub leadership: Leadership,
     /// What is served.
     pub current: Arc<CurrentCertificate>,
-    /// Ready once what is served is trusted.
+    /// Becomes ready once the serving certificate is trusted.
     pub readiness: Readiness,
     /// What it counts.
     pub metrics: CertificateMetrics,
-    /// Where ends of certificates are told.
+    /// Holds the expiry gauges.
     pub serving_metrics: Metrics,
 }
 
@@ -83,7 +83,7 @@ const MANY: u32 = 3;
 /// the Secret, and a replica may serve what it signed.
 const BEFORE_REMOVAL: Duration = Duration::from_secs(30);
 
-/// Between two rounds at most for as long as the process is not ready.
+/// The maximum time between reconciliations until the process is ready.
 const PAUSE_BEFORE_READY: Duration = Duration::from_secs(1);
 
 /// Looks after certificates until the process ends.
@@ -115,9 +115,9 @@ struct Work {
 /// The moment of a look.
 #[derive(Debug, Clone, Copy)]
 struct Moment {
-    /// By which certificates are judged.
+    /// Wall-clock time, for certificate validity.
     time: OffsetDateTime,
-    /// By which lengths of time are measured.
+    /// Monotonic time, for durations.
     clock: Instant,
 }
 
@@ -228,7 +228,7 @@ impl Work {
         self.overlap.note(keys, now.clock);
     }
 
-    // === What every replica does ===
+    // === Every replica ===
 
     /// Serves what is in the Secret, which otherwise `lacks` something, and tells whether that is trusted.
     fn serve(&mut self, contents: &Contents, lacks: &str, now: Moment) {
@@ -327,7 +327,7 @@ impl Work {
         self.log.note("the certificate that is served", state);
     }
 
-    // === What the replica that leads does ===
+    // === The leader ===
 
     async fn lead(
         &mut self,
@@ -548,7 +548,7 @@ impl Work {
     }
 }
 
-/// Whether a certificate is trusted by what webhook configurations were seen as.
+/// Whether all these webhook configurations trust the certificate.
 fn trust<'a>(
     seen: impl Iterator<Item = (&'a ConfigurationName, &'a Seen)>,
     serving: &ServingCertificate,

@@ -1,9 +1,8 @@
-//! Drift: slices whose hints differ from a fresh decision although nobody writes them, because a node or another slice
-//! changed. They are resubmitted, so that the API server calls the webhook.
+//! The drift controller. A slice drifts when a node or another slice changes, so that its hints differ from a fresh
+//! decision. The leader resubmits such slices, which makes the API server call the webhook.
 //!
-//! Every replica evaluates all Services, for its metrics and for Events; the leader writes. It needs `list` and `patch` on
-//! `endpointslices.discovery.k8s.io`, and `get` on its `mutatingwebhookconfigurations.admissionregistration.k8s.io`
-//! where that is named.
+//! Every replica evaluates all Services, for metrics and Events. The controller needs `list` and `patch` on
+//! `endpointslices.discovery.k8s.io`. With `--webhook-configuration` it also needs `get` on that object.
 
 mod evaluate;
 mod events;
@@ -39,7 +38,7 @@ pub(crate) struct DriftSettings {
     pub(crate) pace: Option<f64>,
     /// How often every Service is evaluated, whatever has changed.
     pub(crate) resync_period: Duration,
-    /// The MutatingWebhookConfiguration that calls zonewise: when it changes, what was given up is tried again.
+    /// The MutatingWebhookConfiguration that calls zonewise. A change to it triggers a resync.
     pub(crate) webhook_configuration: Option<String>,
 }
 
@@ -89,7 +88,7 @@ struct Controller {
     term: Term,
 }
 
-/// What begins afresh when leadership is gained or lost: what another leader did or gave up meanwhile is not known.
+/// State that is reset when leadership changes, because another leader may have acted meanwhile.
 struct Term {
     number: Option<u64>,
     agenda: Agenda,
@@ -127,7 +126,7 @@ impl Term {
         }
     }
 
-    /// What the API server calls the webhook for, as far as is known.
+    /// The scopes of the webhooks; empty if unknown.
     fn scopes(&self) -> &[Scope] {
         self.configuration.as_ref().map_or(&[], |read| &read.scopes)
     }
@@ -182,7 +181,7 @@ impl Controller {
         metrics.parked.set(number(parked));
     }
 
-    /// Waits until there may be something to do, and takes in what tasks have done.
+    /// Waits for a change, a deadline or a finished task, and handles the task's result.
     async fn wait(&mut self, changed: &Notify) {
         let mut until = self.next_resync;
         if let Some(at) = self.term.agenda.wakes_at() {

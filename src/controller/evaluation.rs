@@ -1,4 +1,4 @@
-//! The evaluation of one Service: what a fresh decision on each of its slices gives, and how to write those that differ.
+//! Evaluates one Service: makes a fresh decision for each slice and finds the slices that drifted.
 
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,15 +12,15 @@ use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, removal, summar
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::{Mode, Settings};
 
-/// What was decided for a Service, and from what.
+/// The decisions for a Service, with their inputs.
 #[derive(Debug, Default)]
 pub struct ServiceEvaluation {
-    /// Nothing where the Service is gone.
+    /// `None` if the Service is gone.
     pub(crate) service: Option<Arc<ServiceState>>,
     capacity: Option<Arc<MeasuredCapacity>>,
     /// Slices that have other hints than a fresh decision gives.
     pub drifted: Vec<DriftedSlice>,
-    /// What was decided for each address type that it has slices of.
+    /// One entry per address type that has slices.
     pub(crate) address_types: Vec<AddressTypeDecision>,
     pub(crate) mode: Mode,
 }
@@ -29,32 +29,32 @@ pub struct ServiceEvaluation {
 #[derive(Debug, Clone)]
 pub struct DriftedSlice {
     pub(crate) name: Box<str>,
-    /// Whether it has no hints, nor has any other slice of its address type, and should: if it was just written, the API
-    /// server did not call the webhook. Beside slices with hints it may have been left without for their sake.
+    /// The slice should have hints, but no slice of its address type has any. Right after a write, this means that the
+    /// API server did not call the webhook. If siblings have hints, the webhook may have stripped the slice on purpose.
     pub(crate) was_bypassed: bool,
     pub(crate) write: SliceWrite,
 }
 
-/// How a slice gets the hints that were decided.
+/// How to reconcile a drifted slice.
 #[derive(Debug, Clone)]
 pub enum SliceWrite {
-    /// An empty patch, which has the API server call the webhook. One that writes hints would own the list of endpoints.
+    /// An empty patch makes the API server call the webhook. A patch with hints would take ownership of `endpoints`.
     Resubmit,
-    /// A patch that removes its hints, as decided: the webhook leaves the slices of a Service alone that is not opted in.
+    /// A patch removes the hints, because the webhook ignores Services that are not opted in.
     Remove(Decision),
 }
 
-/// What was decided for the slices of one address type.
+/// The decision for the slices of one address type.
 #[derive(Debug)]
 pub(crate) struct AddressTypeDecision {
     pub(crate) address_type: AddressType,
-    /// The decision on the first slice that is not to be hinted; where all are, that on the last.
+    /// The first decision that is not `Hints`, or else the last decision.
     pub(crate) decision: Decision,
     /// Whether all slices are as decided.
     pub(crate) is_carried_out: bool,
 }
 
-/// Deciding on a Service panicked, so that its slices are left as they are.
+/// A decision panicked. The Service's slices stay unchanged.
 #[derive(Debug, thiserror::Error)]
 #[error("deciding panicked")]
 pub struct Panicked {
@@ -62,7 +62,7 @@ pub struct Panicked {
     pub(crate) address_types: Vec<AddressType>,
 }
 
-/// Evaluates the Service `service` (`namespace/name`). Hints of the slices in `outlived` were given while it was opted in.
+/// Evaluates `service` (`namespace/name`). `leftovers` names the slices that have hints from a withdrawn opt-in.
 ///
 /// # Errors
 /// [`Panicked`].
@@ -135,7 +135,7 @@ fn evaluate_slices(
     evaluation
 }
 
-/// What the hints of one address type of a Service come to.
+/// Summarizes the effect of a Service's hints for one address type, for an Event.
 pub(crate) fn summary(
     cluster: &Cluster,
     settings: &Settings,
@@ -190,12 +190,12 @@ impl ServiceEvaluation {
         endpoints.any(|endpoint| !endpoint.hints.zones().is_empty())
     }
 
-    /// Whether its slices get what is decided.
+    /// Whether the mode allows writes.
     pub(crate) fn is_active(&self) -> bool {
         self.mode == Mode::Active
     }
 
-    /// Whether the cluster still is as it was evaluated.
+    /// Whether the Service and the capacity are unchanged since the evaluation.
     pub(crate) fn is_current(&self, cluster: &Cluster, service: &str) -> bool {
         let (state, capacity) = (cluster.service(service), cluster.capacity());
         let is_same = |(now, then): (Arc<ServiceState>, &Arc<_>)| Arc::ptr_eq(&now, then);
@@ -211,7 +211,7 @@ impl ServiceEvaluation {
         self.any(|decision| decision.asked.is_some())
     }
 
-    /// Whether it is unknown for now if anything does.
+    /// Whether any decision is `Kept`, so that the opt-in may be unknown.
     pub(crate) fn is_kept(&self) -> bool {
         self.any(|decision| decision.verdict() == Verdict::Kept)
     }

@@ -1,15 +1,14 @@
-//! Events on Services and Nodes when their state changes.
+//! Posts Events on Services and Nodes when their state changes.
 //!
-//! A Service gets a Normal `TopologyAwareHintsEnabled` when its hints come, and a Warning `TopologyAwareHintsDisabled` with
-//! the reason's sentence when they go or the reason becomes another. A Node gets a Warning `InsufficientNodeInfo` when it
-//! makes capacity insufficient, before the Services that lose their hints by it.
+//! A Service gets a Normal `TopologyAwareHintsEnabled` when it gains hints. It gets a Warning
+//! `TopologyAwareHintsDisabled` when it loses them or the reason changes. A Node gets a Warning `InsufficientNodeInfo`
+//! when it prevents measuring capacity. Node Events are posted first.
 //!
-//! Every replica records the changes that it sees while it runs; what it finds at its start is known. The leader posts them,
-//! a new one those of the last minute too. An Event's name is derived from the object, its state and the ten minutes of the
-//! change, so the API server refuses what another replica has posted (409). For that reason hints that come, go and come
-//! again within ten minutes have one Event for their coming.
+//! Every replica records changes; the state at startup is not a change. The leader posts them, and a new leader also
+//! posts the changes of the last minute. An Event's name is derived from the object, its state and a ten-minute window,
+//! so the API server rejects duplicates (409). A state that recurs within one window therefore gets only one Event.
 //!
-//! It needs this, in every namespace:
+//! Required permissions, in every namespace:
 //!
 //! ```yaml
 //! rules:
@@ -53,7 +52,7 @@ pub use self::record::CONTROLLER;
 /// Between two Events of the leader, so five a second.
 pub const GAP: Duration = Duration::from_millis(200);
 
-/// The changes that a new leader posts: those that the one before may not have come to.
+/// A new leader posts changes up to this age, because its predecessor may have missed them.
 const CATCH_UP: Duration = Duration::from_mins(1);
 
 /// The longest pause after failures.
@@ -74,16 +73,16 @@ pub enum Subject {
     },
 }
 
-/// What an Event says. Another sentence for the same state is no change.
+/// The state that an Event reports. A new message for the same state causes no Event.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum State {
     /// Hints are on.
     Enabled,
-    /// Hints are off, or a Node can't be counted, for the reason with this word.
+    /// Hints are off, or a Node can't be counted. Holds the name of the reason.
     Disabled(Cow<'static, str>),
-    /// An annotation is invalid, so that nothing changes: its key and value.
+    /// An invalid annotation, as `key=value`, blocks changes to the hints.
     InvalidAnnotation(Box<str>),
-    /// There is no Event: nothing opts in, or the Node is as it should be.
+    /// No Event is needed: the Service is not opted in, or the Node is fine.
     Silent,
 }
 
@@ -114,13 +113,13 @@ pub struct Posted {
 
 impl Posted {
     pub const POSTED: Self = Self { result: "posted" };
-    /// By another replica, or by an earlier call whose answer was lost.
+    /// Another replica posted the Event, or the response to an earlier call was lost.
     pub const EXISTS: Self = Self {
         result: "already_exists",
     };
-    /// It is not tried again.
+    /// A permanent error; not retried.
     pub const REFUSED: Self = Self { result: "refused" };
-    /// It is tried again.
+    /// A transient error; retried.
     pub const FAILED: Self = Self { result: "failed" };
     pub const ALL: [Self; 4] = [Self::POSTED, Self::EXISTS, Self::REFUSED, Self::FAILED];
 
@@ -128,7 +127,7 @@ impl Posted {
         match created {
             Ok(_) => Self::POSTED,
             Err(ApiError::Conflict(_)) => Self::EXISTS,
-            // Permissions come; a namespace that is being terminated does not come back.
+            // A missing permission may be granted later, but a terminating namespace does not recover.
             Err(ApiError::Forbidden(why)) if why.contains("being terminated") => Self::REFUSED,
             Err(ApiError::NotFound(_) | ApiError::Invalid(_) | ApiError::Status(400, _)) => {
                 Self::REFUSED
@@ -138,7 +137,7 @@ impl Posted {
     }
 }
 
-/// The changes that this replica has seen, and what posts them.
+/// Records state changes and posts them as Events.
 pub struct Events {
     client: Client,
     /// The Events' `reportingInstance`.
@@ -167,8 +166,8 @@ impl Events {
         }
     }
 
-    /// Records the state of a Service. One that was there when the process started `is_known`: no Event tells of it. The
-    /// sentence is made only where it may be posted.
+    /// Records the state of a Service. An initial state, found at startup, causes no Event. `message` is called only if
+    /// an Event is queued.
     pub fn observe(
         &self,
         service: Subject,
@@ -210,7 +209,7 @@ impl Events {
         self.posted.get_or_create(&result).get()
     }
 
-    /// Posts what changed, for as long as it is polled: while this replica leads.
+    /// Posts pending Events forever. Poll this future only while the replica leads.
     pub async fn run(&self) -> Infallible {
         let mut pauses = DefaultBackoff::default();
         let mut log = ChangeLog::default();

@@ -1,13 +1,13 @@
-//! Leader election by a `coordination.k8s.io/v1` Lease, as client-go does it.
+//! Leader election with a `coordination.k8s.io/v1` Lease, as in client-go.
 //!
-//! The leader renews the Lease every 2 s. Another replica takes it when it has seen it unchanged for 15 s by its own clock, and
-//! at once where there is none or nobody holds it. A leader that can't renew stops after 10 s, and none of its calls lasts
-//! longer than 4 s, so its last write ends before another leads.
+//! The leader renews the Lease every 2 s. Another replica acquires it after seeing it unchanged for 15 s, or at once if
+//! it is missing or has no holder. A leader that can't renew stops after 10 s. Its calls time out after 4 s, so its
+//! last write ends before another replica leads.
 //!
-//! A Lease that is deleted, or a machine that was suspended, can still make two leaders for a moment. That is harmless:
-//! docs/architecture.md says for each write of the leader why.
+//! A deleted Lease or a suspended machine can still briefly cause two leaders. docs/architecture.md explains why each
+//! write is safe in that case.
 //!
-//! It needs this Role, in the namespace of the Lease; `create` can't be bound to a name:
+//! The election needs this Role in the Lease's namespace. RBAC can't restrict `create` to a name.
 //!
 //! ```yaml
 //! rules:
@@ -41,7 +41,7 @@ use zonewise_core::words::for_a_line;
 pub struct LeaseTimes {
     /// How long others must see the Lease unchanged before they take it.
     pub lease_duration: Duration,
-    /// How long a leader goes on without a renewal.
+    /// How long a leader keeps leading without a renewal.
     pub renew_deadline: Duration,
     /// The time between two tries.
     pub retry_period: Duration,
@@ -65,7 +65,7 @@ const _: () = assert!(
 pub struct LeaseSettings {
     pub namespace: String,
     pub name: String,
-    /// The holder that the Lease names.
+    /// This replica's `holderIdentity`.
     pub identity: String,
     /// For tests; the default suits clusters.
     pub times: LeaseTimes,
@@ -74,7 +74,7 @@ pub struct LeaseSettings {
 }
 
 impl LeaseSettings {
-    /// The Lease `namespace/name` for a replica, by default the name of its pod.
+    /// The identity is `replica`, usually the pod name, plus a random suffix.
     #[must_use]
     pub fn new(namespace: &str, name: &str, replica: &str) -> Self {
         // A pod keeps its name when its container restarts, and two replicas may be given one name by mistake.
@@ -89,10 +89,10 @@ impl LeaseSettings {
     }
 }
 
-/// A client for the Lease alone: no other call of the process holds up a renewal.
+/// Builds a dedicated client, so that other calls can't delay a renewal.
 ///
 /// # Errors
-/// As kube's, for a configuration that no client can be made of.
+/// If kube rejects the configuration.
 pub fn client(mut config: kube::Config) -> kube::Result<Client> {
     config.connect_timeout = Some(CALL_TIMEOUT);
     config.read_timeout = Some(CALL_TIMEOUT);
@@ -100,7 +100,7 @@ pub fn client(mut config: kube::Config) -> kube::Result<Client> {
     Client::try_from(config)
 }
 
-/// Whether this process leads. Clones say the same.
+/// A shared view of whether this process leads.
 #[derive(Debug, Clone)]
 pub struct Leadership {
     term: watch::Receiver<Term>,
@@ -111,7 +111,7 @@ pub struct Leadership {
 #[derive(Debug, Clone, Copy, Default)]
 struct Term {
     number: u64,
-    /// When it ends unless it is renewed; nothing where it has ended.
+    /// The renewal deadline. `None` after the term has ended.
     until: Option<Instant>,
 }
 
@@ -128,12 +128,12 @@ impl Leadership {
         self.term().is_some()
     }
 
-    /// The number of the term in which this process leads now, from 1 on.
+    /// The number of the current term, starting at 1. `None` if this process does not lead.
     pub fn term(&self) -> Option<u64> {
         self.term.borrow().current()
     }
 
-    /// Waits until the term differs from when this last returned. Safe to cancel.
+    /// Waits until the term has changed since the previous call. Cancel-safe.
     pub async fn changed(&mut self) {
         loop {
             let term = self.term.borrow_and_update().current();
@@ -220,7 +220,7 @@ impl Elector {
         }
     }
 
-    /// Creates, takes or renews the Lease where that is allowed; who holds it then.
+    /// Creates, acquires or renews the Lease if allowed. Returns the holder.
     async fn acquire_or_renew(&mut self) -> Result<String, ApiError> {
         let name = self.settings.name.clone();
         let mut lease = match call(self.leases.get(&name)).await {
@@ -255,13 +255,13 @@ impl Elector {
         };
         match written {
             Ok(_) => Ok(self.settings.identity.clone()),
-            // Another replica was faster, or somebody annotated the Lease: the next try tells. It is no renewal.
+            // Another replica was faster, or a user edited the Lease. The holder is unknown until the next attempt.
             Err(ApiError::Conflict(_)) => Ok(String::new()),
             Err(error) => Err(error),
         }
     }
 
-    /// Whether the Lease may be taken: its own times are never read, since clocks of two machines don't compare.
+    /// Whether the Lease may be acquired. Uses only the local clock, because the holder's clock may be skewed.
     fn is_free(&mut self, spec: &LeaseSpec) -> bool {
         let now = Instant::now();
         let since = match &self.observed {
@@ -299,7 +299,7 @@ impl Elector {
         }
     }
 
-    /// Gives the Lease up, as client-go does: without a holder, and for a second, the least that the API allows.
+    /// Releases the Lease as client-go does: clears the holder and sets the minimum duration of one second.
     async fn release(&self) -> Result<(), ApiError> {
         let mut lease = call(self.leases.get(&self.settings.name)).await?;
         let spec = lease.spec.get_or_insert_default();
@@ -361,7 +361,7 @@ impl Elector {
     }
 }
 
-/// Up to a fifth longer, so that replicas that were refused together do not come back together.
+/// Adds up to 20%, so that replicas do not retry in lockstep.
 fn jittered(period: Duration) -> Duration {
     let random = RandomState::new().hash_one(()).to_le_bytes()[0];
     period + period / 5 * random.into() / 256

@@ -20,7 +20,7 @@ pub(crate) struct ControllerMetrics {
     pub(crate) services: Family<Labels<2>, Gauge>,
     pub(crate) bypassed: Counter,
     pub(crate) panicked: Counter,
-    /// For all Services that were due together.
+    /// One sample per batch of due Services.
     pub(crate) replanning: Histogram,
 }
 
@@ -78,7 +78,7 @@ impl ControllerMetrics {
         self.patches.get_or_create(&[("result", result)]).inc();
     }
 
-    /// Counts the decisions on a Service in place of those before.
+    /// Moves a Service from the series `before` to the series `now`.
     pub(crate) fn move_services(&self, before: &[Labels<2>], now: &[Labels<2>]) {
         if before != now {
             for labels in before {

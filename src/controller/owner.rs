@@ -1,4 +1,4 @@
-//! The Deployment that owns what zonewise creates, so that uninstalling it leaves nothing behind.
+//! Makes zonewise's Deployment the owner of the Lease and the Secret, so that an uninstall removes them.
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
@@ -15,9 +15,8 @@ pub struct OwnerDeployment {
 }
 
 impl OwnerDeployment {
-    /// Names the Deployment as the owner in the metadata of an object that is about to be written. The garbage collector deletes
-    /// what names a uid that is gone, so the uid is read each time. Without permission the object has no owner, and the log
-    /// says so.
+    /// Adds the owner reference to `metadata`. Reads the uid each time, because the garbage collector deletes objects
+    /// with a stale owner uid. If the read fails, logs a warning and adds nothing.
     pub(crate) async fn add_to(
         &self,
         metadata: &mut ObjectMeta,
@@ -59,7 +58,7 @@ fn reference(name: &str, uid: String) -> OwnerReference {
     }
 }
 
-/// Adds an owner in place of the one of its kind and name.
+/// Adds `owner`, replacing any reference with the same kind and name.
 fn replace(metadata: &mut ObjectMeta, owner: OwnerReference) {
     let named = metadata.owner_references.get_or_insert_default();
     named.retain(|named| named.kind != owner.kind || named.name != owner.name);

@@ -19,14 +19,14 @@ pub(crate) type StoredSlice = EndpointSlice<Box<str>>;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Removal {
     version: String,
-    /// A JSON patch, which the API server refuses for any other version: with 422, or 409 where others write at the same time.
+    /// A JSON patch that tests `version`. The API server rejects it for other versions: 422, or 409 in a race.
     patch: Vec<u8>,
     /// How many endpoints lose a hint.
     pub hinted: usize,
 }
 
 impl Removal {
-    /// Carries out a decision to remove; nothing where no endpoint has a hint.
+    /// Builds the patch for a decision without hints. Returns `None` if no endpoint has a hint.
     #[must_use]
     pub(crate) fn of(bare: &Decision, slice: &StoredSlice) -> Option<Self> {
         let version = version_of(slice);
@@ -39,13 +39,13 @@ impl Removal {
         })
     }
 
-    /// Whether it is for the version of the slice that was read later.
+    /// Whether the patch was built for this version of the slice.
     #[must_use]
     pub(crate) fn is_of_version(&self, slice: &StoredSlice) -> bool {
         self.version == version_of(slice)
     }
 
-    /// Removes the hints, or has the API server answer as if; what is stored then.
+    /// Sends the patch and returns the resulting slice.
     ///
     /// # Errors
     /// [`ApiError::Conflict`] or [`ApiError::Invalid`] where the slice may have another version by now.

@@ -1,4 +1,4 @@
-//! From a request to its answer: on the spot for a body of usual size, aside for a large one.
+//! Answers an admission request: inline for a small body, on a blocking thread for a large one.
 
 use std::panic::AssertUnwindSafe;
 
@@ -131,7 +131,7 @@ impl AsRef<[u8]> for Charged {
     }
 }
 
-/// A panic must cost its own answer and no more; nothing that it could leave half done is shared.
+/// Catches a panic and allows the write unchanged. Unwinding is safe because it leaves no shared state half updated.
 fn answer_or_allow(app: &App, webhook: WebhookKind, body: &[u8]) -> Result<Answer, RequestError> {
     let answer = std::panic::catch_unwind(AssertUnwindSafe(|| match webhook {
         WebhookKind::Mutate => mutate::mutate(body, &app.cluster, &app.settings),
@@ -197,7 +197,8 @@ spec: {clusterIP: 10.0.0.1}
         }
     }
 
-    /// A review of a slice of `shop/web`, whose answer is longer than it is, with blanks up to a length.
+    /// A review of a slice of `shop/web`, padded with spaces to `length`. The response is longer than the unpadded
+    /// request.
     fn review(length: usize) -> Request {
         let zone = |i: usize| if i.is_multiple_of(2) { "a" } else { "b" };
         let endpoint = |i: usize| json!({"addresses": [i.to_string()], "zone": zone(i)});

@@ -1,4 +1,4 @@
-//! What the handlers of the webhook server and of the admin server share.
+//! State shared by the handlers of the webhook server and the admin server.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! Bodies that a handler leaves unread.
+//! Discards request bodies that a handler leaves unread.
 //!
-//! A refusal is written while the client is still sending. Closing then resets the connection, and the client sees the
-//! reset instead of the answer. So what is left is read and thrown away, within limits, before the answer goes out.
+//! A handler can reject a request while the client is still sending. Closing the connection then resets it, and the
+//! client sees the reset instead of the response. So the server first discards the rest of the body, with a timeout.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,7 +14,7 @@ use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
 /// How long the rest of a body is waited for.
 const TIME: Duration = Duration::from_secs(1);
 
-/// A request's body, of which the connection can read what the handler did not.
+/// A request body shared by the handler and the connection, which discards the unread part.
 #[derive(Debug, Clone)]
 pub(crate) struct SharedBody(Arc<Mutex<Incoming>>);
 
@@ -28,7 +28,7 @@ impl SharedBody {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Throws away what is left; whether that reached the end, so that the connection can go on.
+    /// Discards the rest of the body. Returns true if it reached the end, so that the connection can be reused.
     pub(crate) async fn discard(mut self) -> bool {
         let end = async {
             while !self.is_end_stream() {

@@ -1,8 +1,8 @@
-//! Who may ask: clients that show a certificate of a given CA, where one is given.
+//! Optional client authentication by certificate (`--client-ca-file`).
 //!
-//! TLS takes any certificate, and none; a client has only to prove that it holds the key of the one that it shows. Whether
-//! that is enough is judged once for each connection, and said in answers: a client that is turned away with a status
-//! and a sentence can be helped, one whose handshake fails can't. Health paths answer everybody.
+//! The handshake accepts any certificate, or none; it only proves that the client holds the certificate's key. The
+//! server verifies the certificate afterwards, once per connection. It rejects requests with an HTTP status and a
+//! message, which are easier to debug than a failed handshake. The health paths need no certificate.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,17 +20,17 @@ use crate::certs::read::{self, Certificate};
 use crate::certs::{provider, signatures};
 use crate::file_watch;
 
-/// Whether the client of a connection may ask, or the sentence why not: goes along with each of its requests.
+/// The result of authenticating a connection's client, attached to each request as an extension.
 #[derive(Debug, Clone)]
 pub(crate) struct Client(Result<(), CertificateError>);
 
-/// Whether a request may be answered; it may where nobody looks at clients.
+/// Fails if the client failed authentication. Always succeeds if authentication is off.
 pub(super) fn admit(extensions: &Extensions) -> Result<(), CertificateError> {
     let client = extensions.get::<Client>();
     client.map_or(Ok(()), |Client(admitted)| admitted.clone())
 }
 
-/// The CA whose clients may ask, and their names.
+/// The CA and the subject names that client certificates must match.
 #[derive(Debug)]
 pub(crate) struct ClientCa {
     file: PathBuf,
@@ -42,10 +42,10 @@ pub(crate) struct ClientCa {
 }
 
 impl ClientCa {
-    /// Reads the CA, PEM, of which there may be several.
+    /// Reads one or more CAs from a PEM file.
     ///
     /// # Errors
-    /// A sentence that names the file.
+    /// If the file is unreadable or invalid. The message names the file.
     pub(crate) fn read(file: PathBuf, names: Vec<String>) -> Result<Arc<Self>, CertificateError> {
         let (seen, verifier) = read::file(&file, verifier)?;
         Ok(Arc::new(Self {
@@ -77,7 +77,7 @@ impl ClientCa {
                 ))
             })?;
         let is_named = |name: &String| self.names.contains(name);
-        // DNS names go by no case.
+        // DNS names are case-insensitive.
         let is_named_as_dns =
             |name: &String| self.names.iter().any(|n| n.eq_ignore_ascii_case(name));
         if self.names.is_empty()
@@ -94,8 +94,7 @@ impl ClientCa {
         )))
     }
 
-    /// Reads the file again whenever it changes, for as long as the process lives. Connections that are open keep what
-    /// was said of their clients.
+    /// Reloads the file whenever it changes. Open connections are not authenticated again.
     pub(crate) async fn reload(self: Arc<Self>) {
         let file = self.file.clone();
         let read = move || read::file(&file, verifier);
@@ -132,7 +131,7 @@ impl ClientCertVerifier for ClientCa {
         false
     }
 
-    /// None, so that clients show what they have: the CA may be another by the time they do.
+    /// Empty, so that clients send any certificate they have: the CA may be reloaded at any time.
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }

@@ -1,8 +1,10 @@
-//! One connection: HTTP/1.1 with time limits on every stage of it.
+//! Serves one HTTP/1.1 connection, with a timeout for each stage.
 //!
-//! hyper's own read timeout runs on idle connections too, and a client that sends a request just as an idle connection
-//! closes does not try again. So a connection is closed only with an answer that said `Connection: close`, when it has
-//! been idle for longer than any API server keeps one, or when a request that has begun does not come to an end.
+//! hyper's read timeout also closes idle connections, and a client does not retry a request that races with the close.
+//! So this module closes a connection only:
+//! - after a response with `Connection: close`,
+//! - after more idle time than any API server allows, or
+//! - when a request does not finish in time.
 
 use std::convert::Infallible;
 use std::io;
@@ -31,24 +33,24 @@ use super::drain::{Drain, Phase};
 pub(crate) struct Times {
     /// From being accepted to the end of the handshake, and from there to the first request.
     pub first_request: Duration,
-    /// From the first byte of a request to the last of its answer.
+    /// From the first byte of a request to the last byte of its response.
     pub request: Duration,
-    /// Between an answer and the next request. At least 120 s: Go's client keeps connections for 90.
+    /// Between a response and the next request. At least 120 s, because Go's client keeps idle connections for 90 s.
     pub idle: Duration,
-    /// After so long the next answer is the last.
+    /// The maximum age of a connection. After that, the next response closes it.
     pub age: Duration,
 }
 
 /// Where a connection is between two requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// Nothing has come yet.
+    /// No bytes have arrived yet.
     New,
-    /// A request has begun.
+    /// A request is in progress.
     Busy,
-    /// The answer has been handed over, but not yet written.
+    /// hyper has the response but has not flushed it yet.
     Answered,
-    /// The last answer is out.
+    /// The latest response is flushed.
     Idle,
 }
 
@@ -74,7 +76,7 @@ impl Progress {
         self.stage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Goes on to a stage from one of these.
+    /// Moves to `stage` if the current stage is one of `from`.
     fn enter(&self, stage: Stage, from: &[Stage]) {
         let mut current = self.stage();
         if from.contains(&current.0) {
@@ -88,12 +90,12 @@ impl Progress {
         stage == Stage::New && since.elapsed() < JUST_CONNECTED
     }
 
-    /// Whether the next answer is the last.
+    /// Whether the next response must close the connection.
     fn is_old(&self) -> bool {
         self.born.elapsed() > self.times.age
     }
 
-    /// The limit that has been passed, if any.
+    /// Returns the `limit` label of the timeout that has expired, if any.
     fn overdue(&self) -> Option<&'static str> {
         let (stage, since) = *self.stage();
         let (most, limit) = match stage {
@@ -158,11 +160,11 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Noted<S> {
     }
 }
 
-/// How often a connection's watchdog looks at it.
+/// How often the watchdog checks a connection's timeouts.
 const TICK: Duration = Duration::from_millis(500);
 
-/// Serves a connection until its end; `overdue` is told the time limit that ended it, if one did. Where clients have to
-/// show a certificate, `client` says whether this one did.
+/// Serves a connection until it ends. If a timeout ends it, calls `on_timeout` with the `limit` label. `client` is
+/// `None` if client authentication is off.
 pub(crate) async fn serve<S>(
     stream: S,
     router: Router,
@@ -198,7 +200,7 @@ pub(crate) async fn serve<S>(
             () = phase.reaches(Phase::Closing), if !closing => closing = true,
         }
         if closing && !progress.is_new() {
-            // hyper finishes what has begun and closes the rest.
+            // hyper finishes the request in progress, then closes the connection.
             connection.as_mut().graceful_shutdown();
         }
     }
@@ -232,7 +234,7 @@ fn connection<S: AsyncRead + AsyncWrite + Unpin + 'static>(
     builder.serve_connection(TokioIo::new(stream), service)
 }
 
-/// In the last phase, a connection that is younger than this may still bring its first request.
+/// At shutdown, a connection younger than this may still send its first request.
 const JUST_CONNECTED: Duration = Duration::from_secs(1);
 
 /// The most bytes of a request's head.

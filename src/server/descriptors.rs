@@ -1,9 +1,9 @@
-//! File descriptors, of which each connection takes one.
+//! The file descriptor limit. Each connection uses one descriptor.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Raises the soft limit of open files to the hard one: the soft one is often 1,024, for programs that use `select`.
-/// Returns the limit from then on, where there is one.
+/// Raises the soft limit of open files to the hard limit. The soft limit is often 1,024, for programs that use
+/// `select`. Returns the resulting limit, or `None` if unlimited.
 pub(crate) fn raise_limit() -> Option<usize> {
     let limit = getrlimit(Resource::Nofile);
     if limit.current != limit.maximum {

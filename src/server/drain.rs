@@ -1,4 +1,4 @@
-//! The way to the end: serving, draining, closing.
+//! The phases of a graceful shutdown.
 
 use tokio::sync::watch;
 
@@ -7,17 +7,17 @@ use tokio::sync::watch;
 pub(crate) enum Phase {
     /// As ever.
     Serving,
-    /// New connections and requests are served, each answer being its connection's last.
+    /// The server still accepts connections and requests, but each response closes its connection.
     Draining,
-    /// Nothing new is taken; what has begun is finished.
+    /// The server stops accepting connections and finishes the requests in progress.
     Closing,
 }
 
-/// The phase as connections see it.
+/// Observes the phase.
 #[derive(Debug, Clone)]
 pub(crate) struct Drain(watch::Receiver<Phase>);
 
-/// Its other end.
+/// Sets the phase.
 #[derive(Debug)]
 pub(crate) struct DrainControl(watch::Sender<Phase>);
 
@@ -36,7 +36,7 @@ impl DrainControl {
 }
 
 impl Drain {
-    /// Whether answers are to be the last of their connections.
+    /// Whether each response must close its connection.
     #[must_use]
     pub(crate) fn is_draining(&self) -> bool {
         *self.0.borrow() >= Phase::Draining

@@ -1,4 +1,4 @@
-//! A request's body, read within limits, or the reason why a request is refused.
+//! Reads request bodies within size, memory and time limits, and defines the errors for rejected requests.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,14 +39,14 @@ impl Bodies {
         }
     }
 
-    /// When a request that begins now, and whose client waits for `patience`, has to be answered.
+    /// Returns the deadline of a request that starts now.
     #[must_use]
     pub(crate) fn deadline(&self, patience: Duration) -> Instant {
         const FAR: Duration = Duration::from_hours(24);
         Instant::now() + patience.min(self.time).min(FAR)
     }
 
-    /// Reads a body, with the room that it takes.
+    /// Reads a body and reserves memory for it.
     pub(super) async fn read(
         &self,
         request: Request,
@@ -157,7 +157,7 @@ impl RequestError {
         }
     }
 
-    /// What it is in metrics.
+    /// The value of the `limit` label in metrics.
     pub(super) fn limit(&self) -> &'static str {
         match self {
             Self::BadReview(_) => "review",

@@ -1,26 +1,27 @@
-//! The bytes that requests and their answers may take at once.
+//! The memory budget for request and response bodies in flight.
 //!
-//! Room is charged when memory is about to be taken, never by what a head announces, and nobody waits for it: what finds
-//! none is refused, so half-read bodies can't hold each other up. Large bodies leave a quarter to small ones.
+//! A request reserves memory just before it allocates, never based on Content-Length alone. If the budget is exhausted,
+//! the request is rejected instead of waiting, so partly read bodies can't block each other. Large bodies leave a
+//! quarter of the budget to small ones.
 
 use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// A body above this is large: far more than a slice of a hundred endpoints in both versions has.
+/// A body of more bytes counts as large. A review with the old and new slice of 100 endpoints is far smaller.
 pub(super) const LARGE: usize = 256 * 1024;
 
-/// Permits are for so many bytes, since a semaphore does not count to 4 GiB.
+/// Bytes per permit, because a semaphore can't count to 4 GiB.
 const UNIT: usize = 1024;
 
 /// There is no more room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct NoRoom;
 
-/// What there is for all.
+/// The budget that all requests share.
 ///
-/// Not charged is what requests are worked with: at once at most one for each processor, and half as many large ones
-/// beside them, each with up to about 20 MiB and two and a half times its body until its answer is charged.
+/// It excludes working memory. At most one small request per CPU and half as many large ones are processed at once.
+/// Each uses up to about 20 MiB plus 2.5 times its body size until its response is reserved.
 #[derive(Debug, Clone)]
 pub(super) struct Rooms {
     all: Arc<Semaphore>,
@@ -39,7 +40,7 @@ impl Rooms {
         }
     }
 
-    /// An empty room for a body of `length` bytes and its answer.
+    /// Returns an empty reservation for a body of `length` bytes and its response.
     #[must_use]
     pub(super) fn enter(&self, length: usize) -> Room {
         let empty = |semaphore: &Arc<Semaphore>| {
@@ -57,7 +58,7 @@ fn units(bytes: usize) -> usize {
     bytes.div_ceil(UNIT).min(Semaphore::MAX_PERMITS)
 }
 
-/// What a request has of it, given back at its end.
+/// One request's part of the budget, released on drop.
 #[derive(Debug)]
 pub(super) struct Room {
     all: OwnedSemaphorePermit,

@@ -1,4 +1,4 @@
-//! What each path answers.
+//! The routes and handlers of the webhook server.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -36,7 +36,7 @@ pub(crate) async fn healthz() -> &'static str {
     "ok\n"
 }
 
-/// Whether it should be asked: synced, trusted, and not about to end.
+/// Ready means that the caches are synced, the certificate is trusted, and shutdown has not begun.
 pub(crate) async fn readyz(State(app): State<App>) -> Response {
     let waiting: Vec<&str> = Resource::ALL
         .into_iter()
@@ -66,7 +66,7 @@ async fn not_found() -> (StatusCode, &'static str) {
     )
 }
 
-/// What the API server adds to the webhook's address.
+/// The query parameters that the API server adds to the webhook's URL.
 #[derive(Debug, Deserialize)]
 struct Parameters {
     timeout: Option<String>,

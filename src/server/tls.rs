@@ -1,4 +1,4 @@
-//! The serving certificate: read from files, read again when they change.
+//! The TLS configuration, and loading and reloading of the serving certificate from files.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub(crate) struct CertificateFiles {
 }
 
 impl CertificateFiles {
-    /// Reads both files; their bytes, and the serving certificate. The error names the file.
+    /// Returns the bytes of both files and the parsed certificate. An error names the file.
     pub(crate) fn read(&self) -> Result<(Vec<u8>, ServingCertificate), CertificateError> {
         let (mut bytes, chain) = read::file(&self.certificate, serving::chain)?;
         let (key_bytes, key) = read::file(&self.key, serving::private_key)?;
@@ -34,11 +34,11 @@ impl CertificateFiles {
     }
 }
 
-/// TLS 1.2 and 1.3, and HTTP/1.1 alone: what API servers speak to webhooks behind a Service. Where `clients` are looked
-/// at, each is asked for a certificate.
+/// Enables TLS 1.2 and 1.3, and only HTTP/1.1, which API servers use for webhooks behind a Service. If `clients` is
+/// set, the server requests a client certificate.
 ///
 /// # Errors
-/// When the crypto provider lacks what these versions need.
+/// If the crypto provider does not support these versions.
 pub(crate) fn server_config(
     certificate: Arc<CurrentCertificate>,
     clients: Option<Arc<ClientCa>>,
@@ -54,7 +54,7 @@ pub(crate) fn server_config(
     Ok(config)
 }
 
-/// Reads the files again whenever they differ from what was last `seen`, for as long as the process lives.
+/// Reloads the certificate whenever the files change. `contents` holds their bytes at startup.
 pub(crate) async fn reload(
     files: CertificateFiles,
     seen: Vec<u8>,

@@ -1,10 +1,10 @@
-//! A chart over time, as SVG: a panel for each measure, a line in it for each heuristic.
+//! Draws an SVG chart over time, with one panel per measurement and one line per heuristic.
 
 use std::fmt::Write as _;
 
 use super::Point;
 
-/// A line of each panel: its name in the legend, and a point for each event.
+/// A name for the legend, and one point per event.
 pub(crate) type ChartLine<'a> = (&'a str, &'a [Point]);
 
 const WIDTH: f64 = 960.0;
@@ -15,7 +15,7 @@ const PANEL: f64 = 170.0;
 const GAP: f64 = 46.0;
 const BOTTOM: f64 = 56.0;
 
-/// Colours of Okabe and Ito, which colour-blind people can tell apart, each with its own dashes for those who see none.
+/// The colour-blind-safe Okabe-Ito palette. Dash patterns distinguish the lines without colour.
 const STROKES: [(&str, &str); 4] = [
     ("#0072b2", "none"),
     ("#d55e00", "8 4"),
@@ -121,7 +121,7 @@ fn legend(svg: &mut String, lines: &[ChartLine<'_>]) {
     }
 }
 
-/// Where a panel is, and what its axes reach.
+/// The position of a panel and the range of its axes.
 struct Frame {
     top: f64,
     events: f64,

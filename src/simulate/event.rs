@@ -1,4 +1,4 @@
-//! What happens in a trace, and the nodes and pods to which it happens.
+//! The events of a trace.
 
 use std::net::Ipv4Addr;
 
@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct SimulatedNode {
     pub node: String,
-    /// Its zone, one of the header's.
+    /// Must be listed in the trace's header.
     pub zone: String,
-    /// Its allocatable CPU in thousandths of a CPU, above 0.
+    /// Allocatable CPU in millicores, above 0.
     pub milli_cpu: u64,
 }
 
@@ -20,7 +20,7 @@ pub(crate) struct SimulatedNode {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[expect(clippy::struct_field_names, reason = "as in the JSON")]
 pub(crate) struct Pod {
-    /// Its name; no two pods of a trace share one.
+    /// The name, unique within a trace.
     pub pod: String,
     /// The node that it runs on.
     pub node: String,
@@ -36,7 +36,7 @@ pub(crate) struct Pod {
     deny_unknown_fields
 )]
 pub(crate) enum Event {
-    /// What there is before anything happens.
+    /// The initial state.
     Start {
         nodes: Vec<SimulatedNode>,
         /// The pods.
@@ -44,33 +44,33 @@ pub(crate) enum Event {
     },
     /// A pod becomes ready.
     PodAdded(Pod),
-    /// A pod is gone.
+    /// A pod is deleted.
     PodRemoved { pod: String },
-    /// A pod is gone and another is ready in its place, as in a rolling update.
+    /// A ready pod replaces another, as in a rolling update.
     PodReplaced {
-        /// The name of the one that is gone.
+        /// The name of the deleted pod.
         pod: String,
         /// The other.
         by: Pod,
     },
-    /// A node is ready.
+    /// A ready node joins.
     NodeAdded(SimulatedNode),
-    /// A node is gone, and the pods on it too.
+    /// A node is deleted with its pods.
     NodeRemoved { node: String },
-    /// A node has more or less CPU.
+    /// A node's allocatable CPU changes.
     NodeResized {
         node: String,
-        /// Its allocatable CPU in thousandths of a CPU, above 0.
+        /// In millicores, above 0.
         milli_cpu: u64,
     },
-    /// All nodes of a zone turn NotReady, and the pods on them are gone.
+    /// All nodes of a zone become NotReady, and their pods are deleted.
     ZoneLost { zone: String },
     /// All nodes of a lost zone are ready again, with no pod on them.
     ZoneBack { zone: String },
 }
 
 impl Event {
-    /// Its word in a trace.
+    /// The event's JSON key in a trace.
     #[must_use]
     pub(crate) fn word(&self) -> &'static str {
         self.into()

@@ -1,7 +1,7 @@
-//! Traces like real life, from a seed.
+//! Generates realistic traces from a seed.
 //!
-//! A trace is a row of episodes: rolling updates, scaling, nodes that come, are drained, fail or change their size, and
-//! zones that are lost and come back. Pods go where a scheduler would put them: roughly by CPU.
+//! A trace is a sequence of scenarios: rolling updates, scaling, node changes (add, drain, fail, resize) and zone
+//! outages. Pods are scheduled roughly in proportion to node CPU.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -13,23 +13,23 @@ use super::world::World;
 /// What a random trace is like.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TraceShape {
-    /// Events behind the start.
+    /// Number of events after the start event.
     pub events: usize,
-    /// The fewest and the most pods.
+    /// Minimum and maximum number of pods.
     pub pods: (usize, usize),
-    /// The fewest and the most zones, at most 26.
+    /// Minimum and maximum number of zones, at most 26.
     pub zones: (usize, usize),
     /// How much happens to nodes.
     pub node_changes: NodeChanges,
 }
 
-/// How many of the episodes of a trace are about nodes and zones.
+/// How many of a trace's scenarios change nodes or zones.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum NodeChanges {
-    /// One in six, and one in a hundred is an outage of a zone.
+    /// One scenario in six; 1% of scenarios are zone outages.
     #[default]
     Few,
-    /// Two in five, and three in a hundred are outages: worse than most clusters ever see.
+    /// Two scenarios in five; 3% of scenarios are zone outages. This is worse than most real clusters.
     Many,
 }
 
@@ -44,7 +44,7 @@ impl Default for TraceShape {
     }
 }
 
-/// Allocatable CPU of nodes of 2, 4, 8 and 16 CPUs, as clouds leave it.
+/// Typical allocatable millicores of cloud nodes with 2, 4, 8 and 16 CPUs.
 const NODE_SIZES: [u64; 4] = [1930, 3920, 7910, 15_890];
 
 const MOST_NODES_OF_ZONE: usize = 6;
@@ -115,7 +115,7 @@ struct Author {
     zones: Vec<String>,
     world: World,
     events: Vec<Event>,
-    /// For each node, its number and how many addresses it gave out.
+    /// For each node, its subnet number and how many addresses it has allocated.
     addresses: BTreeMap<String, (u32, u32)>,
     pods_so_far: usize,
     nodes_so_far: u32,
@@ -289,8 +289,8 @@ impl Author {
         }
     }
 
-    /// A zone is lost that has no more than half of the nodes: with more of them NotReady at once capacity is frozen, and
-    /// what is measured here says nothing of the plans.
+    /// Fails a zone with at most half of the nodes. A larger outage would freeze capacity, and the results would no
+    /// longer measure the planner.
     fn outage(&mut self) {
         if self.in_outage {
             return;
@@ -362,8 +362,7 @@ impl Author {
         least.expect("two are drawn").to_owned()
     }
 
-    /// The next address of the node's network that is free, as kubelets give them out: one after the other, and all over
-    /// again.
+    /// The next free address in the node's subnet. As on a real node, allocation is sequential and wraps around.
     fn address_on(&mut self, node: &str) -> Ipv4Addr {
         const OF_NODE: u32 = 250;
         let (number, given) = self

@@ -1,4 +1,4 @@
-//! What holds along every trace, tried on many random ones: the same ones in every run.
+//! Property tests of the overload guarantee on random traces. Every run uses the same traces.
 
 use std::cell::Cell;
 
@@ -14,7 +14,7 @@ use zonewise_core::settings::Settings;
 
 use crate::for_all::{for_all, is_often};
 
-/// Small Services are the hard ones, and short traces make many.
+/// Small Services are the hard cases, and short traces allow many runs.
 fn traces() -> impl Strategy<Value = Trace> {
     let shape = (1..6usize, 3..18usize);
     (any::<u64>(), shape).prop_map(|(seed, (events, pods))| {
@@ -45,14 +45,14 @@ fn state(player: &Player, heuristic: Heuristic) -> MeasuredState {
     )
 }
 
-/// Plays a trace: no write of a slice breaks the guarantee, it holds after every event, and what was decided is decided
-/// again. Returns how many states were hinted.
+/// Checks that no slice write breaks the guarantee, and that after every event the guarantee holds and no slice has
+/// drifted. Returns the number of states with hints.
 fn check(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Result<u32, TestCaseError> {
     let mut player = player(trace, heuristic, slice_size);
     let mut hinted = 0;
     for event in &trace.events {
         let mut broken = false;
-        // Other capacity may have broken it before the first write.
+        // A capacity change may break the guarantee before the first write.
         let mut held = !event.changes_nodes();
         let writes = player.play_watched(event, |now, write| {
             let holds = !state(now, heuristic).is_violation;

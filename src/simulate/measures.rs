@@ -1,4 +1,4 @@
-//! What a played trace is judged by. `benches/peers` measures Kubernetes by the same definitions.
+//! Measurements of a replayed trace. `benches/peers` measures Kubernetes by the same definitions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,24 +13,23 @@ use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::{self, Traffic, evaluate};
 
-/// What is stored, and what kube-proxy makes of it, once everybody has reacted to an event.
+/// The stored hints and the resulting traffic, after all controllers have handled an event.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct MeasuredState {
     hints: BTreeMap<String, Vec<Arc<str>>>,
     /// Whether every endpoint has a hint, so that kube-proxy follows them.
     pub is_hinted: bool,
-    /// How far above the average the busiest endpoint is loaded: 0.2 is 20 % above. Nothing without endpoints or
-    /// clients.
+    /// The busiest endpoint's load above the average: 0.2 is 20%. `None` without endpoints or clients.
     pub worst_overload: Option<f64>,
-    /// The part of the traffic that stays in its zone. Nothing without endpoints or clients.
+    /// The fraction of traffic that stays in its zone. `None` without endpoints or clients.
     pub in_zone_share: Option<f64>,
-    /// Whether hints are followed and the guarantee is broken: with heuristic Auto, that a zone with clients has fewer than
-    /// its minimum; with others, that an endpoint is above the ceiling.
+    /// Whether kube-proxy follows hints that break the guarantee. With Auto, a zone with clients is below its minimum.
+    /// With other heuristics, an endpoint is above the ceiling.
     pub is_violation: bool,
 }
 
 impl MeasuredState {
-    /// Looks at what is stored. Clients are where the CPU of ready nodes is.
+    /// Assumes that each zone sends traffic in proportion to the CPU of its ready nodes.
     #[must_use]
     pub(crate) fn of<'a>(
         world: &World,
@@ -57,7 +56,7 @@ impl MeasuredState {
         let is_hinted = !seen.is_empty() && seen.iter().all(|endpoint| endpoint.hinted);
         Self {
             is_hinted,
-            // Fractions that add up to 1 may miss it by a hair.
+            // Rounding can make an even load slightly negative.
             worst_overload: traffic.and_then(|t| t.worst_overload).map(|o| o.max(0.0)),
             in_zone_share: traffic.and_then(|t| t.in_zone_share),
             is_violation: is_hinted && !evaluate(&weights, &seen).holds(heuristic, threshold),
@@ -65,8 +64,7 @@ impl MeasuredState {
         }
     }
 
-    /// How many pods that are there before and now have other hints than before, and how many of them had some and
-    /// have some.
+    /// Returns `(changes, moves)` for the pods present in both states. A move is a change between two non-empty hints.
     fn changes_since(&self, before: &Self) -> (u64, u64) {
         let (mut changes, mut moves) = (0, 0);
         for (pod, hints) in &self.hints {
@@ -79,21 +77,21 @@ impl MeasuredState {
     }
 }
 
-/// What some events did.
+/// Totals over a set of events.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct KindMeasures {
     /// How many there were.
     pub events: u64,
-    /// Hints that they changed of endpoints that stayed.
+    /// Hint changes on endpoints that existed before and after the event.
     pub hint_changes: u64,
-    /// Of these, from one zone to another; the others came or went.
+    /// The changes from one zone to another. The remaining changes added or removed a hint.
     pub moved_hints: u64,
-    /// How often they turned hints on or off.
+    /// How often the Service's hints turned on or off.
     pub flips: u64,
 }
 
-/// The measures of any number of traces.
+/// The combined results of any number of traces. A state is measured after each event.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Measures {
@@ -104,15 +102,15 @@ pub(crate) struct Measures {
     pub hinted_states: u64,
     /// States in which hints are followed and the guarantee is broken.
     pub violations: u64,
-    /// How far above the average the busiest endpoint of any state is loaded: 0.2 is 20 % above.
+    /// The highest overload in any state: 0.2 is 20% above the average.
     pub worst_overload: f64,
-    /// The mean over states of how far above the average the busiest endpoint is loaded.
+    /// The busiest endpoint's overload, averaged over all states.
     pub mean_overload: f64,
-    /// The mean over states of the part of the traffic that stays in its zone.
+    /// The in-zone fraction of traffic, averaged over all states.
     pub mean_in_zone_share: f64,
     /// Slices that the EndpointSlice controller wrote or deleted.
     pub controller_writes: u64,
-    /// Slices that drift wrote.
+    /// Slices resubmitted because they drifted.
     pub drift_writes: u64,
     /// What each kind of event did.
     pub by_event: BTreeMap<&'static str, KindMeasures>,
@@ -188,7 +186,7 @@ mod tests {
         world
     }
 
-    /// Endpoints by zone and hint.
+    /// Each endpoint is `(zone, hint)`.
     fn state(endpoints: &[(&str, &str)]) -> MeasuredState {
         let endpoints = endpoints
             .iter()

@@ -24,7 +24,7 @@ const ROUNDS: usize = 3;
 /// The time from one event to the next, for what depends on a clock.
 const BETWEEN_EVENTS: SignedDuration = SignedDuration::from_secs(15);
 
-/// A cluster in which a trace is played for one heuristic.
+/// A simulated cluster with one Service and one heuristic.
 #[derive(Debug)]
 pub(crate) struct Player {
     world: World,
@@ -36,12 +36,12 @@ pub(crate) struct Player {
     now: Timestamp,
 }
 
-/// Slices that an event had written.
+/// Slice writes caused by one event.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Writes {
     /// By the EndpointSlice controller.
     pub controller: u64,
-    /// By drift.
+    /// By zonewise's controller.
     pub drift: u64,
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct Writes {
 pub(crate) enum Write {
     /// The webhook was asked.
     Admitted,
-    /// It was deleted, which asks nobody.
+    /// A deletion, which does not call the webhook.
     Deleted,
 }
 
@@ -89,7 +89,7 @@ impl Player {
         &self.world
     }
 
-    /// Every endpoint that is stored now.
+    /// The endpoints of all stored slices.
     pub(crate) fn endpoints(&self) -> impl Iterator<Item = &SliceEndpoint> {
         self.slices.values().flatten()
     }
@@ -217,7 +217,7 @@ impl Player {
             .collect()
     }
 
-    /// The hints that `sent` endpoints have once the webhook has answered.
+    /// The hints of the `sent` endpoints after admission.
     fn decide(&self, name: &str, sent: &[SliceEndpoint]) -> Vec<Vec<Arc<str>>> {
         let object = slices::to_wire(name, sent);
         let stored = self.slices.get(name);

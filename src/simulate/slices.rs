@@ -1,7 +1,7 @@
-//! The slices that the EndpointSlice controller writes: `reconcileByPortMapping` and `finalize` of k8s.io/endpointslice,
-//! for one Service whose pods have one set of ports.
+//! A model of the EndpointSlice controller: `reconcileByPortMapping` and `finalize` of k8s.io/endpointslice, for one
+//! Service whose pods all have the same ports.
 //!
-//! Where the controller follows the order of a map, names decide here.
+//! The real controller iterates in Go's map order; this model sorts by name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -19,12 +19,12 @@ pub(crate) const SERVICE: &str = "web";
 /// An endpoint: a pod, and the zones that it is hinted for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SliceEndpoint {
-    /// The pod's name, which stands for its uid too.
+    /// The pod's name, also used as its uid.
     pub pod: String,
     pub ip: Ipv4Addr,
     pub node: String,
     pub zone: String,
-    /// The zones that it is hinted for.
+    /// Zone names.
     pub hints: Vec<Arc<str>>,
 }
 
@@ -50,7 +50,7 @@ impl SliceEndpoint {
             } else {
                 Loose::Value(hints)
             },
-            // Ready, since it does not say otherwise.
+            // An endpoint without conditions is ready.
             ..Default::default()
         }
     }
@@ -89,10 +89,10 @@ pub(crate) fn to_wire(name: &str, endpoints: &[SliceEndpoint]) -> wire::Endpoint
 /// Slices by name.
 pub(crate) type SliceController = BTreeMap<String, Vec<SliceEndpoint>>;
 
-/// What the controller writes. Endpoints that are kept in a slice that is written have no hints.
+/// The controller's writes. It drops all hints from a slice that it writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct SliceChanges {
-    /// Slices to create, without a name.
+    /// New slices have no name yet.
     pub create: Vec<Vec<SliceEndpoint>>,
     /// Slices to update.
     pub update: SliceController,
@@ -100,7 +100,7 @@ pub(crate) struct SliceChanges {
     pub delete: BTreeSet<String>,
 }
 
-/// What the controller changes so that `stored` slices, of at most `most` endpoints each, hold the `desired` endpoints.
+/// Computes the writes that make the `stored` slices hold the `desired` endpoints, at most `max` per slice.
 #[must_use]
 pub(crate) fn reconcile(
     stored: &SliceController,

@@ -1,6 +1,6 @@
-//! Traces: what happens to the nodes of a cluster and the pods of one Service, as JSON lines.
+//! Reads and writes traces. A trace lists changes to a cluster's nodes and one Service's pods, as JSON lines.
 //!
-//! `docs/simulate.md` describes the format for those who write one by hand.
+//! `docs/simulate.md` describes the format.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, Read as _, Write};
@@ -12,23 +12,23 @@ use super::event::Event;
 use super::world::{TraceFault, World, refuse};
 use zonewise_core::words::printable;
 
-/// The version of the format that is written, and the only one that is read.
+/// The only supported version of the format.
 pub(crate) const VERSION: u32 = 1;
 
-/// What a trace begins with.
+/// The first line of a trace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct Header {
     /// [`VERSION`].
     pub version: u32,
-    /// What it was made from, if that was a seed.
+    /// Set if the trace was generated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
-    /// Every zone that nodes are in.
+    /// All zones that nodes may use.
     pub zones: Vec<String>,
 }
 
-/// A whole trace. It has been tried out: every event can happen after those before it.
+/// A validated trace: its events apply in order without errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Trace {
     /// What it begins with.
@@ -37,7 +37,7 @@ pub(crate) struct Trace {
     pub events: Vec<Event>,
 }
 
-/// The file, the line and the field that can't be.
+/// Formatted as `file:line: field: problem`.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct TraceError(String);

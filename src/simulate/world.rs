@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::event::{Event, Pod, SimulatedNode};
 
-/// What is wrong with a trace, such as an event that can't happen now.
+/// A problem in one line of a trace, such as the removal of an unknown pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TraceFault {
     /// The field, such as `podAdded.node`; empty where it is the whole line.
@@ -69,7 +69,7 @@ impl World {
         &self.nodes[&pod.node].zone
     }
 
-    /// The CPU of the ready nodes of each zone that has any: where clients are, and how many.
+    /// Sums the CPU of ready nodes. Zones without a ready node are omitted.
     #[must_use]
     pub(crate) fn milli_cpu_by_zone(&self) -> BTreeMap<&str, u64> {
         let mut zones = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Which slices the API server asks a webhook about, by its rules and selectors. Match conditions are not judged here.
+//! Matches slices against a webhook's rules and selectors. Match conditions are not evaluated.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -9,10 +9,10 @@ use serde::Deserialize;
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::slices::Slices;
 
-/// The label that every namespace has, with its name.
+/// Kubernetes sets this label to the name of each namespace.
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
 
-/// The part of a webhook that says what it is asked about.
+/// The fields of a webhook that select the requests it receives.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Scope {
@@ -24,9 +24,9 @@ pub(crate) struct Scope {
     pub object_selector: Option<LabelSelector>,
 }
 
-/// Labels of an object, as far as they are known.
+/// An object's labels, which may be only partly known.
 pub(crate) trait LabelSet {
-    /// Whether the label `key` is there, with one of `values` if these are given; nothing where that is not known.
+    /// Whether the label `key` exists and, if `values` is given, has one of them. `None` if unknown.
     fn has(&self, key: &str, values: Option<&[String]>) -> Option<bool>;
 }
 
@@ -48,7 +48,7 @@ impl LabelSet for SliceRecord {
 pub(crate) struct NamespaceLabels<'a> {
     /// Its name, which is a label too.
     pub name: &'a str,
-    /// All of them, where they are known.
+    /// `None` if only the name is known.
     pub all: Option<&'a BTreeMap<String, String>>,
 }
 
@@ -117,7 +117,7 @@ impl Scope {
         rules.any(|rule| covers(rule, operation))
     }
 
-    /// Whether it leaves any slice out.
+    /// Whether the scope can exclude any slice.
     #[must_use]
     pub(crate) fn is_narrow(&self) -> bool {
         let selectors = [&self.namespace_selector, &self.object_selector];
@@ -133,14 +133,14 @@ impl Scope {
     }
 }
 
-/// Whether webhooks of these scopes together leave any slice out.
+/// Whether a slice can be excluded by all of these scopes.
 #[must_use]
 pub(crate) fn are_narrow(scopes: &[Scope]) -> bool {
     !scopes.is_empty() && scopes.iter().all(Scope::is_narrow)
 }
 
-/// The names of those slices of a Service (`namespace/name`) about which the API server certainly asks none of the webhooks
-/// of these scopes. Of a Namespace's labels the name alone is kept.
+/// Returns the names of the slices that all scopes certainly exclude. `service` is `namespace/name`. The cache has no
+/// Namespace labels, so a namespaceSelector is matched only against the name.
 #[must_use]
 pub(crate) fn left_out<'s>(
     scopes: &[Scope],

@@ -1,4 +1,4 @@
-//! What the Secret holds, read so that nothing in it can be a surprise.
+//! Parses the certificate Secret. Malformed entries count as missing.
 
 use std::collections::BTreeMap;
 
@@ -13,36 +13,36 @@ use crate::certs::{CertificateError, trust};
 /// The `data` of a Secret.
 pub type Data = BTreeMap<String, Vec<u8>>;
 
-/// The CAs that are to be trusted, newest first: what goes into webhook configurations.
+/// The CA bundle for the webhook configurations, newest CA first.
 pub const BUNDLE: &str = "ca.crt";
-/// The key of the CA that signs.
+/// The private key of the signing CA.
 pub const CA_KEY: &str = "ca.key";
-/// The key of the CA that will sign once it is trusted everywhere.
+/// The private key of the next CA, which signs once all webhook configurations trust it.
 pub const NEXT_CA_KEY: &str = "next-ca.key";
 /// The server certificate.
 pub const CERTIFICATE: &str = "tls.crt";
-/// Its key.
+/// The private key of the server certificate.
 pub const KEY: &str = "tls.key";
 
-/// What could be made of the Secret.
+/// The usable entries of the Secret.
 #[derive(Clone, Default)]
 pub struct Contents {
-    /// The CAs in the bundle that may vouch for servers, each once, in their order.
+    /// The CAs that may issue server certificates, in bundle order and without duplicates.
     pub bundle: Vec<Certificate>,
-    /// The CA that signs.
+    /// The CA that signs new server certificates.
     pub signing: Option<Ca>,
-    /// The CA that will.
+    /// The successor of `signing`, during a rotation.
     pub next: Option<Ca>,
-    /// The server certificate, if it goes with its key.
+    /// `None` if the certificate is missing or does not match its key.
     pub server: Option<ServerCertificate>,
 }
 
-/// A CA of the bundle whose key is there.
+/// A CA whose private key is in the Secret.
 #[derive(Clone)]
 pub struct Ca {
     /// Its certificate.
     pub certificate: Certificate,
-    /// Its key, PEM.
+    /// PEM.
     pub key: String,
 }
 
@@ -53,12 +53,12 @@ pub struct ServerCertificate {
     pub serving: ServingCertificate,
     /// What its leaf says.
     pub leaf: Certificate,
-    /// PEM, as it was found.
+    /// The certificate and the key as stored in the Secret.
     pub pem: [Vec<u8>; 2],
 }
 
 impl Ca {
-    /// The CA of a bundle that goes with this key, PEM.
+    /// Finds the CA that matches a private key in PEM.
     #[must_use]
     pub fn find(bundle: &[Certificate], key: &[u8]) -> Option<Self> {
         let key = String::from_utf8(key.to_vec()).ok()?;
@@ -78,7 +78,7 @@ impl Ca {
 }
 
 impl ServerCertificate {
-    /// From a certificate and its key, PEM.
+    /// Parses a certificate and its key from PEM.
     #[must_use]
     pub fn read(certificate: &[u8], key: &[u8]) -> Option<Self> {
         let (chain, private_key) = (serving::chain(certificate), serving::private_key(key));
@@ -91,7 +91,7 @@ impl ServerCertificate {
         })
     }
 
-    /// Whether it may be served at this moment for these names, and is of this CA and ends no later.
+    /// Whether the certificate is valid now, has the configured names, is signed by `ca` and does not outlive `ca`.
     #[must_use]
     pub fn is_good(&self, ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> bool {
         self.leaf.validity.holds(now)
@@ -106,10 +106,10 @@ impl ServerCertificate {
         self.check(ca, rules, now).is_ok()
     }
 
-    /// The same with the reason.
+    /// Verifies the certificate against `ca`.
     ///
     /// # Errors
-    /// Why it does not.
+    /// If an API server would reject the certificate.
     pub fn check(
         &self,
         ca: &Certificate,
@@ -117,7 +117,7 @@ impl ServerCertificate {
         now: OffsetDateTime,
     ) -> Result<(), CertificateError> {
         let name = rules.names().first();
-        // What a certificate for *.example says is true of any name below.
+        // A wildcard is not a server name, so verify a name that it matches.
         let name = name.map(|name| name.replacen('*', "any", 1));
         let cas = std::slice::from_ref(ca);
         trust::check_by(self.serving.chain(), cas, &name.unwrap_or_default(), now)
@@ -125,7 +125,7 @@ impl ServerCertificate {
 }
 
 impl Contents {
-    /// Reads what can be read.
+    /// Parses the Secret's data and skips unusable entries.
     #[must_use]
     pub fn read(data: &Data) -> Self {
         let pem = data.get(BUNDLE).map(Vec::as_slice).unwrap_or_default();
@@ -165,20 +165,20 @@ impl Contents {
         }
     }
 
-    /// Whether this CA signs, or will.
+    /// Whether `certificate` is the signing or the next CA.
     #[must_use]
     pub fn is_own(&self, certificate: &Certificate) -> bool {
         let own = [&self.signing, &self.next].into_iter().flatten();
         own.into_iter().any(|ca| ca.certificate == *certificate)
     }
 
-    /// What goes into webhook configurations, PEM.
+    /// The `caBundle` for the webhook configurations.
     #[must_use]
     pub fn bundle_pem(&self) -> String {
         pem(&self.bundle)
     }
 
-    /// The Secret's `data` as it should be: with this in place of what it has under our keys.
+    /// Returns `data` with zonewise's entries replaced by these contents. Other entries stay.
     #[must_use]
     pub fn in_place_in(&self, data: &Data) -> Data {
         let key = |ca: &Option<Ca>| ca.as_ref().map(|ca| ca.key.clone().into_bytes());

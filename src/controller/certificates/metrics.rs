@@ -1,4 +1,4 @@
-//! What is counted about certificates.
+//! Certificate metrics.
 
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -18,7 +18,7 @@ pub(crate) struct CertificateMetrics {
 }
 
 impl CertificateMetrics {
-    /// Makes and registers those of whoever only looks.
+    /// Registers only the trust gauge, for certificates from files.
     pub(crate) fn register(registry: &mut Registry) -> Self {
         Self {
             trusted: registry.add(
@@ -29,7 +29,7 @@ impl CertificateMetrics {
         }
     }
 
-    /// The same with those of whoever makes certificates.
+    /// Registers all metrics, for self-managed certificates.
     pub(crate) fn register_all(registry: &mut Registry) -> Self {
         let metrics = Self {
             renewals: registry.add(
@@ -74,7 +74,7 @@ impl CertificateMetrics {
         self.undone.inc();
     }
 
-    /// Sets whether the webhook configurations trust what is served.
+    /// `None` removes the series.
     pub(crate) fn set_trusted(&self, trusted: Option<bool>) {
         match trusted {
             Some(trusted) => {

@@ -1,10 +1,12 @@
-//! What is to be done with the Secret: no clock, no calls.
+//! Plans changes to the Secret. Reads no clock and makes no API calls.
 //!
-//! A CA is followed by the next one in two steps. First the next CA is made and goes into the bundle, beside the one that
-//! signs; nothing that it signed is served yet. Once it has been seen in the webhook configurations for a whole
-//! [overlap](CertificateRules::overlap), it signs, and the one before stays in the bundle until the CA after this takes over: longer
-//! than anything that it signed lasts. So whatever a replica serves, and however long it has not heard of anything, the
-//! bundle trusts it.
+//! A CA is rotated in two steps:
+//!
+//! 1. The next CA is created and added to the bundle. It signs nothing yet.
+//! 2. It starts to sign once the webhook configurations have trusted it for the [overlap](CertificateRules::overlap).
+//!
+//! The previous CA stays in the bundle until the following rotation, so it outlasts every certificate that it signed.
+//! The bundle therefore trusts even a replica that has not read the Secret for a long time.
 
 use time::OffsetDateTime;
 
@@ -17,12 +19,12 @@ use crate::certs::{self, CertificateError, Signer, Validity};
 /// The most CAs that are kept in the bundle beside the one that signs and the next.
 const MOST_OTHERS: usize = 4;
 
-/// What is known beside the Secret.
+/// The inputs of a plan besides the Secret and the rules.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Circumstances<'a> {
     /// The time.
     pub now: OffsetDateTime,
-    /// Whether the next CA has been in the bundle everywhere for long enough.
+    /// Whether all webhook configurations have trusted the next CA for the overlap period.
     pub next_is_trusted: bool,
     /// The bundle as it last was in order: replicas may serve what a CA of it signed.
     pub remembered: &'a Remembered,
@@ -33,14 +35,14 @@ pub(crate) struct Circumstances<'a> {
 pub(crate) struct CertificatePlan {
     /// With CAs.
     pub ca: CaStep,
-    /// Whether the server certificate is made anew, and why.
+    /// The reason to renew the server certificate, if any.
     pub server: Option<&'static str>,
 }
 
 /// What is to be done with CAs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CaStep {
-    /// Nothing; what has ended leaves the bundle.
+    /// Only prune the bundle.
     Keep,
     /// There is none that could sign so that API servers trust it: a new one does, at once.
     StartAfresh,
@@ -77,8 +79,8 @@ pub(crate) fn plan(
     CertificatePlan { ca, server }
 }
 
-/// Whether what this CA signs is trusted: one that somebody else made may be for other names. What it has signed shows
-/// that, or else a trial.
+/// Whether API servers accept certificates from `ca`; a foreign CA may be constrained to other names. Checks the
+/// current certificate, or else signs a trial one.
 fn may_sign(ca: &Ca, contents: &Contents, rules: &CertificateRules, now: OffsetDateTime) -> bool {
     let server = contents.server.as_ref();
     ca.is_valid(now)
@@ -118,7 +120,7 @@ fn server_is_due(
     if lasts_too_long(until, lifetime, now) {
         return Some("it lasts longer than it should");
     }
-    // One that ends with its CA can't last any longer, and is not made anew again and again.
+    // A certificate can't outlive its CA. Require a real gain, or it would be renewed in a loop.
     let longest = server_validity(ca, rules, now).until;
     let gains = longest - until > lifetime / 6;
     (ends_soon(until, lifetime, now) && gains).then_some("it ends soon")
@@ -128,7 +130,7 @@ fn server_validity(ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> Va
     Validity::beginning(now, rules.lifetime()).within(ca.certificate.validity)
 }
 
-/// Does what is due.
+/// Applies `plan` and returns the new contents.
 ///
 /// # Errors
 /// When a certificate can't be made, as of a name that can't stand in one.
@@ -185,7 +187,7 @@ fn make_ca(rules: &CertificateRules, now: OffsetDateTime) -> Result<Ca, Certific
     Ca::find(&made, pair.key.as_bytes()).ok_or_else(|| "the CA that was made can't be read".into())
 }
 
-/// One that its CA vouches for, so that nothing is written that would be made anew at the next look.
+/// Issues a server certificate and verifies it. An invalid one would be reissued in every reconciliation.
 fn sign_server(
     ca: &Ca,
     rules: &CertificateRules,

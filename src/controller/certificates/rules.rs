@@ -1,4 +1,4 @@
-//! How long certificates last, and what follows from that.
+//! Certificate lifetimes and the intervals derived from them.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::certs::Validity;
 use crate::telemetry::Human;
 
-/// Names and lifetimes of the certificates to be made.
+/// Names and lifetimes of self-managed certificates.
 #[derive(Debug, Clone)]
 pub struct CertificateRules {
     names: Vec<String>,
@@ -34,7 +34,7 @@ pub struct BadLifetimes {
 }
 
 impl CertificateRules {
-    /// Certificates for these names, DNS names or IP addresses, with these lifetimes.
+    /// `names` are DNS names or IP addresses.
     ///
     /// # Errors
     /// [`BadLifetimes`] unless [`SHORTEST`] ≤ `lifetime` ≤ `ca_lifetime` / 2 and `ca_lifetime` ≤ [`LONGEST`]. A CA that is
@@ -65,7 +65,7 @@ impl CertificateRules {
         &self.names
     }
 
-    /// The names as a certificate that was read has them.
+    /// The names in the form that a parsed certificate has.
     #[must_use]
     pub fn names_in_certificate(&self) -> BTreeSet<String> {
         let as_read = |name: &String| match name.parse::<IpAddr>() {
@@ -87,27 +87,26 @@ impl CertificateRules {
         signed(self.ca_lifetime)
     }
 
-    /// How often each replica looks: so often that a certificate is renewed and taken over long before it ends.
+    /// The polling interval. It is short enough to renew and load a certificate well before the old one expires.
     #[must_use]
     pub fn interval(&self) -> Duration {
         (self.lifetime / 12).min(Duration::from_secs(5))
     }
 
-    /// How long a CA has to be seen in the bundle before anything that it signed is served.
+    /// How long the webhook configurations must trust a new CA before it signs.
     #[must_use]
     pub fn overlap(&self) -> Duration {
         let looks = self.interval() * 4;
         (self.ca_lifetime / 12).clamp(looks, Duration::from_mins(1).max(looks))
     }
 
-    /// With so much left or less, a certificate of this lifetime is renewed.
+    /// How long before its expiry a certificate is renewed.
     #[must_use]
     pub fn renewed_with(lifetime: time::Duration) -> time::Duration {
         lifetime / 3
     }
 
-    /// With more left than this, a certificate was made by a clock that was wrong or for a lifetime that is no longer
-    /// wanted.
+    /// A certificate with more time left was issued with a wrong clock or a longer lifetime setting.
     #[must_use]
     pub fn too_long(lifetime: time::Duration) -> time::Duration {
         lifetime + Validity::BACKDATED

@@ -1,4 +1,4 @@
-//! The Secret, read and written by the API.
+//! API calls for the certificate Secret.
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
@@ -56,7 +56,7 @@ impl SecretName {
         }
     }
 
-    /// One that is still to be created.
+    /// A Secret to create, without data.
     pub(crate) fn empty(&self) -> Secret {
         Secret {
             metadata: ObjectMeta {

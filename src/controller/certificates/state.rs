@@ -1,5 +1,5 @@
-//! What a replica remembers between two rounds: the webhook configurations as it saw them, since when CAs are trusted, the
-//! last good bundle, and the bundles that it wrote.
+//! State that a replica keeps between reconciliations: the webhook configurations, how long each CA has been trusted,
+//! the last good bundle, and recent bundle writes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::webhook_configuration::{ConfigurationName, WebhookConfiguration};
 /// What a webhook configuration was seen as.
 pub(crate) type Seen = Result<WebhookConfiguration, ApiError>;
 
-/// The webhook configurations that call zonewise, as they were seen.
+/// The webhook configurations that call zonewise, as last read.
 #[derive(Debug)]
 pub(crate) struct SeenConfigurations {
     names: Vec<ConfigurationName>,
@@ -68,7 +68,7 @@ impl SeenConfigurations {
         self.names.iter().zip(&self.last)
     }
 
-    /// Whether any of them may have this CA in its bundles.
+    /// Whether any configuration trusts `ca` or could not be read.
     #[must_use]
     pub(crate) fn may_trust_ca(&self, ca: &Certificate) -> bool {
         self.now().any(|(_, seen)| match seen {
@@ -78,10 +78,10 @@ impl SeenConfigurations {
     }
 }
 
-// === Since when CAs are trusted ===
+// === How long CAs have been trusted ===
 
-/// CAs, by their public keys, that are seen in the webhook configurations, each with the moment since when without a break.
-/// It is what this replica saw, and goes by the local clock alone, which nobody sets.
+/// For each CA's public key, the time since which this replica has continuously seen it in all webhook configurations.
+/// Uses the monotonic clock.
 #[derive(Debug, Default)]
 pub(crate) struct Overlap(Vec<(Vec<u8>, Instant)>);
 
@@ -106,8 +106,8 @@ impl Overlap {
 
 // === The last good bundle ===
 
-/// The bundle as it last was in order. A Secret that somebody puts in place of it, an older one from a backup or one with a CA
-/// of another's, knows nothing of what replicas serve at that moment.
+/// The last good CA bundle. If the Secret is restored from a backup or replaced, it may lack the CA of the certificate
+/// that replicas still serve. This copy keeps that CA trusted.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Remembered {
     signing: Option<Certificate>,
@@ -133,8 +133,8 @@ impl Remembered {
         }
     }
 
-    /// Whether a bundle lacks the CA that signed last. One that is followed by another stays in the bundle for longer than
-    /// anybody can miss.
+    /// Whether `bundle` lacks the last signing CA before it expires. A rotation does not cause this: the previous CA
+    /// stays in the bundle much longer than a replica needs to see the new one.
     #[must_use]
     pub(crate) fn is_missing_in(&self, bundle: &[Certificate], now: OffsetDateTime) -> bool {
         let signing = self.signing.as_ref();
@@ -147,7 +147,7 @@ impl Remembered {
         &self.bundle
     }
 
-    /// What the Secret holds, with these CAs where they are missing.
+    /// Returns `contents`, plus the remembered CAs if the last signing CA is missing.
     #[must_use]
     pub(crate) fn added_to(&self, contents: &Contents, now: OffsetDateTime) -> Contents {
         let mut all = contents.clone();
@@ -160,7 +160,7 @@ impl Remembered {
 
 // === Bundles that were written ===
 
-/// A bundle, and the webhook configuration in which it should stand.
+/// The CA bundle that a webhook configuration should have.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Wanted {
     /// The configuration's uid: one that was made anew has not been tried.
@@ -169,7 +169,7 @@ pub(crate) struct Wanted {
     pub bundle: Vec<u8>,
 }
 
-/// What was last put into each webhook configuration, by its name.
+/// The last bundle written to each webhook configuration, by name.
 #[derive(Debug, Default)]
 pub(crate) struct Puts(BTreeMap<String, (Wanted, Repetition)>);
 
@@ -192,7 +192,7 @@ impl Puts {
         (before == what && put.counts(now)).then_some(put)
     }
 
-    /// Whether a bundle that is there has stayed for a while, or was not put in by this replica.
+    /// Whether this replica has not had to write the bundle recently.
     #[must_use]
     pub(crate) fn has_stayed(&self, name: &str, now: Instant) -> bool {
         let put = self.0.get(name);

@@ -1,4 +1,4 @@
-//! What one replica serves and says, without an API server.
+//! Tests which certificate a replica serves and what it reports, without an API server.
 
 use std::convert::Infallible;
 use std::sync::Mutex;
@@ -87,7 +87,7 @@ fn made() -> Contents {
     plan::carry_out(&due, &nothing, &rules(), &circumstances).unwrap()
 }
 
-/// A webhook configuration that trusts what each of these has in its bundle.
+/// A webhook configuration that trusts all CAs of these Secrets.
 fn trusting(all: &[&Contents]) -> WebhookConfiguration {
     use base64::Engine as _;
     let bundle: String = all.iter().map(|contents| contents.bundle_pem()).collect();
@@ -135,7 +135,7 @@ impl Replica {
     }
 }
 
-/// How long certificates last here.
+/// The certificate lifetime in these tests, in seconds.
 const HOUR: u64 = 3600;
 
 #[tokio::test]
@@ -174,7 +174,7 @@ async fn who_goes_over_to_an_older_certificate_remembers_the_ca_of_the_newer_one
     assert!(remembered.is_missing_in(&older.bundle, time));
     let all = remembered.added_to(&older, time);
     assert!(all.bundle.contains(&newer.bundle[0]));
-    // Somebody has brought it about that nobody who serves by it is called.
+    // The configuration drops the newer CA, so the replica can forget it.
     replica.see(&older, Ok(trusting(&[&older])), 15);
     let remembered = &replica.work.remembered;
     assert!(!remembered.is_missing_in(&older.bundle, time));
@@ -206,7 +206,7 @@ async fn what_is_about_to_end_is_given_up_for_what_there_is() {
     assert!(replica.serves(&renewed));
 }
 
-/// Another certificate of the same CA, made so many seconds later.
+/// A new certificate from the same CA, issued `after` seconds from the start.
 fn renewed(contents: &Contents, after: u64) -> Option<ServerCertificate> {
     let circumstances = Circumstances {
         now: now() + Duration::from_secs(after),

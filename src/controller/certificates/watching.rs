@@ -1,4 +1,4 @@
-//! Whether webhook configurations trust a certificate that comes from files: looked at, and no more.
+//! Reports whether the webhook configurations trust a certificate that is loaded from files. Writes nothing.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The evaluation of the Services that are due, and what follows from it for metrics, Events and writes.
+//! Evaluates the due Services, then updates metrics, Events and the work queue.
 
 use std::collections::HashSet;
 use std::panic::resume_unwind;
@@ -74,8 +74,9 @@ impl Controller {
             .unwrap_or_else(|error| resume_unwind(error.into_panic()))
     }
 
-    /// Whether the opt-in was withdrawn since the last evaluation, which leaves its slices with hints. The EndpointSlice
-    /// controller strips those that it manages when a Service changes, but not for a Namespace or a flag of ours.
+    /// Whether the opt-in was withdrawn since the last evaluation. If so, marks the slices' hints for removal. The
+    /// EndpointSlice controller strips its own slices when a Service changes, but not when a Namespace or a zonewise
+    /// flag does.
     fn loses_opt_in(&mut self, name: &Arc<str>, evaluation: &ServiceEvaluation) -> bool {
         if evaluation.is_opted_in() {
             self.opted_in.insert(name.clone());
@@ -120,8 +121,8 @@ impl Controller {
             let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
             self.drift.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
-        // While capacity is held as it was, slices come to what that asks for, since hints may have followed the first nodes
-        // that failed; but what others write meanwhile is left as it is.
+        // During a freeze, slices are reconciled with the frozen capacity, because their hints may reflect the first
+        // node failures. Writes by other clients are not followed up.
         if !evaluation.is_active() || is_frozen && !written.is_empty() {
             evaluation.drifted.clear();
         }

@@ -1,4 +1,4 @@
-//! Which evaluations lead to Events.
+//! Records the results of evaluations for Events.
 
 use std::sync::Arc;
 
@@ -66,7 +66,7 @@ impl Controller {
         }
     }
 
-    /// Records the nodes that make capacity insufficient, before the Services that lose their hints by them.
+    /// Records the Nodes that prevent measuring capacity. Call this before recording the affected Services.
     pub(super) fn observe_nodes(&mut self) {
         let capacity = self.drift.cluster.capacity();
         let before = self.capacity.replace(capacity.clone());

@@ -21,7 +21,7 @@ use zonewise_core::cluster::wire::{EndpointSlice, Node, Service};
 use zonewise_core::decide::Decision;
 use zonewise_core::planner::reason::Reason;
 
-/// An API server that has one Lease and takes Events and patches. Of slices that it stores it applies JSON patches.
+/// A fake API server with one Lease. It records Events and patches, and applies JSON patches to stored slices.
 #[derive(Clone)]
 struct ApiServer {
     stored: Arc<Mutex<Stored>>,
@@ -182,7 +182,7 @@ fn service(name: &str, asks: bool) -> Value {
     })
 }
 
-/// Its one slice, with endpoints in the first of the zones, that have their hints or do not.
+/// The Service's only slice, with one endpoint in each of the first `endpoints` zones.
 fn slice(service: &str, endpoints: usize, hinted: bool) -> Value {
     let endpoint = |(number, zone): (usize, &&str)| {
         let hints = json!({"forZones": [{"name": zone}]});
@@ -207,7 +207,7 @@ fn slice(service: &str, endpoints: usize, hinted: bool) -> Value {
     })
 }
 
-/// Three zones, with these.
+/// A cluster with one node in each of three zones.
 fn cluster(services: Vec<Value>, slices: Vec<Value>) -> Writer {
     let objects = Objects {
         namespaces: Vec::new(),
@@ -393,7 +393,7 @@ async fn slices_lose_their_hints_once_when_nothing_asks_for_them_any_more() {
         hints_of(&server.stored().slices[2]) == [Value::Null, Value::Null, Value::Null]
     })
     .await;
-    // Whoever gives it hints again means it.
+    // Hints that a user adds afterwards are intentional and stay.
     let mut again = slice("web", 3, true);
     again["metadata"]["resourceVersion"] = "3".into();
     replica.applies_slice(&again);
@@ -418,7 +418,7 @@ async fn only_a_removal_ends_the_memory_of_a_withdrawn_opt_in() {
         controller.take_done(Ok(Done::SliceWrite(name.clone(), write, outcome)));
         controller.outlived[&name.0].is_empty()
     };
-    // It was under way when the opt-in was withdrawn.
+    // This resubmission was in flight when the opt-in was withdrawn.
     assert!(!ends(SliceWrite::Resubmit));
     assert!(ends(SliceWrite::Remove(Decision::bare(Reason::NotOptedIn))));
 }
@@ -548,7 +548,7 @@ async fn hints_that_followed_the_beginning_of_a_storm_come_to_what_is_held() {
     replica.has_patched("web-1").await;
 }
 
-/// A webhook configuration that asks about slices with the label `hints`, and in any namespace but `bare`.
+/// A webhook configuration that selects slices with the label `hints`, except in the namespace `bare`.
 fn narrow_configuration() -> Value {
     let elsewhere =
         json!({"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["bare"]});

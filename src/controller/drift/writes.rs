@@ -1,4 +1,4 @@
-//! The writes of the leader, and the webhook configuration that says which of them have an effect.
+//! Starts the leader's slice writes, and polls the webhook configuration for its scope.
 
 use std::panic::resume_unwind;
 use std::time::Duration;
@@ -152,7 +152,7 @@ fn nodes(capacity: &MeasuredCapacity) -> usize {
     counted as usize + capacity.ignored.len() + capacity.insufficient.len()
 }
 
-/// Slices a second, so that all kube-proxies together take in no more than 10,000.
+/// Aims at 10,000 slice updates per second across all kube-proxies.
 #[expect(clippy::cast_precision_loss)]
 fn pace_for(nodes: usize) -> f64 {
     (10_000.0 / nodes.max(1) as f64).clamp(1.0, 50.0)

@@ -92,7 +92,7 @@ impl Journal {
         self.pending.values().min_by_key(order).cloned()
     }
 
-    /// Notes whether the call for a change is the last: it failed, or the object has changed again meanwhile, otherwise.
+    /// Removes a finished change, or counts a failure. Does nothing if the object changed again during the call.
     pub(super) fn settle(&mut self, posted: &Transition, is_done: bool) {
         let pending = self.pending.get_mut(&posted.subject);
         let Some(pending) = pending.filter(|pending| pending.at == posted.at) else {

@@ -1,4 +1,4 @@
-//! A change of state as an Event.
+//! Builds the Event object for a state change.
 
 use std::borrow::Cow;
 
@@ -18,7 +18,7 @@ const MOST_NOTE_BYTES: usize = 1024;
 const MOST_INSTANCE_BYTES: usize = 128;
 const MOST_NAME_BYTES: usize = 253;
 
-/// Replicas see one change at slightly different times; within so many seconds they derive the same name.
+/// Replicas see a change at slightly different times. Within one window they derive the same Event name.
 const WINDOW_SECONDS: i64 = 600;
 
 /// The Event of a change, reported by `instance`.
@@ -55,7 +55,7 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
     }
 }
 
-/// What `kubectl describe` looks for: a Service by its uid, a Node by its uid or, as kubelets have it, its name.
+/// `kubectl describe` finds Events by uid. For a Node it also accepts the name as the uid, as the kubelet writes it.
 fn regarding(subject: &Subject) -> ObjectReference {
     let (kind, namespace, name, uid) = match subject {
         Subject::Node(name) => ("Node", None, name, name),
@@ -76,7 +76,7 @@ fn regarding(subject: &Subject) -> ObjectReference {
     }
 }
 
-/// The address type stands first, so that no cut takes it away.
+/// The address type comes first, so that truncation keeps it.
 fn note(transition: &Transition) -> String {
     let sentence = &transition.sentence;
     let note = match &transition.subject {
@@ -107,7 +107,7 @@ fn name(transition: &Transition) -> String {
         .div_euclid(WINDOW_SECONDS)
         .to_string();
     let state = format!("{:?}", transition.state);
-    // None of these holds the separator: names and uids are from the API server, which lets no NUL pass.
+    // No part contains the separator: the API server rejects NUL in names and uids.
     let text = [kind, uid, address_type, &state, &window].join("\0");
     // Replicas of different builds need the same hash.
     let hash = certs::hash(text.as_bytes());
@@ -201,7 +201,7 @@ mod tests {
         );
     }
 
-    /// A name of labels, as long as names may be.
+    /// A DNS subdomain of up to 253 bytes.
     fn an_object_name() -> impl Strategy<Value = String> {
         let label = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?";
         let labels = prop::collection::vec(label, 1..=4);

@@ -1,4 +1,4 @@
-//! Over random histories: who is trusted by what, and what becomes of anything that may stand in the Secret.
+//! Tests that rotation never breaks trust, and that the plan repairs any Secret.
 
 use std::collections::VecDeque;
 use std::sync::LazyLock;
@@ -34,7 +34,7 @@ fn rules((lifetime, ca_lifetime): (u64, u64)) -> CertificateRules {
     .unwrap()
 }
 
-/// Seconds that a certificate and a CA last.
+/// Lifetimes of a certificate and of its CA, in seconds.
 fn lifetimes() -> impl Strategy<Value = (u64, u64)> {
     const DAY: u64 = 24 * 3600;
     select(vec![
@@ -79,7 +79,7 @@ fn done(
     (due, after.in_place_in(data))
 }
 
-/// The same again and again until nothing is due: a next CA that waited for long is followed at once.
+/// Reconciles until nothing is due. That takes two steps if the promoted CA is itself due for rotation.
 fn settled(data: &Data, rules: &CertificateRules, now: OffsetDateTime) -> Data {
     let mut data = done(data, rules, &alone(now)).1;
     let (due, after) = done(&data, rules, &alone(now));
@@ -103,7 +103,7 @@ fn trusts(
     trust::check_by(server.serving.chain(), &cas, NAME, now)
 }
 
-/// All that must hold of a Secret in order.
+/// Asserts the invariants of a healthy Secret.
 fn assert_good(data: &Data, rules: &CertificateRules, now: OffsetDateTime) {
     let contents = Contents::read(data);
     let (ca, server) = (contents.signing.unwrap(), contents.server.unwrap());
@@ -185,7 +185,7 @@ impl History {
         }
     }
 
-    /// Whatever of late was handed out is trusted by whatever of late was.
+    /// Asserts that every recent bundle trusts every recent certificate.
     fn assert_trusted(&mut self) {
         let since = self.now - self.rules.overlap();
         let is_late = |until: &Option<OffsetDateTime>| until.is_none_or(|until| until > since);
@@ -218,7 +218,7 @@ fn hand_out<T>(
     handed_out.push_back((next, None));
 }
 
-/// A quarter of them unless `CASES` says otherwise.
+/// A quarter of the usual number. The environment variable `CASES` overrides it.
 const CASES: u32 = 64;
 
 #[test]
@@ -305,7 +305,7 @@ fn from_anything_that_may_stand_in_the_secret_it_comes_to_a_good_state() {
     });
 }
 
-/// What may happen to one key of a Secret.
+/// Damage to one entry of the Secret.
 #[derive(Debug, Clone)]
 enum Spoil {
     Remove,
@@ -359,7 +359,7 @@ impl Spoil {
     }
 }
 
-// === One thing at a time ===
+// === Single cases ===
 
 /// A Secret as it was first made, and the same with its rules.
 fn first() -> (CertificateRules, Data) {

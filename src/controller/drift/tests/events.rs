@@ -8,7 +8,7 @@ const DISABLED: &str = "TopologyAwareHintsDisabled";
 #[tokio::test]
 async fn what_a_replica_finds_at_its_start_is_known_and_what_changes_then_has_an_event() {
     let server = ApiServer::new();
-    // One that is stripped as it should be, one with hints, one that is not opted in yet.
+    // `few` is correctly stripped, `web` has hints, `late` is not opted in yet.
     let opted_in = ["few", "web"].map(|name| service(name, true));
     let mut replica = Replica::start(
         cluster(
