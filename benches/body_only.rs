@@ -1,6 +1,6 @@
-//! A webhook that only reads the body: how fast zonewise could answer if deciding cost nothing.
+//! A webhook that only reads the body: an upper bound for zonewise's throughput.
 //!
-//! axum behind axum-server and rustls, with nothing of zonewise in it. benches/run.sh starts it.
+//! It uses axum, axum-server and rustls, and no zonewise code. benches/run.sh starts it.
 
 use std::error::Error;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ const ANSWER: &str = r#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionRev
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let Ok([address, certificate, key]) = <[String; 3]>::try_from(arguments) else {
-        // As it is run by `cargo bench`: there is nothing to time in here.
+        // `cargo bench` runs this without an address; there is nothing to time.
         println!("body_only ADDRESS CERTIFICATE KEY serves; benches/run.sh measures it");
         return Ok(());
     };

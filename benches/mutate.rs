@@ -1,7 +1,7 @@
-//! Times one call of `mutate`: from the bytes of a review, as an API server writes it, to the bytes of its answer.
+//! Times one call of `mutate`, from request bytes to response bytes.
 //!
-//! - `bare`: neither the slice nor what is stored has hints, so each endpoint gets one.
-//! - `idle`: a sync that changes nothing: what is stored has the hints, and the trigger time is put back too.
+//! - `bare`: neither the new nor the stored slice has hints, so each endpoint gets one.
+//! - `idle`: a no-op sync. The patch restores the stored hints and the trigger time.
 
 use std::fmt::Write as _;
 use std::hint::black_box;

@@ -1,13 +1,12 @@
 //! Times the planner on the endpoints that `peers addhints` (benches/peers) gives to Kubernetes' topology cache.
 //!
-//! - `auto`: heuristic Auto alone, from the zones of endpoints to the zones of hints.
-//! - `overlap`: heuristic Overlap alone, by zones and endpoints, in zones that have more or fewer endpoints than they need:
-//!   `fresh` without hints, and `kept` where one endpoint in eight is new, beside `auto` for the same endpoints, which
-//!   refuses where they are too few for it.
-//! - `decide`: what one request asks: a snapshot of the store, and the hints of one slice among its siblings.
-//! - `decide_whole`: the same with all endpoints in one slice, which gives what one call of `AddHints` gives.
-//! - `evaluate_all`: the evaluation of 10,000 Services of 10 endpoints on 5,000 nodes, as after a change of capacity.
-//! - `evaluate_large`: the evaluation of one Service of many endpoints in slices of 100, which takes time with their square.
+//! - `auto`: only the heuristic Auto, from endpoint zones to hints.
+//! - `overlap`: only the heuristic Overlap, on unevenly spread endpoints. `fresh` starts without hints; in `kept`, one
+//!   endpoint in eight is new. `auto` runs on the same endpoints, and gives up if they are too few.
+//! - `decide`: the work of one request: take a snapshot, and plan one slice among its siblings.
+//! - `decide_one_slice`: the same with all endpoints in one slice, comparable to one call of `AddHints`.
+//! - `evaluate_all`: evaluates 10,000 Services of 10 endpoints on 5,000 nodes, as after a capacity change.
+//! - `evaluate_large`: evaluates one large Service in slices of 100. The time is quadratic in the endpoints.
 
 use std::collections::HashSet;
 use std::hint::black_box;
@@ -33,10 +32,10 @@ use zonewise_core::settings::Settings;
 
 const SIZES: [usize; 3] = [12, 100, 1000];
 
-/// Zones and endpoints: those that its bounds are given for, a small Service, and a large one.
+/// (zones, endpoints): the sizes of Overlap's time bounds, plus a small and a large Service.
 const OVERLAP_SIZES: [(u64, usize); 5] = [(3, 5), (3, 11), (3, 18), (8, 48), (3, 1000)];
 
-/// Zones of endpoints in a row, some with twice as many as others.
+/// A repeating pattern of endpoint zones. Some zones occur twice as often as others.
 const UNEVEN: [u16; 11] = [0, 1, 2, 3, 4, 5, 6, 7, 0, 1, 3];
 
 /// How many endpoints the EndpointSlice controller puts in one slice unless it is told otherwise.
@@ -47,7 +46,7 @@ const ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
 /// Millicores of each zone, as in peers/cluster.yaml.
 const WEIGHTS: [u64; 3] = [8000, 4000, 4000];
 
-/// The zones of each ten endpoints in a row, as in the peer.
+/// A repeating pattern of endpoint zones, as in peers/endpoints.go.
 const PLACEMENT: [u16; 10] = [1, 2, 1, 0, 1, 2, 1, 0, 1, 2];
 
 /// The Service of peers/cluster.yaml.
@@ -129,7 +128,7 @@ fn bare(origin: Origin) -> overlap::OverlapEndpoint {
     }
 }
 
-/// The same endpoints with the hints that they are given, but every eighth.
+/// The endpoints with their planned hints; every eighth stays without hints.
 fn mostly_hinted(
     weights: &[u64],
     endpoints: &[overlap::OverlapEndpoint],
@@ -284,7 +283,7 @@ impl Scene {
         )
     }
 
-    /// The zone that each endpoint is hinted for; as many in proportion to CPU as there can be.
+    /// The hinted zone of each endpoint. Asserts that the counts are proportional to CPU.
     fn decide_all(&self) -> Vec<usize> {
         let hints: Vec<usize> = self
             .slices

@@ -48,8 +48,8 @@ func runAddHints(ctx context.Context, args []string, out io.Writer) error {
 	return nil
 }
 
-// benchmarkAddHints times AddHints alone. Nothing is put back between operations, because AddHints reads no hints of
-// slices that are to be updated: it gives each ready endpoint a new one, so that each operation does the same work.
+// benchmarkAddHints times only AddHints. It needs no reset between iterations: AddHints ignores and overwrites the
+// hints of the slices in ToUpdate.
 func benchmarkAddHints(b *testing.B, endpoints int) {
 	cache, info := benchmarkInput(endpoints)
 	logger := logr.Discard()

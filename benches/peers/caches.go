@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 )
 
-// runCaches holds what zonewise watches in the caches of a manager, and prints `ready` once they have synced.
+// runCaches caches Nodes, Services and EndpointSlices in a manager, and prints `ready` once they have synced.
 func runCaches(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("caches", flag.ContinueOnError)
 	kubeconfig := flags.String("kubeconfig", "", "kubeconfig `file` of the cluster")

@@ -19,12 +19,12 @@ const (
 	nodesPerZone = 2
 )
 
-// placement says which zone each of ten endpoints in a row is in: 2 in the first zone, 5 in the second, 3 in the third.
-// Half of the CPU is in the first zone, so that hints have to differ from where endpoints are.
+// placement is a repeating pattern of endpoint zones: 2 in the first zone, 5 in the second, 3 in the third. The first
+// zone has half of the CPU, so some endpoints must serve another zone.
 var placement = [...]int{1, 2, 1, 0, 1, 2, 1, 0, 1, 2}
 
-// newEndpoints returns ready endpoints as the EndpointSlice controller makes them of Pods, unevenly spread over zones
-// (see placement). With more than three zones, each ten endpoints are in the next three zones.
+// newEndpoints returns realistic ready endpoints, spread over zones by placement. With more than three zones, each
+// group of ten endpoints uses the next three zones.
 func newEndpoints(count int, zones []string) []discoveryv1.Endpoint {
 	endpoints := make([]discoveryv1.Endpoint, count)
 	inZone := make([]int, len(zones))
@@ -53,7 +53,7 @@ func conditions(ready bool) discoveryv1.EndpointConditions {
 	return discoveryv1.EndpointConditions{Ready: ptr.To(ready), Serving: ptr.To(ready), Terminating: ptr.To(false)}
 }
 
-// uid returns the same UID for the same seed: what is written can be written again.
+// uid derives a UID from a seed, so that the output is reproducible.
 func uid(seed string) types.UID {
 	sum := sha256.Sum256([]byte(seed))
 	sum[6] = sum[6]&0x0f | 0x40 // version 4
@@ -61,7 +61,7 @@ func uid(seed string) types.UID {
 	return types.UID(fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16]))
 }
 
-// suffix returns text such as Kubernetes appends to generated names.
+// suffix derives a generateName-style suffix from a seed.
 func suffix(seed string, length int) string {
 	const alphabet = "bcdfghjklmnpqrstvwxz2456789"
 	var text strings.Builder

@@ -33,12 +33,10 @@ const (
 
 var filledZones = []string{"europe-west1-b", "europe-west1-c", "europe-west1-d"}
 
-// runFill makes Nodes, Services and their EndpointSlices as a grown cluster has them, each by the writer that makes it
-// there, so that the API server gives it the managedFields it has there. Zones are equally large and every endpoint is
-// hinted for its own, so that hints are as they should be.
+// runFill creates the Nodes, Services and EndpointSlices of a large cluster. It uses the real field managers, so that
+// managedFields are realistic. Zones have equal capacity and each endpoint serves its own zone, so no slice drifts.
 //
-// The Services select Pods that do not exist: the EndpointSlice controller must not run, nor the node controller, which
-// waits for kubelets.
+// There are no Pods and no kubelets, so the EndpointSlice controller and the node controller must not run.
 func runFill(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("fill", flag.ContinueOnError)
 	kubeconfig := flags.String("kubeconfig", "", "kubeconfig `file` of the cluster")
@@ -140,7 +138,7 @@ func filledNodeName(number int) string {
 	return fmt.Sprintf("gke-production-workers-%s-%s", suffix(filledZone(number), 8), suffix(fmt.Sprint("node ", number), 6))
 }
 
-// podAddress is an address in the Pods' range of a node, 10.128.0.0/24 for the first.
+// podAddress returns an address in a node's Pod CIDR. The first node has 10.128.0.0/24.
 func podAddress(node, number int) string {
 	return fmt.Sprintf("10.%d.%d.%d", 128+node/256, node%256, number)
 }
@@ -275,7 +273,7 @@ func filledService(number int) *corev1.Service {
 	}
 }
 
-// filledSlice is what the EndpointSlice controller makes for a Service.
+// filledSlice returns the slice that the EndpointSlice controller would create.
 func filledSlice(service *corev1.Service, endpoints []discoveryv1.Endpoint, now metav1.Time) *discoveryv1.EndpointSlice {
 	labels := map[string]string{
 		discoveryv1.LabelServiceName: service.Name,
@@ -306,7 +304,7 @@ func filledSlice(service *corev1.Service, endpoints []discoveryv1.Endpoint, now 
 func (f *filler) filledEndpoints(service *corev1.Service, number int) []discoveryv1.Endpoint {
 	endpoints := make([]discoveryv1.Endpoint, endpointsOfService)
 	replicaSet := service.Name + "-" + suffix("ReplicaSet of "+service.Name, 10)
-	// Whole rounds of the zones alone, so that ten Pods in a row are in each three or four times.
+	// Use equally many nodes per zone, so that each zone gets three or four of a Service's ten Pods.
 	inUse := f.nodes - f.nodes%len(filledZones)
 	for i := range endpoints {
 		place := number*endpointsOfService + i

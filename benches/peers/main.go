@@ -1,8 +1,7 @@
-// Command peers is what zonewise is measured against: the topology hints that Kubernetes itself computes
-// (k8s.io/endpointslice/topologycache), behind an admission webhook as most Go projects write one (controller-runtime).
+// Command peers is the baseline of zonewise's benchmarks: Kubernetes' own hints (k8s.io/endpointslice/topologycache)
+// behind a typical controller-runtime webhook.
 //
-// It also writes the request that both are measured with, times Kubernetes' planning alone, and fills a cluster to hold
-// it in controller-runtime's caches.
+// It also writes the benchmark request, times Kubernetes' planner, and fills and caches a large cluster.
 package main
 
 import (
@@ -72,7 +71,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	return command(ctx, args[1:], out)
 }
 
-// parse reads the flags of a command, each of which must be given unless it has a default, and no other arguments.
+// parse reads a command's flags. Flags without a default are required; positional arguments are refused.
 func parse(flags *flag.FlagSet, args []string) error {
 	if err := flags.Parse(args); err != nil {
 		return err

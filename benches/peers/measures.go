@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// What a replayed trace is judged by, by the definitions of zonewise simulate (docs/simulate.md).
+// The results of a replay, defined as in zonewise simulate (docs/simulate.md).
 type (
 	outcome struct {
 		Traces     int                `json:"traces"`
@@ -88,21 +88,21 @@ func count(is bool) int {
 	return 0
 }
 
-// state is what is stored once the controller has reacted to an event, and what kube-proxy makes of it.
+// state holds the stored hints after the controller has handled an event, and the resulting traffic.
 type state struct {
 	// hints of each pod, by its name.
 	hints map[string][]string
 	// hinted says whether every endpoint has a hint, so that kube-proxy follows them.
 	hinted    bool
 	violation bool
-	// hasTraffic says whether there are clients and endpoints; without, the next two are 0.
+	// hasTraffic is false if there are no clients or no endpoints. The next two fields are then 0.
 	hasTraffic    bool
 	worstOverload float64
 	inZoneShare   float64
 }
 
-// changesSince returns how many pods that are there before and now have other hints than before, and how many of them had
-// some and have some.
+// changesSince counts the surviving pods whose hints changed. A change is also a move if the pod has hints both before
+// and after.
 func (s *state) changesSince(before *state) (changes, moves int) {
 	for pod, hints := range s.hints {
 		if old, stays := before.hints[pod]; stays && !slices.Equal(old, hints) {
@@ -140,7 +140,7 @@ func (r *replay) observe() *state {
 	return s
 }
 
-// milliCPUByZone is where clients are, and how many: the CPU of the ready nodes.
+// milliCPUByZone sums the CPU of ready nodes, which is assumed to be proportional to a zone's traffic.
 func (r *replay) milliCPUByZone() map[string]int64 {
 	zones := map[string]int64{}
 	for _, node := range r.nodes {

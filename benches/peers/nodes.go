@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// readNodes returns the Nodes of a file that holds YAML documents, a List, or JSON. Other kinds are passed over.
+// readNodes returns the Nodes of a file that holds YAML documents, a List, or JSON. Other kinds are skipped.
 func readNodes(path string) ([]*corev1.Node, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -212,7 +212,7 @@ func readyEndpoints(slice *discoveryv1.EndpointSlice) int {
 	return ready
 }
 
-// hintsByZone counts the hints of a slice, each of whose endpoints must have one.
+// hintsByZone counts the hints of a slice. Every endpoint must have exactly one.
 func hintsByZone(t *testing.T, slice *discoveryv1.EndpointSlice) map[string]int {
 	t.Helper()
 	count := map[string]int{}

@@ -32,7 +32,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// traceVersion is the version of traces that this reads; docs/simulate.md describes them.
+// traceVersion is the supported version of the trace format (docs/simulate.md).
 const traceVersion = 1
 
 // longestLine is the longest line of a trace, in bytes, that is read.
@@ -88,7 +88,7 @@ func runReplay(ctx context.Context, args []string, out io.Writer) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
-	// What the reconciler logs of each event is of no use here.
+	// The reconciler would log every event.
 	klog.SetLogger(logr.Discard())
 	played := outcome{Heuristics: []heuristicOutcome{{Heuristic: "Kubernetes", measures: newMeasures()}}}
 	for _, file := range strings.Split(*files, ",") {
@@ -184,7 +184,7 @@ func newReplay(sliceSize int) *replay {
 	return r
 }
 
-// write is the API server: it stores what the reconciler writes.
+// write fakes the API server: it stores the reconciler's writes.
 func (r *replay) write(action clienttesting.Action) (bool, runtime.Object, error) {
 	r.writes++
 	switch action := action.(type) {
@@ -206,7 +206,7 @@ func (r *replay) write(action clienttesting.Action) (bool, runtime.Object, error
 	return true, nil, fmt.Errorf("the reconciler is not expected to %s", action.GetVerb())
 }
 
-// step lets an event happen, has the controller react as its queues would, and measures what is stored then.
+// step applies an event, reconciles if the real controller would, and measures the stored hints.
 func (r *replay) step(line *traceLine, measures *measures) error {
 	kind, distribution, err := r.apply(line)
 	if err != nil {
@@ -234,7 +234,7 @@ func (r *replay) step(line *traceLine, measures *measures) error {
 	return nil
 }
 
-// checkNodes is the controller's checkNodeTopologyDistribution. It returns whether the Service is to be synced.
+// checkNodes mirrors the controller's checkNodeTopologyDistribution. It returns whether the Service needs a sync.
 func (r *replay) checkNodes() bool {
 	var nodes []*corev1.Node
 	for _, node := range r.nodes {
@@ -256,7 +256,7 @@ func (r *replay) reconcile() error {
 	return r.reconciler.Reconcile(logr.Discard(), r.service, pods, stored, time.Time{})
 }
 
-// podsChanged says whether the slices hold other pods than there are.
+// podsChanged reports whether the pods in the slices differ from the current pods.
 func (r *replay) podsChanged() bool {
 	held := 0
 	for _, slice := range r.slices {
@@ -270,9 +270,9 @@ func (r *replay) podsChanged() bool {
 	return held != len(r.pods)
 }
 
-// apply changes nodes and pods. It returns the event's word, and whether the controller looks at the nodes anew: it does
-// for a node that comes, goes, or changes readiness or zone, and not for one whose CPU changes (updateNode of
-// k8s.io/kubernetes/pkg/controller/endpointslice).
+// apply changes nodes and pods. It returns the event's kind, and whether the controller rechecks the nodes. The
+// controller does so if a node is added or removed, or changes readiness or zone. It ignores a change of CPU
+// (updateNode in k8s.io/kubernetes/pkg/controller/endpointslice).
 func (r *replay) apply(line *traceLine) (kind string, distribution bool, err error) {
 	switch {
 	case line.Start != nil:

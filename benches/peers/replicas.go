@@ -21,7 +21,7 @@ const (
 	fewestZones, mostZones = 2, 4
 )
 
-// replicas is one line of output: the zone that each endpoint is hinted for, or nothing where there are no hints.
+// replicas is one line of output: the hinted zone of each endpoint, or null without hints.
 // Endpoint i is in zone i % Zones.
 type replicas struct {
 	Zones          int   `json:"zones"`
@@ -73,7 +73,7 @@ func hintReplicas(zones, pods int) replicas {
 	return replicas{zones, pods, hintedZones(auto[0], names), hintedZones(sameZone[0], names)}
 }
 
-// hintedZones returns the number of the zone that each endpoint is hinted for, or nothing where one has no hint.
+// hintedZones returns the index of each endpoint's hinted zone, or nil if an endpoint has no hint.
 func hintedZones(slice *discoveryv1.EndpointSlice, names []string) []int {
 	var zones []int
 	for _, endpoint := range slice.Endpoints {

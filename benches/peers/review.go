@@ -71,8 +71,8 @@ func encode(review *admissionv1.AdmissionReview) ([]byte, error) {
 	return runtime.Encode(codecs.EncoderForVersion(info.Serializer, admissionv1.SchemeGroupVersion), review)
 }
 
-// newReview returns the review of the write in which the EndpointSlice controller finds that the slice's last Pod has
-// become ready. No endpoint has hints yet, before or after, as when a Service has just been opted in.
+// newReview returns the review of an update in which the slice's last Pod becomes ready. Neither version has hints, as
+// if the Service had just opted in.
 func newReview(endpoints int, zones []string) *admissionv1.AdmissionReview {
 	slice := newSlice(endpoints, zones, thisWrite)
 	old := newSlice(endpoints, zones, lastWrite)
@@ -101,7 +101,7 @@ func newReview(endpoints int, zones []string) *admissionv1.AdmissionReview {
 	}
 }
 
-// newSlice returns the Service's slice as it is written at a time.
+// newSlice returns the Service's slice with the timestamps of the given write.
 func newSlice(endpoints int, zones []string, written time.Time) *discoveryv1.EndpointSlice {
 	owner := metav1.OwnerReference{
 		APIVersion: "v1", Kind: "Service", Name: serviceName, UID: serviceUID,
@@ -138,7 +138,7 @@ func newSlice(endpoints int, zones []string, written time.Time) *discoveryv1.End
 	}
 }
 
-// managedFields says that the EndpointSlice controller owns everything; the list of endpoints is owned as a whole.
+// managedFields makes the EndpointSlice controller own all fields. The list of endpoints is atomic.
 func managedFields(written time.Time) metav1.ManagedFieldsEntry {
 	const fields = `{"f:addressType":{},"f:endpoints":{},"f:metadata":{` +
 		`"f:annotations":{".":{},"f:endpoints.kubernetes.io/last-change-trigger-time":{}},"f:generateName":{},` +
@@ -154,7 +154,7 @@ func managedFields(written time.Time) metav1.ManagedFieldsEntry {
 	}
 }
 
-// controllerUser is who writes slices in a cluster whose controllers have a service account each.
+// controllerUser is the EndpointSlice controller's identity with --use-service-account-credentials.
 func controllerUser() authenticationv1.UserInfo {
 	return authenticationv1.UserInfo{
 		Username: "system:serviceaccount:kube-system:endpointslice-controller",

@@ -70,7 +70,7 @@ func newServer(bind string, certificate *certwatcher.CertWatcher) (webhook.Serve
 		Port: int(port),
 		TLSOpts: []func(*tls.Config){func(config *tls.Config) {
 			config.GetCertificate = certificate.GetCertificate
-			// An API server speaks HTTP/1.1 to a webhook behind a Service, and Kubebuilder's projects offer no other by default.
+			// API servers use HTTP/1.1 for a webhook behind a Service, and Kubebuilder disables HTTP/2 by default.
 			config.NextProtos = []string{"http/1.1"}
 		}},
 	}), nil

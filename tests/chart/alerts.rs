@@ -1,4 +1,4 @@
-//! Alerts: valid by promtool, tried on made-up series, and each with a page that says what to do.
+//! Alerts pass promtool's checks and unit tests, and each has a runbook.
 
 use std::collections::BTreeSet;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! The arguments of the rendered container, given to the real program.
+//! Runs the real program with the arguments of the rendered container.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
@@ -14,7 +14,7 @@ use super::switches::switches;
 use super::tools::root;
 use super::values::{at, certificates, ways};
 
-/// Files that a pod would have, and a kubeconfig of a cluster that is not there.
+/// The files of a pod, and a kubeconfig for an unreachable cluster.
 struct Pod {
     files: TempDir,
 }
@@ -34,7 +34,7 @@ impl Pod {
         Self { files }
     }
 
-    /// An argument as it is outside of a pod.
+    /// Rewrites an argument so that it works outside a pod.
     fn outside(&self, argument: &str) -> String {
         let at = |name: &str| self.files.path().join(name).display().to_string();
         match argument.split_once('=') {
@@ -134,7 +134,7 @@ fn a_flag_that_there_is_not_is_noticed() {
     assert!(line.contains("error: unexpected argument '--"), "{line}");
 }
 
-/// Values at the edges of what the chart takes, each with the rest of the values that it needs.
+/// Boundary values that the chart accepts, with the other values that they require.
 fn edges() -> Vec<Value> {
     let lifetimes = |lifetime: &str, ca_lifetime: &str| {
         at(

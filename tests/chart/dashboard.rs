@@ -1,4 +1,4 @@
-//! The dashboard: queries that Prometheus understands, over metrics that there are.
+//! The dashboard's queries are valid and use documented metrics.
 
 use std::collections::BTreeSet;
 

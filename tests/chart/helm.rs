@@ -1,4 +1,4 @@
-//! The real helm.
+//! Runs the real helm.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::tools::{chart, tool};
 
-/// A helm with nobody's settings.
+/// A helm binary with an empty home, isolated from the user's settings.
 pub struct Helm {
     program: PathBuf,
     home: TempDir,
@@ -37,7 +37,7 @@ impl Release {
         }
     }
 
-    /// As the documents install it.
+    /// The name and namespace that the docs use.
     pub fn usual() -> Self {
         Self::new("zonewise", "zonewise")
     }
@@ -76,7 +76,7 @@ impl Helm {
         command
     }
 
-    /// Its output, or its complaint.
+    /// Returns helm's output, or its error message.
     pub fn run(&self, arguments: &[&str]) -> Result<String, String> {
         said(&self.command(arguments).output().expect("helm runs"))
     }
@@ -106,7 +106,7 @@ impl Helm {
         shared.get_or_init(run).clone()
     }
 
-    /// The same with a file of values, in a run of its own.
+    /// Like `template`, with a values file and without the cache.
     pub fn template_file(&self, release: &Release, values: &Path) -> Result<String, String> {
         self.run(&[
             "template",
@@ -114,7 +114,7 @@ impl Helm {
             &text(&release.chart),
             "--namespace",
             &release.namespace,
-            // Built from its module helm 3 takes the cluster to be of 1.20.
+            // If built with `go install`, helm 3 assumes Kubernetes 1.20.
             "--kube-version",
             "1.30.0",
             "--values",
@@ -141,7 +141,7 @@ impl Helm {
     }
 }
 
-/// What decides the output of `helm template` of the chart.
+/// The cache key for `helm template`.
 #[derive(PartialEq, Eq, Hash)]
 struct Rendering {
     program: PathBuf,
@@ -188,7 +188,7 @@ impl Objects {
         Self(all)
     }
 
-    /// Those of a kind that are no hooks.
+    /// The objects of a kind, without hooks.
     pub fn all(&self, kind: &str) -> Vec<&Value> {
         let own = self.0.iter().filter(|object| !is_hook(object));
         own.filter(|object| object["kind"] == kind).collect()
@@ -199,7 +199,7 @@ impl Objects {
         self.0.iter().filter(|object| is_hook(object)).collect()
     }
 
-    /// The only one of a kind that is no hook.
+    /// The only object of a kind, ignoring hooks.
     pub fn the(&self, kind: &str) -> &Value {
         let all = self.all(kind);
         assert_eq!(all.len(), 1, "objects of kind {kind}");

@@ -1,4 +1,4 @@
-//! The Helm chart in `charts/zonewise`, rendered by helm. The cluster program gives it to a real API server.
+//! The Helm chart in `charts/zonewise`, rendered by helm. The cluster tests install it on a real API server.
 //!
 //! Needs helm 4 (`make chart-tools`). Tests that need helm 3, promtool or helm-docs are ignored; `make ci` runs them.
 #![allow(clippy::too_many_lines, reason = "a scene reads best in one piece")]

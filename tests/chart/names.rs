@@ -42,7 +42,7 @@ fn certificates_are_for_the_name_that_the_api_server_calls() {
     }
 }
 
-/// A label of DNS that begins with a letter.
+/// A DNS label that begins with a letter.
 fn is_a_service_name(name: &str) -> bool {
     let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     name.len() <= 63

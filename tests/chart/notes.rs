@@ -1,4 +1,4 @@
-//! What `helm install` says at the end, and what the helm test is told.
+//! NOTES.txt and the arguments of the helm test.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use super::render::test_pod;
 use super::tools::{chart, copy, text_of};
 use super::values::merged;
 
-/// NOTES, which helm shows of an installation alone: so a copy of the chart has them in an object.
+/// Renders NOTES.txt. `helm template` omits it, so a copy of the chart wraps it in an object.
 fn notes(helm: &Helm, values: &Value) -> String {
     let folder = TempDir::new().expect("a temporary folder can be made");
     copy(&chart(), folder.path());
@@ -39,7 +39,7 @@ fn notes(helm: &Helm, values: &Value) -> String {
     text.expect("there are NOTES").to_owned()
 }
 
-/// The flags that a command has, by its help.
+/// The flags in a subcommand's `--help`.
 fn flags_of(command: &str) -> BTreeSet<String> {
     let output = zonewise().args([command, "--help"]).output();
     let help = String::from_utf8(output.expect("zonewise runs").stdout).expect("help is text");

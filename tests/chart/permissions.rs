@@ -1,4 +1,4 @@
-//! RBAC: what the documents say, and no more than what is on.
+//! RBAC matches the docs and covers only enabled features.
 
 use std::collections::BTreeSet;
 
@@ -130,7 +130,7 @@ fn what_is_off_takes_its_permissions_with_it() {
         "/secrets/zonewise-certificates: update",
     ];
 
-    // A Namespace may say Active all the same.
+    // A Namespace can override Observe with Active.
     assert_eq!(without(json!({"mode": "Observe"})), set(&[]));
     assert_eq!(without(json!({"mode": "Off"})), all);
     assert_eq!(

@@ -1,4 +1,4 @@
-//! Values that are refused, and in which words.
+//! Refused values and their error messages.
 
 use std::collections::BTreeSet;
 

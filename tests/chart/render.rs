@@ -1,4 +1,4 @@
-//! The rendered objects: deterministic, the same with both helms, and as the modes promise.
+//! Rendering is deterministic, equal with helm 3 and 4, and correct for each mode.
 
 use serde_json::{Value, json};
 
@@ -199,7 +199,7 @@ fn whole_numbers_stay_whole_from_a_million_on(helm: &Helm) {
 
 #[test]
 fn off_has_no_webhook_configuration_no_pod_and_no_permission() {
-    // Unquoted, Off is false in YAML; --set gives the word.
+    // Unquoted, Off is false in YAML; --set passes a string.
     for mode in [json!(false), json!("Off")] {
         let objects = rendered(&json!({"mode": mode}));
         assert!(objects.all("MutatingWebhookConfiguration").is_empty());

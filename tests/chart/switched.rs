@@ -1,4 +1,4 @@
-//! Every value of the chart, switched to another than its default.
+//! Overriding any value changes the rendered objects.
 
 use std::collections::BTreeSet;
 

@@ -1,10 +1,10 @@
-//! Each value of the chart, and another than its default.
+//! A non-default setting for each value of the chart.
 
 use serde_json::{Value, json};
 
 use super::values::{CA, at, certificates, everything, merged};
 
-/// A value other than the default, and what must be set for it to matter.
+/// A non-default value, and the other values that it needs to take effect.
 pub struct Switch {
     pub path: &'static str,
     pub value: Value,
@@ -12,7 +12,7 @@ pub struct Switch {
 }
 
 impl Switch {
-    /// The values without it and with it.
+    /// The values before and after the override.
     pub fn values(&self) -> [Value; 2] {
         let without = self.with.clone();
         let with = merged(&without, &at(self.path, self.value.clone()));
@@ -42,7 +42,7 @@ fn given(mut switch: Switch, with: &Value) -> Switch {
     switch
 }
 
-/// One for each value.
+/// One override for each value.
 pub fn switches() -> Vec<Switch> {
     let groups = [
         names(),
@@ -176,7 +176,7 @@ fn webhook() -> Vec<Switch> {
     let expression = json!({"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["kube-system"]}]});
     vec![
         switch("webhook.timeoutSeconds", json!(2)),
-        // The only value that is taken.
+        // The only accepted value.
         switch("webhook.failurePolicy", json!("Ignore")),
         switch("webhook.reinvocationPolicy", json!("IfNeeded")),
         switch("webhook.namespaceSelector", expression),

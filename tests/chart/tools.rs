@@ -13,7 +13,7 @@ pub fn chart() -> PathBuf {
     root().join("charts/zonewise")
 }
 
-/// A file of the project, read.
+/// Reads a file relative to the project's root.
 pub fn text_of(path: &str) -> String {
     let path = root().join(path);
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
@@ -32,7 +32,7 @@ pub fn copy(from: &Path, to: &Path) {
 /// The file that `variable` names, or else the newest `.cache/FOLDER/VERSION…/NAME`.
 ///
 /// # Panics
-/// Where that file does not exist.
+/// If that file does not exist.
 pub fn tool(variable: &str, folder: &str, version: &str, name: &str) -> PathBuf {
     let set = std::env::var_os(variable).filter(|path| !path.is_empty());
     if let Some(path) = set.map(PathBuf::from) {

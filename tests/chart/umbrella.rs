@@ -1,4 +1,4 @@
-//! The chart as a part of another.
+//! The chart as a dependency of an umbrella chart.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! What is rendered where people's writes are judged.
+//! The ValidatingWebhookConfiguration.
 
 use serde_json::{Value, json};
 
@@ -7,7 +7,7 @@ use super::values::{CA, base64, certificates, merged};
 
 const KIND: &str = "ValidatingWebhookConfiguration";
 
-/// The places of its webhooks.
+/// Indexes into `webhooks`.
 const SERVICES: usize = 0;
 const NAMESPACES: usize = 1;
 const SLICES: usize = 2;
@@ -22,7 +22,7 @@ fn rendered(mode: &str, values: &Value) -> Objects {
     Helm::four().objects(&Release::usual(), &merged(&validation, values))
 }
 
-/// The rule of the ClusterRole about the configuration.
+/// The ClusterRole's rule for the validating configuration.
 fn rule(objects: &Objects) -> Option<Value> {
     let rules = objects.the("ClusterRole")["rules"].as_array();
     let mut rules = rules.into_iter().flatten();

@@ -1,17 +1,17 @@
-//! Values, put together.
+//! Builds chart values for tests.
 
 use serde_json::{Value, json};
 
 use super::helm::Release;
 use super::tools::text_of;
 
-/// `{"a": {"b": value}}` of `a.b`.
+/// Expands the path `a.b` to `{"a": {"b": value}}`.
 pub fn at(path: &str, value: Value) -> Value {
     path.rsplit('.')
         .fold(value, |inner, key| json!({ key: inner }))
 }
 
-/// Maps merged; what stands in `over` wins.
+/// Merges maps recursively; `over` wins.
 pub fn merged(base: &Value, over: &Value) -> Value {
     let (Value::Object(base), Value::Object(over)) = (base, over) else {
         return over.clone();
@@ -68,7 +68,7 @@ fn collect(path: &str, value: &Value, paths: &mut Vec<String>) {
     }
 }
 
-/// Everything that is off unless asked for.
+/// Enables all optional objects.
 pub fn everything() -> Value {
     json!({
         "networkPolicy": {"enabled": true},
@@ -78,7 +78,7 @@ pub fn everything() -> Value {
     })
 }
 
-/// A certificate and where it comes from.
+/// The minimal values for a certificate mode.
 pub fn certificates(mode: &str) -> Value {
     match mode {
         "provided" => {
@@ -88,7 +88,7 @@ pub fn certificates(mode: &str) -> Value {
     }
 }
 
-/// Stands for a CA: the API server looks no deeper than PEM.
+/// A placeholder CA: the API server only checks the PEM framing.
 pub const CA: &str = "-----BEGIN CERTIFICATE-----\nMIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEA\n-----END CERTIFICATE-----\n";
 
 /// Every way in which certificates, mode and controller go together, with everything else on. Who makes certificates of
@@ -118,14 +118,14 @@ pub fn base64(text: &str) -> String {
     ::base64::engine::general_purpose::STANDARD.encode(text)
 }
 
-/// Releases and namespaces that Helm and Kubernetes allow, and values with names.
+/// Unusual but valid release names, namespaces and name overrides.
 pub fn unusual_names() -> Vec<(Release, Value)> {
     let long = "r".repeat(53);
     let namespace = "n".repeat(63);
     let mut names: Vec<(Release, Value)> = [
         ("a", "b"),
         ("1st", "0"),
-        // Numbers and a truth, if YAML is left to guess.
+        // Unquoted, YAML reads these as numbers, a boolean and null.
         ("123", "1e3"),
         ("true", "null"),
         ("my.release.v2", "my-namespace"),

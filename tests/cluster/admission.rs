@@ -1,5 +1,5 @@
-//! zonewise in the way of a real API server that the real controllers write slices to. Each scene has a namespace of its own
-//! and asserts on what the API server stored.
+//! zonewise as the webhook of a real API server, with slices from the real controllers. Each test has its own namespace
+//! and checks the stored objects.
 
 mod capacity;
 mod endpoints;
@@ -15,10 +15,10 @@ use futures::future::LocalBoxFuture;
 use crate::support::scene::Scene;
 use crate::support::world::{World, say};
 
-/// The CPUs of the zones while no scene has added a node.
+/// CPUs per zone before a test adds nodes.
 const EQUAL: [u32; 3] = [4, 4, 4];
 
-/// Nine pods, 4, 4 and 1 in the zones: of three equal zones each must get 3.
+/// Nine pods, split 4/4/1. With three equal zones, each zone must get 3.
 const UNEVEN_PODS: [(&str, usize); 3] = [("node-a", 4), ("node-b", 4), ("node-c", 1)];
 
 type Play = for<'a> fn(&'a Scene<'a>) -> LocalBoxFuture<'a, ()>;

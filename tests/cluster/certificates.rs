@@ -1,5 +1,5 @@
-//! Certificates that renew themselves: replicas of the binary with the permissions that the documentation states and no
-//! other. Each scene has a namespace, a service account and webhook configurations of its own.
+//! Self-managed certificates. Replicas run with only the documented permissions. Each test has its own namespace,
+//! service account and webhook configurations.
 
 mod beginning;
 mod bundles;

@@ -1,7 +1,7 @@
-//! The chart, installed by helm or rendered and sent in dry runs. These scenes share a control plane of their own, since the
+//! The chart, installed by helm or rendered and sent in dry runs. These tests share a control plane of their own, since the
 //! chart installs objects that belong to the whole cluster.
 //!
-//! Needs helm 4 (`make chart-tools`). Scenes that need helm 3 or CRDs are ignored; `make ci` runs them.
+//! Needs helm 4 (`make chart-tools`). Tests that need helm 3 or CRDs are ignored; `make ci` runs them.
 
 mod api_server;
 mod chosen;
@@ -32,7 +32,7 @@ use crate::support::plane::{Plane, Shared};
 use crate::support::wait::eventually;
 use tools::tool;
 
-/// The control plane of the chart's scenes.
+/// The control plane of the chart's tests.
 async fn plane() -> Arc<Plane> {
     static SHARED: Shared<Plane> = Shared::new();
     SHARED.get(Plane::start).await
@@ -71,7 +71,7 @@ async fn install_crds(client: &Client) {
     }
 }
 
-/// Creates a namespace with these labels unless it is there.
+/// Creates a namespace with these labels unless it exists.
 pub async fn create_namespace(client: &Client, name: &str, labels: Value) {
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}});
     let api: Api<Namespace> = Api::all(client.clone());
@@ -81,7 +81,7 @@ pub async fn create_namespace(client: &Client, name: &str, labels: Value) {
         .expect("the namespace is made");
 }
 
-/// Where objects of this one's kind are.
+/// The API for this object's kind.
 pub async fn api_for(client: &Client, object: &Value) -> Result<Api<DynamicObject>, String> {
     let object: DynamicObject =
         serde_json::from_value(object.clone()).map_err(|error| error.to_string())?;
@@ -102,7 +102,7 @@ pub async fn api_for(client: &Client, object: &Value) -> Result<Api<DynamicObjec
     }
 }
 
-/// Has the API server judge an object, every field of it, and store nothing.
+/// Applies an object in a dry run with strict field validation.
 pub async fn dry_run(client: &Client, object: &Value) -> Result<(), String> {
     let api = api_for(client, object).await?;
     let name = object["metadata"]["name"]

@@ -1,5 +1,5 @@
-//! `zonewise check` and `zonewise strip`: what they report of a zonewise that works and of one that does not, and what is stored
-//! afterwards. Each scene has a control plane of its own, since `check` reads the whole cluster.
+//! Tests the output and the writes of `zonewise check` and `zonewise strip`, on working and broken installations. Each
+//! test has its own control plane, because `check` reads the whole cluster.
 
 mod checks;
 mod command;

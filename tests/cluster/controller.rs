@@ -1,5 +1,5 @@
-//! The controller of the binary: the leader resubmits slices that drifted, records Events, and writes nothing at rest. Each scene
-//! has a control plane of its own, since metrics and Events count what is in the whole cluster.
+//! The controller: the leader resubmits drifted slices, records Events, and writes nothing when idle. Each test has its
+//! own control plane, because metrics and Events cover the whole cluster.
 
 mod ledger;
 mod left_to_kubernetes;

@@ -1,4 +1,4 @@
-//! Events as the API server stores them, posted with no permission but those that the documentation states.
+//! Events on a real API server, posted with only the documented permissions.
 
 mod stored;
 
@@ -26,7 +26,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// The control plane that scenes share, for a user of the scene's name.
+    /// Uses the shared control plane, with a user named after the test.
     async fn start(name: &str) -> Self {
         let plane = Plane::shared().await;
         let user = format!("system:serviceaccount:zonewise:{name}");
@@ -75,7 +75,7 @@ impl Cluster {
         leader::service(namespace, name, &uid.expect("a stored object has a uid"))
     }
 
-    /// Type, reason, source and message of what `kubectl describe` shows, found as it does.
+    /// Finds Events as `kubectl describe` does. Returns type, reason, source and message.
     async fn described(&self, object: [&str; 4]) -> Vec<[String; 4]> {
         let [kind, namespace, name, uid] = object;
         let events: Api<CoreEvent> = match namespace {
@@ -115,7 +115,7 @@ impl Cluster {
         self.described(["Service", namespace, name, uid]).await
     }
 
-    /// All Events of ours in a namespace.
+    /// zonewise's Events in a namespace.
     async fn events(&self, namespace: &str) -> Vec<Event> {
         let events: Api<Event> = Api::namespaced(self.admin.clone(), namespace);
         let ours = ListParams::default().fields(&format!("reportingController={CONTROLLER}"));

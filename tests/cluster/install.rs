@@ -1,8 +1,8 @@
-//! An installation from its first minute to its last: the chart by the real helm on the real control plane, and zonewise
-//! in processes that have what the chart's pods have, with the permissions of the chart's ServiceAccounts.
+//! The full lifecycle of an installation. The real helm installs the chart on a real control plane, and zonewise runs
+//! with the chart's configuration and ServiceAccounts.
 //!
-//! Only the kubelet is missing: KWOK plays it for the API server, and the test starts a process for each pod. Its arguments
-//! and variables are the pod's; its addresses are on loopback, where the webhook configuration is told to call.
+//! Only the kubelet is missing: KWOK simulates it, and the test starts a process for each pod. The process gets the
+//! pod's arguments and environment. It listens on loopback, and the webhook configuration points there.
 //!
 //! Needs helm 4 (`make chart-tools`).
 

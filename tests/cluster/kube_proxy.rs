@@ -1,4 +1,4 @@
-//! zonewise's model of kube-proxy, judged by kube-proxy's own code: which endpoints of which slices a node uses.
+//! Compares zonewise's model of kube-proxy with kube-proxy's own code: which endpoints does each node use?
 
 mod cases;
 mod ceiling;
@@ -22,7 +22,7 @@ use ours::{Ours, Seen};
 
 const CASES: u32 = 10_000;
 
-/// How often something came up that the cases are meant to try.
+/// How often the random cases covered each situation of interest.
 type Tally = BTreeMap<&'static str, u32>;
 
 #[test]
@@ -56,7 +56,7 @@ fn the_model_of_kube_proxy_uses_the_endpoints_that_kube_proxy_itself_uses() {
     }
 }
 
-/// Each node uses the same endpoints behind each port, and what `explain` says of a zone is what its nodes do.
+/// Checks that both pick the same endpoints for each node and port, and that `explain` agrees for each zone.
 fn check(case: &Case, kube_proxy: &mut KubeProxy, tally: &mut Tally) -> TestCaseResult {
     let ours = Ours::new(case);
     let mut ports: BTreeMap<PortName, Behind> = BTreeMap::new();
@@ -123,7 +123,7 @@ fn ready(theirs: &Use) -> Vec<(String, i64)> {
     used
 }
 
-/// What a report says of each zone with capacity behind each port, where it is clear how kube-proxy merges endpoints.
+/// Checks the report for each port and each zone with capacity, unless kube-proxy's merge is ambiguous.
 fn check_report<'a>(
     case: &Case,
     report: &ServiceReport,
@@ -159,7 +159,7 @@ fn check_report<'a>(
     Ok(())
 }
 
-/// Ready endpoints behind a port and what is reported of its zones.
+/// A port's ready endpoints and its reported zone figures.
 fn figures<'a>(
     report: &'a ServiceReport,
     (name, protocol): &PortName,

@@ -1,4 +1,4 @@
-//! One leader at a time, with the permissions that the Role of `controller::lease` gives and no other.
+//! Leader election on a real API server, with only the Role documented in `controller::lease`.
 
 #[path = "../support/terms.rs"]
 mod terms;
@@ -126,7 +126,7 @@ async fn one_leader_at_a_time() {
     assert_eq!(observer.terms(), 3);
 }
 
-/// What the chart is to permit.
+/// Grants the permissions that the chart must grant.
 async fn permit(administrator: &Client) {
     let role = json!({
         "metadata": {"name": "zonewise-lease"},

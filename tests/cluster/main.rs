@@ -1,5 +1,5 @@
-//! The binary on a real control plane: kube-apiserver, etcd, the controllers and the scheduler, with KWOK for kubelets. What
-//! is asserted is what the API server stored, answered or wrote into its audit log.
+//! The binary on a real control plane: kube-apiserver, etcd, the controllers and the scheduler, with KWOK for kubelets.
+//! Tests check stored objects, API responses and the audit log.
 //!
 //! Needs the test control plane (`make controlplane`) and helm 4 (`make chart-tools`). Every scene is a test of its name:
 //! `cargo test --test cluster strip_once_off` runs one alone. Scenes run side by side. Most share one control plane, where
@@ -41,7 +41,7 @@ use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
-/// More than any scene takes on a busy machine.
+/// The timeout of a test, with slack for a busy machine.
 fn limit() -> Duration {
     Duration::from_mins(if is_full_size() { 20 } else { 5 })
 }
@@ -65,7 +65,7 @@ fn namespace_of(scene: &str) -> String {
     scene.replace('_', "-")
 }
 
-/// Whether scenes run at full size, on a machine that is fast enough to be held to times.
+/// Whether to run the long variants and assert time limits. This needs a fast machine.
 fn is_full_size() -> bool {
     std::env::var_os("ZONEWISE_FULL_SIZE").is_some()
 }

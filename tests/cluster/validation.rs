@@ -1,5 +1,5 @@
-//! People who write wrong annotations and hints, before a real API server that calls zonewise: what they are warned of, what is
-//! refused, and that programs never see any of it.
+//! `/validate` behind a real API server. Users get warnings or rejections for invalid annotations and hints.
+//! Controllers get neither.
 
 mod breaker;
 mod conditions;

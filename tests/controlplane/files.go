@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// files are what the components read: certificates, tokens, kubeconfigs and the audit policy.
+// files holds the components' inputs: certificates, tokens, kubeconfigs and the audit policy.
 type files struct {
 	dir                         string
 	ca, serverCert, serverKey   string
@@ -30,7 +30,7 @@ type files struct {
 	schedulerKubeconfig         string
 }
 
-// Request bodies of EndpointSlice writes tell who wrote which hints; of the rest the metadata is enough.
+// The bodies of EndpointSlice writes show who wrote which hints. Other requests need only metadata.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]

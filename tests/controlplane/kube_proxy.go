@@ -21,11 +21,11 @@ import (
 	"k8s.io/kubernetes/pkg/proxy"
 )
 
-// kubeProxyQuestion is one line of input: a Service's slices as they are stored, and the nodes that are asked about.
+// kubeProxyQuestion is one line of input: a Service's stored slices and the nodes to evaluate.
 type kubeProxyQuestion struct {
 	Nodes  []kubeProxyNode              `json:"nodes"`
 	Slices []*discoveryv1.EndpointSlice `json:"slices"`
-	// Without one, a Service with the ports of the slices is made up.
+	// Defaults to a Service with the ports of the slices.
 	Service *corev1.Service `json:"service"`
 }
 
@@ -42,7 +42,7 @@ type kubeProxyUse struct {
 	AddressType corev1.IPFamily `json:"addressType"`
 	Port        string          `json:"port"`
 	Protocol    corev1.Protocol `json:"protocol"`
-	// As CategorizeEndpoints returns them: null where the Service does not use the policy.
+	// The results of CategorizeEndpoints: null if the Service does not use the policy.
 	Cluster []kubeProxyEndpoint `json:"cluster"`
 	Local   []kubeProxyEndpoint `json:"local"`
 }
@@ -50,7 +50,7 @@ type kubeProxyUse struct {
 type kubeProxyEndpoint struct {
 	Address string `json:"address"`
 	Port    int    `json:"port"`
-	// False where no endpoint is ready and those are used that still serve while they end.
+	// False if no endpoint is ready and kube-proxy falls back to serving, terminating ones.
 	Ready bool `json:"ready"`
 }
 
@@ -68,7 +68,7 @@ func kubeProxyCommand() *cobra.Command {
 }
 
 func answerAsKubeProxy(input io.Reader, output io.Writer) error {
-	// It complains of every port without a number, which is no fault here.
+	// kube-proxy logs every port without a number, but such ports are valid input here.
 	klog.SetLogger(klog.Logger{})
 	questions, answers := json.NewDecoder(input), json.NewEncoder(output)
 	questions.DisallowUnknownFields()
@@ -90,7 +90,7 @@ func answerAsKubeProxy(input io.Reader, output io.Writer) error {
 	}
 }
 
-// complete does what an API server does before kube-proxy sees the objects, and gives an error where it would refuse them.
+// complete defaults and validates the objects as an API server would.
 func (q *kubeProxyQuestion) complete() error {
 	if len(q.Nodes) == 0 || len(q.Slices) == 0 {
 		return errors.New("it needs a node and a slice at least")
@@ -137,7 +137,7 @@ func completeSlice(slice *discoveryv1.EndpointSlice) error {
 	return validation.ValidateEndpointSliceCreate(&internal).ToAggregate()
 }
 
-// serviceOf makes up a Service with a port for each that slices have.
+// serviceOf builds a Service with all ports of the slices.
 func serviceOf(endpointSlices []*discoveryv1.EndpointSlice) *corev1.Service {
 	first := endpointSlices[0]
 	service := &corev1.Service{

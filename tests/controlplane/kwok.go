@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/kwok/pkg/utils/signals"
 )
 
-// unmanagedLabel keeps KWOK's hands off a node: a test writes its status, and its pods', itself.
+// unmanagedLabel makes KWOK ignore a node, so that a test can write the status of the node and its pods.
 const unmanagedLabel = "zonewise.test/unmanaged"
 
 // runKwok is kwok's own main function, which its module does not export.
@@ -31,7 +31,7 @@ func runKwok() {
 		os.Exit(1)
 	}
 	command := cmd.NewCommand(ctx)
-	// Kubernetes' components claim --version for the whole program, as a flag of another type than KWOK's.
+	// Kubernetes' components register a global --version flag whose type conflicts with KWOK's.
 	command.Version = ""
 	command.PersistentFlags().AddFlagSet(flags)
 	if err := command.ExecuteContext(ctx); err != nil {

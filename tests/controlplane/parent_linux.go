@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// dieWithParent ends a component even when this program is killed.
+// dieWithParent stops a component even when this program is killed.
 func dieWithParent(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

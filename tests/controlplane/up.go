@@ -43,7 +43,7 @@ func defaultOptions() *options {
 	}
 }
 
-// ready is the line that tells a test where everything is.
+// ready is the JSON line that gives a test the server address and file paths.
 type ready struct {
 	Kubeconfig string `json:"kubeconfig"`
 	Server     string `json:"server"`
@@ -53,7 +53,7 @@ type ready struct {
 
 const readyWithin = 2 * time.Minute
 
-// up runs until the context ends, standard input ends or a component ends by itself.
+// up runs until the context is done, standard input closes or a component exits.
 func up(ctx context.Context, o *options) error {
 	// A child's parent-death signal follows the thread that started it.
 	runtime.LockOSThread()
@@ -96,7 +96,7 @@ func up(ctx context.Context, o *options) error {
 	if err := components.start("kube-apiserver", append(apiServerArgs(files, etcd, ports[2]), o.apiServerArgs...)); err != nil {
 		return err
 	}
-	// The API server's certificate is our own; that this is the right server follows from the port that we chose.
+	// Verification is unnecessary: this program issued the certificate and chose the port.
 	insecure := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	if err := components.waitReady(ctx, "kube-apiserver", insecure, server+"/readyz", files.adminToken); err != nil {
 		return err
@@ -183,7 +183,7 @@ func schedulerArgs(f *files) []string {
 	}
 }
 
-// processes are the components that run, each this program under another name with a log file of its own.
+// processes tracks the running components. Each is this program under another name, with its own log file.
 type processes struct {
 	dir     string
 	running []*exec.Cmd
@@ -217,8 +217,8 @@ func (p *processes) start(name string, args []string) error {
 	return nil
 }
 
-// stop ends the components in the order opposite to their start: none of them ever sees its server gone. When it
-// returns they have ended, so that their folder can be removed.
+// stop terminates the components in reverse start order, so that none loses its server. It waits for them to exit, so
+// that their directory can be removed.
 func (p *processes) stop() {
 	for i := len(p.running) - 1; i >= 0; i-- {
 		_ = p.running[i].Process.Signal(syscall.SIGKILL)

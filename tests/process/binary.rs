@@ -17,7 +17,7 @@ use crate::port::Port;
 use crate::program::{binary, folder, unconfigured, zonewise};
 use crate::wait::blocking::eventually;
 
-/// Runs a command to its end.
+/// Runs a command to completion.
 pub fn run<S: AsRef<OsStr>>(arguments: &[S]) -> Output {
     zonewise().args(arguments).output().expect("zonewise runs")
 }
@@ -49,7 +49,7 @@ pub fn stderr(output: &Output) -> &str {
     std::str::from_utf8(&output.stderr).expect("text")
 }
 
-/// Makes a CA and a pair for loopback in `dir`: `ca.crt`, `tls.crt` and `tls.key`.
+/// Generates `ca.crt`, `tls.crt` and `tls.key` for loopback in `dir`.
 pub fn generate_certificates(dir: &Path, lifetime: &str) {
     let arguments = [
         "certs",
@@ -70,14 +70,14 @@ pub fn generate_certificates(dir: &Path, lifetime: &str) {
     );
 }
 
-/// Writes a file beside its place and renames it there, so that nobody reads half of it.
+/// Replaces a file atomically, by a rename.
 pub fn replace(file: &Path, text: impl AsRef<[u8]>) {
     let beside = file.with_extension("beside");
     std::fs::write(&beside, text).unwrap();
     std::fs::rename(&beside, file).unwrap();
 }
 
-/// A kubeconfig for an API server at a port of loopback.
+/// A kubeconfig for an API server on a loopback port.
 pub fn kubeconfig(port: u16) -> Value {
     json!({
         "apiVersion": "v1",
@@ -89,10 +89,10 @@ pub fn kubeconfig(port: u16) -> Value {
     })
 }
 
-/// What `serve` starts with.
+/// The configuration of a `serve` process.
 pub struct Setup {
     dir: TempDir,
-    /// For the webhook and for metrics. Reserved until the process is gone.
+    /// The webhook and metrics ports, reserved until the process is gone.
     ports: [Port; 2],
     flags: Vec<(String, String)>,
     environment: Vec<(String, String)>,
@@ -109,7 +109,7 @@ impl Setup {
             .flag("--from-files", cluster)
     }
 
-    /// The same on an API server at a port of loopback. It has no Lease, and tests read the whole log.
+    /// Uses an API server on a loopback port instead of files. That server has no Lease, and tests read the whole log.
     pub fn on_api_server(port: u16) -> Self {
         let setup = Self::bare();
         let file = setup.path("kubeconfig");
@@ -141,36 +141,36 @@ impl Setup {
             .flag("--shutdown-delay-duration", "0s")
     }
 
-    /// Its ports: for the webhook and for metrics.
+    /// The webhook and metrics ports.
     pub fn ports(&self) -> [u16; 2] {
         self.ports.each_ref().map(Port::number)
     }
 
-    /// A path in its folder, which is gone with it.
+    /// A path in the temporary directory.
     pub fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }
 
-    /// Another cluster.
+    /// Replaces the cluster file.
     pub fn cluster(self, text: &str) -> Self {
         replace(&self.path("cluster.yaml"), text);
         self
     }
 
-    /// A flag, in place of one of the same name.
+    /// Sets or replaces a flag.
     pub fn flag(mut self, name: &str, value: impl Into<String>) -> Self {
         self.flags.retain(|(other, _)| other != name);
         self.flags.push((name.into(), value.into()));
         self
     }
 
-    /// A variable of the environment.
+    /// Sets an environment variable.
     pub fn variable(mut self, name: &str, value: &str) -> Self {
         self.environment.push((name.into(), value.into()));
         self
     }
 
-    /// A soft and a hard limit of open files.
+    /// Sets the soft and hard limits on open files.
     pub fn open_files(mut self, soft: u32, hard: u32) -> Self {
         self.open_files = Some((soft, hard));
         self
@@ -194,7 +194,7 @@ impl Setup {
         command
     }
 
-    /// Starts it and expects it to end by itself; its exit status and what it said.
+    /// Runs the process until it exits by itself. Returns its exit code and output.
     pub fn fail(self) -> (Option<i32>, String) {
         let mut serve = self.spawn();
         let status = serve.wait();
@@ -211,7 +211,7 @@ impl Setup {
             .expect("zonewise starts");
         let port = |name: &str| {
             let flag = self.flags.iter().find(|(flag, _)| flag == name);
-            // Nothing is asked of one whose address is no address.
+            // Tests that pass an invalid address never connect.
             flag.and_then(|(_, address)| address.rsplit_once(':')?.1.parse().ok())
                 .unwrap_or(0u16)
         };
@@ -240,7 +240,7 @@ impl Setup {
     }
 }
 
-/// What came of a slice that was written.
+/// The result of a slice write.
 #[derive(Debug)]
 pub struct Written {
     /// The operations of the patch, where there is one.
@@ -249,11 +249,11 @@ pub struct Written {
     pub stored: Value,
 }
 
-/// A running `zonewise serve`; it ends with this value.
+/// A running `zonewise serve`, killed on drop.
 pub struct Serve {
-    /// Where `/mutate` is.
+    /// Serves `/metrics`.
     pub webhook: SocketAddr,
-    /// Where `/metrics` is.
+    /// Serves `/mutate`.
     pub metrics: SocketAddr,
     setup: Setup,
     log: PathBuf,
@@ -261,7 +261,7 @@ pub struct Serve {
 }
 
 impl Serve {
-    /// One with the sample cluster and these flags.
+    /// Starts with the sample cluster and these flags.
     pub fn with(flags: &[(&str, &str)]) -> Self {
         flags
             .iter()
@@ -271,17 +271,17 @@ impl Serve {
             .start()
     }
 
-    /// One with the sample cluster.
+    /// Starts with the sample cluster.
     pub fn sample() -> Self {
         Self::with(&[])
     }
 
-    /// A path in its folder.
+    /// A path in the temporary directory.
     pub fn path(&self, name: &str) -> PathBuf {
         self.setup.path(name)
     }
 
-    /// A way to speak to it that trusts its first CA.
+    /// A TLS client configuration that trusts the initial CA.
     pub fn tls(&self) -> Tls {
         Tls::trusting(&self.path("certs/ca.crt"))
     }
@@ -309,7 +309,7 @@ impl Serve {
         write(&mut self.connect(), "UPDATE", slice, Some(old))
     }
 
-    /// Gets a path of the plain server.
+    /// Sends a GET to the metrics port.
     pub fn get(&self, path: &str) -> Answer {
         self.try_get(path)
             .expect("the plain server takes a connection")
@@ -358,7 +358,7 @@ impl Serve {
         whole.lines().map(parse).collect()
     }
 
-    /// The log lines that tell of a decision.
+    /// The log lines about decisions.
     pub fn logged_decisions(&self) -> Vec<Value> {
         self.log()
             .into_iter()
@@ -376,7 +376,7 @@ impl Serve {
         })
     }
 
-    /// The log as it stands, for what is not JSON.
+    /// The raw log, for output that is not JSON.
     pub fn log_text(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap()
     }
@@ -393,11 +393,11 @@ impl Serve {
         );
     }
 
-    /// Makes it stand still until it gets the signal `CONT`.
+    /// Suspends the process until it gets `CONT`.
     pub fn stop(&self) {
         use rustix::process::{Pid, WaitOptions, waitpid};
         self.signal("STOP");
-        // A signal is on its way for a while.
+        // Signal delivery is asynchronous.
         let status = waitpid(Some(Pid::from_child(&self.child)), WaitOptions::UNTRACED).unwrap();
         assert!(status.is_some_and(|(_, status)| status.stopped()));
     }
@@ -414,7 +414,7 @@ impl Serve {
         }
     }
 
-    /// Waits for its end.
+    /// Waits for the process to exit.
     pub fn wait(&mut self) -> ExitStatus {
         eventually("zonewise ends", || {
             self.child
@@ -438,7 +438,7 @@ impl Drop for Serve {
     }
 }
 
-/// Writes a slice as an API server does: asks over a connection, and applies the patch.
+/// Writes a slice as an API server does: sends a review and applies the patch.
 pub fn write(
     connection: &mut Connection,
     operation: &str,

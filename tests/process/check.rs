@@ -20,7 +20,7 @@ fn cluster(daemon_sets: &[&str]) -> FixedServer {
         .with_list("/apis/apps/v1/daemonsets", &items)
 }
 
-/// The line `data-plane` of `zonewise check -o json`.
+/// Returns the `data-plane` result of `zonewise check -o json`.
 async fn data_plane(server: FixedServer) -> Value {
     let server = server.start();
     let folder = TempDir::new().unwrap();

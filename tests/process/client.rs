@@ -1,4 +1,4 @@
-//! A client that sees every byte: whether an answer is its connection's last, and when a connection ends.
+//! A low-level HTTP client that exposes `Connection: close` and the moment when a connection closes.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use crate::wait::LONG_ENOUGH;
 
-/// An HTTP answer.
+/// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
     /// Its status code.
@@ -28,7 +28,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// A header by its name in lower case.
+    /// `name` must be lowercase.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers
             .iter()
@@ -36,7 +36,7 @@ impl Answer {
             .map(|(_, value)| value.as_str())
     }
 
-    /// Whether it says that the connection ends with it.
+    /// Whether the response has `Connection: close`.
     pub fn is_last(&self) -> bool {
         self.header("connection")
             .is_some_and(|value| value.eq_ignore_ascii_case("close"))
@@ -64,14 +64,14 @@ pub struct Connection {
     unread: Vec<u8>,
 }
 
-/// How to speak TLS.
+/// A TLS client configuration.
 pub struct Tls {
     config: ClientConfig,
     name: ServerName<'static>,
 }
 
 impl Tls {
-    /// Trusts the CA in a PEM file, and takes TLS 1.2 and 1.3.
+    /// Trusts the CA in a PEM file, and accepts TLS 1.2 and 1.3.
     pub fn trusting(ca: &Path) -> Self {
         Self::with_versions(ca, rustls::ALL_VERSIONS)
     }
@@ -157,19 +157,19 @@ impl Connection {
         }
     }
 
-    /// The version of TLS that was agreed on.
+    /// The negotiated TLS version.
     pub fn tls_version(&self) -> Option<ProtocolVersion> {
         self.tls().protocol_version()
     }
 
-    /// The protocol that was agreed on by ALPN.
+    /// The negotiated ALPN protocol.
     pub fn protocol(&self) -> Option<&str> {
         self.tls()
             .alpn_protocol()
             .map(|protocol| std::str::from_utf8(protocol).unwrap())
     }
 
-    /// The certificate that the server showed.
+    /// The certificate that the server presented.
     pub fn server_certificate(&self) -> CertificateDer<'static> {
         self.tls()
             .peer_certificates()
@@ -198,7 +198,7 @@ impl Connection {
         self.answer()
     }
 
-    /// Gets and waits for the answer.
+    /// Sends a GET and waits for the response.
     pub fn get(&mut self, path: &str) -> Answer {
         self.send(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes());
         self.answer()
@@ -210,7 +210,7 @@ impl Connection {
             .expect("the connection takes what is sent");
     }
 
-    /// Sends bytes, which fails when the connection has ended.
+    /// Fails if the connection is closed.
     pub fn try_send(&mut self, bytes: &[u8]) -> io::Result<()> {
         match &mut self.stream {
             Stream::Plain(stream) => stream.write_all(bytes),
@@ -224,7 +224,7 @@ impl Connection {
             .expect("an answer, not the end of the connection")
     }
 
-    /// Waits for the next answer; nothing when the connection ends instead.
+    /// Waits for the next response. Returns `None` if the connection closes first.
     pub fn next_answer(&mut self) -> Option<Answer> {
         let head_ends = loop {
             if let Some(at) = find(&self.unread, b"\r\n\r\n") {
@@ -268,7 +268,7 @@ impl Connection {
         Some(answer)
     }
 
-    /// Waits for the end of the connection, before which nothing may come.
+    /// Asserts that the connection closes without further data.
     pub fn expect_end(&mut self) {
         let count = self.read_more();
         assert_eq!(
@@ -279,7 +279,7 @@ impl Connection {
         );
     }
 
-    /// Sends bytes one at a time until all are gone or the connection ends; whether all are gone.
+    /// Sends one byte at a time. Returns false if the connection closes first.
     pub fn trickle(&mut self, bytes: &[u8], pause: Duration) -> bool {
         for byte in bytes {
             if self.has_news(pause) || self.try_send(&[*byte]).is_err() {
@@ -328,7 +328,7 @@ impl Connection {
         }
     }
 
-    /// Bytes that came; zero at the end, however it came about.
+    /// Returns the number of bytes read, or zero once the connection is closed or broken.
     fn read_more(&mut self) -> usize {
         match self.try_read() {
             Ok(count) => count,

@@ -1,4 +1,4 @@
-//! A small cluster as files tell of it, and slices and reviews as an API server sends them.
+//! A small cluster as YAML, and slices and reviews as an API server sends them.
 
 use std::fmt::Write as _;
 
@@ -18,7 +18,7 @@ pub fn sample() -> String {
     nodes + &service("web", "Auto") + &service("api", "Auto") + plain
 }
 
-/// One Ready node for each zone, with so many cores.
+/// One Ready node per zone, with the given number of cores.
 pub fn nodes(zones: &[(&str, u32)]) -> String {
     let mut text = String::new();
     for (zone, cores) in zones {
@@ -64,12 +64,12 @@ pub fn endpoints(zones: &[&str]) -> Vec<Value> {
         .collect()
 }
 
-/// Something to change about an endpoint or a slice.
+/// Builder methods for JSON objects.
 pub trait With {
-    /// The same with a field, given as a JSON pointer to a place whose parent is there, set.
+    /// Sets the field at a JSON pointer. Its parent must exist.
     fn with(self, pointer: &str, value: Value) -> Self;
 
-    /// The same without a field.
+    /// Removes the field at a JSON pointer.
     fn without(self, pointer: &str) -> Self;
 }
 
@@ -103,7 +103,7 @@ pub fn hints(zone: &str) -> Value {
     json!({"forZones": [{"name": zone}]})
 }
 
-/// The slice with each endpoint hinted for the zone at its place.
+/// The slice with endpoint `i` hinted for `zones[i]`.
 pub fn hinted(slice: &Value, zones: &[&str]) -> Value {
     let count = slice["endpoints"].as_array().map_or(0, Vec::len);
     assert_eq!(count, zones.len(), "a zone for each endpoint");
@@ -143,7 +143,7 @@ pub fn slice_of(service: &str, endpoints: Vec<Value>) -> Value {
     slice
 }
 
-/// One endpoint in each zone, which needs no more than own-zone hints.
+/// One endpoint per zone, so each is hinted for its own zone.
 pub fn balanced() -> Value {
     web(endpoints(&ZONES))
 }
@@ -151,7 +151,7 @@ pub fn balanced() -> Value {
 /// The uid of every review here.
 pub const UID: &str = "705ab4f5-6393-11e8-b7cc-42010a800002";
 
-/// An AdmissionReview about a slice, with all that an API server says in one.
+/// An AdmissionReview for a slice, with all fields that an API server sends.
 pub fn review(operation: &str, object: &Value, old: Option<&Value>) -> Value {
     let kind = json!({"group": "discovery.k8s.io", "version": "v1", "kind": "EndpointSlice"});
     let resource =

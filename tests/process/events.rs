@@ -1,4 +1,4 @@
-//! Events while calls of the API server fail.
+//! Posting Events while API calls fail.
 
 use std::time::{Duration, Instant};
 

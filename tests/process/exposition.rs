@@ -1,4 +1,4 @@
-//! Metrics, read as strictly as a scraper may.
+//! A strict parser for metrics.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ pub struct Sample {
     pub value: f64,
 }
 
-/// What `/metrics` says, in the OpenMetrics text format.
+/// The output of `/metrics`, in the OpenMetrics text format.
 #[derive(Debug, Default)]
 pub struct Exposition {
     /// The samples in their order.
@@ -25,7 +25,7 @@ pub struct Exposition {
 }
 
 impl Exposition {
-    /// Reads a text; panics at what is not OpenMetrics.
+    /// Panics unless the text is valid OpenMetrics.
     pub fn parse(text: &str) -> Self {
         let body = text
             .strip_suffix("# EOF\n")
@@ -72,9 +72,9 @@ impl Exposition {
         Some(())
     }
 
-    /// The sum of the samples of this name whose labels include these, which is a whole number.
+    /// Sums the samples with this name and these labels. The sum must be an integer.
     pub fn count(&self, name: &str, labels: &[(&str, &str)]) -> u64 {
-        // A sum of nothing would be -0.
+        // An empty sum would be -0.
         let sum = self
             .values(name, labels)
             .iter()
@@ -84,14 +84,14 @@ impl Exposition {
             .unwrap_or_else(|_| panic!("{name} with {labels:?} is {sum}"))
     }
 
-    /// The values of the samples of this name whose labels include these, in their order.
+    /// The values of the samples with this name and these labels, in order.
     pub fn values(&self, name: &str, labels: &[(&str, &str)]) -> Vec<f64> {
         self.matching(name, labels)
             .map(|sample| sample.value)
             .collect()
     }
 
-    /// The values that a label has in the samples of a name.
+    /// All values of a label in a metric.
     pub fn label_values<'a>(&'a self, name: &'a str, label: &str) -> BTreeSet<&'a str> {
         self.matching(name, &[])
             .map(|sample| sample.labels[label].as_str())
@@ -141,7 +141,7 @@ fn sample(line: &str) -> Option<Sample> {
     })
 }
 
-/// No value here has a quote, a comma or a backslash, so none is looked for.
+/// Does not handle quotes, commas or backslashes in values: no value here has them.
 fn parse_labels(text: &str) -> Option<BTreeMap<String, String>> {
     let pair = |pair: &str| {
         let (label, value) = pair.split_once('=')?;

@@ -1,4 +1,4 @@
-//! The command, run as a user would.
+//! `zonewise simulate` on the command line.
 
 use std::path::Path;
 use std::process::Output;
@@ -44,8 +44,8 @@ fn example() -> String {
 fn the_example_has_the_measures_that_can_be_worked_out_by_hand() {
     let outcome = measured(&["--trace", &example()]);
     let auto = &outcome["heuristics"][0];
-    // The new pod serves the zone that lost one, so that nothing that is stored changes. Two small zones of 2:1 can't
-    // share four endpoints, and five they can. With one zone left there are no hints.
+    // The new pod serves the zone that lost one, so no stored hint changes. Two zones with a 2:1 ratio can split five
+    // endpoints, but not four. With one zone left there are no hints.
     let counts = json!({
         "events": 5, "hintChanges": 10, "movedHints": 0, "flips": 3, "hintedStates": 2, "violations": 0,
     });

@@ -1,5 +1,5 @@
-// Command quantities writes test vectors for reading CPU quantities: 5,000 distinct strings, each with what Kubernetes
-// itself reads from it, one JSON object a line. Every run writes the same bytes.
+// Command quantities writes test vectors for reading CPU quantities: 5,000 distinct strings, each with the value that
+// Kubernetes parses, one JSON object per line. Every run writes the same bytes.
 //
 //	go run . > ../../crates/core/tests/vectors/quantities.jsonl
 //
@@ -52,7 +52,7 @@ func run() error {
 	return out.Flush()
 }
 
-// collect takes all odd strings first, then random ones until as many are held and refused as wanted.
+// collect takes all edge cases, then adds random strings until enough are accepted and refused.
 func collect(r *rand.Rand) ([]vector, error) {
 	var vectors []vector
 	held, refused := 0, 0
@@ -93,8 +93,7 @@ func collect(r *rand.Rand) ([]vector, error) {
 	return vectors, nil
 }
 
-// judge says what a Node that is decoded from JSON holds when its allocatable CPU is the string text; nil says that it
-// can't be decoded.
+// decode returns the millicores of a Node whose allocatable CPU is text, or nil if Kubernetes refuses the text.
 //
 // The entry point is Quantity.UnmarshalJSON, which such a Node goes through, and which differs from ParseQuantity of the
 // text in two ways. It trims Unicode white space from both ends. And it reads the raw JSON between the quotes, without

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// quantity gives a random string of the grammar in the doc comment of resource.Quantity (and of `n` and `u`, which it
-// forgets).
+// quantity returns a random string in the documented grammar of resource.Quantity, plus the suffixes `n` and `u`.
 func quantity(r *rand.Rand) string {
 	return pick(r, "", "", "", "", "", "-", "+") + number(r) + suffix(r)
 }
@@ -67,11 +66,10 @@ func exponent(r *rand.Rand) string {
 	return strconv.Itoa(r.IntN(limit))
 }
 
-// hugeExponent matches what mutation must not make: an exponent of thousands, whose line would be as long, or more, for
-// which ParseQuantity may compute for minutes.
+// hugeExponent matches exponents of 1000 or more. They produce very long lines, or keep ParseQuantity busy for minutes.
 var hugeExponent = regexp.MustCompile(`[eE][+-]?0*[1-9][0-9]{3}`)
 
-// mutate edits one to three characters of text, which may leave it a quantity.
+// mutate edits one to three characters of text. The result may still be valid.
 func mutate(r *rand.Rand, text string) string {
 	for {
 		mutated := []rune(text)

@@ -1,11 +1,11 @@
-//! Random numbers that are the same with every version of every library (`SplitMix64`).
+//! A random number generator (`SplitMix64`) whose output does not depend on library versions.
 
 #![expect(
     clippy::cast_possible_truncation,
     reason = "no test draws from more than a few thousand values"
 )]
 
-/// The generator, holding its state; a new one starts with its seed.
+/// The field is the state. Initialize it with the seed.
 pub struct Dice(pub u64);
 
 impl Dice {

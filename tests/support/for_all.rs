@@ -1,6 +1,7 @@
-//! Properties, tried on many random values: the same ones in every run.
+//! Property tests with a fixed seed.
 //!
-//! The environment variable `CASES` scales how many: `CASES=1` tries all that the tests name, and the default is a quarter.
+//! The environment variable `CASES` scales the number of cases: `CASES=1` runs the full number, and the default is a
+//! quarter.
 
 use std::fmt;
 
@@ -14,11 +15,11 @@ const MOST: f64 = 1000.0;
 /// Below this, chance decides how often something comes up.
 const CHANCE: u32 = 5;
 
-/// Checks so many values of a strategy, scaled by `CASES`. A failure names the smallest value found to fail, and how to run the
-/// test alone.
+/// Checks `cases` values of a strategy, scaled by `CASES`. A failure prints the smallest failing value and the command
+/// to rerun the test.
 ///
 /// # Panics
-/// Where a value fails, or `CASES` is malformed.
+/// If a value fails, or `CASES` is malformed.
 pub fn for_all<S: Strategy>(cases: u32, strategy: S, check: impl Fn(S::Value) -> TestCaseResult) {
     let config = ProptestConfig {
         cases: scaled(cases),
@@ -31,8 +32,8 @@ pub fn for_all<S: Strategy>(cases: u32, strategy: S, check: impl Fn(S::Value) ->
     }
 }
 
-/// Counts so many cases, scaled by `CASES`, for loops that make up their own. One that panics has the loop say how to run the
-/// test alone.
+/// Yields `cases` indexes, scaled by `CASES`, for loops that generate their own input. A panic in the loop prints the
+/// command to rerun the test.
 pub fn cases(cases: u32) -> Cases {
     Cases {
         next: 0,

@@ -17,7 +17,7 @@ pub struct Leader {
 }
 
 impl Leader {
-    /// One that waits so long between two Events.
+    /// `gap` is the pause between two Events.
     pub fn begin(client: Client, gap: Duration) -> Self {
         let events = Events::new(client, "zonewise-0", gap, &mut Registry::default());
         let events = Arc::new(events);
@@ -32,7 +32,7 @@ impl Leader {
             .observe(service.clone(), state.clone(), false, sentence);
     }
 
-    /// Waits until so many calls posted an Event, found that it exists, were refused, failed.
+    /// Waits until the call counts equal `wanted`: posted, already existed, refused, failed.
     pub async fn counted(&self, wanted: [u64; 4]) {
         eventually("the calls are counted", async || {
             let counts = Posted::ALL.map(|result| self.events.count(result));

@@ -1,4 +1,4 @@
-//! Loopback ports that nobody else is given meanwhile.
+//! Reserved loopback ports.
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -10,17 +10,17 @@ use tokio::net::TcpListener;
 /// Longer than a copy of a listener lives: see [`Port::listen`].
 const LONG_ENOUGH: Duration = Duration::from_secs(10);
 
-/// A port of 127.0.0.1. While nobody listens, connections to it are refused.
+/// A port on 127.0.0.1. It refuses connections while it has no listener.
 #[derive(Debug)]
 pub struct Port {
     number: u16,
-    /// Bound but not listening, so that the kernel gives the number to nobody else; Linux lets others bind it by number
-    /// beside that.
+    /// Bound but not listening, so the kernel does not assign the port elsewhere. Linux still allows an explicit bind
+    /// to it.
     _reservation: Option<Socket>,
 }
 
 impl Port {
-    /// A free one.
+    /// Reserves a free port.
     pub fn reserve() -> Self {
         let socket = bind(0).expect("a loopback port is free");
         let address = socket.local_addr().expect("a bound socket has an address");

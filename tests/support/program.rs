@@ -27,10 +27,10 @@ pub fn binary() -> OsString {
     path
 }
 
-/// A shell that cleans up after this test program, even when that is killed: it removes the folders and kills the processes.
+/// A shell that removes temporary folders and kills child processes, even if this test program is killed.
 ///
-/// It waits for the end of its standard input, which only this program holds open. The processes are in its process group, so
-/// that it needs no process IDs, which the system may have given to others.
+/// It waits for EOF on its standard input, which only this program holds open. It then kills its own process group,
+/// because process IDs may have been reused.
 struct Watchdog {
     shell: Child,
     folders: PathBuf,

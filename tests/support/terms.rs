@@ -1,4 +1,4 @@
-//! The terms of several replicas, watched without a pause.
+//! Continuously samples the leadership terms of several replicas.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -74,7 +74,7 @@ impl Drop for Observer {
 }
 
 impl Log {
-    /// A replica that is in one term before and after another's is read led meanwhile too.
+    /// Reads all terms twice. If a replica has the same term in both passes, it also led in between.
     fn read(&mut self, replicas: &[Leadership]) {
         let now = Instant::now();
         let terms = || replicas.iter().map(Leadership::term).collect::<Terms>();

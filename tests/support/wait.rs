@@ -1,14 +1,14 @@
-//! Waiting for what is to come, and not a moment longer.
+//! Polling with a timeout.
 
 use std::time::{Duration, Instant};
 
 /// How long a test waits for anything unless it says otherwise: long enough for a machine that is busy with other tests.
 pub const LONG_ENOUGH: Duration = Duration::from_mins(1);
 
-/// Between two looks.
+/// The poll interval.
 pub const PAUSE: Duration = Duration::from_millis(40);
 
-/// Asks again and again until the answer is good. An answer that is not says what is missing.
+/// Polls until `probe` returns `Ok`. An `Err` describes what is still missing.
 ///
 /// # Panics
 /// After [`LONG_ENOUGH`], with the last answer.
@@ -19,7 +19,7 @@ pub async fn eventually<T>(what: &str, probe: impl AsyncFnMut() -> Result<T, Str
 /// The same with a time limit.
 ///
 /// # Panics
-/// After the time limit, with the last answer.
+/// After `limit`, with the last error.
 pub async fn within<T>(
     limit: Duration,
     what: &str,
@@ -58,7 +58,7 @@ impl Patience {
     }
 }
 
-/// The same for tests without a runtime.
+/// Blocking variants for tests without a runtime.
 #[allow(
     dead_code,
     reason = "only the process program has tests without a runtime"
@@ -66,7 +66,7 @@ impl Patience {
 pub mod blocking {
     use super::{LONG_ENOUGH, PAUSE, Patience};
 
-    /// Tries until there is a value.
+    /// Polls until `probe` returns `Ok`.
     ///
     /// # Panics
     /// After [`LONG_ENOUGH`], with the last complaint.

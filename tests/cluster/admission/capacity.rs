@@ -1,4 +1,4 @@
-//! Scenes about the CPU of zones and the nodes that it is counted from.
+//! Zone capacity, and which nodes count towards it.
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
@@ -11,7 +11,7 @@ use crate::support::slices::{
     assert_guaranteed, assert_hinted, assert_unhinted, endpoints, ready_count,
 };
 
-/// A network for the pods of a node that is there for one scene.
+/// Pod CIDRs for nodes that a test adds.
 const NETWORK: [&str; 3] = ["10.200.0.0/16", "10.201.0.0/16", "10.202.0.0/16"];
 
 fn no_zone() -> Value {

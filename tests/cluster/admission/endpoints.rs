@@ -1,4 +1,4 @@
-//! Scenes about which endpoints make a set, and what they say of themselves.
+//! Which endpoints are planned together, and how their fields affect hints.
 
 use k8s_openapi::api::core::v1::{Endpoints, Pod};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointConditions, EndpointSlice};
@@ -241,7 +241,7 @@ pub async fn odd_zone(scene: &Scene<'_>) {
     assert_guaranteed(&[stored], EQUAL);
 }
 
-/// An Endpoints object, which has no place for zones.
+/// An Endpoints object, which has no zone field.
 fn legacy(name: &str, counts: [usize; 3], on_nodes: bool) -> Endpoints {
     let address = |endpoint: Endpoint| {
         let zone = endpoint.zone.filter(|_| on_nodes);
@@ -290,7 +290,7 @@ pub async fn being_deleted(scene: &Scene<'_>) {
         .await
         .unwrap();
 
-    // Its eight endpoints and the one of its sibling make nine; that one alone would be nothing.
+    // This slice's eight endpoints still count. The sibling's single endpoint would get no hint alone.
     let others = json!({"endpoints": spread("10.9.0", [1, 4, 3])});
     let stored: EndpointSlice = scene.patch("going", &others).await;
     assert!(stored.metadata.deletion_timestamp.is_some(), "{stored:?}");

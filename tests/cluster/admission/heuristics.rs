@@ -1,5 +1,4 @@
-//! Scenes about heuristics that share endpoints between zones. Kubernetes' own kube-proxy code says what comes of the
-//! hints that are stored.
+//! Heuristics that share endpoints between zones. kube-proxy's own code evaluates the stored hints.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -22,17 +21,17 @@ use crate::support::world::say;
 
 const OVERLAP: &str = "zonewise.dev/Overlap";
 
-/// The most that an endpoint may carry, where 1 is the average.
+/// The maximum load of an endpoint, where 1 is the average.
 const CEILING: f64 = 1.2 + 1e-9;
 
-/// What traffic does, in three zones of one size.
+/// The traffic distribution over three equal zones.
 struct Traffic {
-    /// Of the busiest endpoint, where 1 is the average.
+    /// The load of the busiest endpoint, where 1 is the average.
     worst_load: f64,
     in_zone_share: f64,
 }
 
-/// What kube-proxy does with slices of one port whose endpoints are all ready.
+/// How kube-proxy spreads traffic. The slices must have one port and only ready endpoints.
 fn traffic_over(kube_proxy: &mut KubeProxy, slices: &[EndpointSlice]) -> Traffic {
     let nodes = ZONES.map(|zone| Node::new(&zone.replace("zone", "node"), zone));
     let json: Vec<Value> = slices.iter().map(|s| json!(s)).collect();
@@ -70,7 +69,8 @@ fn is_shared(slices: &[EndpointSlice]) -> bool {
     ready.all(|endpoint| !zone_hints(endpoint).is_empty())
 }
 
-/// Fails unless all is hinted, no endpoint is above the ceiling and as much traffic stays in its zone.
+/// Asserts that all endpoints are hinted, none exceeds the ceiling, and `in_zone_share` of the traffic stays in its
+/// zone.
 fn assert_shared(kube_proxy: &mut KubeProxy, slices: &[EndpointSlice], in_zone_share: f64) {
     assert!(is_shared(slices), "{}", describe(slices));
     let traffic = traffic_over(kube_proxy, slices);
@@ -85,8 +85,8 @@ fn assert_shared(kube_proxy: &mut KubeProxy, slices: &[EndpointSlice], in_zone_s
 
 pub async fn overlap(scene: &Scene<'_>) {
     let mut kube_proxy = KubeProxy::start();
-    // All at once: hints that were right for fewer would be kept where the best are not better by much. So the Service
-    // selects the pods when the controller knows each of them, which another Service shows.
+    // All pods must join at once, or hints planned for fewer pods could be kept. So the Service selects the pods only
+    // after another Service shows that the controller knows them all.
     let selecting = |app: &str| json!({"spec": {"selector": {"app": app}}});
     let nothing_yet = service("web", &[mode(OVERLAP), selecting("nothing")]);
     scene.service(&nothing_yet).await;

@@ -1,4 +1,4 @@
-//! Scenes about what a Service says of hints.
+//! How a Service opts in and out.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::support::slices::{
 use crate::support::wait::eventually;
 use crate::support::world::say;
 
-/// Nine endpoints, all hinted for one zone: what nobody would plan.
+/// Nine endpoints, all hinted for one zone. No heuristic would plan this.
 fn all_for(zone: &str) -> Vec<Endpoint> {
     let hinted = uneven().into_iter().map(|endpoint| endpoint.hinted(zone));
     hinted.collect()
@@ -119,7 +119,7 @@ pub async fn node_hints_beside_zone_hints(scene: &Scene<'_>) {
     let stored = scene.write("by-hand", "web", &sent).await;
     assert_hinted(&[stored], [3, 3, 3]);
 
-    // Node hints that Kubernetes was asked for stay.
+    // Node hints stay if the Service requests them from Kubernetes.
     let same_node = service("near", &[traffic("PreferSameNode")]);
     scene.service(&same_node).await;
     let before = scene.answers("Untouched", "PreferSameNode");

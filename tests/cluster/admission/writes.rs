@@ -1,4 +1,4 @@
-//! Scenes about writes: those that are none, those while replicas come and go, and those that should not be stored.
+//! Dry runs, writes during replica restarts, and no-op writes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -158,7 +158,7 @@ pub async fn assert_syncs_store_nothing(scene: &Scene<'_>, name: &str, controlle
             .await;
         }
     }
-    // The controller takes its work in turn: when this is done, so is what came before.
+    // The controller's queue is ordered: once this Service is synced, so are the earlier ones.
     let witness = format!("{name}-witness");
     let of_the_same_pods = json!({"spec": {"selector": {"app": name}}});
     scene.service(&service(&witness, &[of_the_same_pods])).await;
@@ -189,7 +189,8 @@ pub async fn idle_syncs(scene: &Scene<'_>) {
     assert_hinted(&scene.slices_with_ready("same-zone", 9).await, [3, 3, 3]);
     assert_syncs_store_nothing(scene, "same-zone", Controller::Rewrites).await;
 
-    // 8, 8 and 4 CPUs need 2, 2 and 1 of six endpoints; in Kubernetes' floats 3, 3 and 2, so it strips at every sync.
+    // With 8, 8 and 4 CPUs, the minima for six endpoints are 2, 2 and 1. Kubernetes' floating-point math gives 3, 3 and
+    // 2, so it strips hints at every sync.
     for (name, zone, network) in [
         ("more-a", "zone-a", "10.200.0.0/16"),
         ("more-b", "zone-b", "10.201.0.0/16"),

@@ -1,4 +1,4 @@
-//! The first certificates.
+//! Issuing the first certificates.
 
 use futures::future::join_all;
 use k8s_openapi::api::apps::v1::Deployment;

@@ -1,4 +1,4 @@
-//! CA bundles of webhook configurations that others wipe.
+//! Restoring CA bundles that another client wipes.
 
 use std::time::{Duration, Instant};
 

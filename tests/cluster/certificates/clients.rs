@@ -1,4 +1,4 @@
-//! An API server that shows a certificate of its own, set up as docs/certificates.md says.
+//! An API server that presents a client certificate, set up as in docs/certificates.md.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::support::proxy::Proxy;
 use crate::support::wait::eventually;
 use crate::support::world::create_first_nodes;
 
-/// Writes what the API server is to read, and the CA of its certificate; the API server's argument.
+/// Writes the API server's admission configuration and the client CA. Returns the API server flag.
 fn set_up(dir: &Path) -> String {
     let mut ca = CertificateParams::default();
     ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

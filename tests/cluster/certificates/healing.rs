@@ -1,4 +1,4 @@
-//! The Secret is spoilt in every way, and mended.
+//! Repairing a corrupted Secret.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +43,7 @@ fn garble(data: &mut Data) {
     }
 }
 
-/// As if a restore had written a part of what another backup held.
+/// Simulates a restore that mixed two backups.
 fn mix(data: &mut Data) {
     let names = ["127.0.0.1".to_owned()];
     let other = certs::generate(&names, Duration::DAY).expect("a pair");

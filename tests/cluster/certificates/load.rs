@@ -1,4 +1,4 @@
-//! Slices that are written all the time.
+//! Continuous slice writes as background load.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -52,7 +52,7 @@ pub struct Load {
 
 const WRITERS: usize = 5;
 
-/// Of each writer: ten a second.
+/// Each writer sends ten writes a second.
 const PAUSE: Duration = Duration::from_millis(100);
 
 impl Load {
@@ -82,10 +82,10 @@ impl Load {
         }
     }
 
-    /// Ends it. How many writes there were, and what was wrong with any.
+    /// Stops the writers. Returns the number of writes and their errors.
     ///
     /// # Panics
-    /// When there was less than half of what was asked for, or a tenth where other scenes run beside: then there was no load.
+    /// If the rate was below half of the target, or below a tenth when other tests run in parallel.
     pub async fn end(self) -> (usize, Vec<String>) {
         self.ended.store(true, Ordering::Relaxed);
         let asked = WRITERS as u128 * self.began.elapsed().as_millis() / PAUSE.as_millis();

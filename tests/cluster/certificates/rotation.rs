@@ -1,4 +1,4 @@
-//! Certificates and CAs that are renewed all the time, while slices are written.
+//! Continuous rotation of certificates and CAs under write load.
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::symlink;
@@ -16,16 +16,16 @@ use crate::support::replica::{Certificates, Replica};
 use crate::support::wait::eventually;
 use crate::support::world::say;
 
-/// How long it goes on, and how many CAs and certificates take over meanwhile at least.
+/// The test's duration, and the minimum numbers of CA and certificate rotations.
 pub struct Size {
     pub time: Duration,
-    /// Of certificates and of CAs.
+    /// The certificate lifetime and the CA lifetime.
     pub lifetimes: [&'static str; 2],
     pub least: [usize; 2],
 }
 
-/// Renewed after two thirds of their lifetimes: certificates every 5 s and CAs every 30 s, or every 6.7 s and 20 s. A machine that
-/// is busy with other scenes needs the rest of a lifetime to renew in time.
+/// Renewal starts after two thirds of a lifetime: every 5 s for certificates and 30 s for CAs, or every 6.7 s and 20 s.
+/// A busy machine needs the last third to finish in time.
 fn size() -> Size {
     if crate::is_full_size() {
         return Size {
@@ -99,7 +99,7 @@ fn failed_handshakes(replicas: &[&Replica]) -> f64 {
     replicas.iter().map(failed).sum()
 }
 
-/// Files as those of a Secret volume: links into `..data`, which is a link to a folder.
+/// The layout of a Secret volume: files link into `..data`, which links to a directory.
 struct Volume {
     path: PathBuf,
     version: usize,
@@ -117,7 +117,7 @@ impl Volume {
         volume
     }
 
-    /// What a kubelet does when the Secret changes.
+    /// Swaps the link, as the kubelet does when the Secret changes.
     fn swap(&mut self, pair: &Pair) {
         let before = format!("..{}", self.version);
         self.version += 1;
@@ -133,7 +133,7 @@ impl Volume {
     }
 }
 
-/// A CA of somebody else, who keeps the one before in the bundle.
+/// An external issuer that keeps its previous CA in the bundle.
 struct Authority {
     made: Vec<Pair>,
 }
@@ -186,7 +186,7 @@ pub async fn files_swapped_under_load(stage: &Stage) {
         if round % (rounds / 6) == 0 {
             authority.next();
             register(&authority).await;
-            // Until the API server goes by it.
+            // Wait until the API server uses the new bundle.
             sleep(Duration::from_millis(pause / 2)).await;
         }
         let pair = authority.sign();

@@ -31,7 +31,7 @@ pub const SECRET: &str = "zonewise-certificates";
 /// What a scene has. Its parts end in the order in which they stand here.
 pub struct Stage {
     pub client: Client,
-    /// Of zonewise's namespace, and of the webhook configurations.
+    /// The name of zonewise's namespace and of the webhook configurations.
     pub name: String,
     pub dir: TempDir,
     plane: Arc<Plane>,
@@ -43,7 +43,7 @@ impl Stage {
         Self::on(Plane::shared().await, &crate::namespace_of(scene)).await
     }
 
-    /// The same on another control plane that has the first nodes.
+    /// Creates a namespace on `plane`, which must have the initial nodes.
     pub async fn on(plane: Arc<Plane>, name: &str) -> Self {
         let stage = Self {
             client: plane.client.clone(),
@@ -63,7 +63,7 @@ impl Stage {
         self.permit().await;
     }
 
-    /// What docs/controller.md and docs/certificates.md say that it needs, and no more.
+    /// Grants exactly the permissions in docs/controller.md and docs/certificates.md.
     async fn permit(&self) {
         let anywhere = json!({"metadata": {"name": self.name}, "rules": [
             {"apiGroups": [""], "resources": ["namespaces", "nodes", "services"], "verbs": ["list", "watch"]},
@@ -99,7 +99,7 @@ impl Stage {
         self.create(self.own(), own_bound).await;
     }
 
-    /// Permits another Lease beside the usual one.
+    /// Grants access to an additional Lease.
     pub async fn permit_lease(&self, name: &str) {
         let names = "/rules/1/resourceNames/-";
         let patch = json!([{"op": "add", "path": names, "value": name}]);
@@ -135,7 +135,7 @@ impl Stage {
 
     // === Webhook configurations ===
 
-    /// Installs both as Helm does, with no CA bundle. The API server calls this port.
+    /// Installs both configurations as Helm does, without a CA bundle. The API server calls `port`.
     pub async fn install(&self, port: u16) {
         self.install_mutating(port).await;
         self.install_validating(port).await;
@@ -145,14 +145,14 @@ impl Stage {
         self.register(port, &[]).await;
     }
 
-    /// Registers `/mutate` for the slices of this namespace, in place of what was registered before.
+    /// Registers `/mutate` for the slices of this namespace, replacing any earlier registration.
     pub async fn register(&self, port: u16, ca: &[u8]) {
         let own = json!({"matchLabels": {"kubernetes.io/metadata.name": self.name}});
         let registration = Registration::of(&self.name, own);
         registration.register(&self.client, port, ca).await;
     }
 
-    /// One that is called for nothing.
+    /// The validating webhook matches no requests.
     async fn install_validating(&self, port: u16) {
         let configuration: ValidatingWebhookConfiguration = from_json(json!({
             "metadata": {"name": self.name},
@@ -169,7 +169,7 @@ impl Stage {
         self.create(self.validating(), configuration).await;
     }
 
-    /// The CA bundle of the one webhook of each.
+    /// The CA bundles of both configurations.
     pub async fn bundles(&self) -> Result<[Vec<u8>; 2], String> {
         let mutating = self.mutating().get(&self.name).await;
         let mutating = mutating.map_err(|error| error.to_string())?;
@@ -184,9 +184,9 @@ impl Stage {
 
     // === Replicas ===
 
-    /// A replica that makes certificates that last for an hour; not yet started.
+    /// A replica that issues one-hour certificates; not yet started.
     pub fn replica(&self, name: &str) -> Replica {
-        // The flags that name these files are taken away again.
+        // The flags for these files are removed below.
         let certificates = Certificates::generate(&self.dir.path().join("unused"));
         self.replica_with(name, &certificates)
             .without("--tls-cert-file")
@@ -198,7 +198,7 @@ impl Stage {
             .with("--validating-webhook-configuration", &self.name)
     }
 
-    /// A replica with certificates of files; not yet started.
+    /// A replica that reads its certificates from files; not yet started.
     pub fn replica_with(&self, name: &str, certificates: &Certificates) -> Replica {
         Replica::new(name, self.dir.path(), &self.kubeconfig(), certificates)
             .with("--replica-name", name)
@@ -219,7 +219,7 @@ impl Stage {
         format!("system:serviceaccount:{}:zonewise", self.name)
     }
 
-    // === What there is ===
+    // === Cluster state ===
 
     /// What the Secret holds.
     pub async fn secret(&self) -> Result<Secret, String> {
@@ -227,7 +227,7 @@ impl Stage {
         secret.map_err(|error| error.to_string())
     }
 
-    /// What the Secret holds, read.
+    /// The parsed Secret.
     pub async fn contents(&self) -> Result<Contents, String> {
         let data = data(&self.secret().await?);
         Ok(Contents::read(&data))
@@ -254,11 +254,12 @@ impl Stage {
         .await
     }
 
-    /// Requests of zonewise that the API server refused, for want of permission or for what was sent.
+    /// zonewise's requests that the API server rejected as forbidden or invalid.
     pub fn refused(&self) -> Vec<String> {
         let refused = |entry: &Value| {
             let code = entry["responseStatus"]["code"].as_u64().unwrap_or_default();
-            // It was deleted, or another was faster, or the scene ended its process in the middle of the request.
+            // Expected failures: the object was deleted, another writer won, or the test killed the process
+            // mid-request.
             let message = entry["responseStatus"]["message"].as_str();
             let is_cut_off = message.is_some_and(|message| message.ends_with("context canceled"));
             let is_aborted = is_cut_off && [499, 500, 504].contains(&code);
@@ -269,7 +270,7 @@ impl Stage {
         refused.map(ToString::to_string).collect()
     }
 
-    /// What it may do for certificates, and never did.
+    /// Certificate permissions that zonewise never used.
     pub fn unused(&self) -> Vec<String> {
         let requests = self.requests();
         let used = |verb: &str, resource: &str| {
@@ -299,7 +300,7 @@ impl Stage {
             .collect()
     }
 
-    /// Requests of zonewise, from the audit log.
+    /// zonewise's requests, from the audit log.
     pub fn requests(&self) -> Vec<Value> {
         let user = self.user();
         let entries = self.plane.audit.entries_with(&user);
@@ -307,7 +308,7 @@ impl Stage {
         entries.into_iter().filter(is_by_it).collect()
     }
 
-    /// Writes of slices that the API server refused, or stored without an answer of the webhook, but for the first so many.
+    /// Slice writes that were rejected or bypassed the webhook. Skips the first `mark` of them.
     pub fn faults_from(&self, mark: usize) -> Vec<String> {
         self.plane.audit.faults(Some(&self.name)).split_off(mark)
     }
@@ -335,7 +336,7 @@ pub fn data(secret: &Secret) -> BTreeMap<String, Vec<u8>> {
         .collect()
 }
 
-/// Whether a replica tells that it serves a certificate that ends then, and that it is trusted.
+/// Checks that the replica's metrics report a trusted certificate that expires at `until`.
 fn serves_until(replica: &Replica, until: i64) -> Result<(), String> {
     let text = replica.metrics()?;
     let metric = "zonewise_certificate_expiration_timestamp_seconds";

@@ -12,7 +12,7 @@ use crate::support::proxy::Proxy;
 use crate::support::wait::eventually;
 use crate::support::world::say;
 
-/// A leader removes CAs from a webhook configuration only after it has led for so long.
+/// How long a replica must lead before it removes CAs from a webhook configuration.
 const BEFORE_REMOVAL: Duration = Duration::from_secs(30);
 
 /// Long enough for both to remove CAs.

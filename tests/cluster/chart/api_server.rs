@@ -11,7 +11,7 @@ use super::values::{merged, unusual_names, ways};
 use super::{create_namespace, dry_run, install_crds, plane};
 use crate::support::plane::Plane;
 
-/// Every object of every way and switch, once, with the values or the release that it comes from.
+/// Every distinct object that the chart's options render, with the values or release that produced it.
 fn rendered() -> BTreeMap<String, (Value, String)> {
     let helm = Helm::four();
     let release = Release::new("judged", "judged");
@@ -39,7 +39,7 @@ fn is_custom(object: &Value) -> bool {
         .any(|group| version.starts_with(group))
 }
 
-/// Asserts that the API server accepts at least so many objects.
+/// Asserts that the API server accepts the selected objects, and that there are `at_least` of them.
 async fn are_accepted(client: &Client, at_least: usize, is_tried: impl Fn(&Value) -> bool) {
     let mut rendered = rendered();
     rendered.retain(|_, (object, _)| is_tried(object));
@@ -72,7 +72,7 @@ fn every_object_is_accepted() {
 #[ignore = "needs CRDs: make ci"]
 fn every_custom_resource_is_accepted() {
     crate::run(async {
-        // Scenes that list every kind of object must not meet a kind that is about to be served.
+        // Use a separate control plane: tests that list every kind would fail on a CRD that is not yet served.
         let plane = Plane::start().await;
         install_crds(&plane.client).await;
         are_accepted(&plane.client, 20, is_custom).await;
@@ -98,7 +98,7 @@ fn a_field_that_there_is_not_is_refused() {
     });
 }
 
-/// The pod that a Deployment, or the helm test, would have made.
+/// The pods that the Deployment and the helm test would create.
 fn pods(objects: &Objects) -> Vec<Value> {
     let template = &objects.the("Deployment")["spec"]["template"];
     let metadata = json!({"name": "replica", "namespace": "restricted"});

@@ -1,4 +1,4 @@
-//! Which slices the API server asks about, by the rendered webhook configuration.
+//! Which slices the rendered webhook configuration sends to the webhook.
 //!
 //! No server answers: the audit log records each call that failed open.
 

@@ -1,6 +1,6 @@
-//! Installed, upgraded twice, rolled back, switched off and uninstalled by the real helm, on the real API server.
+//! Install, upgrade, rollback, disable and uninstall, with the real helm and a real API server.
 //!
-//! zonewise does not run here: the test does to the cluster what its leader does. No kubelet runs pods either.
+//! No pods run here. The test makes the writes that zonewise's leader would make.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,7 @@ use super::values::{CA, base64};
 use super::{api_for, plane};
 use crate::support::wait::eventually;
 
-/// What the leader puts into the webhook configuration.
+/// The CA bundle that the leader writes into the webhook configuration.
 const BUNDLE: &str =
     "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCkFBQUEKLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=";
 
@@ -106,7 +106,7 @@ impl Installed<'_> {
             .clone()
     }
 
-    /// What the leader does: it keeps its certificates in a Secret, holds a Lease, and puts the CA where it belongs.
+    /// Acts as the leader: creates the certificate Secret and the Lease, and sets the CA bundle.
     async fn lead(&self) {
         let deployment = self
             .own("apps/v1", "Deployment", &self.release.name)
@@ -146,7 +146,7 @@ impl Installed<'_> {
             .expect("the CA is put in");
     }
 
-    /// The Secret and the Deployment that owns it, as long as they are the same.
+    /// Identifies the Secret and its owning Deployment, to detect if either is replaced.
     async fn certificates(&self) -> (Option<String>, Value) {
         let name = format!("{}-certificates", self.release.name);
         let secret = self
@@ -163,7 +163,7 @@ impl Installed<'_> {
 const ADMISSION: &str = "admissionregistration.k8s.io/v1";
 const WEBHOOKS: &str = "MutatingWebhookConfiguration";
 
-/// The chart as an older version of it.
+/// A copy of the chart with an older version number.
 fn older_chart(folder: &Path) -> PathBuf {
     copy(&super::tools::chart(), folder);
     let chart = folder.join("zonewise");
@@ -356,7 +356,7 @@ fn a_release_of_helm_3_goes_on_under_helm_4() {
     });
 }
 
-/// From certificates of zonewise's own to provided ones and back, by the way that docs/upgrading.md says.
+/// Switches from self-managed to provided certificates and back, as in docs/upgrading.md.
 async fn to_provided_and_back(helm: &Helm, name: &str, straight: impl Fn(Result<String, String>)) {
     let plane = plane().await;
     let (client, kubeconfig) = (plane.client.clone(), plane.kubeconfig());
@@ -402,7 +402,7 @@ fn under_helm_3_another_way_to_certificates_may_go_straight() {
     });
 }
 
-/// The chart with a webhook of another name.
+/// A copy of the chart with a renamed webhook.
 fn renamed_webhook(folder: &Path) -> PathBuf {
     copy(&super::tools::chart(), folder);
     let chart = folder.join("zonewise");

@@ -1,4 +1,4 @@
-//! What there is of a release.
+//! Finds the objects of a release.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use kube::discovery::{ApiGroup, Discovery, Scope, verbs};
 
 use super::helm::Release;
 
-/// Everything in its namespace, and what belongs to the cluster and names it.
+/// All objects in the release's namespace, and cluster-scoped objects that name the release.
 pub async fn remains(client: &Client, release: &Release) -> BTreeSet<String> {
     let discovery = Discovery::new(client.clone())
         .run()

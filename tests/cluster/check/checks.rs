@@ -1,4 +1,4 @@
-//! What `zonewise check` tells.
+//! Tests of `zonewise check`.
 
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::core::v1::{Namespace, Service};

@@ -1,4 +1,4 @@
-//! The program's commands, and what they say.
+//! Runs zonewise commands and captures their output.
 
 use std::path::Path;
 use std::process::{Child, Output, Stdio};
@@ -37,7 +37,7 @@ pub async fn run(arguments: &[&str]) -> Said {
     output.expect("zonewise runs").into()
 }
 
-/// Starts a command whose end is waited for later.
+/// Starts a command in the background.
 pub fn start(arguments: &[&str]) -> Child {
     let mut command = zonewise();
     command
@@ -54,7 +54,7 @@ pub async fn end(child: Child) -> Said {
     output.expect("zonewise ends").into()
 }
 
-/// What a check told, as JSON.
+/// The output of `zonewise check -o json`.
 #[derive(Debug)]
 pub struct Told {
     pub said: Said,
@@ -82,7 +82,7 @@ impl Told {
         self.line(name)["message"].as_str().expect("a message")
     }
 
-    /// The names of the lines that have a status.
+    /// Returns the names of the checks with this status.
     pub fn with_status(&self, status: &str) -> Vec<&str> {
         let lines = self.json["checks"].as_array().expect("a list").iter();
         let those = lines.filter(|line| line["status"] == status);

@@ -1,4 +1,4 @@
-//! What `zonewise strip` takes away and what it leaves.
+//! Tests of `zonewise strip`.
 
 use std::process::Command;
 

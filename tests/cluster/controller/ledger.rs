@@ -1,4 +1,4 @@
-//! Every version of every EndpointSlice that the API server stores, as its watch tells.
+//! Records every stored version of every EndpointSlice through a watch.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
@@ -15,12 +15,12 @@ use crate::support::slices::{name_of, node_hints, zone_hints};
 /// Hints by address.
 type Hints = BTreeMap<String, Vec<String>>;
 
-/// A version of a slice that was stored over an older one.
+/// A stored update of a slice.
 #[derive(Debug, Clone)]
 pub struct Stored {
     /// `namespace/name`.
     pub slice: String,
-    /// Whether an address has other hints than in the version before.
+    /// Whether the hints of any address differ from the previous version.
     pub hints_changed: bool,
 }
 
@@ -32,7 +32,7 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Begins to write down.
+    /// Starts recording.
     pub async fn open(client: &Client) -> Self {
         let slices: Api<EndpointSlice> = Api::all(client.clone());
         let list = slices
@@ -53,7 +53,7 @@ impl Ledger {
         }
     }
 
-    /// How many versions were written down so far.
+    /// The number of updates so far.
     pub fn mark(&self) -> usize {
         self.entries().len()
     }
@@ -63,7 +63,7 @@ impl Ledger {
         self.entries()[mark..].to_vec()
     }
 
-    /// The slices whose hints changed from a mark on.
+    /// The slices whose hints changed after `mark`.
     pub fn hints_changed_since(&self, mark: usize) -> BTreeSet<String> {
         let stored = self.since(mark).into_iter();
         stored

@@ -1,4 +1,5 @@
-//! Services that only have a trafficDistribution: an upgrade from the old default, and a Namespace's annotation that is removed.
+//! Services with only a trafficDistribution, after an upgrade from the old default and after a Namespace annotation is
+//! removed.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Nodes without a zone, nodes that come, and nodes that go all at once.
+//! Nodes without a zone, new nodes, and many nodes failing at once.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub async fn a_node_loses_its_zone() {
     told_last_of(&stage, &services, ENABLED).await;
     let before = stage.events().await;
 
-    // No pod of the Services is on this node: they know the zones of all their endpoints.
+    // This node runs none of the pods, so every endpoint keeps its zone.
     let lost = node_name("zone-a", 3);
     stage.label_zone(&lost, None).await;
     // From when the node no longer counts, as it would have been left out for its grace.
@@ -117,7 +117,7 @@ pub async fn new_nodes_and_a_freeze() {
         .collect();
     ready(&stage, &gone, "False").await;
     metric_is(&replica, "zonewise_frozen", &[], 1.0).await;
-    // Longer than changes of capacity are gathered.
+    // Longer than the debounce for capacity changes.
     tokio::time::sleep(Duration::from_secs(8)).await;
     metric_is(&replica, "zonewise_frozen", &[], 1.0).await;
     ready(&stage, &gone, "True").await;

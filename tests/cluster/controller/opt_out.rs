@@ -1,4 +1,4 @@
-//! A Service that opts out by name, in again, and then says nothing; a Namespace that asks for it, and no more.
+//! A Service opts out, opts in again, then drops its annotation. Its Namespace opts in, then drops its annotation too.
 
 use std::time::Duration;
 

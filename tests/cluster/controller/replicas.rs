@@ -1,4 +1,4 @@
-//! Two replicas of which one leads, until it can't: in the midst of its work.
+//! Failover between two replicas while the leader is resubmitting slices.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;

@@ -1,4 +1,4 @@
-//! A rolling update under Kubernetes' usual client limits, with zonewise and without.
+//! A rolling update under Kubernetes' default client limits, with and without zonewise.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ use crate::support::slices::{describe, endpoints, hinted, is_ready, ready_count}
 use crate::support::wait::within;
 use crate::support::world::say;
 
-/// What a rolling update cost.
+/// The cost of a rolling update.
 struct Cost {
     requests: usize,
     conflicts: usize,
@@ -45,7 +45,7 @@ impl std::fmt::Display for Cost {
     }
 }
 
-/// What asks for hints, and how fast the controllers may be.
+/// How the Service opts in, and the controllers' rate limits.
 #[derive(Debug, Clone, Copy)]
 struct Way {
     asked_by: &'static str,
@@ -76,7 +76,7 @@ async fn is_left_alone_with(asked_by: &'static str, limits: ClientLimits, replic
     say(&format!("         with zonewise: {with}"));
     assert!(with.conflicts <= without.conflicts);
     assert!(with.failures <= without.failures);
-    // How often the controller writes depends on how the machine was loaded; that each write costs no more does not.
+    // The number of writes depends on machine load. The cost per write does not.
     let more = with.requests.saturating_sub(without.requests);
     assert!(with.stored <= without.stored + more + with.slices);
 }

@@ -35,10 +35,10 @@ impl Size {
     }
 }
 
-/// How soon after the last node all slices are fresh.
+/// All slices must be up to date this soon after the last node joins.
 const SOON: Duration = Duration::from_secs(10);
 
-/// How long nothing may be written at rest: longer than Services are left alone.
+/// How long to check that nothing is written. Exceeds the quiet period.
 fn at_rest() -> Duration {
     Duration::from_secs(if is_full_size() { 60 } else { 10 })
 }
@@ -92,7 +92,7 @@ pub async fn nodes_join_one_zone() {
         patches <= may_be_patched + retried,
         "patches that changed nothing"
     );
-    // What a slice should have beside its siblings is known for sure once these are written.
+    // A slice's final hints are known only after its siblings are written.
     let allowed = |slice: &str| if slice.contains("large") { 2 } else { 1 };
     let by_slice = patches_of_each(&stage, mark);
     let more = by_slice
@@ -119,7 +119,7 @@ fn patches_of_each(stage: &Stage, mark: usize) -> BTreeMap<String, usize> {
     counts
 }
 
-/// Patches that changed nothing: their slices were told to wait for others.
+/// Counts patches that changed nothing because the slice had to wait for its siblings.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 fn told_to_retry(replica: &crate::support::replica::Replica) -> usize {
     number(

@@ -1,4 +1,4 @@
-//! A control plane with nodes, Services and replicas of zonewise that have the permissions they say they need.
+//! A control plane with nodes, Services, and zonewise replicas that have the documented permissions.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -68,7 +68,7 @@ impl Stage {
         stage
     }
 
-    /// What docs/controller.md says that it needs, and nothing more; the Role in the namespace of the tests.
+    /// Grants exactly the permissions in docs/controller.md. The Role is in the test namespace.
     async fn permit(&self) {
         let [role, mut own_role] = documented_permissions();
         own_role["metadata"]["namespace"] = Value::Null;
@@ -109,7 +109,7 @@ impl Stage {
 
     // === Replicas ===
 
-    /// A replica that is known to the API server by its name; not yet started.
+    /// A replica whose service account is `name`; not yet started.
     pub fn replica(&self, name: &str) -> Replica {
         self.replica_by(name, None)
     }
@@ -124,7 +124,7 @@ impl Stage {
             .with("--drift-pace", "50")
     }
 
-    /// A replica that may do everything, for Leases that the documented Role does not name.
+    /// A replica with admin rights, for Leases that the documented Role does not name.
     pub fn administrator(&self, name: &str) -> Replica {
         Replica::new(
             name,
@@ -137,7 +137,7 @@ impl Stage {
         .with("--drift-pace", "50")
     }
 
-    /// An administrator's that plays a service account.
+    /// An admin kubeconfig that impersonates a service account.
     fn kubeconfig(&self, name: &str, port: Option<u16>) -> PathBuf {
         let path = self.dir.path().join(format!("{name}.kubeconfig"));
         let user = format!("system:serviceaccount:zonewise:{name}");
@@ -185,7 +185,7 @@ impl Stage {
             .await;
     }
 
-    /// The API server hears of the webhook a moment after it is registered.
+    /// Waits until the API server picks up the webhook configuration.
     async fn webhook_is_called(&self) {
         let probe = objects::service("probe", &[objects::no_selector(), objects::mode("Auto")]);
         self.create_services(&[probe]).await;
@@ -205,7 +205,7 @@ impl Stage {
         .await;
     }
 
-    /// The one of these that leads, once one does.
+    /// Waits for a leader and returns it.
     pub async fn leader<'r>(&self, replicas: &[&'r Replica]) -> &'r Replica {
         eventually("one leads", async || {
             let leads = |replica: &&&Replica| number(replica, "zonewise_leader", &[]) > 0.5;
@@ -217,7 +217,7 @@ impl Stage {
 
     // === Nodes ===
 
-    /// Adds nodes with so many CPUs in each zone, numbered from `first` on, and waits until they are Ready.
+    /// Adds `counts` nodes per zone, numbered from `first`, and waits until they are Ready.
     pub async fn add_nodes(&self, counts: [usize; 3], first: usize) {
         let mut added = Vec::new();
         for (place, zone) in ZONES.into_iter().enumerate() {
@@ -230,7 +230,7 @@ impl Stage {
         self.create_nodes(&added).await;
     }
 
-    /// Creates these, and waits until they are Ready.
+    /// Creates nodes and waits until they are Ready.
     pub async fn create_nodes(&self, added: &[Node]) {
         let nodes: Api<Node> = Api::all(self.client.clone());
         let (api, parameters) = (&nodes, &PostParams::default());
@@ -252,7 +252,7 @@ impl Stage {
         .await;
     }
 
-    /// Sends a node's merge patch.
+    /// Applies a merge patch.
     pub async fn patch_node(&self, name: &str, patch: &Value) {
         let nodes: Api<Node> = Api::all(self.client.clone());
         let patched = nodes
@@ -261,7 +261,7 @@ impl Stage {
         patched.expect("the node is patched");
     }
 
-    /// Has a node say that it is Ready, or that it is not.
+    /// Sets a node's Ready condition.
     pub async fn node_is_ready(&self, name: &str, status: &str) {
         let condition =
             json!({"type": "Ready", "status": status, "reason": "Test", "message": "as told"});
@@ -273,13 +273,13 @@ impl Stage {
         patched.expect("the node's status is patched");
     }
 
-    /// Gives a node a zone, or takes it away.
+    /// Sets or removes a node's zone label.
     pub async fn label_zone(&self, name: &str, zone: Option<&str>) {
         let labels = json!({"metadata": {"labels": {"topology.kubernetes.io/zone": zone}}});
         self.patch_node(name, &labels).await;
     }
 
-    /// Takes away nodes of a zone.
+    /// Deletes the numbered nodes of a zone.
     pub async fn delete_nodes(&self, zone: &str, numbers: std::ops::Range<usize>) {
         let nodes: Api<Node> = Api::all(self.client.clone());
         for number in numbers {
@@ -304,7 +304,7 @@ impl Stage {
         }
     }
 
-    /// Changes a Service by a merge patch.
+    /// Applies a merge patch.
     pub async fn patch_service(&self, name: &str, patch: &Value) {
         let api: Api<Service> = Api::default_namespaced(self.client.clone());
         let patched = api
@@ -313,7 +313,7 @@ impl Stage {
         patched.expect("the Service is patched");
     }
 
-    /// The same of the Namespace that the Services are in.
+    /// Applies a merge patch to the Services' Namespace.
     pub async fn patch_namespace(&self, patch: &Value) {
         let api: Api<Namespace> = Api::all(self.client.clone());
         let patched = api
@@ -322,7 +322,7 @@ impl Stage {
         patched.expect("the Namespace is patched");
     }
 
-    /// Services that ask for Auto, each with so many pods in each zone, on the first `nodes` nodes of the zone in turn.
+    /// Creates Auto Services with `pods` per zone, spread over the first `nodes` nodes of each zone.
     pub async fn services(&self, names: &[String], pods: [usize; 3], nodes: usize) {
         let auto: Vec<Service> = names
             .iter()
@@ -338,7 +338,7 @@ impl Stage {
         }
     }
 
-    /// Services that ask for Auto, each with one slice that nobody writes but once.
+    /// Creates Auto Services, each with one slice that no controller manages.
     pub async fn services_by_hand(&self, names: &[String], endpoints: [usize; 3]) {
         for (number, name) in names.iter().enumerate() {
             let by_hand = [objects::no_selector(), objects::mode("Auto")];
@@ -350,7 +350,7 @@ impl Stage {
         }
     }
 
-    /// Creates pods of an app, so many in each zone.
+    /// Creates `counts` pods per zone.
     pub async fn pods(&self, app: &str, counts: [usize; 3], nodes: usize) {
         let mut pods = Vec::new();
         for (zone, count) in ZONES.into_iter().zip(counts) {
@@ -366,7 +366,7 @@ impl Stage {
         created.expect("the pods are created");
     }
 
-    /// Waits until a Service has so many ready endpoints.
+    /// Waits until a Service has `count` ready endpoints.
     pub async fn has_ready(&self, service: &str, count: usize) {
         let what = format!("{service} has {count} ready endpoints");
         within(Duration::from_mins(2), &what, async || {
@@ -387,8 +387,8 @@ impl Stage {
         created.expect("the slice is created");
     }
 
-    /// Deletes the webhook configuration, and waits until the API server knows, which then asks nobody about `bare`: a
-    /// slice that would get hints.
+    /// Deletes the webhook configuration and waits until that takes effect. `bare` is the probe: a slice that the
+    /// webhook would hint.
     pub async fn delete_webhook(&self, bare: &EndpointSlice) {
         let api: Api<MutatingWebhookConfiguration> = Api::all(self.client.clone());
         let deleted = api.delete("zonewise", &DeleteParams::default()).await;
@@ -412,8 +412,8 @@ impl Stage {
         list.expect("slices are listed").items
     }
 
-    /// Waits until every slice of these Services is what a fresh decision gives, with the guarantee for zones of so many
-    /// CPUs. How long that took.
+    /// Waits until all slices of these Services match a fresh decision and meet the guarantee for `cpus` per zone.
+    /// Returns the elapsed time.
     pub async fn is_fresh(&self, services: &[String], cpus: [u32; 3]) -> Duration {
         let started = Instant::now();
         let limit = Duration::from_mins(1);
@@ -460,9 +460,9 @@ impl Stage {
         started.elapsed()
     }
 
-    // === What was written ===
+    // === Recorded writes ===
 
-    /// The patches that replicas sent from a mark of the audit log on: by whom, and of which slice.
+    /// The replicas' patches after audit log position `mark`, as (replica, slice).
     pub fn patches_from(&self, mark: usize) -> Vec<(String, String)> {
         let writes = self.audit().writes_from(mark);
         let ours = writes
@@ -472,7 +472,7 @@ impl Stage {
             .collect()
     }
 
-    /// Events of zonewise by the object that they are on: reason and note, in order.
+    /// zonewise's Events per object, in order, as (reason, note).
     pub async fn events(&self) -> BTreeMap<String, Vec<(String, String)>> {
         let api: Api<Event> = Api::all(self.client.clone());
         let ours = ListParams::default().fields("reportingController=zonewise.dev/controller");
@@ -521,7 +521,7 @@ fn documented_permissions() -> [Value; 2] {
     roles.try_into().expect("there are two")
 }
 
-/// Asserts in full size alone that something took no longer than it may.
+/// Asserts a time limit, but only in full-size runs.
 pub fn assert_in_time(what: &str, took: Duration, limit: Duration) {
     assert!(
         !crate::is_full_size() || took < limit,
@@ -539,13 +539,13 @@ pub fn names(count: usize) -> Vec<String> {
     (0..count).map(|number| format!("web-{number}")).collect()
 }
 
-/// The sum of the samples of a replica's metric with these labels; zero where it has none or does not answer.
+/// Sums a replica's samples with these labels. Returns zero if there are none or the replica is down.
 pub fn number(replica: &Replica, metric: &str, labels: &[(&str, &str)]) -> f64 {
     let text = replica.metrics().unwrap_or_default();
     metrics::sum(&text, metric, labels)
 }
 
-/// Waits until a replica's metric is this.
+/// Waits until a replica's metric equals `value`.
 pub async fn metric_is(replica: &Replica, metric: &str, labels: &[(&str, &str)], value: f64) {
     let what = format!("{metric}{labels:?} is {value}");
     eventually(&what, async || {

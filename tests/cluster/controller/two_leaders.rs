@@ -9,7 +9,7 @@ use crate::support::objects::{TOPOLOGY_MODE, mode};
 use crate::support::wait::within;
 use crate::support::world::say;
 
-/// Each replica has a Lease of its own, so both do all that a leader does.
+/// Each replica has its own Lease, so both act as the leader.
 pub async fn two_leaders_do_no_harm() {
     let mut stage = Stage::start([3; 3]).await;
     let first = stage.replica("z-1").with("--node-grace", "2s");

@@ -1,4 +1,4 @@
-//! A way to the API server that can be cut.
+//! A network link to the API server that tests can cut.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -38,7 +38,7 @@ impl Way {
         }
     }
 
-    /// Ends all connections; new ones are taken, and nothing ever comes of them.
+    /// Closes all connections. New connections are accepted but never answered.
     pub fn cut(&self) {
         self.is_cut.store(true, Ordering::SeqCst);
         let mut connections = self.lock();

@@ -1,4 +1,4 @@
-//! Writes that nobody is asked about: without a webhook configuration, and without a replica.
+//! Writes that bypass the webhook because its configuration or all replicas are missing.
 
 use super::stage::{Stage, metric_is, names, number};
 use crate::support::endpoint::spread;

@@ -1,4 +1,4 @@
-//! What is stored of what a leader posts.
+//! How the API server stores the leader's Events.
 
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, PostParams};

@@ -15,7 +15,7 @@ use crate::support::wait::eventually;
 /// The time-out of the chart's mutating webhook. Writes here have no hints, so they do not wait for the validating one.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The rest of a write, on a machine that has other things to do. The first write takes hints away and waits for both webhooks.
+/// Extra time for a write on a busy machine. The first write removes hints, so it waits for both webhooks.
 const SLACK: Duration = Duration::from_secs(2);
 
 /// Both processes take connections and never answer.
@@ -55,7 +55,7 @@ pub async fn the_port_is_a_black_hole(site: &Site) {
     let hole = BlackHole::new();
     site.call(&format!("https://127.0.0.1:{}/mutate", hole.port))
         .await;
-    // The API server hears of it a moment later.
+    // The API server picks up the change a moment later.
     eventually("the webhook is away", async || {
         slices::unhinted(&[hints::write(site, 0).await])
     })
@@ -92,7 +92,7 @@ async fn renewals(site: &Site) -> String {
     format!("{:?}", renewed.collect::<Vec<_>>())
 }
 
-/// A port whose queue is full and whose owner never takes anybody out of it.
+/// A port whose accept queue is full and never drained.
 struct BlackHole {
     port: u16,
     _owner: Socket,
@@ -107,7 +107,7 @@ impl BlackHole {
         owner.listen(0).expect("it listens");
         let address = owner.local_addr().expect("it has an address");
         let mut queue = Vec::new();
-        // Linux takes one more than the queue is long.
+        // Linux queues one more connection than the backlog.
         loop {
             let client = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
             let connected = client.connect_timeout(&address, Duration::from_millis(300));

@@ -1,4 +1,4 @@
-//! `helm test`, whose pod is played by a process.
+//! `helm test`, with a local process as its pod.
 
 use std::process::Stdio;
 
@@ -14,7 +14,7 @@ use crate::chart::helm::said;
 use crate::support::program::zonewise;
 use crate::support::wait::eventually;
 
-/// The test's ServiceAccount, which is its pod's name, too.
+/// The ServiceAccount of the helm test.
 const CHECK: &str = "zonewise.check";
 const CHECK_POD: &str = "zonewise-check";
 
@@ -25,7 +25,7 @@ pub const NOT_LOOKED_AT: [&str; 2] = [
     "/services/proxy/https:zonewise:443: get",
 ];
 
-/// What the test reads only in a cluster with Cilium's DaemonSet.
+/// `check` reads this only if Cilium's DaemonSet exists.
 pub const NO_CILIUM: [&str; 1] = ["/configmaps/cilium-config: get"];
 
 /// The test of README.md passes. Gives what its ServiceAccount may do, which is gone by then.

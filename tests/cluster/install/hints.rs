@@ -1,4 +1,4 @@
-//! Services in the shop, their slices and the hints there.
+//! Services, slices and hints in the `shop` namespace.
 
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;

@@ -1,4 +1,4 @@
-//! The first minute.
+//! The initial installation.
 
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::Deployment;
@@ -14,7 +14,7 @@ use crate::support::http;
 use crate::support::wait::eventually;
 use crate::support::world::say;
 
-/// The command of README.md that begins so.
+/// The command in README.md with this prefix.
 pub fn command(begins: &str) -> String {
     let readme = text_of("README.md");
     let (_, section) = readme

@@ -1,4 +1,4 @@
-//! Upgrades, a rollback, off and on, and the end.
+//! Upgrade, rollback, disable, enable and uninstall.
 
 use std::path::Path;
 use std::process::Command;
@@ -46,7 +46,7 @@ fn chart_with(site: &Site, version: &str, url: &str) -> String {
     text(&folder)
 }
 
-/// Puts something in place of what stands from one text to another.
+/// Replaces the text between two markers.
 fn change(file: &Path, text: &str, with: &str, (from, to): (&str, &str)) {
     let (before, rest) = text.split_once(from).expect("the text begins");
     let (_, after) = rest.split_once(to).expect("the text ends");
@@ -68,7 +68,7 @@ fn upgrade(site: &Site, chart: &str, values: &Value) {
     ]);
 }
 
-/// Writes a slice again and again until it is told to end; fails where one is stored without hints.
+/// Writes a slice repeatedly until stopped. Fails if a write is stored without hints.
 struct Writer {
     ended: Arc<AtomicBool>,
     task: tokio::task::JoinHandle<usize>,

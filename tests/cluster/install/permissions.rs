@@ -1,4 +1,4 @@
-//! What the chart's ServiceAccounts may do, and what they did, by the API server's audit log.
+//! Compares the permissions of the chart's ServiceAccounts with their requests in the audit log.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::site::{NAMESPACE, Site};
 
-/// A ServiceAccount and what every binding that names it grants: `group/resource/name: verb`.
+/// A ServiceAccount and its permissions, as `group/resource/name: verb`.
 pub struct Account {
     name: String,
     granted: BTreeSet<String>,

@@ -1,4 +1,4 @@
-//! What the kubelet would do: a process for each pod.
+//! Replaces the kubelet: runs a process for each pod.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::site::{Site, json_of};
 use crate::support::replica::Replica;
 use crate::support::wait::eventually;
 
-/// Processes that run, and those that are to end.
+/// Running and terminating processes.
 #[derive(Default)]
 pub struct Pods {
     running: Vec<Arc<Replica>>,
@@ -28,7 +28,7 @@ impl Pods {
         &self.running
     }
 
-    /// Has all of them end, as when their pods are deleted.
+    /// Terminates all processes, as if their pods were deleted.
     pub fn end(&mut self) {
         self.arguments = Value::Null;
         for replica in self.running.drain(..) {
@@ -40,7 +40,7 @@ impl Pods {
         }
     }
 
-    /// Waits until those that are to end have ended.
+    /// Waits until the terminating processes have exited.
     pub async fn ended(&mut self) {
         for ending in self.ending.drain(..) {
             ending.await.expect("it ends well");
@@ -140,7 +140,7 @@ fn value_of(variable: &Value, pod: &str) -> (String, String) {
     (name, pod.to_owned())
 }
 
-/// A list of texts.
+/// The strings of a JSON array.
 pub fn texts(list: &Value) -> Vec<String> {
     let texts = list.as_array().expect("a list").iter();
     let text = |value: &Value| value.as_str().expect("a text").to_owned();

@@ -1,4 +1,4 @@
-//! The cluster, helm, and what runs there.
+//! The fixture: a cluster, helm, and zonewise's processes.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ use crate::support::{metrics, webhook, world};
 /// zonewise's namespace.
 pub const NAMESPACE: &str = "zonewise";
 
-/// Where Services are that want hints.
+/// The namespace of the test Services.
 pub const SHOP: &str = "shop";
 
 /// All that runs. Its parts end in the order in which they stand here.
@@ -36,7 +36,7 @@ pub struct Site {
     pub proxy: Proxy,
     /// What the kubelet would run.
     pub pods: Pods,
-    /// Of an administrator.
+    /// An administrator's client.
     pub client: Client,
     /// The real one.
     pub helm: Helm,
@@ -70,7 +70,7 @@ impl Site {
         }
     }
 
-    /// A command of helm on this cluster, from the root of the project.
+    /// A helm command for this cluster, run from the repository root.
     pub fn helm_command(&self, arguments: &[&str]) -> std::process::Command {
         let mut command = self.helm.command(arguments);
         command
@@ -80,7 +80,7 @@ impl Site {
         command
     }
 
-    /// Runs it.
+    /// Runs helm and returns its output.
     pub fn helm(&self, arguments: &[&str]) -> String {
         let mut command = self.helm_command(arguments);
         let output = tokio::task::block_in_place(|| command.output()).expect("helm runs");
@@ -113,7 +113,7 @@ impl Site {
         text(self.plane.kubeconfig())
     }
 
-    /// A kubeconfig with a token of a ServiceAccount in zonewise's namespace, and nothing else that opens a door.
+    /// A kubeconfig whose only credential is the token of a ServiceAccount in zonewise's namespace.
     pub async fn kubeconfig_of(&self, account: &str) -> PathBuf {
         let accounts: Api<ServiceAccount> = self.own();
         let request: TokenRequest = from_json(json!({"spec": {"audiences": []}, "metadata": {}}));
@@ -148,13 +148,13 @@ impl Site {
         Api::all(self.client.clone())
     }
 
-    /// Has the API server call a URL in place of what it calls now.
+    /// Points the webhooks at a URL.
     pub async fn call(&self, url: &str) {
         self.call_by(|path| json!({"url": url.replace("/mutate", path), "service": null}))
             .await;
     }
 
-    /// Has it call the Service, as the chart says, where no process is to be reached.
+    /// Points the webhooks at the chart's Service, which reaches no process.
     pub async fn call_the_service(&self) {
         let service = |path: &str| json!({"name": "zonewise", "namespace": NAMESPACE, "path": path, "port": 443});
         self.call_by(|path| json!({"url": null, "service": service(path)}))
@@ -185,7 +185,7 @@ impl Site {
         patched.await.expect("the webhook configuration is changed");
     }
 
-    /// The one webhook.
+    /// The only mutating webhook.
     pub async fn webhook(&self) -> MutatingWebhook {
         let configuration = self.configurations().get("zonewise").await;
         let configuration = configuration.expect("there is a webhook configuration");
@@ -193,7 +193,7 @@ impl Site {
         webhooks.last().expect("it has a webhook")
     }
 
-    /// The CA bundle of the one webhook.
+    /// The mutating webhook's CA bundle.
     pub async fn bundle(&self) -> Option<Vec<u8>> {
         let bundle = self.webhook().await.client_config.ca_bundle;
         bundle.map(|bundle| bundle.0).filter(|it| !it.is_empty())
@@ -205,7 +205,7 @@ impl Site {
         secret.map_err(|error| error.to_string())
     }
 
-    /// How often the API server went on without the webhook.
+    /// How many webhook calls failed open.
     pub async fn failed_open(&self) -> f64 {
         let request = hyper::Request::get("/metrics").body(Vec::new());
         let request = request.expect("a path is all it needs");
@@ -216,13 +216,13 @@ impl Site {
     }
 }
 
-/// What a Secret holds under a key.
+/// The value of a Secret's key.
 pub fn held(secret: &Secret, key: &str) -> Vec<u8> {
     let value = secret.data.as_ref().and_then(|data| data.get(key));
     value.map(|value| value.0.clone()).unwrap_or_default()
 }
 
-/// As JSON, for what is easier to look up there.
+/// Converts to JSON, where nested fields are easier to read.
 pub fn json_of(object: &impl serde::Serialize) -> Value {
     serde_json::to_value(object).expect("Kubernetes objects are JSON")
 }

@@ -1,4 +1,4 @@
-//! Random Services with slices that a plan of zonewise would never give, and the nodes that use them.
+//! Random nodes and Services, including hints that zonewise would never plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -22,7 +22,7 @@ pub struct Case {
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Slice {
-    /// Nothing is `null`.
+    /// `None` is `null`.
     pub ports: Option<Vec<Port>>,
     pub endpoints: Vec<Endpoint>,
 }
@@ -40,13 +40,13 @@ pub struct Endpoint {
     pub conditions: Conditions,
     pub zone: Option<String>,
     pub node: Option<String>,
-    /// The zones that it is hinted for; nothing is no list at all.
+    /// Zone hints. `None` omits the list.
     pub zones: Option<Vec<String>>,
-    /// The nodes that it is hinted for.
+    /// Node hints.
     pub nodes: Option<Vec<String>>,
 }
 
-/// Each as it stands, or absent.
+/// `None` omits the condition.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Conditions {
     pub ready: Option<bool>,
@@ -54,13 +54,13 @@ pub struct Conditions {
     pub terminating: Option<bool>,
 }
 
-/// Name and protocol, which are `""` and `TCP` where a slice does not say.
+/// Name and protocol. They default to `""` and `TCP`.
 pub type PortName = (String, String);
 
 /// The number of a slice and that of an endpoint in there.
 pub type Spot = (usize, usize);
 
-/// One line for each slice and endpoint, so that a case that fails is read at a glance.
+/// One line per slice and endpoint, to keep failures readable.
 impl fmt::Debug for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for node in &self.nodes {
@@ -93,7 +93,7 @@ impl fmt::Debug for Endpoint {
 }
 
 impl Port {
-    /// Its name and protocol, if kube-proxy can use it, and its number.
+    /// Name, protocol and number, or `None` if kube-proxy can't use the port.
     pub fn usable(&self) -> Option<(PortName, i64)> {
         let number = self.number.filter(|&number| number != 0)?;
         let name = self.name.unwrap_or_default().to_owned();
@@ -136,7 +136,7 @@ impl Endpoint {
         self.conditions.ready != Some(false)
     }
 
-    /// What kube-proxy makes of it: two copies that come to the same need not be told apart.
+    /// The fields that kube-proxy uses. Duplicates that agree on them are interchangeable.
     fn meaning(&self) -> (bool, BTreeSet<&String>, BTreeSet<&String>) {
         let (zones, nodes) = (self.zones.iter(), self.nodes.iter());
         (
@@ -225,7 +225,7 @@ impl Case {
             .collect()
     }
 
-    /// The Service, which needs to say nothing.
+    /// A minimal Service.
     pub fn service_json() -> Value {
         json!({
             "kind": "Service",
@@ -252,8 +252,8 @@ impl Case {
         self.nodes.iter().map(node).collect()
     }
 
-    /// The case again and again, once for each way in which kube-proxy may merge what is behind a port: there every address
-    /// and number is left once.
+    /// One variant of the case for each way that kube-proxy may merge a port's duplicates. In a variant, each address
+    /// and port number appears once.
     ///
     /// A copy that terminates gives way to one that does not. Of several others in one slice the last counts, and of several
     /// that terminate the first; of several slices Kubernetes leaves it open: it depends on the order in which it goes
@@ -321,20 +321,20 @@ impl Case {
     }
 }
 
-// === Random ones ===
+// === Random cases ===
 
 /// How endpoints of a Service are hinted.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Style {
-    /// None.
+    /// No endpoint has hints.
     Bare,
-    /// As it falls out.
+    /// Random endpoints have hints.
     Mixed,
     /// All.
     Whole,
 }
 
-/// Zones and nodes that there may be; hints know some more.
+/// Upper bounds. Hints may also name zones and nodes that don't exist.
 const ZONES: usize = 8;
 const HINTED_ZONES: usize = 10;
 const HINTED_NODES: usize = 8;
@@ -349,7 +349,7 @@ pub fn cases() -> impl Strategy<Value = Case> {
         ]
     };
     let zone = prop_oneof![30 => (0..ZONES).prop_map(Some), 1 => Just(None)];
-    // Few zones make hints that name one of the nodes' zones, and those that name none.
+    // With few zones, some hints match a node's zone and some don't.
     let zones = (1..=ZONES, 1..=HINTED_ZONES);
     let slices = (ports(), vec(option::weighted(0.25, ports()), 1..=5));
     (
@@ -418,9 +418,9 @@ fn ports() -> impl Strategy<Value = Option<Vec<Port>>> {
 #[derive(Debug, Clone)]
 struct Pod {
     slice: usize,
-    /// One of the few addresses that several pods may have; else it has its own.
+    /// An index into a small pool of shared addresses. `None` means a unique address.
     shared_address: Option<usize>,
-    /// Another slice that has it just so, since it moves there.
+    /// A second slice with an identical endpoint, as during a move between slices.
     moves_to: Option<usize>,
     conditions: Conditions,
     zone: Option<usize>,
@@ -504,7 +504,7 @@ impl Pod {
     }
 }
 
-/// Where all are hinted, one that would not be gets a hint for `instead`.
+/// If the style hints all endpoints, an endpoint without hints gets `instead`.
 fn hints(
     style: Style,
     numbers: &BTreeSet<usize>,

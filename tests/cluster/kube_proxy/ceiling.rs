@@ -1,5 +1,5 @@
-//! Decisions on random Services with endpoints that are not ready or in no known zone, judged by kube-proxy's own code: no
-//! endpoint carries more than the threshold allows.
+//! Uses kube-proxy's own code to check that no endpoint exceeds the ceiling. The random Services include endpoints that
+//! are not ready or have no known zone.
 
 use std::collections::BTreeMap;
 
@@ -103,7 +103,7 @@ impl Case {
         panic!("the slices do not come to rest: {:#?}", self.objects.slices);
     }
 
-    /// What each ready endpoint carries, where 1 is the average, by the endpoints that kube-proxy uses on each node.
+    /// The load that kube-proxy puts on each ready endpoint, where 1 is the average.
     #[expect(clippy::cast_precision_loss)]
     fn loads(&self, kube_proxy: &mut KubeProxy) -> BTreeMap<String, f64> {
         let endpoints = self

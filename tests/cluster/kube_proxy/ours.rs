@@ -1,4 +1,4 @@
-//! What zonewise takes kube-proxy to do: its own merging of slices and its own model of kube-proxy.
+//! zonewise's side of the comparison: its slice merging and its model of kube-proxy.
 
 use std::sync::Arc;
 
@@ -103,7 +103,8 @@ impl Ours {
         backends.into_iter().map(seen).collect()
     }
 
-    /// Whether a group stands for a port: it is one for each set of slices, and of numbers in them.
+    /// Whether `group` covers `port`. Ports share a group if they have the same slices and the same pattern of port
+    /// numbers.
     fn is_of(&self, group: &PortGroup<'_>, port: &PortName) -> bool {
         let with_port = self.with_port(port);
         let number_in = |slice: &usize| self.number_in(*slice, port);
@@ -117,7 +118,7 @@ impl Ours {
         group.slices == with_port && pairs.into_iter().all(same_numbers)
     }
 
-    /// The numbers of the slices that have a port.
+    /// The indexes of the slices that have a port.
     fn with_port(&self, port: &PortName) -> Vec<usize> {
         let has = |slice: &SliceRecord| slice.ports.contains(&key(port));
         let numbers = 0..self.records.len();
@@ -154,7 +155,7 @@ impl Ours {
         }
     }
 
-    /// What `explain` shows, of the slices as they are.
+    /// The `explain` report for the stored slices.
     pub fn report(&self) -> ServiceReport {
         let settings = Settings {
             mode: settings::Mode::Off,

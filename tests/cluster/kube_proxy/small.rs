@@ -1,4 +1,4 @@
-//! Cases that fit a screen.
+//! Small, hand-written cases.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
@@ -53,7 +53,7 @@ fn zones_use_what_is_hinted_for_them_and_a_zone_that_nothing_names_uses_all() {
 
 // === The smallest cases that showed a bug ===
 
-/// Checks a case and returns how many ready endpoints kube-proxy has behind each port in a zone that nothing names.
+/// Checks a case. Returns how many ready endpoints kube-proxy uses per port in a zone without hints.
 fn checked(slices: &[Slice]) -> BTreeMap<String, usize> {
     let case = Case {
         nodes: nodes(),
@@ -134,7 +134,7 @@ fn a_report_counts_no_pod_that_another_hides_in_whichever_slice_it_is() {
     assert_eq!(checked(&slices), counts([("http", 1)]));
 }
 
-// === The program's own manners ===
+// === Errors of the helper program ===
 
 /// What the program says of its input before it ends.
 fn complaint(input: &str) -> String {
@@ -143,7 +143,7 @@ fn complaint(input: &str) -> String {
         .spawn()
         .expect("the program starts");
     let mut stdin = child.stdin.take().expect("standard input is piped");
-    // It may end before it has read all.
+    // The program may exit before it reads all input.
     let _ = stdin.write_all(input.as_bytes());
     drop(stdin);
     let output = child.wait_with_output().expect("the program ends");

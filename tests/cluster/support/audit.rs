@@ -1,4 +1,4 @@
-//! The API server's audit log, as far as it tells of writes of EndpointSlices.
+//! EndpointSlice writes in the API server's audit log.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -46,7 +46,7 @@ struct Status {
 }
 
 impl Write {
-    /// Who wrote: the name alone of a service account that a test plays.
+    /// The writer's name. For an impersonated service account, this omits the prefix.
     #[must_use]
     pub fn by(&self) -> &str {
         let user = self.impersonated_user.as_ref().unwrap_or(&self.user);
@@ -65,28 +65,28 @@ impl Write {
         format!("{}/{}", self.object_ref.namespace, self.object_ref.name)
     }
 
-    /// The status that the API server answered with.
+    /// The HTTP status of the response.
     #[must_use]
     pub fn code(&self) -> u16 {
         self.response_status.code
     }
 
-    /// Whether the API server refused it, but for a conflict and for an object that is gone: those belong to the
-    /// controllers' daily work. A JSON patch of another version than the stored one is such a conflict.
+    /// Whether the API server rejected the write. Conflicts and `NotFound` are routine for controllers and don't count.
+    /// A JSON patch that tests a stale version is a conflict too.
     fn is_refused(&self) -> bool {
         let code = self.response_status.code;
         let is_other_version = self.verb == "patch" && code == 422;
         code >= 400 && code != 404 && code != 409 && !is_other_version
     }
 
-    /// Which webhook the API server did without, as the audit log says it.
+    /// The webhook that failed open, if any.
     fn failed_open(&self) -> Option<&str> {
         let mut annotations = self.annotations.iter();
         let found = annotations.find(|(key, _)| key.starts_with("failed-open."));
         found.map(|(_, value)| value.as_str())
     }
 
-    /// What is wrong with it.
+    /// Describes the write if it was rejected or bypassed a webhook.
     fn fault(&self) -> Option<String> {
         let without = self.failed_open();
         let without = without.map(|webhook| format!("{self}, without {webhook}"));
@@ -129,7 +129,7 @@ impl std::fmt::Display for Write {
     }
 }
 
-/// The log, read as far as it was written.
+/// Reads the log incrementally.
 #[derive(Debug)]
 pub struct AuditLog {
     path: PathBuf,
@@ -157,8 +157,8 @@ impl AuditLog {
         })
     }
 
-    /// What should never be, in a namespace or anywhere: writes that were refused and writes that went past the webhook. Leaders
-    /// of other scenes do not count: they may resubmit a slice whose webhook its own scene stopped.
+    /// Writes that were rejected or bypassed the webhook, in one namespace or in all. Ignores other tests' leaders:
+    /// they may resubmit a slice after its own test stopped the webhook.
     #[must_use]
     pub fn faults(&self, namespace: Option<&str>) -> Vec<String> {
         self.look(|writes| {
@@ -171,7 +171,7 @@ impl AuditLog {
         })
     }
 
-    /// All entries whose text has this part.
+    /// All entries that contain `part`.
     pub fn entries_with(&self, part: &str) -> Vec<serde_json::Value> {
         let text = self.text();
         let lines = text.lines().filter(|line| line.contains(part));
@@ -185,7 +185,7 @@ impl AuditLog {
         std::fs::read_to_string(&self.path).expect("the audit log is there")
     }
 
-    /// The writes from the one numbered `mark` on.
+    /// The writes from index `mark` on.
     #[must_use]
     pub fn writes_from(&self, mark: usize) -> Vec<Write> {
         self.look(|writes| writes[mark..].to_vec())

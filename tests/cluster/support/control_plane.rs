@@ -1,4 +1,4 @@
-//! The program of `tests/controlplane`, for as long as a test runs.
+//! Runs the program in `tests/controlplane` during a test.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::PathBuf;
@@ -12,12 +12,12 @@ use serde::Deserialize;
 
 use crate::chart::tools::tool;
 
-/// How many requests the controllers may send.
+/// The rate limits of Kubernetes' controllers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClientLimits {
-    /// As Kubernetes has it unless told otherwise.
+    /// Kubernetes' defaults.
     Usual,
-    /// As those set it who run large clusters.
+    /// Typical for large clusters.
     Raised,
 }
 
@@ -30,7 +30,7 @@ impl ClientLimits {
     }
 }
 
-/// Where everything is: the line that the program prints when it is ready.
+/// The JSON line that the program prints when it is ready.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Ready {
@@ -40,7 +40,7 @@ pub struct Ready {
     pub audit_log: PathBuf,
 }
 
-/// A running control plane. It ends with its standard input, and so with this process however that ends.
+/// A running control plane. It exits when its standard input closes, so it never outlives this process.
 #[derive(Debug)]
 pub struct ControlPlane {
     child: Child,
@@ -52,10 +52,10 @@ impl ControlPlane {
     const READY_WITHIN: Duration = Duration::from_mins(3);
     const GONE_WITHIN: Duration = Duration::from_secs(10);
 
-    /// Starts it with these limits of the controllers and further arguments of the API server, and waits until it is ready.
+    /// Starts the control plane and waits until it is ready. `api_server` has extra API server flags.
     ///
     /// # Panics
-    /// When there is no program to start or it is not ready in time.
+    /// If the program is missing or not ready in time.
     #[must_use]
     pub fn start(limits: ClientLimits, api_server: &[String]) -> Self {
         let program = program();
@@ -89,7 +89,7 @@ impl ControlPlane {
 }
 
 impl ControlPlane {
-    /// A client of an administrator.
+    /// An administrator's client.
     pub async fn client(&self) -> Client {
         let kubeconfig = Kubeconfig::read_from(&self.ready.kubeconfig);
         let kubeconfig = kubeconfig.expect("the kubeconfig can be read");
@@ -129,7 +129,7 @@ fn first_line(stdout: ChildStdout, limit: Duration) -> Option<String> {
     receiver.recv_timeout(limit).ok()
 }
 
-/// The program named by `ZONEWISE_CONTROLPLANE`, or else the newest that `make controlplane` left.
+/// The program named by `ZONEWISE_CONTROLPLANE`, or the newest build of `make controlplane`.
 pub(super) fn program() -> PathBuf {
     tool("ZONEWISE_CONTROLPLANE", "controlplane", "v", "controlplane")
 }

@@ -20,7 +20,7 @@ pub fn ready(address: &str, zone: &str) -> Endpoint {
     }
 }
 
-/// Ready endpoints `{network}.1`, `{network}.2`, …: so many in each zone.
+/// `counts` ready endpoints per zone, with addresses `{network}.1`, `{network}.2`, …
 #[must_use]
 pub fn spread(network: &str, counts: [usize; 3]) -> Vec<Endpoint> {
     let zones = ZONES
@@ -33,27 +33,27 @@ pub fn spread(network: &str, counts: [usize; 3]) -> Vec<Endpoint> {
         .collect()
 }
 
-/// Nine endpoints, 4, 4 and 1 in the zones: of three equal zones each must get 3.
+/// Nine endpoints, split 4/4/1. With three equal zones, each zone must get 3.
 #[must_use]
 pub fn uneven() -> Vec<Endpoint> {
     spread("10.9.0", [4, 4, 1])
 }
 
-/// What tests change about an endpoint.
+/// Builder methods for endpoints.
 pub trait With {
     /// The same, not ready.
     #[must_use]
     fn unready(self) -> Self;
-    /// The same, of a pod that is going.
+    /// Terminating and not ready.
     #[must_use]
     fn terminating(self) -> Self;
     /// The same, hinted for a zone.
     #[must_use]
     fn hinted(self, zone: &str) -> Self;
-    /// The same, hinted for a zone or not at all.
+    /// Replaces all hints with one zone hint, or removes them.
     #[must_use]
     fn hinted_only(self, zone: Option<&str>) -> Self;
-    /// The same, with a node hint beside its zone hint.
+    /// Sets a node hint and keeps the zone hint.
     #[must_use]
     fn hinted_for_node(self, node: &str) -> Self;
 }

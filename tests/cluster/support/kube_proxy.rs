@@ -1,5 +1,4 @@
-//! Kubernetes' own kube-proxy code, which says what it does with slices: the `kube-proxy` command of the program of
-//! `tests/controlplane`.
+//! Runs kube-proxy's own endpoint selection, through the `kube-proxy` command of `tests/controlplane`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -39,17 +38,17 @@ pub struct Used {
     pub address: String,
     /// The number of its port.
     pub port: i64,
-    /// Where none is ready, kube-proxy uses those that still serve while they end.
+    /// If no endpoint is ready, kube-proxy uses serving, terminating ones.
     pub ready: bool,
 }
 
-/// What kube-proxy on one node uses for one port of a Service.
+/// The endpoints that kube-proxy uses on one node for one Service port.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Use {
     /// The node.
     pub node: String,
-    /// The node's zone, `""` where it has none.
+    /// The node's zone, or `""`.
     pub zone: String,
     /// The name of the port.
     pub port: String,
@@ -59,7 +58,7 @@ pub struct Use {
     pub cluster: Option<Vec<Used>>,
 }
 
-/// The program that answers.
+/// The helper process.
 #[derive(Debug)]
 pub struct KubeProxy {
     child: Child,
@@ -70,10 +69,10 @@ pub struct KubeProxy {
 impl KubeProxy {
     const ANSWERS_WITHIN: Duration = Duration::from_mins(1);
 
-    /// Starts it.
+    /// Starts the process.
     ///
     /// # Panics
-    /// When there is no program to start.
+    /// If the program is missing.
     #[must_use]
     pub fn start() -> Self {
         let mut child = command()
@@ -88,7 +87,7 @@ impl KubeProxy {
         }
     }
 
-    /// What it does on each node with slices of one Service that are as an API server stores them, for each port.
+    /// The endpoints used per node and port, given the stored slices of one Service.
     ///
     /// # Panics
     /// When it finds fault with them.
@@ -135,7 +134,7 @@ impl Drop for KubeProxy {
     }
 }
 
-/// The command that answers on standard output what it is asked on standard input.
+/// The command reads queries from standard input and answers on standard output.
 #[must_use]
 pub fn command() -> Command {
     let mut command = Command::new(control_plane::program());

@@ -1,4 +1,4 @@
-//! A real Kubernetes control plane with zonewise in the way of its EndpointSlices.
+//! A real Kubernetes control plane with zonewise as its EndpointSlice webhook.
 //!
 //! A [`plane::Plane`] is a control plane; a [`world::World`] has zonewise on one and registers the webhook; a
 //! [`scene::Scene`] is a namespace in it, with short words for what tests do and see there.

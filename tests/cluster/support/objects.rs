@@ -12,19 +12,19 @@ use serde_json::{Value, json};
 /// The zones of the cluster.
 pub const ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
 
-/// The label that keeps KWOK's hands off a node.
+/// KWOK ignores nodes with this label.
 pub const UNMANAGED: &str = "zonewise.test/unmanaged";
 
 /// The label that ties a slice to its Service.
 pub const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
-/// The annotation that asks for hints.
+/// The opt-in annotation.
 pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 
-/// Reads an object.
+/// Deserializes an object.
 ///
 /// # Panics
-/// When it is none of that kind.
+/// If the JSON is not a `T`.
 pub fn from_json<T: DeserializeOwned>(json: Value) -> T {
     serde_json::from_value(json)
         .unwrap_or_else(|error| panic!("not a {}: {error}", std::any::type_name::<T>()))
@@ -38,7 +38,7 @@ fn merged(mut base: Value, changes: &[Value]) -> Value {
     base
 }
 
-/// A node of `zone` with so many CPUs and a network for its pods, with changes.
+/// A node, with the merge patches in `changes` applied.
 #[must_use]
 pub fn node(name: &str, zone: &str, cpus: u32, pod_networks: &[&str], changes: &[Value]) -> Node {
     let resources = json!({"cpu": cpus.to_string(), "memory": "64Gi", "pods": "1000"});
@@ -54,7 +54,7 @@ pub fn node(name: &str, zone: &str, cpus: u32, pod_networks: &[&str], changes: &
     from_json(merged(base, changes))
 }
 
-/// A Service over the pods with the label `app: {name}`, with changes.
+/// A Service that selects `app: {name}`, with the merge patches in `changes` applied.
 #[must_use]
 pub fn service(name: &str, changes: &[Value]) -> Service {
     let base = json!({
@@ -64,19 +64,19 @@ pub fn service(name: &str, changes: &[Value]) -> Service {
     from_json(merged(base, changes))
 }
 
-/// The change that gives a Service no selector: its slices are somebody else's.
+/// A patch that removes the selector, so that Kubernetes does not manage the slices.
 #[must_use]
 pub fn no_selector() -> Value {
     json!({"spec": {"selector": null}})
 }
 
-/// The change that sets the topology annotation.
+/// A patch that sets the topology mode annotation.
 #[must_use]
 pub fn mode(value: &str) -> Value {
     json!({"metadata": {"annotations": {TOPOLOGY_MODE: value}}})
 }
 
-/// The change that sets the traffic distribution.
+/// A patch that sets `trafficDistribution`.
 #[must_use]
 pub fn traffic(value: &str) -> Value {
     json!({"spec": {"trafficDistribution": value}})
@@ -112,7 +112,7 @@ fn pod_spec(port: u16) -> Value {
     })
 }
 
-/// A slice written by hand, with one port, with changes.
+/// A hand-written slice with one port, with the merge patches in `changes` applied.
 #[must_use]
 pub fn slice(
     name: &str,
@@ -132,7 +132,7 @@ pub fn slice(
     from_json(merged(base, changes))
 }
 
-/// Releases the Lease of a leader that was killed, so that the next leads without waiting for its end.
+/// Releases a killed leader's Lease, so that the next leader need not wait for it to expire.
 pub async fn free_lease(client: &Client, namespace: &str) {
     let lease = json!({
         "apiVersion": "coordination.k8s.io/v1",

@@ -1,4 +1,4 @@
-//! Control planes: one that scenes share, and those that a scene has to itself.
+//! Shared and dedicated control planes.
 
 use std::panic::resume_unwind;
 use std::path::Path;
@@ -12,7 +12,7 @@ use super::audit::AuditLog;
 use super::control_plane::{ClientLimits, ControlPlane};
 use super::world::create_first_nodes;
 
-/// A value that tests have in common. It ends with the last test that uses it, as a static never does: processes would
+/// A value that tests share. It is dropped with its last user. A plain static is never dropped, so its processes would
 /// outlive the tests.
 pub struct Shared<T>(Mutex<Weak<T>>);
 
@@ -22,7 +22,7 @@ impl<T> Shared<T> {
         Self(Mutex::const_new(Weak::new()))
     }
 
-    /// The value, which is made if there is none.
+    /// Returns the value, creating it if necessary.
     pub async fn get(&self, make: impl AsyncFnOnce() -> T) -> Arc<T> {
         let mut shared = self.0.lock().await;
         if let Some(value) = shared.upgrade() {
@@ -44,7 +44,7 @@ pub struct Plane {
 }
 
 impl Plane {
-    /// The one that scenes share. It has the first six nodes, which no scene changes.
+    /// The shared control plane. It has six nodes, which tests must not change.
     pub async fn shared() -> Arc<Self> {
         static SHARED: Shared<Plane> = Shared::new();
         SHARED
@@ -56,7 +56,7 @@ impl Plane {
             .await
     }
 
-    /// Another one, with nothing in it.
+    /// Starts an empty, dedicated control plane.
     pub async fn start() -> Self {
         Self::start_with(ClientLimits::Usual, Vec::new()).await
     }

@@ -1,5 +1,5 @@
-//! A TCP proxy that does what a Service does: new connections go to ready backends in turn, and those that are open
-//! go on.
+//! A TCP proxy that acts like a Service: it balances new connections round-robin over ready backends and leaves open
+//! connections alone.
 
 use std::io;
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
@@ -17,10 +17,10 @@ struct Backend {
     metrics_port: u16,
 }
 
-/// The proxy; it ends when it is dropped.
+/// Stops when dropped.
 #[derive(Debug)]
 pub struct Proxy {
-    /// Where it listens, on loopback.
+    /// The listening port on loopback.
     pub port: u16,
     shared: Arc<Shared>,
 }
@@ -30,7 +30,7 @@ struct Shared {
     backends: RwLock<Vec<Backend>>,
     ready: RwLock<Vec<Backend>>,
     connections: AtomicUsize,
-    /// Those to backends, with the backend's port.
+    /// Open backend connections, each with the backend's port.
     open: Mutex<Vec<(u16, TcpStream)>>,
     ended: AtomicBool,
 }
@@ -96,7 +96,7 @@ impl Proxy {
 impl Drop for Proxy {
     fn drop(&mut self) {
         self.shared.ended.store(true, Ordering::Relaxed);
-        // The listener looks at the flag when somebody comes.
+        // Wake the listener, which checks the flag after each accept.
         let _ = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port));
     }
 }
@@ -137,7 +137,7 @@ impl Shared {
             }
             let turn = self.connections.fetch_add(1, Ordering::Relaxed);
             let ready = self.ready.read().expect("no thread panicked");
-            // With nobody ready the connection is dropped, as the reject rule of a Service without endpoints does.
+            // Without a ready backend, drop the connection like a Service without endpoints.
             let (Ok(client), false) = (client, ready.is_empty()) else {
                 continue;
             };

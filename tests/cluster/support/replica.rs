@@ -13,14 +13,14 @@ use super::program::zonewise;
 use super::wait::{eventually, within};
 use super::{http, metrics};
 
-/// Certificates as `zonewise certs generate` makes them.
+/// Certificates from `zonewise certs generate`.
 #[derive(Debug, Clone)]
 pub struct Certificates {
     dir: PathBuf,
 }
 
 impl Certificates {
-    /// Makes a pair for loopback in `dir`.
+    /// Generates a certificate and key for loopback in `dir`.
     #[must_use]
     pub fn generate(dir: &Path) -> Self {
         let made = zonewise()
@@ -46,7 +46,7 @@ impl Certificates {
         }
     }
 
-    /// Those that lie in `dir`: `tls.crt` and `tls.key`.
+    /// Uses the existing `tls.crt` and `tls.key` in `dir`.
     #[must_use]
     pub fn at(dir: &Path) -> Self {
         Self {
@@ -61,7 +61,7 @@ impl Certificates {
     }
 }
 
-/// A line of the log that tells of a changed decision.
+/// A log line about a changed decision.
 #[derive(Debug, Clone, Deserialize)]
 pub struct LoggedDecision {
     /// `namespace/name` of the Service.
@@ -70,20 +70,20 @@ pub struct LoggedDecision {
     pub address_type: String,
     /// The word of the decision.
     pub decision: String,
-    /// The word of the reason, empty for hints.
+    /// Empty if the decision is `Hints`.
     pub reason: String,
     /// The sentence for people.
     pub message: String,
 }
 
-/// One replica, which keeps its ports and its log when it is started again.
+/// A replica that keeps its ports and its log across restarts.
 #[derive(Debug)]
 pub struct Replica {
     /// Serves `/mutate`.
     pub webhook_port: u16,
     /// Serves `/metrics` and `/readyz`.
     pub metrics_port: u16,
-    /// So that nobody else is given them while it does not run.
+    /// Keeps the ports reserved while the process is down.
     _ports: [Port; 2],
     log: PathBuf,
     arguments: Vec<String>,
@@ -147,7 +147,7 @@ impl Replica {
             ("--mode", "Active".to_owned()),
             ("--traffic-distribution", "Overlap".to_owned()),
             ("--shutdown-delay-duration", "2s".to_owned()),
-            // Scenes make nodes and count on them at once.
+            // Tests expect new nodes to count immediately.
             ("--node-grace", "0s".to_owned()),
         ];
         arguments
@@ -156,7 +156,7 @@ impl Replica {
             .collect()
     }
 
-    /// The same with another flag, in place of one of that name.
+    /// Sets or replaces a flag.
     #[must_use]
     pub fn with(mut self, flag: &str, value: &str) -> Self {
         match self.arguments.iter().position(|known| known == flag) {
@@ -166,7 +166,7 @@ impl Replica {
         self
     }
 
-    /// The same without a flag.
+    /// Removes a flag.
     #[must_use]
     pub fn without(mut self, flag: &str) -> Self {
         if let Some(place) = self.arguments.iter().position(|known| known == flag) {
@@ -181,7 +181,7 @@ impl Replica {
         self.until_ready().await;
     }
 
-    /// Starts it.
+    /// Starts the process without waiting.
     pub fn begin(&self) {
         let log = OpenOptions::new()
             .create(true)
@@ -220,7 +220,7 @@ impl Replica {
         );
     }
 
-    /// Sends SIGTERM and waits for the end.
+    /// Sends SIGTERM and waits for the exit.
     pub async fn stop(&self) -> ExitStatus {
         self.signal("TERM");
         let mut child = self.child().take().expect("it runs");
@@ -244,13 +244,13 @@ impl Replica {
         child.wait().expect("it ends");
     }
 
-    /// Whether it runs and says that it is ready.
+    /// Whether `/readyz` returns 200.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         is_ready(self.metrics_port)
     }
 
-    /// Its metrics, Prometheus text.
+    /// The metrics in Prometheus' text format.
     pub fn metrics(&self) -> Result<String, String> {
         match http::get(self.metrics_port, "/metrics")? {
             (200, text) => Ok(text),
@@ -265,7 +265,7 @@ impl Replica {
         metrics::sum(&text, "zonewise_admission_requests_total", labels)
     }
 
-    /// The changed decisions in its log from the line `mark` on.
+    /// The changed decisions logged from line `mark` on.
     #[must_use]
     pub fn logged_decisions(&self, mark: usize) -> Vec<LoggedDecision> {
         let lines = self.log_lines();
@@ -316,7 +316,7 @@ impl Drop for Replica {
     }
 }
 
-/// Whether `/readyz` on a metrics port says 200.
+/// Whether `/readyz` on a metrics port returns 200.
 #[must_use]
 pub fn is_ready(metrics_port: u16) -> bool {
     http::get(metrics_port, "/readyz").is_ok_and(|(status, _)| status == 200)

@@ -1,4 +1,4 @@
-//! A namespace of the world, and what tests do and see in it.
+//! One test's namespace, with helpers to create and inspect objects.
 
 use std::time::{Duration, Instant};
 
@@ -54,7 +54,7 @@ impl<'w> Scene<'w> {
         Api::namespaced(self.world.client.clone(), &self.namespace)
     }
 
-    /// Creates an object and gives it as stored.
+    /// Creates an object and returns the stored version.
     pub async fn create<K>(&self, object: &K) -> K
     where
         K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
@@ -64,7 +64,7 @@ impl<'w> Scene<'w> {
         created.unwrap_or_else(|error| panic!("create {object:?}: {error}"))
     }
 
-    /// What would be stored of a slice that is created, and is not.
+    /// Creates a slice in a dry run and returns the result.
     pub async fn dry_run(&self, slice: &EndpointSlice) -> EndpointSlice {
         let dry = PostParams {
             dry_run: true,
@@ -76,7 +76,7 @@ impl<'w> Scene<'w> {
             .unwrap_or_else(|error| panic!("dry run of {slice:?}: {error}"))
     }
 
-    /// Sends an object's merge patch and gives it as stored.
+    /// Applies a merge patch and returns the stored object.
     pub async fn patch<K>(&self, name: &str, patch: &Value) -> K
     where
         K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
@@ -89,7 +89,7 @@ impl<'w> Scene<'w> {
         patched.unwrap_or_else(|error| panic!("patch {name} with {patch}: {error}"))
     }
 
-    /// Creates a Service and waits until zonewise has heard of it: the first slice would come sooner.
+    /// Creates a Service and waits until zonewise has cached it. Otherwise its first slice could arrive earlier.
     pub async fn service(&self, service: &Service) {
         self.create(service).await;
         let name = service.metadata.name.as_deref().unwrap_or_default();
@@ -111,24 +111,24 @@ impl<'w> Scene<'w> {
         .await;
     }
 
-    /// Creates a Service that asks for heuristic Auto over the pods of its name.
+    /// Creates an Auto Service that selects the pods of the app `name`.
     pub async fn auto(&self, name: &str) {
         self.service(&service(name, &[mode("Auto")])).await;
     }
 
-    /// The same without a selector: its slices are written by hand.
+    /// Creates an Auto Service without a selector, for hand-written slices.
     pub async fn auto_by_hand(&self, name: &str) {
         self.service(&service(name, &[mode("Auto"), no_selector()]))
             .await;
     }
 
-    /// Writes a slice of a Service by hand and gives it as stored.
+    /// Creates a slice and returns the stored version.
     pub async fn write(&self, name: &str, service: &str, endpoints: &[Endpoint]) -> EndpointSlice {
         self.create(&slice(name, service, endpoints, &[])).await
     }
 
-    /// Waits until zonewise has heard of a slice with a ready endpoint in a zone: only then does it know the zone of a
-    /// copy that does not say.
+    /// Waits until zonewise has cached a slice whose first endpoint is ready and has a zone. The probe is a duplicate
+    /// without a zone, which gets a hint only once the original is cached.
     pub async fn is_known(&self, known: &EndpointSlice, service: &str) {
         let mut copy = known.endpoints[0].clone();
         copy.zone = None;
@@ -148,14 +148,14 @@ impl<'w> Scene<'w> {
         .await;
     }
 
-    /// Creates pods of an app, so many on each node.
+    /// Creates the given number of pods on each node.
     pub async fn pods(&self, app: &str, nodes: &[(&str, usize)]) {
         self.pods_listening_on(8080, app, nodes).await;
     }
 
     /// The same with another port.
     pub async fn pods_listening_on(&self, port: u16, app: &str, nodes: &[(&str, usize)]) {
-        // KWOK makes a node's pool of addresses with its first pod, and of two at once it may give both the same address.
+        // KWOK creates a node's address pool with its first pod. Two concurrent first pods may get the same address.
         let first = nodes.iter().filter(|(_, count)| *count > 0);
         let first: Vec<Pod> = first.map(|(node, _)| pod(app, node, port)).collect();
         self.create_pods(&first).await;
@@ -222,7 +222,7 @@ impl<'w> Scene<'w> {
         .await;
     }
 
-    /// The slices of a Service as they are stored, by name.
+    /// The stored slices of a Service, sorted by name.
     pub async fn slices(&self, service: &str) -> Vec<EndpointSlice> {
         let of_service = ListParams::default().labels(&format!("{SERVICE_NAME}={service}"));
         let mut slices = self
@@ -235,7 +235,7 @@ impl<'w> Scene<'w> {
         slices
     }
 
-    /// The slices of a Service at the first moment when `is_so`.
+    /// Polls the slices of a Service until `holds` holds.
     pub async fn slices_once(
         &self,
         service: &str,
@@ -271,8 +271,8 @@ impl<'w> Scene<'w> {
         }
     }
 
-    /// The slices of a Service at the first moment when so many endpoints are ready: not when they are hinted, which
-    /// must be so by then.
+    /// Polls the slices of a Service until `count` endpoints are ready. Does not wait for hints: they must arrive in
+    /// the same write.
     pub async fn slices_with_ready(&self, service: &str, count: usize) -> Vec<EndpointSlice> {
         self.slices_once(service, &format!("{count} ready"), |slices| {
             slices::ready_count(slices) == count
@@ -280,8 +280,8 @@ impl<'w> Scene<'w> {
         .await
     }
 
-    /// Writes each slice of a Service anew, every endpoint hinted for one zone or for none, and gives them as stored. The
-    /// built-in controller, which hints too, has no part in such a write: what comes of it is zonewise's doing.
+    /// Rewrites each slice of a Service with all hints set to `zone` or removed, and returns the stored slices. The
+    /// built-in controller is not involved, so any other hints come from zonewise.
     pub async fn rewrite(&self, service: &str, zone: Option<&str>) -> Vec<EndpointSlice> {
         let mut written = Vec::new();
         for slice in self.slices(service).await {
@@ -330,14 +330,14 @@ impl<'w> Scene<'w> {
         slices
     }
 
-    /// Changes an annotation of a Service that means nothing, which has its controller look at it again.
+    /// Changes a dummy annotation to make the EndpointSlice controller sync the Service.
     pub async fn nudge_service(&self, name: &str, value: usize) {
         let nudge =
             json!({"metadata": {"annotations": {"zonewise.test/nudge": value.to_string()}}});
         self.patch::<Service>(name, &nudge).await;
     }
 
-    /// Waits for a line of the log that says so of a Service, and gives the last one.
+    /// Waits until this decision is logged for the Service's IPv4 slices. Returns the last such line.
     pub async fn logged(&self, service: &str, decision: &str, reason: &str) -> LoggedDecision {
         self.logged_of_type(service, "IPv4", decision, reason).await
     }
@@ -377,7 +377,7 @@ impl<'w> Scene<'w> {
             .admissions(&[("decision", decision), ("reason", reason)])
     }
 
-    /// All that helps to understand a failure: slices, metrics and the end of the log.
+    /// Diagnostics for a failure: slices, metrics and the end of the log.
     pub async fn report(&self) -> String {
         let slices = self
             .api::<EndpointSlice>()

@@ -1,4 +1,4 @@
-//! What slices say, and what they must say.
+//! Accessors and assertions for slices.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,7 +12,7 @@ pub fn endpoints(slices: &[EndpointSlice]) -> impl Iterator<Item = &Endpoint> {
     slices.iter().flat_map(|slice| &slice.endpoints)
 }
 
-/// Whether kube-proxy takes an endpoint for ready.
+/// Whether kube-proxy treats an endpoint as ready.
 #[must_use]
 pub fn is_ready(endpoint: &Endpoint) -> bool {
     endpoint
@@ -22,7 +22,7 @@ pub fn is_ready(endpoint: &Endpoint) -> bool {
         .unwrap_or(true)
 }
 
-/// How many ready endpoints there are, copies included.
+/// The number of ready endpoints, including duplicates.
 #[must_use]
 pub fn ready_count(slices: &[EndpointSlice]) -> usize {
     endpoints(slices)
@@ -58,9 +58,8 @@ pub fn node_hints(endpoint: &Endpoint) -> Vec<&str> {
         .collect()
 }
 
-/// How many addresses are hinted for each zone, if all is as a plan of Auto must be: every ready endpoint has one zone
-/// hint and no node hint, copies of an address have the same, and endpoints that are not ready name only zones that ready
-/// ones name.
+/// Counts the hinted addresses per zone, and checks Auto's invariants. Each ready endpoint has one zone hint and no
+/// node hint. Duplicates agree. Unready endpoints name only zones that ready endpoints name.
 pub fn hinted(slices: &[EndpointSlice]) -> Result<[usize; 3], String> {
     let mut zone_of: BTreeMap<&str, &str> = BTreeMap::new();
     let mut not_ready: Vec<(&str, &str)> = Vec::new();
@@ -102,7 +101,7 @@ pub fn guaranteed(slices: &[EndpointSlice], cpus: [u32; 3]) -> Result<[usize; 3]
     Err(format!("hinted {counts:?}, which is below {minimum:?}"))
 }
 
-/// Nothing is hinted.
+/// Checks that no endpoint has hints.
 pub fn unhinted(slices: &[EndpointSlice]) -> Result<(), String> {
     match endpoints(slices).find(|endpoint| endpoint.hints.is_some()) {
         Some(endpoint) => Err(format!("{} has hints", endpoint.addresses[0])),
@@ -110,12 +109,12 @@ pub fn unhinted(slices: &[EndpointSlice]) -> Result<(), String> {
     }
 }
 
-/// Fails unless the slices are hinted as Auto must, so many for each zone.
+/// Asserts Auto's invariants and `counts` hints per zone.
 pub fn assert_hinted(slices: &[EndpointSlice], counts: [usize; 3]) {
     assert_eq!(hinted(slices), Ok(counts), "\n{}", describe(slices));
 }
 
-/// Fails unless the slices are hinted with the guarantee, for zones of so many CPUs.
+/// Asserts the guarantee, given `cpus` per zone.
 pub fn assert_guaranteed(slices: &[EndpointSlice], cpus: [u32; 3]) {
     if let Err(fault) = guaranteed(slices, cpus) {
         panic!("{fault}\n{}", describe(slices));
@@ -151,7 +150,7 @@ pub fn version_of(slice: &EndpointSlice) -> &str {
         .unwrap_or_default()
 }
 
-/// Slices for people.
+/// Formats slices for failure messages.
 #[must_use]
 pub fn describe(slices: &[EndpointSlice]) -> String {
     let mut text = String::new();

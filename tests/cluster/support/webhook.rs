@@ -1,4 +1,4 @@
-//! The webhook as the API server knows it.
+//! Registers the webhook with the API server.
 
 use base64::Engine as _;
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::objects::from_json;
 
-/// The webhook's name, by which the API server's metrics know it.
+/// The webhook's name, also a label in the API server's metrics.
 pub const NAME: &str = "endpointslices.zonewise.dev";
 
 /// A webhook configuration.
@@ -26,7 +26,7 @@ impl Registration {
         }
     }
 
-    /// For the namespaces that a selector takes.
+    /// For the namespaces that match a selector.
     pub fn of(name: &str, namespaces: Value) -> Self {
         Self {
             name: name.to_owned(),
@@ -34,7 +34,7 @@ impl Registration {
         }
     }
 
-    /// Registers `/mutate` on a loopback port, in place of what was registered before under this name.
+    /// Registers `/mutate` on a loopback port, replacing any configuration with this name.
     pub async fn register(&self, client: &Client, port: u16, ca: &[u8]) {
         let configurations: Api<MutatingWebhookConfiguration> = Api::all(client.clone());
         let params = PatchParams::apply("zonewise-tests").force();
@@ -76,7 +76,7 @@ impl Registration {
     }
 }
 
-/// That of the chart in full size alone: beside other scenes a call may wait longer for the processor.
+/// Only full-size runs use the chart's timeout. With parallel tests, a call may wait longer for CPU.
 fn timeout_seconds() -> u32 {
     if crate::is_full_size() { 1 } else { 10 }
 }

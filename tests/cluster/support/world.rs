@@ -1,4 +1,4 @@
-//! A control plane, zonewise and the cluster that scenes play in.
+//! The test environment: a control plane, nodes and zonewise.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -30,7 +30,7 @@ pub const WORLD: &str = "zonewise.test/world";
 pub struct World {
     /// Stands for the webhook's Service: the API server calls here.
     pub proxy: Proxy,
-    /// The replica behind it; a scene may add another.
+    /// The proxy's backend. A test may add another.
     pub replica: Replica,
     /// An administrator's client.
     pub client: Client,
@@ -39,7 +39,7 @@ pub struct World {
     certificates: Certificates,
     plane: Arc<Plane>,
     dir: TempDir,
-    /// Where only one may run at a time.
+    /// Ensures that only one shared environment runs at a time.
     _only: Option<SemaphorePermit<'static>>,
 }
 
@@ -55,13 +55,13 @@ impl World {
         world
     }
 
-    /// The world of the scenes that change neither nodes nor replicas. The webhook is called for its namespaces alone.
+    /// The environment for tests that change neither nodes nor replicas. Its webhook covers only its own namespaces.
     pub async fn shared() -> Arc<Self> {
         static SHARED: Shared<World> = Shared::new();
         static ONE: Semaphore = Semaphore::const_new(1);
         SHARED
             .get(async || {
-                // The last one may still be ending, and both would use the same names.
+                // The previous environment may still be shutting down, and uses the same names.
                 let only = ONE.acquire().await.expect("it is never closed");
                 let plane = Plane::shared().await;
                 let namespaces = json!({"matchLabels": {WORLD: "shared"}});
@@ -117,19 +117,19 @@ impl World {
         self.plane.kubeconfig()
     }
 
-    /// A folder that ends with the world.
+    /// A temporary directory.
     #[must_use]
     pub fn dir(&self) -> &Path {
         self.dir.path()
     }
 
-    /// The CA of what replicas serve, PEM.
+    /// The CA of the serving certificate, in PEM.
     #[must_use]
     pub fn ca(&self) -> Vec<u8> {
         self.certificates.ca()
     }
 
-    /// The API server hears of the webhook a moment after it is registered.
+    /// Waits until the API server picks up the webhook configuration.
     async fn webhook_is_called(&self) {
         static CALLED: AtomicUsize = AtomicUsize::new(0);
         let number = CALLED.fetch_add(1, Ordering::Relaxed);
@@ -147,7 +147,7 @@ impl World {
         .await;
     }
 
-    /// The names of the nodes that a scene added.
+    /// The names of the nodes that a test added.
     pub async fn added_nodes(&self) -> Vec<String> {
         let first: Vec<String> = ZONES
             .into_iter()
@@ -164,7 +164,7 @@ impl World {
             .collect()
     }
 
-    /// Takes those nodes away, and waits until zonewise counts the first six alone.
+    /// Deletes the added nodes and waits until zonewise counts only the initial six.
     pub async fn remove_added_nodes(&self) {
         let nodes: Api<Node> = Api::all(self.client.clone());
         for name in self.added_nodes().await {
@@ -177,7 +177,7 @@ impl World {
         self.capacity_is([4, 4, 4]).await;
     }
 
-    /// Another replica beside the first; not yet started.
+    /// An additional replica; not yet started.
     #[must_use]
     pub fn another_replica(&self, name: &str) -> Replica {
         Replica::new(
@@ -210,12 +210,12 @@ impl World {
         .await;
     }
 
-    /// Adds a node, and waits until it is Ready where KWOK plays its kubelet.
+    /// Adds a node. If KWOK manages it, waits until it is Ready.
     pub async fn add_node(&self, node: &Node) {
         create_node(&self.client, node).await;
     }
 
-    /// How many nodes zonewise knows, whatever it thinks of them.
+    /// Waits until zonewise knows `count` nodes, in any state.
     pub async fn knows_nodes(&self, count: u32) {
         eventually("zonewise knows all nodes", async || {
             let known = metrics::sum(&self.replica.metrics()?, "zonewise_nodes", &[]);
@@ -253,12 +253,13 @@ pub async fn create_first_nodes(client: &Client) {
     }
 }
 
-/// Says something at once: the output of tests is held back until they fail.
+/// Prints immediately, bypassing libtest's output capture.
 pub fn say(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
 }
 
-/// Creates a node. KWOK gives pods the address of the node until it knows the node, so a managed node is waited for.
+/// Creates a node and, if KWOK manages it, waits until it is Ready. Before that, KWOK would give pods the node's
+/// address.
 pub async fn create_node(client: &Client, node: &Node) {
     let nodes: Api<Node> = Api::all(client.clone());
     nodes
@@ -281,7 +282,7 @@ pub async fn create_node(client: &Client, node: &Node) {
     .await;
 }
 
-/// Whether pods may be on a node.
+/// Whether the node is Ready and has no taints.
 pub fn is_ready(node: &Node) -> bool {
     let conditions = node.status.as_ref().and_then(|s| s.conditions.as_ref());
     let ready = conditions

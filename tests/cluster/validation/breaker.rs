@@ -1,4 +1,4 @@
-//! A mutating webhook that is asked after zonewise's and takes the hint of the first endpoint away.
+//! A mutating webhook that runs after zonewise and removes the first endpoint's hint.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use crate::support::objects::from_json;
 use crate::support::scene::Scene;
 
-/// API servers ask webhooks in the order of their configurations' names.
+/// The API server calls webhooks in the order of their configuration names.
 const NAME: &str = "zz-breaker";
 
 pub struct Breaker {

@@ -1,4 +1,4 @@
-//! Which writes the API server sends by the chart's match conditions.
+//! Which writes the chart's match conditions send to `/validate`.
 
 use serde_json::{Value, json};
 
@@ -26,7 +26,7 @@ pub async fn what_is_not_annotated_or_hinted_is_not_sent(stage: &Stage<'_>) {
         }
     })
     .await;
-    // By how much a person's write raises the reviews.
+    // How many reviews a user's write causes.
     let raises = async |method: &str, path: &str, object: &Value| {
         let before = reviews();
         let written = send(&stage.world.client, method, path, object).await;
@@ -60,7 +60,7 @@ pub async fn what_is_not_annotated_or_hinted_is_not_sent(stage: &Stage<'_>) {
     let hinted: Vec<_> = bare.iter().map(|e| e.clone().hinted("zone-a")).collect();
     sent(raises("PATCH", &web, &json!({"endpoints": hinted})).await);
     sent(raises("PATCH", &web, &json!({"endpoints": bare})).await);
-    // Where its cache is behind, the API server first tries the patch on the slice that has hints.
+    // With a stale cache, the API server first applies the patch to the version that has hints.
     eventually("a slice without hints is not sent", async || {
         let reviews = raises("PATCH", &web, &json!({"endpoints": bare[..1]})).await
             + raises("PATCH", &web, &json!({"endpoints": bare[..2]})).await;
@@ -74,7 +74,7 @@ pub async fn what_is_not_annotated_or_hinted_is_not_sent(stage: &Stage<'_>) {
     stage.warns().await;
 }
 
-/// The API server may try a patch again, and sends it again, where its cache was behind.
+/// With a stale cache, the API server retries a patch and sends more than one review.
 #[track_caller]
 fn sent(reviews: f64) {
     assert!(reviews > 0.5, "{reviews} reviews, not one or more");

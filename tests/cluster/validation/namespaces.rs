@@ -1,4 +1,4 @@
-//! Scenes about annotations of Namespaces.
+//! Validation of Namespace annotations.
 
 use serde_json::{Value, json};
 

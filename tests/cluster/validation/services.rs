@@ -1,4 +1,4 @@
-//! Scenes about annotations of Services.
+//! Validation of Service annotations.
 
 use serde_json::{Value, json};
 

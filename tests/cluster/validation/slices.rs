@@ -1,4 +1,4 @@
-//! Scenes about hints of slices.
+//! Validation of hints.
 
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::Client;
@@ -14,7 +14,7 @@ use crate::support::wait::eventually;
 
 const OVERLOADED: &str = "an endpoint would carry 200% above the average (20% is allowed): zone-c has 1 of 9 endpoints and needs 3";
 
-/// Changes a slice's endpoints to these.
+/// Replaces a slice's endpoints.
 async fn change(
     client: &Client,
     scene: &Scene<'_>,
@@ -142,7 +142,7 @@ pub async fn hints_by_hand_that_overload_enforced(stage: &Stage<'_>) {
     let by_hand = for_own_zones(&uneven());
     let web = format!("{}/web-1", path(scene, "endpointslices"));
     let dry = format!("{web}?dryRun=All");
-    // The replica that refuses may hear of the Service a moment later.
+    // The enforcing replica may see the Service a moment later.
     eventually("the dry run is refused", async || {
         let written = change_by(&stage.world.client, &dry, &by_hand).await;
         if written.code == 403 {

@@ -1,4 +1,4 @@
-//! A scene with a validating webhook, and two replicas of which one is behind that: one that warns, one that refuses.
+//! A test namespace with a validating webhook, which calls either a warning or an enforcing replica.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::support::scene::Scene;
 use crate::support::wait::eventually;
 use crate::support::world::World;
 
-/// A service account with every right.
+/// A service account with all permissions.
 pub const DEPLOYER: &str = "system:serviceaccount:default:deployer";
 
 pub struct Stage<'w> {
@@ -35,21 +35,21 @@ pub struct Stage<'w> {
     pub program: Client,
 }
 
-/// Whose writes the API server asks about.
+/// Whose writes the API server sends to the webhook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Writers {
-    /// Everybody's, so that those of programs come as far as zonewise.
+    /// All writers, including controllers.
     All,
-    /// Those of people alone, as in the chart.
+    /// Only human users, as in the chart.
     People,
 }
 
-/// What came back with a write.
+/// The API server's response to a write.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Written {
     pub code: u16,
     pub warnings: Vec<String>,
-    /// The object as stored, or why it is not.
+    /// The stored object, or the error status.
     pub body: Value,
 }
 
@@ -86,7 +86,7 @@ impl<'w> Stage<'w> {
         }
     }
 
-    /// From now on who makes a fault is warned.
+    /// Switches to the warning replica.
     pub async fn warns(&self) {
         self.judged_by(&self.world.replica, Writers::All).await;
         eventually("the API server asks the replica that warns", async || {
@@ -100,7 +100,7 @@ impl<'w> Stage<'w> {
         .await;
     }
 
-    /// From now on it is refused.
+    /// Switches to the enforcing replica.
     pub async fn enforces(&self) {
         self.judged_by(&self.enforcing, Writers::People).await;
         eventually("the API server asks the replica that refuses", async || {
@@ -156,7 +156,7 @@ impl<'w> Stage<'w> {
             .expect("the webhook is registered");
     }
 
-    /// Where the API server did without an answer of the validating webhooks, or could not evaluate their conditions.
+    /// Validating webhook calls that failed open, and match conditions that failed to evaluate.
     pub async fn failed_open(&self) -> Vec<String> {
         let request = hyper::Request::get("/metrics").body(Vec::new());
         let request = request.expect("a path is all it needs");
@@ -240,7 +240,7 @@ const SERVICES: &str = "services";
 const NAMESPACES: &str = "namespaces";
 const SLICES: &str = "hints";
 
-/// The name of a scene's webhook, by which the API server's metrics know it.
+/// The name of a test's webhook, also a label in the API server's metrics.
 fn name_of(namespace: &str, webhook: &str) -> String {
     format!("{namespace}.{webhook}.zonewise.dev")
 }

@@ -1,4 +1,4 @@
-//! An API server that takes Events.
+//! A fake API server for Events.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
@@ -19,12 +19,12 @@ struct State {
     creates: Vec<String>,
 }
 
-/// The server. Clones are the same one.
+/// Clones share their state.
 #[derive(Debug, Clone, Default)]
 pub struct EventServer(Arc<Mutex<State>>);
 
 impl EventServer {
-    /// A client of it, with no connection between.
+    /// An in-process client.
     pub fn client(&self) -> Client {
         let server = self.clone();
         let service = tower::service_fn(move |request: Request<Body>| {
@@ -34,17 +34,17 @@ impl EventServer {
         Client::new(service, "default")
     }
 
-    /// What it does with the next requests.
+    /// Queues faults for the next requests.
     pub fn fail(&self, faults: impl IntoIterator<Item = Fault>) {
         self.state().faults.extend(faults);
     }
 
-    /// The names of the Events that it was asked to create.
+    /// The Event names of all create requests.
     pub fn creates(&self) -> Vec<String> {
         self.state().creates.clone()
     }
 
-    /// `kind/name` of the objects that Events were stored for, by the Events' time.
+    /// `kind/name` of each stored Event's object, ordered by event time.
     pub fn stored(&self) -> Vec<String> {
         let mut events: Vec<Value> = self.state().events.values().cloned().collect();
         events.sort_by_key(|event| text(&event["eventTime"]));

@@ -1,4 +1,4 @@
-//! One Lease, and ways to it that fail independently.
+//! One Lease, with network links that fail independently.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -31,29 +31,29 @@ impl Store {
         self.lock().lease.clone()
     }
 
-    /// Its holder, empty where there is none.
+    /// The Lease's holder, or `""`.
     pub fn holder(&self) -> String {
         let lease = self.lease().unwrap_or_default();
         let holder = lease["spec"]["holderIdentity"].as_str();
         holder.unwrap_or_default().to_owned()
     }
 
-    /// How many writes came from candidates and were stored.
+    /// The number of successful writes by candidates.
     pub fn writes(&self) -> usize {
         self.lock().writes
     }
 
-    /// Answers every update with a conflict, as when others write the Lease all the time.
+    /// Answers every update with a conflict, as if another client kept writing the Lease.
     pub fn refuse_updates(&self) {
         self.lock().refuses_updates = true;
     }
 
-    /// Takes the Lease away. Whether it was there.
+    /// Deletes the Lease and returns whether it existed.
     pub fn delete(&self) -> bool {
         self.lock().lease.take().is_some()
     }
 
-    /// Stores this spec, whatever was there.
+    /// Overwrites the spec.
     pub fn write(&self, spec: &Value) {
         let mut stored = self.lock();
         if let Some(mut lease) = stored.lease.clone() {
@@ -110,13 +110,13 @@ impl Stored {
     }
 }
 
-/// With the uid, as API servers compare it.
+/// Includes the uid, which API servers also compare.
 fn version(lease: &Value) -> (String, String) {
     let field = |name: &str| lease["metadata"][name].as_str().unwrap_or("-").to_owned();
     (field("uid"), field("resourceVersion"))
 }
 
-/// A way to the store, with a port of its own.
+/// A network link to the store, with its own port.
 #[derive(Debug)]
 pub struct Way {
     server: Server,
@@ -141,7 +141,7 @@ impl Way {
         self.server.port.number()
     }
 
-    /// Sets what happens to all requests that come.
+    /// Sets the fault for all later requests.
     pub fn set(&self, fault: Fault) {
         let is_away = matches!(fault, Fault::Refuse);
         *lock(&self.fault) = fault;

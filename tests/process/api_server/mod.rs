@@ -1,4 +1,4 @@
-//! API servers that follow a script: the transport and the faults that they share, and one script per kind of object.
+//! Scripted API servers. This module has the shared transport and faults; each submodule serves particular resources.
 
 pub mod events;
 pub mod fixed;
@@ -22,19 +22,19 @@ use tokio::task::JoinSet;
 
 use crate::port::Port;
 
-/// What a server answers. The body can break off.
+/// A response whose body can fail midway.
 pub type Answer = hyper::Response<UnsyncBoxBody<Bytes, io::Error>>;
 
-/// What a server does instead of a proper answer.
+/// How a server deviates from the normal response.
 #[derive(Debug, Clone)]
 pub enum Fault {
-    /// The proper answer.
+    /// Responds normally.
     Nothing,
     /// This status and this body. The request has no effect.
     Answer(u16, String),
     /// Status 503 with a `Retry-After` in seconds. The request has no effect.
     RetryAfter(u64),
-    /// The proper answer, once the gate opens.
+    /// Responds normally once the gate opens.
     Hold(Gate),
     /// Connections are refused, and open ones are cut. For a [`lease::Way`] only.
     Refuse,
@@ -42,7 +42,7 @@ pub enum Fault {
     Silence,
     /// The request takes effect and has no answer.
     AnswersLost,
-    /// The proper answer after so many milliseconds. The request takes effect halfway.
+    /// Responds normally after this many milliseconds. The request takes effect halfway.
     Slow(u64),
 }
 
@@ -52,7 +52,7 @@ impl Fault {
         Self::Answer(code, status(code, reason).to_string())
     }
 
-    /// An answer to a watch that ends before its first event.
+    /// A watch response that ends before its first event.
     pub fn end_at_once() -> Self {
         Self::Answer(200, String::new())
     }
@@ -87,7 +87,7 @@ impl Fault {
     }
 }
 
-/// Shut until it is opened.
+/// Blocks requests until it is opened.
 #[derive(Debug, Clone)]
 pub struct Gate(Arc<tokio::sync::watch::Sender<bool>>);
 
@@ -105,7 +105,7 @@ impl Gate {
     }
 }
 
-/// An HTTP server on a loopback port that goes away and comes back.
+/// An HTTP server on a loopback port that can stop and restart.
 #[derive(Debug)]
 struct Server {
     port: Port,
@@ -121,7 +121,7 @@ impl Server {
         }
     }
 
-    /// Listens, unless it does already.
+    /// Does nothing if the server already listens.
     fn start<F, A>(&self, answer: F)
     where
         F: Fn(Request<Bytes>) -> A + Clone + Send + 'static,

@@ -1,4 +1,4 @@
-//! Lists in pages, and watches, of four resources.
+//! Paginated lists and watches for four resources.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::fmt::Write as _;
@@ -76,7 +76,7 @@ pub enum Verb {
     Watch,
 }
 
-/// A request that came.
+/// A received request.
 #[derive(Debug, Clone)]
 pub struct Request {
     pub resource: Resource,
@@ -85,7 +85,7 @@ pub struct Request {
 }
 
 impl Request {
-    /// A parameter of its query, empty where it is not there.
+    /// A query parameter, or `""`.
     pub fn parameter(&self, name: &str) -> &str {
         self.query.get(name).map_or("", String::as_str)
     }
@@ -94,11 +94,11 @@ impl Request {
 /// A part of the answer to a watch.
 enum Piece {
     Text(String),
-    /// The connection goes, with no end of the answer.
+    /// Drops the connection without ending the response.
     Cut,
 }
 
-/// The objects of a resource and how they came to be so.
+/// The objects of a resource and their history.
 #[derive(Default)]
 struct Shelf {
     objects: BTreeMap<String, Value>,
@@ -107,7 +107,7 @@ struct Shelf {
     watches: Vec<UnboundedSender<Piece>>,
     /// What happens to the next requests, one after the other.
     next: HashMap<Verb, VecDeque<Fault>>,
-    /// What happens to the requests after those.
+    /// The fault to use once `next` is empty.
     always: HashMap<Verb, Fault>,
 }
 
@@ -127,11 +127,11 @@ impl Shelf {
 #[derive(Default)]
 struct State {
     version: u64,
-    /// The version before which nothing is remembered.
+    /// History before this version is gone.
     compacted: u64,
     shelves: [Shelf; Resource::ALL.len()],
     lists_begun: u64,
-    /// Lists that are being read in pages, by the number in their continue tokens.
+    /// Paginated lists in progress, keyed by the number in their continue token.
     snapshots: HashMap<u64, (u64, Arc<Vec<Value>>)>,
     requests: Vec<Request>,
 }
@@ -148,7 +148,7 @@ impl State {
         line
     }
 
-    /// Stores an object; the line that tells of it.
+    /// Stores an object and returns its watch event line.
     fn store(&mut self, resource: Resource, mut object: Value) -> String {
         self.version += 1;
         object["metadata"]["resourceVersion"] = self.version.to_string().into();
@@ -172,7 +172,7 @@ fn full_name(object: &Value) -> String {
     }
 }
 
-/// An event's line. Objects say their kind in events and not in lists, as those of API servers do; the type comes first.
+/// A watch event line, with `type` first. As on a real API server, objects have a `kind` in events but not in lists.
 fn event(resource: Resource, kind: &str, object: &Value) -> String {
     let mut object = object.clone();
     object["kind"] = resource.kind().into();
@@ -180,14 +180,14 @@ fn event(resource: Resource, kind: &str, object: &Value) -> String {
     format!("{{\"type\":\"{kind}\",\"object\":{object}}}\n")
 }
 
-/// The server. What it knows outlives its being away.
+/// Keeps its state across restarts.
 pub struct ApiServer {
     server: Server,
     state: Arc<Mutex<State>>,
 }
 
 impl ApiServer {
-    /// One that is away until it starts.
+    /// A stopped server.
     pub fn new() -> Self {
         let state = State {
             version: 100,
@@ -210,7 +210,7 @@ impl ApiServer {
             .start(move |request| serve(state.clone(), request));
     }
 
-    /// Goes away: connections are cut, new ones refused.
+    /// Cuts open connections and refuses new ones.
     pub async fn stop(&self) {
         self.server.stop().await;
     }
@@ -219,7 +219,7 @@ impl ApiServer {
         lock(&self.state)
     }
 
-    /// Creates or replaces an object, and whoever watches gets another line for it.
+    /// Stores an object, but sends watchers `line` instead of its event.
     pub fn put_garbled(&self, resource: Resource, object: Value, line: &str) {
         let mut state = self.state();
         state.store(resource, object);
@@ -236,7 +236,7 @@ impl ApiServer {
         self.put_all(resource, vec![object]);
     }
 
-    /// Creates or replaces objects; their events come in one piece.
+    /// Stores objects and sends their events in one chunk.
     pub fn put_all(&self, resource: Resource, objects: Vec<Value>) {
         let mut state = self.state();
         let lines: String = objects
@@ -258,7 +258,7 @@ impl ApiServer {
         state.shelf(resource).send(&line);
     }
 
-    /// Forgets how objects came to be so: versions of before are 410 Gone.
+    /// Drops the history, so that older versions get 410 Gone.
     pub fn compact(&self) {
         let mut state = self.state();
         state.version += 1;
@@ -266,7 +266,7 @@ impl ApiServer {
         state.snapshots.clear();
     }
 
-    /// Sends a bookmark; its version.
+    /// Sends a bookmark and returns its version.
     pub fn bookmark(&self, resource: Resource) -> u64 {
         let mut state = self.state();
         state.version += 1;
@@ -286,38 +286,38 @@ impl ApiServer {
         self.send(resource, &line);
     }
 
-    /// Sends this text to whoever watches.
+    /// Sends raw text to all watchers.
     pub fn send(&self, resource: Resource, text: &str) {
         self.state().shelf(resource).send(text);
     }
 
-    /// Ends watches as a server does whose time for them is up.
+    /// Ends watches as if they timed out.
     pub fn end_watches(&self, resource: Resource) {
         self.state().shelf(resource).watches.clear();
     }
 
-    /// Stores an object and cuts the connections in the middle of the line that tells of it.
+    /// Stores an object and cuts the connections in the middle of its event line.
     pub async fn put_cut_short(&self, resource: Resource, object: Value) {
         {
             let mut state = self.state();
             let line = state.store(resource, object);
             state.shelf(resource).send(&line[..line.len() / 2]);
         }
-        // So that the half line is on its way by itself.
+        // Let the half line go out first.
         tokio::time::sleep(Duration::from_millis(50)).await;
         for watch in self.state().shelf(resource).watches.drain(..) {
             let _ = watch.unbounded_send(Piece::Cut);
         }
     }
 
-    /// Sets what happens to the next requests, one after the other.
+    /// Queues faults for the next requests.
     pub fn next(&self, resource: Resource, verb: Verb, faults: impl IntoIterator<Item = Fault>) {
         let mut state = self.state();
         let next = state.shelf(resource).next.entry(verb).or_default();
         next.extend(faults);
     }
 
-    /// Sets what happens to all requests without another fault.
+    /// Sets the fault for all requests without a queued one.
     pub fn always(&self, resource: Resource, verb: Verb, fault: Fault) {
         self.state().shelf(resource).always.insert(verb, fault);
     }

@@ -1,4 +1,4 @@
-//! What candidates tell.
+//! Captures the candidates' logs.
 
 use std::fmt::{Debug, Write as _};
 use std::sync::{Mutex, Once};
@@ -6,7 +6,7 @@ use std::sync::{Mutex, Once};
 use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 
-/// By all candidates of all tests, which run side by side: tracing keeps no logs apart by threads without losing some.
+/// Shared by all parallel tests, because tracing's per-thread subscribers lose events.
 static LINES: Mutex<Vec<Line>> = Mutex::new(Vec::new());
 
 #[derive(Default)]
@@ -15,7 +15,7 @@ struct Line {
     text: String,
 }
 
-/// Begins to keep what is told.
+/// Starts capturing.
 pub fn keep() {
     static BEGUN: Once = Once::new();
     BEGUN.call_once(|| {
@@ -24,7 +24,7 @@ pub fn keep() {
     });
 }
 
-/// What this candidate told: level, message and why.
+/// A candidate's log lines: level, message and cause.
 pub fn of(identity: &str) -> Vec<String> {
     let lines = LINES.lock().expect("nobody panicked");
     let own = lines.iter().filter(|line| line.identity == identity);

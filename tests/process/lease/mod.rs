@@ -1,4 +1,4 @@
-//! One leader at a time, and one again soon, against a scripted API server whose ways fail.
+//! Leader election over failing links: at most one replica leads, and failover is quick.
 
 mod log;
 mod replica;
@@ -24,7 +24,7 @@ async fn pause(milliseconds: u64) {
     tokio::time::sleep(Duration::from_millis(milliseconds)).await;
 }
 
-/// Waits until one of these leads; its number.
+/// Waits for a leader and returns its index.
 async fn a_leader(replicas: &[&Replica]) -> usize {
     eventually("one leads", async || {
         let leader = replicas
@@ -47,7 +47,7 @@ async fn leads_no_more(replica: &Replica) {
     .await;
 }
 
-/// Two replicas of which one leads: that one first.
+/// Starts two replicas and returns the leader first.
 async fn leader_and_follower(store: &Store) -> [Replica; 2] {
     let [a, b] = ["a", "b"].map(|name| Replica::start(store, name));
     if a_leader(&[&a, &b]).await == 0 {

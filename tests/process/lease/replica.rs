@@ -1,4 +1,4 @@
-//! An elector with a way of its own to the API server.
+//! An elector with its own link to the API server.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// One that campaigns with short times.
+    /// Starts campaigning, with short timeouts.
     pub fn start(store: &Store, name: &str) -> Self {
         let way = Way::to(store);
         let url = format!("http://127.0.0.1:{}", way.port());
@@ -42,12 +42,12 @@ impl Replica {
         }
     }
 
-    /// As when the process is killed.
+    /// Simulates a killed process.
     pub fn kill(&self) {
         self.election.abort();
     }
 
-    /// As when the process shuts down.
+    /// Simulates a graceful shutdown.
     pub async fn shut_down(&mut self) {
         self.stop
             .take()

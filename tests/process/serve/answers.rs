@@ -8,7 +8,7 @@ use crate::cluster::{
     slice_of, web,
 };
 
-/// The zones of 4, 4 and 1 endpoints.
+/// Nine endpoints, split 4/4/1.
 const LOPSIDED: [&str; 9] = [
     "zone-a", "zone-a", "zone-a", "zone-a", "zone-b", "zone-b", "zone-b", "zone-b", "zone-c",
 ];

@@ -1,4 +1,4 @@
-//! The serving certificate: read again when its files change, however they change.
+//! Reloading the serving certificate when its files change.
 
 use std::os::unix::fs::symlink;
 use std::path::Path;
@@ -33,7 +33,7 @@ fn told_end(serve: &Serve) -> u64 {
     serve.count(EXPIRATION, &[("usage", "serving")])
 }
 
-/// Waits until new connections get the certificate of a folder, which its CA vouches for.
+/// Waits until new connections get the certificate in `folder`, verified against that folder's CA.
 fn wait_until_served(serve: &Serve, folder: &Path) {
     let tls = Tls::trusting(&folder.join("ca.crt"));
     let mut connection = eventually("the new certificate is served", || {
@@ -48,7 +48,7 @@ fn wait_until_served(serve: &Serve, folder: &Path) {
     assert_eq!(told_end(serve), end_of(&folder.join("tls.crt")));
 }
 
-/// Moves a pair over the one that is served: two renames, with a moment of a mismatch between them.
+/// Replaces the served certificate and key. They mismatch briefly between the two renames.
 fn move_pair(from: &Path, to: &Path) {
     for name in ["tls.crt", "tls.key"] {
         replace(&to.join(name), std::fs::read(from.join(name)).unwrap());
@@ -80,7 +80,7 @@ fn a_pair_that_is_renamed_into_place_is_served_and_open_connections_go_on() {
     assert_eq!(before.server_certificate(), old);
 }
 
-/// A folder as a Secret volume is: files are links into `..data`, which is a link to a folder.
+/// Creates the layout of a Secret volume: files link into `..data`, which links to a directory.
 fn lay_out_as_volume(volume: &Path, version: &str, lifetime: &str) {
     generate_certificates(&volume.join(version), lifetime);
     symlink(version, volume.join("..data")).unwrap();
@@ -89,7 +89,7 @@ fn lay_out_as_volume(volume: &Path, version: &str, lifetime: &str) {
     }
 }
 
-/// What a kubelet does when the Secret changes.
+/// Swaps the link, as the kubelet does when the Secret changes.
 fn swap(volume: &Path, from: &str, to: &str) {
     symlink(to, volume.join("..data_tmp")).unwrap();
     std::fs::rename(volume.join("..data_tmp"), volume.join("..data")).unwrap();
@@ -206,7 +206,7 @@ fn a_key_of_another_certificate_is_refused_with_a_sentence() {
     wait_until_served(&serve, &next);
 }
 
-/// A pipe holds the start back for as long as wanted, as a slow API server does.
+/// A named pipe delays startup, as a slow API server would.
 #[test]
 fn a_certificate_that_changes_while_zonewise_starts_is_not_missed() {
     let setup = Setup::new();
@@ -216,7 +216,7 @@ fn a_certificate_that_changes_while_zonewise_starts_is_not_missed() {
     let serve = setup
         .flag("--from-files", pipe.display().to_string())
         .spawn();
-    // This waits until the other side reads, for which the certificate has been read before.
+    // This blocks until zonewise opens the pipe, which it does after loading the certificate.
     let mut held = std::fs::OpenOptions::new().write(true).open(&pipe).unwrap();
     replace(&pipe, crate::cluster::sample());
     let next = serve.path("next");

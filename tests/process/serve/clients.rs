@@ -1,4 +1,4 @@
-//! Clients that have to show a certificate.
+//! Client certificate authentication.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::cluster::{balanced, review};
 
 const REJECTED: &str = "zonewise_rejected_requests_total";
 
-/// A CA of clients.
+/// A client CA.
 struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 /// A client's certificate and key, PEM.
@@ -58,7 +58,7 @@ impl Authority {
     }
 }
 
-/// A server for clients of a CA.
+/// Starts a server that requires client certificates from `ca`.
 fn serve(ca: &Authority, names: Option<&str>) -> Serve {
     let setup = Setup::new();
     let file = setup.path("clients.crt");

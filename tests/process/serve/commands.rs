@@ -1,4 +1,4 @@
-//! Commands that end by themselves.
+//! Commands that run to completion.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -631,7 +631,7 @@ fn kubeconfig(server: &str) -> Folder {
     Folder::with("kubeconfig", &text)
 }
 
-/// Checks that what went wrong is one sentence on one line.
+/// Asserts that the error is one sentence on one line.
 fn assert_one_line(output: &Output) {
     let text = stderr(output);
     assert_eq!(text.lines().count(), 1, "{text}");
@@ -712,11 +712,11 @@ fn without_a_kubeconfig_one_sentence_says_what_to_give() {
     assert_one_line(&output);
 }
 
-/// A running `zonewise demo`, which ends with this value.
+/// A running `zonewise demo`, killed on drop.
 struct Demo(Child);
 
 impl Demo {
-    /// Starts it and waits for the last line; the lines that say how to try it by hand.
+    /// Starts the demo and waits for its last line. Also returns the instructions for trying it by hand.
     fn start() -> (Self, String) {
         let mut command = zonewise();
         let mut child = command
@@ -752,7 +752,7 @@ impl Drop for Demo {
     }
 }
 
-/// What stands in a text between two others.
+/// The text between two markers.
 fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
     let (_, rest) = text.split_once(before).unwrap();
     rest.split_once(after).unwrap().0
@@ -843,7 +843,7 @@ fn the_report_looks_at_all_slices_of_a_service_that_the_webhook_looks_at() {
     assert_plays(&[balanced(), of_odd_type]);
 }
 
-/// A slice whose hints are so one-sided that no others fit beside them.
+/// A slice with such skewed hints that no sibling can compensate.
 fn web_in_b(name: &str) -> Value {
     let endpoints = (10..16).map(|number| cluster::endpoint(number, "zone-b"));
     let slice = cluster::web(endpoints.collect()).with("/metadata/name", name.into());

@@ -1,4 +1,4 @@
-//! Connections: how they are kept, how long each stage of one may take, and how they end.
+//! Connections: keep-alive, timeouts for each stage, and closing.
 
 use std::time::{Duration, Instant};
 
@@ -156,7 +156,7 @@ fn a_client_that_never_begins_a_handshake_is_let_go() {
 fn a_client_that_never_ends_a_handshake_is_let_go() {
     let serve = Serve::with(&[("--first-request-timeout", "1s")]);
     let mut slow = Connection::plain(serve.webhook).unwrap();
-    // A record of a handshake, of which one byte comes at a time.
+    // A handshake record, sent one byte at a time.
     let hello = [[0x16, 0x03, 0x01, 0x02, 0x00].as_slice(), &[1; 512]].concat();
     assert!(
         !slow.trickle(&hello, Duration::from_millis(100)),
@@ -270,7 +270,7 @@ fn one_limit_of_time_holds_for_the_whole_of_a_request() {
     std::thread::sleep(Duration::from_secs(4));
     let mut second = begin();
     std::thread::sleep(Duration::from_secs(1));
-    // If the end of a head began another time, the second would be over before the first.
+    // If the end of the headers restarted the timer, the second request would time out before the first.
     let _ = first.try_send(&bytes[head_ends - 2..=head_ends]);
     assert!(first.has_news(LONG_ENOUGH), "it is waited for without end");
     assert!(

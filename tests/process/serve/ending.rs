@@ -1,4 +1,4 @@
-//! The way to the end after a signal.
+//! Graceful shutdown after a signal.
 
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ fn create() -> Vec<u8> {
     review("CREATE", &balanced(), None).to_string().into_bytes()
 }
 
-/// Waits until `/readyz` of both servers says that the end has begun.
+/// Waits until `/readyz` on both ports reports the shutdown.
 fn wait_until_not_ready(serve: &Serve) {
     until("/readyz of the plain server says no", || {
         serve.get("/readyz").status == 503
@@ -150,8 +150,8 @@ fn no_request_fails_before_the_delay_is_over() {
     assert_eq!(serve.wait().code(), Some(0));
 }
 
-/// Writes as a good client does, over a kept connection until an answer says that it ends, until nothing listens any
-/// more; how often. A kept connection that ends in any other way is a fault; a new one may come too late.
+/// Writes until the server stops listening, and returns the number of writes. Reuses each connection until `Connection:
+/// close`. Any other close of a reused connection fails the test; a new connection may just be too late.
 fn write_until_refused(serve: &Serve, may_be_late: impl Fn() -> bool) -> usize {
     let tls = serve.tls();
     let slice = balanced();

@@ -1,4 +1,4 @@
-//! `serve --from-files`: the cluster is what the files say, read again when they change.
+//! `serve --from-files` reads the cluster from files and reloads them when they change.
 
 use std::os::unix::fs::symlink;
 
@@ -199,7 +199,7 @@ fn a_file_that_takes_long_to_read_holds_up_no_request() {
     let made = std::process::Command::new("mkfifo").arg(&pipe).status();
     assert!(made.is_ok_and(|status| status.success()), "mkfifo works");
     std::fs::rename(&pipe, serve.path("cluster.yaml")).unwrap();
-    // This waits until the other side reads, which then waits for this one.
+    // This blocks until zonewise opens the pipe. zonewise then blocks on reading it.
     let _held = std::fs::OpenOptions::new()
         .write(true)
         .open(serve.path("cluster.yaml"))

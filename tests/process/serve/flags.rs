@@ -1,4 +1,4 @@
-//! What `serve` is told on its command line and in its environment.
+//! The flags and environment variables of `serve`.
 
 use std::net::TcpListener;
 
@@ -182,7 +182,7 @@ fn a_certificate_comes_from_files_or_from_a_secret_that_all_that_it_needs_is_the
     }
 }
 
-/// Starts it with a number beyond all bounds, which it may refuse or take, but not stumble over.
+/// Starts `serve` with a huge value, which it may reject or accept but must not panic on.
 fn assert_no_panic(flag: &str, value: &str) {
     let mut serve = Setup::new().flag(flag, value).spawn();
     let mut serves = false;

@@ -1,5 +1,5 @@
-//! The binary as an API server and a person at a terminal meet it: certificates from `certs generate`, a small cluster in a
-//! file, and real sockets on loopback.
+//! Black-box tests of the binary, with certificates from `certs generate`, a small cluster in a file, and real sockets
+//! on loopback.
 
 mod answers;
 mod certificates;

@@ -1,4 +1,4 @@
-//! What clients that are slow, large or many can't do to the others.
+//! Slow clients, large bodies and many connections must not affect other clients.
 
 use std::time::Duration;
 
@@ -13,14 +13,14 @@ use crate::wait::blocking::until;
 
 const REJECTED: &str = "zonewise_rejected_requests_total";
 
-/// A path whose client waits for as long as the server lets it.
+/// A path with a timeout above the server's own limit.
 const PATIENT: &str = "/mutate?timeout=300s";
 
 fn create() -> Vec<u8> {
     review("CREATE", &balanced(), None).to_string().into_bytes()
 }
 
-/// A review with blanks at its end, up to a length.
+/// A review padded with spaces to `length`.
 fn padded(length: usize) -> Vec<u8> {
     let mut body = create();
     assert!(body.len() <= length);
@@ -28,7 +28,7 @@ fn padded(length: usize) -> Vec<u8> {
     body
 }
 
-/// A slice of `shop/web` with as many endpoints, and as many hints with as long names, as are ever put back.
+/// A slice of `shop/web` at the limits for restoring hints: endpoint count, hint count and name length.
 fn largest() -> Value {
     let names = |length: usize| -> Vec<Value> {
         let name = |number: usize| json!({"name": format!("{number}{}", "x".repeat(length - 1))});
@@ -48,7 +48,7 @@ fn assert_serves(connection: &mut Connection) {
     );
 }
 
-/// Checks that a review as long as that of a hundred endpoints is answered.
+/// Asserts that the server answers a review the size of a 100-endpoint slice.
 fn assert_serves_a_usual_length(serve: &Serve) {
     let answer = serve.connect().post("/mutate?timeout=1s", &padded(62_000));
     assert_eq!(
@@ -57,7 +57,7 @@ fn assert_serves_a_usual_length(serve: &Serve) {
     );
 }
 
-/// Sends all of a request but its last byte.
+/// Sends a request except for its last byte.
 fn hold(serve: &Serve, body: &[u8]) -> Connection {
     let mut connection = serve.connect();
     let bytes = request(PATIENT, body);
@@ -145,8 +145,8 @@ fn an_answer_that_is_not_read_keeps_its_room() {
         .flag("--max-in-flight-bytes", "12Mi")
         .flag("--request-timeout", "5m")
         .start();
-    // The answer has to be more than the buffers of both sides take: all hints that are stored, since beside a slice that
-    // can't be read none can be planned.
+    // The response must overflow the buffers on both sides. A malformed sibling prevents planning, so the patch
+    // restores all stored hints.
     let stored = largest();
     let sent = web((0..1000)
         .map(|number| endpoint(number, ZONES[number % 3]))
@@ -200,7 +200,7 @@ fn a_request_whose_time_is_over_is_not_worked_on() {
     std::thread::sleep(Duration::from_millis(1100));
     serve.signal("CONT");
     let answer = connection.answer();
-    // Whether the body or the end of its time is seen first is chance.
+    // Reading the body races with the deadline.
     assert!([408, 504].contains(&answer.status), "{}", answer.text());
     assert_eq!(serve.admitted(&[]), 0);
     assert_eq!(serve.count(REJECTED, &[]), 1);

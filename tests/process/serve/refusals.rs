@@ -1,4 +1,4 @@
-//! What is no review, what is too much, and what becomes of the connection then.
+//! Invalid and oversized requests, and their effect on the connection.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ fn create() -> Vec<u8> {
     review("CREATE", &balanced(), None).to_string().into_bytes()
 }
 
-/// Checks that the server answers as if nothing had been.
+/// Asserts that the server still answers normally.
 fn assert_unharmed(serve: &Serve) {
     assert_eq!(
         serve.create(&balanced()).stored,
@@ -289,7 +289,7 @@ fn a_head_without_end_is_refused_and_ends_the_connection() {
     let mut connection = serve.connect();
     connection.send(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nX-Long: ");
     let refused = (0..256).any(|_| {
-        // A piece at a time, so that nothing is on its way when the refusal comes.
+        // Send small chunks, so that no data is in flight when the server rejects the request.
         connection.send(&[b'x'; 4096]);
         connection.has_news(Duration::from_millis(5))
     });

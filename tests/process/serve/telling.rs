@@ -1,4 +1,4 @@
-//! What it tells of itself: metrics and logs.
+//! Metrics and logs.
 
 use std::collections::BTreeSet;
 
@@ -41,13 +41,13 @@ const COUNTERS: [&str; 8] = [
 
 const HISTOGRAMS: [&str; 1] = ["zonewise_admission_duration_seconds"];
 
-/// Words that may stand as `reason`: those of decisions, and two of the webhook itself.
+/// Valid values of the `reason` label: the decision reasons, and two from the webhook itself.
 fn reasons() -> BTreeSet<&'static str> {
     let words = zonewise_core::planner::reason::Reason::words();
     words.chain(["", "OtherKind", "Panic"]).collect()
 }
 
-/// Sends one of everything.
+/// Sends one request of each kind.
 fn exercise(serve: &Serve) {
     let slice = balanced();
     serve.create(&slice);

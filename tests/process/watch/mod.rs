@@ -1,8 +1,8 @@
-//! What zonewise does when the API server, or the way to it, fails: seen from outside, against a scripted API server.
+//! Black-box tests of API server and network failures, against a scripted API server.
 //!
-//! Each test has a server and a process of its own. What zonewise knows shows in `/metrics`, `/readyz`, its log and its
-//! answers to `/mutate`; the reviews carry a slice without hints whose stored form is hinted for the zone `stored`, so
-//! that an answer tells whether hints were planned, kept or stripped.
+//! Each test has its own server and process, and observes `/metrics`, `/readyz`, the log and `/mutate`. In each review,
+//! the new slice has no hints and the old slice is hinted for the zone `stored`. So the response shows whether hints
+//! were planned, kept or stripped.
 
 mod objects;
 mod zonewise;
@@ -149,7 +149,7 @@ async fn a_list_whose_continue_token_expires_is_begun_anew() {
     assert_eq!(zonewise.errors(Nodes), 1);
 }
 
-// === Away ===
+// === API server down ===
 
 #[tokio::test]
 async fn an_api_server_that_is_away_at_the_start_is_found_when_it_comes() {
@@ -183,8 +183,8 @@ async fn pauses_grow_while_the_api_server_stays_away() {
     let api = usual();
     let zonewise = Zonewise::start(&api).await;
     pause(7_000).await;
-    // Pauses of 0.8 s, 1.6 s, 3.2 s and so on, or longer: the fifth attempt comes after 12 s. Without growth it comes
-    // within 6.4 s.
+    // Backoffs are at least 0.8 s, 1.6 s, 3.2 s and so on, so the fifth attempt comes after 12 s. With a constant
+    // backoff it would come within 6.4 s.
     let attempts = zonewise.errors(Nodes);
     assert!(attempts <= 4, "{attempts} attempts in 7 s");
 }
@@ -257,7 +257,7 @@ async fn an_api_server_that_remembers_is_asked_only_for_what_came_since() {
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
     let bookmarked = Resource::ALL.map(|resource| api.bookmark(resource));
-    // The bookmarks have arrived once what came after them shows.
+    // Once this later event shows, the bookmarks have arrived.
     api.put(Services, service("marker"));
     let marker = slice("marker-1", "marker", &endpoints(3, &["a", "b", "c"]));
     zonewise.comes_to_answer(&marker, "Hints: a b c").await;
@@ -277,7 +277,7 @@ async fn an_api_server_that_remembers_is_asked_only_for_what_came_since() {
     zonewise.assert_runs();
 }
 
-// === The life of a watch ===
+// === Watch lifetime ===
 
 #[tokio::test]
 async fn watches_have_a_bounded_life_and_one_that_ends_in_time_is_no_error() {
@@ -432,7 +432,7 @@ async fn a_second_list_that_breaks_off_loses_nothing() {
     zonewise.assert_runs();
 }
 
-// === Odd objects ===
+// === Malformed objects ===
 
 /// Asserts that one line of the log names the object and the field.
 fn assert_named(zonewise: &Zonewise, kind: &str, name: &str, field: &str) {
@@ -482,7 +482,7 @@ async fn odd_objects_in_a_list_are_named_and_counted_and_the_rest_goes_on() {
         assert_eq!(zonewise.unreadable(resource), 1);
         assert_eq!(zonewise.errors(resource), 0);
     }
-    // The node's zone and CPU are as they should be, so it counts.
+    // The node's zone and CPU are valid, so it counts.
     assert_eq!(zonewise.shares(), "a 31, b 31, c 38");
     assert!(zonewise.ask(&web()).starts_with("Hints: "));
     let six = endpoints(3, &["a", "a", "b", "b", "c", "c"]);
@@ -546,7 +546,7 @@ async fn odd_objects_in_a_watch_are_named_and_counted_and_forgotten_once_mended(
     zonewise.comes_to_shares(THIRDS).await;
     assert_eq!(zonewise.ask(&web()), PLANNED);
 
-    // A node whose zone is no text has none, as one whose CPU is no quantity has none.
+    // A zone that is not a string counts as missing, like a CPU that is not a quantity.
     api.put(
         Nodes,
         with(
@@ -623,7 +623,7 @@ async fn what_is_null_empty_or_missing_is_not_odd() {
     for resource in Resource::ALL {
         assert_eq!(zonewise.unreadable(resource), 0, "{resource:?}");
     }
-    // Ready and without labels: the one thing that capacity can't do without.
+    // A Ready node without labels is the exception: capacity needs its zone.
     let no_labels = with(node("bare", "c", 4), &json!({"metadata": {"labels": null}}));
     api.put(Nodes, no_labels);
     zonewise
@@ -642,7 +642,7 @@ async fn a_heartbeat_changes_nothing_but_the_time_of_the_last_event() {
     assert_eq!(zonewise.ask(&web()), PLANNED);
     let seen = || {
         let mut metrics = zonewise.metrics().samples;
-        // These move with the time and with whoever asks.
+        // These metrics change with time and with each scrape.
         let moving = ["process_", "open_connections", "last_event"];
         metrics.retain(|sample| !moving.iter().any(|part| sample.name.contains(part)));
         (metrics, zonewise.raw_log())
@@ -682,7 +682,7 @@ async fn a_new_node_without_a_zone_strips_once_its_grace_is_over_with_no_event()
         let changes = json!({"metadata": {"creationTimestamp": time, "labels": null}});
         with(node("new", "", 4), &changes)
     };
-    // Made by a clock that is ahead, so that its grace lasts for as long as it takes to look.
+    // A creation time in the future keeps the node in its grace period during the check.
     api.put(Nodes, created(-3_600));
     zonewise.comes_to_nodes("Settling", 1).await;
     assert_eq!(zonewise.ask(&web()), PLANNED);
@@ -832,7 +832,7 @@ async fn an_event_that_is_cut_short_comes_again_whole() {
     api.put_cut_short(Nodes, node("n-a", "a", 16)).await;
     zonewise.comes_to_shares("a 67, b 17, c 17").await;
     assert_eq!(zonewise.readyz(), (200, "ok\n".to_owned()));
-    // The same where a line is ended in its middle and goes on in no other.
+    // Now a line that has its newline but only half of its JSON.
     api.send(Nodes, "{\"type\":\"MODIFIED\",\"object\":{\"meta\n");
     api.put(Nodes, node("n-b", "b", 16));
     zonewise.comes_to_shares("a 44, b 44, c 11").await;

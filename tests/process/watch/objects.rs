@@ -1,8 +1,8 @@
-//! Nodes, Services and EndpointSlices as JSON, so that they can be as odd as they need to be.
+//! Nodes, Services and EndpointSlices as raw JSON, so that tests can make them malformed.
 
 use serde_json::{Value, json};
 
-/// A Ready node of a zone, long there.
+/// A Ready node that is past its grace period.
 pub fn node(name: &str, zone: &str, cpus: u32) -> Value {
     json!({
         "metadata": {
@@ -17,12 +17,12 @@ pub fn node(name: &str, zone: &str, cpus: u32) -> Value {
     })
 }
 
-/// The change that makes a node Ready or not.
+/// A patch that sets a node's Ready condition.
 pub fn ready(status: &str) -> Value {
     json!({"status": {"conditions": [{"type": "Ready", "status": status}]}})
 }
 
-/// A Service `shop/{name}` that asks for hints.
+/// A Service `shop/{name}` that opts in.
 pub fn service(name: &str) -> Value {
     json!({
         "metadata": {

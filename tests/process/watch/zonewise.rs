@@ -1,4 +1,4 @@
-//! `zonewise serve` on a scripted API server, and what shows of it from outside.
+//! Runs and observes `zonewise serve` on a scripted API server.
 
 use serde_json::{Value, json};
 
@@ -8,10 +8,11 @@ use crate::cluster::review;
 use crate::exposition::{Exposition, Sample};
 use crate::wait::eventually;
 
-/// The zone that each endpoint is hinted for as stored: what comes back when hints are kept.
+/// The zone hint of every stored endpoint. It appears in the result if hints are kept.
 pub const STORED: &str = "stored";
 
-/// The process. Calls to it block the thread, which the scripted API server shares: none of them waits for that server.
+/// Calls to the process block the thread that also runs the scripted API server. This is safe because no call waits for
+/// that server.
 pub struct Zonewise(Serve);
 
 impl Zonewise {
@@ -52,7 +53,7 @@ impl Zonewise {
         zonewise
     }
 
-    // === What it says of itself ===
+    // === Readiness, metrics and logs ===
 
     /// Status and text of `/readyz`.
     pub fn readyz(&self) -> (u16, String) {
@@ -60,7 +61,7 @@ impl Zonewise {
         (answer.status, answer.text().to_owned())
     }
 
-    /// Waits until `/readyz` says 200.
+    /// Waits until `/readyz` returns 200.
     pub async fn is_ready(&mut self) {
         self.comes_to_readyz(200, "ok\n").await;
     }
@@ -85,7 +86,7 @@ impl Zonewise {
         self.0.metrics()
     }
 
-    /// A metric that has one sample with these labels, a whole number.
+    /// The integer value of the only sample with these labels.
     pub fn metric(&self, name: &str, labels: &[(&str, &str)]) -> u64 {
         let metrics = self.metrics();
         let samples = metrics.values(name, labels).len();
@@ -112,7 +113,7 @@ impl Zonewise {
         self.count("zonewise_cache_synced", resource) == 1
     }
 
-    /// When the last event of a resource came, in seconds since 1970; 0 for never.
+    /// The time of a resource's last event in Unix seconds, or 0.
     pub fn last_event(&self, resource: Resource) -> u64 {
         self.count("zonewise_watch_last_event_timestamp_seconds", resource)
     }
@@ -128,7 +129,7 @@ impl Zonewise {
         .await;
     }
 
-    /// The share of each zone in hundredths, such as `a 50, b 50`.
+    /// The share of each zone in percent, such as `a 50, b 50`.
     pub fn shares(&self) -> String {
         let metrics = self.metrics();
         let share = |sample: &Sample| {
@@ -189,7 +190,7 @@ impl Zonewise {
         lines.iter().map(error).collect()
     }
 
-    // === What it answers ===
+    // === Admission ===
 
     /// What it decides on a slice that comes without hints and is stored with `STORED` on each endpoint: decision,
     /// reason, and the hint of each endpoint after the patch, such as `Hints: a b c` or `Kept NotSynced: stored stored`.
@@ -227,7 +228,7 @@ fn is<T: PartialEq + std::fmt::Debug + ?Sized>(is: &T, wanted: &T) -> Result<(),
     }
 }
 
-/// The slice with the zone `STORED` as hint of each endpoint.
+/// The slice with every endpoint hinted for `STORED`.
 fn stored(slice: &Value) -> Value {
     let mut stored = slice.clone();
     for endpoint in stored["endpoints"].as_array_mut().into_iter().flatten() {
