@@ -1,13 +1,13 @@
-# docs/image.md says how this is built, what is in it and how to check that.
+# docs/image.md describes how to build and verify the image.
 
 ARG BUILDER_IMAGE=docker.io/library/rust:1.95.0-slim-trixie
 ARG BASE_IMAGE=gcr.io/distroless/static-debian13:nonroot
 
-# Runs on the machine that builds and compiles for TARGETARCH: Rust under emulation takes many times as long.
+# Cross-compile for TARGETARCH: rustc is many times slower under emulation.
 FROM --platform=$BUILDPLATFORM ${BUILDER_IMAGE} AS toolchain
 ARG TARGETARCH
 WORKDIR /build
-# The C compiler is for ring, and links; libc6 and libgcc-s1 of the target are what the image will carry.
+# gcc compiles ring and links the binary. The image ships the target's libc6 and libgcc-s1.
 RUN set -eu; \
     case "$TARGETARCH" in \
         amd64) rust=x86_64-unknown-linux-gnu; gnu=x86_64-linux-gnu; package=gcc-x86-64-linux-gnu ;; \
@@ -23,7 +23,7 @@ RUN set -eu; \
     mkdir .cargo; \
     printf '[build]\ntarget = "%s"\n[target.%s]\nlinker = "%s-gcc"\n' "$rust" "$rust" "$gnu" > .cargo/config.toml
 
-# Every crate that zonewise uses, under an empty zonewise: made anew only when Cargo.toml or Cargo.lock change.
+# Build the dependencies with stub sources. This layer stays cached until Cargo.toml or Cargo.lock changes.
 FROM toolchain AS dependencies
 COPY Cargo.toml Cargo.lock ./
 COPY crates/core/Cargo.toml crates/core/
@@ -42,14 +42,14 @@ COPY src src
 COPY crates/core/src crates/core/src
 COPY examples examples
 COPY LICENSE ./
-# Touched, since sources older than the empty zonewise are, to cargo, sources that it has compiled.
+# Touch the sources: cargo would skip them if they are older than the build of the stub.
 RUN set -eu; \
     touch src/main.rs src/lib.rs crates/core/src/lib.rs; \
     cargo build --release --locked --bin zonewise; \
     if grep -q the-empty-zonewise target/*-linux-gnu/release/zonewise; then \
-        echo 'cargo took the empty zonewise for the real one' >&2; exit 1; \
+        echo 'cargo did not rebuild the stub binary' >&2; exit 1; \
     fi
-# The program, the shared libraries that it names, and what dpkg knows of those, so that scanners find them.
+# Collect the binary, its shared libraries, and their dpkg metadata for vulnerability scanners.
 RUN set -eu; \
     zonewise=$(echo target/*-linux-gnu/release/zonewise); \
     interpreter=$(readelf --program-headers "$zonewise" | sed -n 's/.*interpreter: \(.*\)]/\1/p'); \
@@ -80,7 +80,7 @@ ARG REVISION=unknown
 ARG SOURCE=unknown
 ARG LICENSES=Apache-2.0
 LABEL org.opencontainers.image.title="zonewise" \
-      org.opencontainers.image.description="Admission webhook that keeps Kubernetes traffic in its zone without drowning any zone" \
+      org.opencontainers.image.description="Admission webhook that keeps Kubernetes traffic in its zone without overloading any zone" \
       org.opencontainers.image.version="$VERSION" \
       org.opencontainers.image.revision="$REVISION" \
       org.opencontainers.image.source="$SOURCE" \

@@ -10,7 +10,7 @@ TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 CACHE := .cache
 KUBERNETES := v1.37.2
 CONTROLPLANE_SOURCES := $(wildcard tests/controlplane/*.go) tests/controlplane/go.mod tests/controlplane/go.sum
-# Without these it says that it is v0.0.0, which charts with a kubeVersion refuse.
+# Without these flags the API server reports v0.0.0, which fails the chart's kubeVersion.
 CONTROLPLANE_LDFLAGS := -s -w $(foreach it,gitVersion=$(KUBERNETES) gitMajor=1 gitMinor=$(word 2,$(subst ., ,$(KUBERNETES))),-X k8s.io/component-base/version.$(it))
 CONTROLPLANE_KEY := $(KUBERNETES)-$(shell (cat $(CONTROLPLANE_SOURCES); echo '$(CONTROLPLANE_LDFLAGS)') | sha256sum | cut -c1-12)
 CONTROLPLANE := $(CACHE)/controlplane/$(CONTROLPLANE_KEY)/controlplane
@@ -26,18 +26,18 @@ CHART_TOOLS := $(HELM) $(HELM_3) $(HELM_DOCS) $(PROMTOOL) $(CHART_CRDS)
 CHART_ENV := ZONEWISE_HELM=$(abspath $(HELM)) ZONEWISE_HELM_3=$(abspath $(HELM_3)) ZONEWISE_HELM_DOCS=$(abspath $(HELM_DOCS)) \
 	ZONEWISE_PROMTOOL=$(abspath $(PROMTOOL)) ZONEWISE_CRDS=$(abspath $(CHART_CRDS))
 CLUSTER_ENV := ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) $(CHART_ENV)
-PANIC_TEST := serve::answers::a_panic_in_deciding_costs_no_more_than_its_own_patch
+PANIC_TEST := serve::answers::a_panic_in_a_decision_affects_only_its_request
 FULL_SIZE := certificates::rotations_under_load certificates::files_swapped_under_load \
 	controller::nodes_join_one_zone controller::a_rollout_is_left_alone
 # Most tests wait for a process or the API server rather than for the processor.
-WAITING := --test-threads 8
-# What random tests multiply their number of cases by.
+TEST_THREADS := --test-threads 8
+# Scales the number of cases in random tests.
 ifeq ($(origin CASES),undefined)
 CASES = 0.25
 test-cluster ci: CASES = 1
 endif
 GO_MODULES := tests/controlplane tests/quantities benches/peers
-# With one set of flags builds, tests and vet share their cache; go vet alone would compile Kubernetes once more.
+# With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 
 # Prints the step and the seconds since make started.
@@ -46,10 +46,10 @@ export BEGAN := $(shell date +%s)
 endif
 step = @printf '\n== %s (%d s so far)\n' '$(1)' $$(($$(date +%s) - $(BEGAN)))
 
-# What runs in the background as $$!, and takes minutes, says so now and then.
-wait_for_it = while kill -0 $$! 2>/dev/null; do sleep 1; (( SECONDS % 20 )) || echo "  still building, $$SECONDS s"; done; wait $$!
-# Builds the program of a Go package (with flags) at the version that its folder is named after. An interrupted build leaves nothing.
-go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) go install -ldflags '-s -w' $(2) $(1)@$(notdir $(@D)) & $(wait_for_it)
+# Waits for the last background job, and prints progress every 20 s.
+wait_for_job = while kill -0 $$! 2>/dev/null; do sleep 1; (( SECONDS % 20 )) || echo "  still building, $$SECONDS s"; done; wait $$!
+# Installs Go package $(1) with flags $(2). The target's folder names the version. An interrupted build leaves no file.
+go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) go install -ldflags '-s -w' $(2) $(1)@$(notdir $(@D)) & $(wait_for_job)
 
 # The steps of `make test`, each also a target.
 TEST_STEPS := test-library test-docs test-process test-chart
@@ -63,10 +63,10 @@ help: ## List the targets
 		CARGO_TARGET_DIR 'where cargo builds (target)' \
 		CASES 'share of the random cases that tests try (0.25; 1 in test-cluster and ci)'
 
-demo: ## Show it at work, with no cluster (ARGS=--once exits when done)
+demo: ## Run the demo, without a cluster (ARGS=--once exits when done)
 	@cargo run -- demo $(ARGS)
 
-test: ## Test what needs no control plane
+test: ## Run the tests that need no control plane
 	@failed=; for step in $(TEST_STEPS); do $(MAKE) --no-print-directory $$step || failed+=" $$step"; done; \
 		[ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
@@ -83,15 +83,15 @@ test-process:
 	@cargo test --test process --no-fail-fast -- --test-threads 12
 
 test-chart:
-	$(call step,the chart by helm 4)
+	$(call step,the chart with helm 4)
 	@if [ -x $(HELM) ]; then $(CHART_ENV) cargo test --test chart --no-fail-fast; \
 		else echo 'SKIPPED: helm is not built; `make chart-tools` builds it'; fi
 
 test-cluster: $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
-	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --test cluster --no-fail-fast -- $(WAITING)
+	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --test cluster --no-fail-fast -- $(TEST_THREADS)
 
-ci: $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs ## Check all that must hold before a change lands
+ci: $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs ## Run all checks that a change must pass
 	$(call step,the Go peer that benchmarks compare with)
 	@cd benches/peers && go test ./...
 	$(call step,the release build survives a panic)
@@ -100,27 +100,27 @@ ci: $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs ## Check all that must h
 		cargo test --test process -- --exact $(PANIC_TEST) | tee $(TARGET)/panic-test.log
 	@grep -q '1 passed' $(TARGET)/panic-test.log
 	@$(MAKE) --no-print-directory test CASES=$(CASES)
-	$(call step,the chart by helm 3 and promtool and helm-docs)
+	$(call step,the chart with helm 3 and promtool and helm-docs)
 	@$(CHART_ENV) cargo test --test chart -- --ignored
 	$(call step,on the control plane)
-	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --test cluster --no-fail-fast -- --include-ignored $(WAITING)
+	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --test cluster --no-fail-fast -- --include-ignored $(TEST_THREADS)
 
-full-size: $(CONTROLPLANE) ## Run four scenes of test-cluster at full size: rotations for 3 minutes, 300 nodes, rollouts
+full-size: $(CONTROLPLANE) ## Run four scenarios of test-cluster at full size: rotations for 3 minutes, 300 nodes, rollouts
 	$(call step,at full size)
 	@mkdir -p $(TARGET)
 	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --test cluster -- --test-threads 1 --exact $(FULL_SIZE) | tee $(TARGET)/full-size.log
 	@grep -q '$(words $(FULL_SIZE)) passed' $(TARGET)/full-size.log
 
-controlplane: $(CONTROLPLANE) ## Build the test control plane, one program, and say how to start it
+controlplane: $(CONTROLPLANE) ## Build the test control plane and print how to start it
 	@printf '%s\n' 'Start it with this; it prints a line of JSON with its kubeconfig, and Ctrl-C ends it:' '  $(CONTROLPLANE) up'
 
 $(CONTROLPLANE): $(CONTROLPLANE_SOURCES)
 	$(call step,building the control plane of Kubernetes $(KUBERNETES): about 6 minutes the first time)
 	@mkdir -p $(dir $@)
-	@set -m; cd tests/controlplane && go build -ldflags '$(CONTROLPLANE_LDFLAGS)' -o $(abspath $@).new . & $(wait_for_it)
+	@set -m; cd tests/controlplane && go build -ldflags '$(CONTROLPLANE_LDFLAGS)' -o $(abspath $@).new . & $(wait_for_job)
 	@mv $@.new $@
 
-chart-tools: $(CHART_TOOLS) ## Build what the tests of the chart need: helm 4 and 3, helm-docs, promtool, CRDs
+chart-tools: $(CHART_TOOLS) ## Build the tools for the chart tests: helm 4 and 3, helm-docs, promtool, CRDs
 
 chart-readme: $(HELM_DOCS) ## Write the chart's README.md from its values.yaml
 	@$(HELM_DOCS) --chart-search-root charts --sort-values-order file --log-level warning
@@ -134,7 +134,7 @@ $(HELM_3): ; $(call step,building helm $(notdir $(@D)): about 2 minutes the firs
 $(HELM_DOCS): ; $(call step,building helm-docs $(notdir $(@D)): seconds)
 	$(call go_install,github.com/norwoodj/helm-docs/cmd/helm-docs)
 
-# Without what discovers targets in clouds, which is most of it.
+# remove_all_sd omits cloud service discovery, which is most of the code.
 $(PROMTOOL): ; $(call step,building promtool $(notdir $(@D)): about 2 minutes the first time)
 	$(call go_install,github.com/prometheus/prometheus/cmd/promtool,-tags remove_all_sd)
 
@@ -146,7 +146,7 @@ $(CHART_CRDS): ; $(call step,fetching the CRDs of the Prometheus operator and of
 		cp $$dir/deploy/crds/cert-manager.io_{certificates,issuers}.yaml $@.new
 	@rm -rf $@ && mv $@.new $@
 
-quantities: ## Check that the CPU vectors are what apimachinery's parser says
+quantities: ## Check the CPU vectors against apimachinery's parser
 	$(call step,CPU quantities by apimachinery)
 	@cd tests/quantities && go run . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
 
@@ -178,6 +178,6 @@ memory-bench: $(CONTROLPLANE) ## Compare a replica's memory on a large cluster w
 image: ## Build the container image with docker, podman or buildah (see docs/image.md)
 	@.ci/image
 
-clean: ## Remove what was built
+clean: ## Remove build output and cached tools
 	@cargo clean
 	@rm -rf $(CACHE)

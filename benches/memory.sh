@@ -1,15 +1,14 @@
-#!/bin/sh
-# Measures the memory and the CPU of one replica at rest on a large cluster, beside those of a Go program that holds the
-# same three kinds in controller-runtime's caches (peers/): under a real API server, whose objects have all that they
-# have in a cluster. Writes its table to target/bench/memory.md too. Needs Linux, for /proc.
+# Measures the memory and CPU of an idle replica on a large cluster. The baseline is a Go program (peers/) that holds
+# Nodes, Services and EndpointSlices in controller-runtime's caches. Both watch realistic objects on a real API server.
+# Also writes the table to target/bench/memory.md. Needs Linux, for /proc.
 #
-# Settings, as environment variables: NODES (5000), SERVICES (10000, of 10 endpoints each), SETTLE and DURATION in seconds
-# (150 and 30), PORT (18453: the first of two ports on loopback), ZONEWISE (the program, in place of a release build),
-# ZONEWISE_CONTROLPLANE (the test control plane, in place of the newest that `make controlplane` built).
+# Environment variables: NODES (5000), SERVICES (10000, of 10 endpoints each), SETTLE and DURATION in seconds (150 and
+# 30), PORT (18453: the first of two loopback ports), ZONEWISE (the binary; default: a release build),
+# ZONEWISE_CONTROLPLANE (default: the newest build of `make controlplane`).
 set -eu
 
 nodes=${NODES:-5000} services=${SERVICES:-10000}
-# Go collects its garbage every two minutes when nothing else makes it.
+# An idle Go program collects garbage only every two minutes.
 settle=${SETTLE:-150} duration=${DURATION:-30} port=${PORT:-18453}
 programs='zonewise caches stripped'
 pids=
@@ -41,20 +40,20 @@ need() {
   command -v "$1" >/dev/null || fail "$1 is missing: $2"
 }
 
-# Waits up to so many seconds until a command succeeds, as long as the program lives.
+# wait_until NAME SECONDS COMMAND…: retries COMMAND. Fails on timeout, or if program NAME exits.
 wait_until() {
   name=$1 seconds=$2
   shift 2
   until "$@" >/dev/null 2>&1; do
     seconds=$((seconds - 1))
     if [ "$seconds" -le 0 ] || ! kill -0 "$(cat "$bench/$name.pid")" 2>/dev/null; then
-      fail "$name: no success with \`$*\`; the end of its log: $(tail -n 3 "$bench/$name.log")"
+      fail "$name: \`$*\` failed; the end of its log: $(tail -n 3 "$bench/$name.log")"
     fi
     sleep 1
   done
 }
 
-# Sleeps second by second, since a signal is heeded only between commands.
+# Sleeps in steps of a second, because the shell handles signals only between commands.
 pause() {
   seconds=$1
   while [ "$seconds" -gt 0 ]; do
@@ -63,7 +62,7 @@ pause() {
   done
 }
 
-# Runs a command in the background under a name, with a standard input that does not end: the control plane would with it.
+# start NAME COMMAND…: runs COMMAND in the background. Stdin stays open, because the control plane exits on EOF.
 start() {
   name=$1
   shift
@@ -72,7 +71,7 @@ start() {
   echo $! >"$bench/$name.pid"
 }
 
-# --- What is measured ------------------------------------------------------------------------------------------------
+# --- Setup -----------------------------------------------------------------------------------------------------------
 
 build() {
   say 'Building the peer …'
@@ -86,7 +85,7 @@ build() {
   [ -x "$controlplane" ] || fail 'no test control plane: run `make controlplane`'
 }
 
-# Without the controllers that would write to the objects that are made here, and without their log of every call.
+# Disables the audit log, and the controllers that would modify the generated objects.
 start_control_plane() {
   say 'Starting the control plane …'
   start controlplane "$controlplane" up --controllers serviceaccount-controller --scheduler=false --kwok=false \
@@ -109,7 +108,7 @@ start_zonewise() {
   wait_until zonewise 120 leads
 }
 
-# A leader holds more than others: what it has told of each Service.
+# Measure a leader: it also remembers the events that it posted for each Service.
 leads() {
   [ "$(metric zonewise_leader)" -eq 1 ]
 }
@@ -118,8 +117,8 @@ metric() {
   curl --silent --fail "$metrics" | awk -v name="$1" 'index($0, name) == 1 {sum += $NF} END {printf "%d\n", sum}'
 }
 
-# Every slice has the hints that it should have, so that nothing is written: else this is no rest.
-check_rest() {
+# The replica is idle only if all slices have their expected hints.
+check_idle() {
   hinted=$(metric 'zonewise_services{decision="Hints"')
   [ "$hinted" -eq "$services" ] || fail "$hinted of $services Services have hints"
   for counter in zonewise_slices_drifted zonewise_slices_parked zonewise_drift_patches_total; do
@@ -139,30 +138,30 @@ cpu_of() {
   awk -v ticks="$(getconf CLK_TCK)" '{print ($14 + $15) * 1000 / ticks}' "/proc/$1/stat"
 }
 
-# A line of a process's status, in MiB.
+# A field of /proc/PID/status, in MiB.
 memory_of() {
   awk -v field="$2:" '$1 == field {print $2 / 1024}' "/proc/$1/status"
 }
 
-note_cpu() {
+record_cpu() {
   for program in $programs; do cpu_of "$(cat "$bench/$program.pid")" >"$bench/$program.$1"; done
 }
 
 measure() {
   say "At rest; measuring after $settle s for $duration s …"
   pause "$settle"
-  note_cpu before
+  record_cpu before
   sleep "$duration"
-  note_cpu after
+  record_cpu after
   for program in $programs; do
     pid=$(cat "$bench/$program.pid")
     memory_of "$pid" VmRSS >"$bench/$program.rss"
     memory_of "$pid" VmHWM >"$bench/$program.peak"
   done
-  check_rest
+  check_idle
 }
 
-# --- Telling ---------------------------------------------------------------------------------------------------------
+# --- Reporting -------------------------------------------------------------------------------------------------------
 
 name_of() {
   case $1 in
@@ -179,15 +178,15 @@ row() {
       '{printf "| %s | %.1f | %.1f | %.1f | %.1f |\n", name, $1, $2, ($4 - $3) / $5, $3 / 1000}'
 }
 
-# A part of another program's memory, and whether it is at most a quarter.
+# A table row: zonewise's memory as a fraction of another program's, against the target of 0.25.
 verdict() {
   awk -v ours="$(cat "$bench/zonewise.$3")" -v theirs="$(cat "$bench/$2.$3")" -v what="$1" \
     'BEGIN {printf "| %s | 0.25 | %.3f | %s |\n", what, ours / theirs, (ours <= theirs / 4 ? "yes" : "no")}'
 }
 
-tell() {
+report() {
   cat <<END
-$nodes nodes and $services Services of 10 endpoints each, $settle s after all was read; CPU over $duration s
+$nodes nodes and $services Services of 10 endpoints each, $settle s after the caches synced; CPU over $duration s
 
 | | resident MiB | at its peak | CPU at rest, ms a second | CPU before, s |
 |---|--:|--:|--:|--:|
@@ -211,10 +210,10 @@ exec 3<>"$bench/stdin"
 rm "$bench/stdin"
 start_control_plane
 fill
-say 'Starting what is measured …'
+say 'Starting the programs …'
 start_zonewise
 start_caches caches "$peers" caches --kubeconfig "$kubeconfig"
 start_caches stripped "$peers" caches --kubeconfig "$kubeconfig" --strip-managed-fields
 measure
-tell | tee "$bench/memory.md"
+report | tee "$bench/memory.md"
 say "This table is in $bench/memory.md."

@@ -81,7 +81,7 @@ fn slice(endpoints: usize, time: &str, hints: bool) -> String {
     let mut list = String::new();
     for number in 0..endpoints {
         let comma = if number == 0 { "" } else { "," };
-        write!(list, "{comma}{}", endpoint(number, hints)).expect("memory takes all writes");
+        write!(list, "{comma}{}", endpoint(number, hints)).expect("a String can grow");
     }
     format!(
         r#"{{"kind":"EndpointSlice","apiVersion":"discovery.k8s.io/v1","metadata":{{"name":"web-275nt","generateName":"web-","namespace":"shop","uid":"79de8357-ee7d-40ea-9c5f-15f836c2fd40","resourceVersion":"1846702","generation":118,"creationTimestamp":"2026-03-02T08:14:55Z","labels":{{"app":"web","endpointslice.kubernetes.io/managed-by":"endpointslice-controller.k8s.io","kubernetes.io/service-name":"web"}},"annotations":{{"endpoints.kubernetes.io/last-change-trigger-time":"{time}"}},"ownerReferences":[{{"apiVersion":"v1","kind":"Service","name":"web","uid":"2f0c8f5e-6c0f-4d6b-9a43-0b7a5d1c9e27","controller":true,"blockOwnerDeletion":true}}],"managedFields":[{{"manager":"kube-controller-manager","operation":"Update","apiVersion":"discovery.k8s.io/v1","time":"{time}","fieldsType":"FieldsV1","fieldsV1":{{"f:addressType":{{}},"f:endpoints":{{}},"f:metadata":{{"f:annotations":{{".":{{}},"f:endpoints.kubernetes.io/last-change-trigger-time":{{}}}},"f:generateName":{{}},"f:labels":{{".":{{}},"f:app":{{}},"f:endpointslice.kubernetes.io/managed-by":{{}},"f:kubernetes.io/service-name":{{}}}},"f:ownerReferences":{{".":{{}},"k:{{\"uid\":\"2f0c8f5e-6c0f-4d6b-9a43-0b7a5d1c9e27\"}}":{{}}}}}},"f:ports":{{}}}}}}]}},"addressType":"IPv4","endpoints":[{list}],"ports":[{{"name":"http","protocol":"TCP","port":8080}}]}}"#

@@ -38,8 +38,8 @@ const OVERLAP_SIZES: [(u64, usize); 5] = [(3, 5), (3, 11), (3, 18), (8, 48), (3,
 /// A repeating pattern of endpoint zones. Some zones occur twice as often as others.
 const UNEVEN: [u16; 11] = [0, 1, 2, 3, 4, 5, 6, 7, 0, 1, 3];
 
-/// How many endpoints the EndpointSlice controller puts in one slice unless it is told otherwise.
-const SLICES_HOLD: usize = 100;
+/// The default of the EndpointSlice controller's `--max-endpoints-per-slice`.
+const SLICE_SIZE: usize = 100;
 
 const ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
 
@@ -146,7 +146,7 @@ fn mostly_hinted(
 fn plan_overlap(
     weights: &[u64],
     endpoints: &[overlap::OverlapEndpoint],
-) -> Result<overlap::Plan, overlap::Refusal> {
+) -> Result<overlap::Plan, overlap::PlanError> {
     overlap::plan(
         weights,
         Threshold::KUBERNETES,
@@ -156,14 +156,14 @@ fn plan_overlap(
 }
 
 fn time_decisions(criterion: &mut Criterion) {
-    for (name, slices_hold) in [("decide", SLICES_HOLD), ("decide_whole", usize::MAX)] {
+    for (name, slice_size) in [("decide", SLICE_SIZE), ("decide_one_slice", usize::MAX)] {
         let mut group = criterion.benchmark_group(name);
         for endpoints in SIZES {
-            let scene = Scene::new(endpoints, slices_hold);
-            let slice = &scene.slices[0];
+            let setup = Setup::new(endpoints, slice_size);
+            let slice = &setup.slices[0];
             group.throughput(throughput(slice.endpoints.len()));
             group.bench_function(BenchmarkId::from_parameter(endpoints), |bencher| {
-                bencher.iter(|| scene.decide(black_box(slice)));
+                bencher.iter(|| setup.decide(black_box(slice)));
             });
         }
         group.finish();
@@ -195,12 +195,12 @@ fn time_large_evaluations(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("evaluate_large");
     group.sample_size(10);
     for endpoints in [1000, 20_000] {
-        let scene = Scene::new(endpoints, SLICES_HOLD);
+        let setup = Setup::new(endpoints, SLICE_SIZE);
         group.throughput(throughput(endpoints));
         group.bench_function(BenchmarkId::from_parameter(endpoints), |bencher| {
             bencher.iter(|| {
                 let none = HashSet::new();
-                let evaluation = evaluate(&scene.cluster, &scene.settings, SERVICE, &none);
+                let evaluation = evaluate(&setup.cluster, &setup.settings, SERVICE, &none);
                 assert_eq!(evaluation.expect("nothing panics").drifted.len(), 0);
             });
         });
@@ -247,18 +247,17 @@ fn large_cluster(nodes: usize, services: usize) -> Arc<Cluster> {
 
 /// A Service in a cluster.
 ///
-/// Stored slices have the hints that they were given, as they mostly do when one of them is written. Those that are
-/// decided on have none, as in the peer.
-struct Scene {
+/// The stored slices have their planned hints, which is the usual state. `slices` have none, as in the Go peer.
+struct Setup {
     slices: Vec<SliceRecord>,
     cluster: Arc<Cluster>,
     settings: Settings,
 }
 
-impl Scene {
-    fn new(endpoints: usize, slices_hold: usize) -> Self {
-        let bare = slices(endpoints, slices_hold, |_| None);
-        let mut scene = Self {
+impl Setup {
+    fn new(endpoints: usize, slice_size: usize) -> Self {
+        let bare = slices(endpoints, slice_size, |_| None);
+        let mut setup = Self {
             slices: bare
                 .iter()
                 .map(|json| SliceRecord::read(&typed_slice(json).expect("it is an object")))
@@ -266,10 +265,10 @@ impl Scene {
             cluster: cluster_with(bare),
             settings: Settings::default(),
         };
-        let hints = scene.decide_all();
-        scene.cluster = cluster_with(slices(endpoints, slices_hold, |i| Some(ZONES[hints[i]])));
-        assert_eq!(scene.decide_all(), hints, "what was planned stays planned");
-        scene
+        let hints = setup.decide_all();
+        setup.cluster = cluster_with(slices(endpoints, slice_size, |i| Some(ZONES[hints[i]])));
+        assert_eq!(setup.decide_all(), hints, "the plan is stable");
+        setup
     }
 
     fn decide(&self, slice: &SliceRecord) -> Decision {
@@ -324,7 +323,7 @@ fn cluster_with(slices: Vec<Value>) -> Arc<Cluster> {
 
 fn slices(
     endpoints: usize,
-    slices_hold: usize,
+    slice_size: usize,
     hint: impl Fn(usize) -> Option<&'static str>,
 ) -> Vec<Value> {
     let all: Vec<Value> = (0..endpoints).map(|i| endpoint(i, hint(i))).collect();
@@ -340,7 +339,7 @@ fn slices(
             "ports": [{"name": "http", "protocol": "TCP", "port": 8080}],
         })
     };
-    all.chunks(slices_hold).enumerate().map(slice).collect()
+    all.chunks(slice_size).enumerate().map(slice).collect()
 }
 
 fn endpoint(number: usize, hint: Option<&str>) -> Value {

@@ -1,4 +1,4 @@
--- For wrk: posts a file again and again, and writes what came of it as one line that benches/run.sh reads.
+-- For wrk: posts a file repeatedly, and prints one result line for benches/run.sh.
 
 wrk.method = "POST"
 wrk.headers["Content-Type"] = "application/json"

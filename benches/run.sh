@@ -1,11 +1,10 @@
-#!/bin/sh
-# Measures zonewise side by side with a webhook that only reads the body (body_only.rs) and with the one that a Go
-# engineer would write (peers/): over TLS, with the review of an update of 100 endpoints; and the planner beside
-# Kubernetes' own. Writes its tables to target/bench/results.md too.
+# Compares zonewise with a webhook that only reads the body (body_only.rs) and with a typical Go webhook (peers/). Each
+# request is the review of an update of 100 endpoints, over TLS. Then compares the planner with Kubernetes' own. Also
+# writes the tables to target/bench/results.md.
 #
-# The servers are measured in turn, round after round, so that whatever else the machine does hits all of them alike.
-# Settings, as environment variables: ROUNDS (3), DURATION and WARM_UP of each load in seconds (10 and 2), PORT (18443:
-# the first of four ports on loopback).
+# Each round measures every server, so that background load affects them equally.
+# Environment variables: ROUNDS (3), DURATION and WARM_UP of each run in seconds (10 and 2), PORT (18443: the first of
+# four loopback ports).
 set -eu
 
 rounds=${ROUNDS:-3} duration=${DURATION:-10} warm_up=${WARM_UP:-2} port=${PORT:-18443}
@@ -39,17 +38,17 @@ need() {
   command -v "$1" >/dev/null || fail "$1 is missing: $2"
 }
 
-# --- What is measured ------------------------------------------------------------------------------------------------
+# --- Setup -----------------------------------------------------------------------------------------------------------
 
 build() {
   say 'Building the peer …'
   go build -C benches/peers -o "$peers" .
   say 'Building the benchmarks …'
   cargo bench --quiet --no-run --bench planner
-  # Cargo alone knows the file's full name.
+  # Only cargo knows the hash in the file name.
   body_only=$(cargo bench --quiet --no-run --bench body_only --message-format json |
     sed -n 's/.*"executable":"\([^"]*body_only[^"]*\)".*/\1/p')
-  # The last, since the benchmarks build it too, with features of their dependencies that it is not shipped with.
+  # Build this last: the benchmarks also build the binary, but with the features of dev-dependencies.
   say 'Building zonewise …'
   cargo build --quiet --release
 }
@@ -95,7 +94,7 @@ start() {
   pids="$pids $!"
   echo $! >"$bench/$1.pid"
   tries=100
-  until ask "$1" >"$bench/$1.answer" 2>/dev/null; do
+  until post_review "$1" >"$bench/$1.answer" 2>/dev/null; do
     tries=$((tries - 1))
     if [ $tries -eq 0 ] || ! kill -0 "$(cat "$bench/$1.pid")" 2>/dev/null; then
       fail "$1 does not answer on port $(port_of "$1"): $(tail -n 1 "$bench/$1.log")"
@@ -104,12 +103,12 @@ start() {
   done
 }
 
-ask() {
+post_review() {
   curl --silent --fail --cacert "$bench/certs/ca.crt" --header 'Content-Type: application/json' \
     --data-binary "@$bench/review.json" "$(url_of "$1")"
 }
 
-# An answer counts if it allows the write and, where hints are decided on, gives one to every endpoint.
+# The response must allow the write and, except for body_only, hint every endpoint.
 check() {
   case $1 in body_only) hints=0 ;; *) hints=$endpoints ;; esac
   grep -q '"allowed":true' "$bench/$1.answer" || fail "$1 does not allow the write: $(head -c 500 "$bench/$1.answer")"
@@ -120,18 +119,18 @@ check() {
 
 # --- Measuring -------------------------------------------------------------------------------------------------------
 
-# One load on a server; the line that review.lua writes.
+# load SERVER SECONDS: runs wrk and prints the result line of review.lua.
 load() {
   wrk --threads "$threads" --connections "$connections" --duration "${2}s" --latency \
     --script benches/review.lua "$(url_of "$1")" -- "$bench/review.json" | grep '^load: ' || fail "wrk can't load $1"
 }
 
-# CPU time of a process in hundredths of a second, where there is /proc; else nothing.
+# CPU time of a process in hundredths of a second; empty without /proc.
 cpu_of() {
   awk '{print $14 + $15}' "/proc/$1/stat" 2>/dev/null || true
 }
 
-# Adds one line to a server's measurements: requests/s, p50, p99, requests, errors, CPU microseconds a request.
+# Adds one line to a server's measurements: requests/s, p50, p99, requests, errors, CPU microseconds per request.
 measure() {
   pid=$(cat "$bench/$1.pid")
   load "$1" "$warm_up" >/dev/null
@@ -164,7 +163,7 @@ measure_planners() {
   for _ in 1 2 3; do "$peers" addhints >>"$bench/addhints"; done
 }
 
-# --- Telling ---------------------------------------------------------------------------------------------------------
+# --- Reporting -------------------------------------------------------------------------------------------------------
 
 column() {
   cut -d ' ' -f "$2" "$bench/$1.measured"
@@ -175,7 +174,7 @@ median() {
 }
 
 # The median of a column of a server's measurements.
-middle() {
+median_of() {
   column "$1" "$2" | median
 }
 
@@ -204,17 +203,17 @@ name_of() {
 server_row() {
   column "$1" 1 | sort -g >"$bench/sorted"
   printf '| %s | %.0f | %.0f to %.0f | %.2f | %.2f | %s | %.0f |\n' "$(name_of "$1")" "$(median <"$bench/sorted")" \
-    "$(head -n 1 "$bench/sorted")" "$(tail -n 1 "$bench/sorted")" "$(middle "$1" 2)" "$(middle "$1" 3)" \
-    "$(middle "$1" 6 | awk '{printf "%s", ($1 ? int($1 + 0.5) : "unknown")}')" "$(cat "$bench/$1.rss")"
+    "$(head -n 1 "$bench/sorted")" "$(tail -n 1 "$bench/sorted")" "$(median_of "$1" 2)" "$(median_of "$1" 3)" \
+    "$(median_of "$1" 6 | awk '{printf "%s", ($1 ? int($1 + 0.5) : "unknown")}')" "$(cat "$bench/$1.rss")"
 }
 
 planner_row() {
-  printf '%s %s %s %s %s\n' "$1" "$(addhints "$1")" "$(criterion decide_whole "$1")" "$(criterion decide "$1")" \
+  printf '%s %s %s %s %s\n' "$1" "$(addhints "$1")" "$(criterion decide_one_slice "$1")" "$(criterion decide "$1")" \
     "$(criterion auto "$1")" |
     awk '{printf "| %d | %.1f | %.2f | %.1f | %.2f | %.1f | %.2f |\n", $1, $2 / 1e3, $5 / 1e3, $2 / $5, $3 / 1e3, $2 / $3, $4 / 1e3}'
 }
 
-# A target, what was reached, and the least that counts as reached.
+# verdict NAME RESULT MINIMUM: prints a table row.
 verdict() {
   printf '| %s | %s | %s | %s |\n' "$1" "$3" "$2" "$(awk -v a="$2" -v b="$3" 'BEGIN {print (a >= b ? "yes" : "no")}')"
 }
@@ -223,14 +222,14 @@ worst_planner_ratio() {
   for size in 12 100 1000; do ratio "$(addhints $size)" "$(criterion auto $size)" 1; echo; done | sort -g | head -n 1
 }
 
-tell() {
+report() {
   cat <<END
 ## Requests
 
 An UPDATE review with $endpoints endpoints ($(wc -c <"$bench/review.json" | tr -d ' ') bytes) over TLS, $connections connections, $threads wrk threads on the same machine;
 $rounds rounds of $duration s, each server in turn; medians.
 
-| server | requests/s | least to most | p50 ms | p99 ms | CPU µs a request | resident MiB |
+| server | requests/s | min to max | p50 ms | p99 ms | CPU µs a request | resident MiB |
 |---|--:|--:|--:|--:|--:|--:|
 $(for server in $servers; do server_row "$server"; done)
 
@@ -238,7 +237,7 @@ $(for server in $servers; do server_row "$server"; done)
 
 Microseconds. AddHints is Kubernetes' own: from slices of 100 endpoints and the zones' capacity to a hint for each endpoint.
 The planner goes from the endpoints' zones to a hint for each. A decision also looks the Service up, merges its slices and keeps
-hints; it does so for one slice, which is what a request asks, and with all endpoints in that slice it gives as many hints.
+hints; it does so for one slice, as in a request. With all endpoints in that slice, it is comparable to AddHints.
 
 | endpoints | AddHints | planner | times faster | a decision on all | times faster | a decision on one slice of 100 |
 |--:|--:|--:|--:|--:|--:|--:|
@@ -248,8 +247,8 @@ $(for size in 12 100 1000; do planner_row "$size"; done)
 
 | | target | reached | |
 |---|--:|--:|--:|
-$(verdict 'requests/s, times the peer' "$(ratio "$(middle zonewise 1)" "$(middle peer 1)" 1)" 10)
-$(verdict 'requests/s, of reading the body only' "$(ratio "$(middle zonewise 1)" "$(middle body_only 1)" 2)" 0.4)
+$(verdict 'requests/s, times the peer' "$(ratio "$(median_of zonewise 1)" "$(median_of peer 1)" 1)" 10)
+$(verdict 'requests/s, of reading the body only' "$(ratio "$(median_of zonewise 1)" "$(median_of body_only 1)" 2)" 0.4)
 $(verdict 'planner, times AddHints, at the least' "$(worst_planner_ratio)" 10)
 
 $(uname -sm), $(getconf _NPROCESSORS_ONLN) processors$(sed -n 's/^model name[^:]*:/,/p' /proc/cpuinfo 2>/dev/null | head -n 1);
@@ -270,5 +269,5 @@ done
 load_before=$(uptime | sed 's/.*average[s]*: *//')
 measure_all
 measure_planners
-tell | tee "$bench/results.md"
+report | tee "$bench/results.md"
 say "These tables are in $bench/results.md."

@@ -16,12 +16,11 @@ use prometheus_client::registry::Registry;
 
 use crate::server::app::App;
 use crate::server::routes::{healthz, readyz};
-use crate::watch::WatchStatus;
+use crate::watch::WatchMetrics;
 use zonewise_core::VERSION;
 use zonewise_core::cluster::store::{Cluster, Resource};
-use zonewise_core::planner::capacity::{Capacity, Ignored};
+use zonewise_core::planner::capacity::{Capacity, Exclusion};
 
-/// The paths of the plain server.
 pub(crate) fn routes(app: App, registry: Arc<Registry>) -> Router {
     let metrics = Router::new()
         .route("/metrics", get(serve_metrics))
@@ -46,10 +45,10 @@ async fn serve_metrics(State(registry): State<Arc<Registry>>) -> Response {
     }
 }
 
-/// Registers what is read off the store and the process when somebody asks.
-pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &WatchStatus) {
+/// Registers the watch metrics, and collectors that read the cache and the process at scrape time.
+pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &WatchMetrics) {
     for resource in Resource::ALL {
-        let labels = [("resource", resource.word())];
+        let labels = [("resource", resource.as_str())];
         drop(watch.errors.get_or_create(&labels));
         drop(watch.last_event.get_or_create(&labels));
     }
@@ -60,7 +59,7 @@ pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &W
     );
     registry.register(
         "zonewise_watch_last_event_timestamp_seconds",
-        "When something was last heard of a resource",
+        "Unix time of the last list or watch event of a resource",
         watch.last_event.clone(),
     );
     registry.register_collector(Box::new(ClusterCollector(cluster)));
@@ -70,7 +69,7 @@ pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &W
 #[derive(Debug)]
 struct ClusterCollector(Arc<Cluster>);
 
-type Encoded = Result<(), std::fmt::Error>;
+type FmtResult = Result<(), std::fmt::Error>;
 
 /// Encodes a gauge with one label.
 fn gauges<'a>(
@@ -78,7 +77,7 @@ fn gauges<'a>(
     (name, help): (&str, &str),
     label: &str,
     values: impl IntoIterator<Item = (&'a str, f64)>,
-) -> Encoded {
+) -> FmtResult {
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     for (value, number) in values {
         ConstGauge::new(number).encode(family.encode_family(&[(label, value)])?)?;
@@ -91,28 +90,28 @@ fn number(count: u64) -> f64 {
     count as f64
 }
 
-/// A gauge without labels.
-fn gauge(encoder: &mut DescriptorEncoder<'_>, (name, help): (&str, &str), value: f64) -> Encoded {
+/// Encodes a gauge without labels.
+fn gauge(encoder: &mut DescriptorEncoder<'_>, (name, help): (&str, &str), value: f64) -> FmtResult {
     let metric = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     ConstGauge::new(value).encode(metric)
 }
 
 impl Collector for ClusterCollector {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Encoded {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> FmtResult {
         let measured = self.0.capacity();
         encode_zones(&mut encoder, &measured.capacity)?;
         encode_nodes(&mut encoder, &measured.capacity)?;
-        let frozen = ("zonewise_frozen", "Capacity is held as it was");
+        let frozen = ("zonewise_frozen", "1 if capacity is frozen");
         gauge(&mut encoder, frozen, one_if(measured.frozen))?;
         encode_resources(&mut encoder, &self.0)?;
-        let build = ("zonewise_build_info", "The version that runs");
+        let build = ("zonewise_build_info", "The running version");
         gauges(&mut encoder, build, "version", [(VERSION, 1.0)])
     }
 }
 
-fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> Encoded {
-    let synced = ("zonewise_cache_synced", "The first list has been taken in");
-    let has_synced = Resource::ALL.map(|r| (r.word(), one_if(cluster.has_synced(r))));
+fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> FmtResult {
+    let synced = ("zonewise_cache_synced", "1 if the initial list is cached");
+    let has_synced = Resource::ALL.map(|r| (r.as_str(), one_if(cluster.has_synced(r))));
     gauges(encoder, synced, "resource", has_synced)?;
     let (name, help) = (
         "zonewise_unreadable_objects",
@@ -121,29 +120,35 @@ fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> E
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
     for resource in Resource::ALL {
         ConstCounter::new(cluster.unreadable_objects(resource))
-            .encode(family.encode_family(&[("resource", resource.word())])?)?;
+            .encode(family.encode_family(&[("resource", resource.as_str())])?)?;
     }
     Ok(())
 }
 
-fn encode_zones(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> Encoded {
-    let ratios = ("zonewise_zone_capacity_ratio", "Share of CPU of each zone");
+fn encode_zones(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> FmtResult {
+    let ratios = (
+        "zonewise_zone_capacity_ratio",
+        "Capacity share of each zone",
+    );
     let zones = capacity.zones.iter().enumerate();
     let shares = zones.map(|(i, zone)| (&*zone.name, capacity.share(i)));
     gauges(encoder, ratios, "zone", shares)
 }
 
-fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> Encoded {
-    let nodes = ("zonewise_nodes", "Nodes by what they count for");
-    let ignored = |because: Ignored| {
+fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> FmtResult {
+    let nodes = (
+        "zonewise_nodes",
+        "Nodes by state in the capacity calculation",
+    );
+    let ignored = |because: Exclusion| {
         let nodes = capacity.ignored.iter().filter(|(_, b)| *b == because);
-        (because.word(), number(nodes.count() as u64))
+        (because.as_str(), number(nodes.count() as u64))
     };
     let counted = [
         ("Counted", number(capacity.sufficient_nodes())),
         ("Insufficient", number(capacity.insufficient.len() as u64)),
     ];
-    let states = counted.into_iter().chain(Ignored::ALL.map(ignored));
+    let states = counted.into_iter().chain(Exclusion::ALL.map(ignored));
     gauges(encoder, nodes, "state", states)
 }
 
@@ -156,7 +161,7 @@ fn one_if(condition: bool) -> f64 {
 struct ProcessCollector;
 
 impl Collector for ProcessCollector {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Encoded {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> FmtResult {
         let process = metrics_process::collector::collect();
         if let Some(seconds) = process.cpu_seconds_total {
             let (name, help) = ("process_cpu_seconds", "CPU time used");
@@ -171,7 +176,7 @@ impl Collector for ProcessCollector {
             ),
             (
                 "process_max_fds",
-                "Most open file descriptors",
+                "Maximum number of open file descriptors",
                 process.max_fds.map(number),
             ),
             (
@@ -187,7 +192,7 @@ impl Collector for ProcessCollector {
             ("process_threads", "Threads", process.threads.map(number)),
             (
                 "process_start_time_seconds",
-                "Start, in seconds since 1970",
+                "Start time in Unix seconds",
                 process.start_time_seconds.map(number),
             ),
         ];

@@ -11,13 +11,12 @@ use tokio::time::timeout;
 
 use crate::telemetry::Human;
 use zonewise_core::cluster::wire::{Metadata, Wire};
-use zonewise_core::words::{for_a_line, with_causes};
+use zonewise_core::words::{for_log, with_causes};
 
 /// The timeout for reading or writing one object. This plus the renew deadline (10 s) is below the lease duration (15
 /// s), so a former leader's writes end before the next leader starts.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The time limit of one page of a list.
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Objects per page of a list.
@@ -43,7 +42,7 @@ pub(crate) enum ApiError {
     Status(u16, String),
     /// The response is missing or can't be parsed.
     #[error("{0}")]
-    Unanswered(String),
+    Transport(String),
 }
 
 impl From<kube::Error> for ApiError {
@@ -52,8 +51,8 @@ impl From<kube::Error> for ApiError {
             kube::Error::Api(status) => {
                 Self::of_status(status.code, &status.reason, &status.message)
             }
-            kube::Error::Service(cause) => Self::Unanswered(for_a_line(&with_causes(&*cause))),
-            error => Self::Unanswered(for_a_line(&with_causes(&error))),
+            kube::Error::Service(cause) => Self::Transport(for_log(&with_causes(&*cause))),
+            error => Self::Transport(for_log(&with_causes(&error))),
         }
     }
 }
@@ -61,7 +60,7 @@ impl From<kube::Error> for ApiError {
 impl ApiError {
     /// The error of a Kubernetes `Status`.
     pub(crate) fn of_status(code: u16, reason: &str, message: &str) -> Self {
-        let message = for_a_line(message);
+        let message = for_log(message);
         match code {
             // A proxy's 403 lacks this reason, and RBAC can't fix it.
             403 if reason == "Forbidden" => Self::Forbidden(message),
@@ -72,18 +71,17 @@ impl ApiError {
         }
     }
 
-    /// The error of a call that had no answer within its limit.
     pub(crate) fn timeout(limit: Duration) -> Self {
-        Self::Unanswered(format!("no answer within {}", Human(limit)))
+        Self::Transport(format!("no answer within {}", Human(limit)))
     }
 
     /// The message, plus a remedy if one is known: grant the permission that the call `needs`, or check the network.
     #[must_use]
-    pub(crate) fn advised(&self, needs: &str) -> String {
+    pub(crate) fn with_remedy(&self, needs: &str) -> String {
         match self {
             Self::Forbidden(_) => format!("{self}; zonewise needs permission to {needs}"),
-            Self::Unanswered(_) => format!(
-                "{self}; see that the API server is well and can be reached from here (NetworkPolicy, firewall)"
+            Self::Transport(_) => format!(
+                "{self}; check that the API server is healthy and can be reached from here (NetworkPolicy, firewall)"
             ),
             _ => self.to_string(),
         }
@@ -125,7 +123,7 @@ where
 }
 
 /// The objects of a kind in one namespace, or in all.
-pub(crate) fn objects<W: Wire>(client: &Client, namespace: Option<&str>) -> Api<Watched<W>> {
+pub(crate) fn objects<W: Wire>(client: &Client, namespace: Option<&str>) -> Api<WireObject<W>> {
     match namespace {
         Some(namespace) => Api::namespaced_with(client.clone(), namespace, &()),
         None => Api::all(client.clone()),
@@ -135,12 +133,12 @@ pub(crate) fn objects<W: Wire>(client: &Client, namespace: Option<&str>) -> Api<
 /// A wire type of the core crate, plus the metadata that kube's `Api` requires. Works with both `Api::all` and
 /// `Api::namespaced_with`.
 #[derive(Debug, Clone)]
-pub(crate) struct Watched<W> {
+pub(crate) struct WireObject<W> {
     pub(crate) metadata: ObjectMeta,
     pub(crate) wire: W,
 }
 
-impl<'de, W: Wire + Deserialize<'de>> Deserialize<'de> for Watched<W> {
+impl<'de, W: Wire + Deserialize<'de>> Deserialize<'de> for WireObject<W> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let wire = W::deserialize(deserializer)?;
         let text = |field: fn(&Metadata<W::Text>) -> Option<&str>| {
@@ -156,7 +154,7 @@ impl<'de, W: Wire + Deserialize<'de>> Deserialize<'de> for Watched<W> {
     }
 }
 
-impl<W: Wire> Resource for Watched<W> {
+impl<W: Wire> Resource for WireObject<W> {
     type DynamicType = ();
     type Scope = DynamicResourceScope;
 
@@ -191,22 +189,23 @@ mod tests {
 
     #[test]
     fn only_a_refusal_by_kubernetes_is_a_missing_permission() {
-        let advised =
-            |reason: &str| ApiError::of_status(403, reason, "access denied").advised("get pods");
+        let message = |reason: &str| {
+            ApiError::of_status(403, reason, "access denied").with_remedy("get pods")
+        };
         assert_eq!(
-            advised("Forbidden"),
+            message("Forbidden"),
             "access denied (403); zonewise needs permission to get pods"
         );
-        // The reason that kube gives an answer that is no Status.
-        assert_eq!(advised("Failed to parse error data"), "access denied (403)");
+        // kube sets this reason if the response is not a Status.
+        assert_eq!(message("Failed to parse error data"), "access denied (403)");
     }
 
     #[test]
     fn a_call_without_an_answer_advises_on_the_connection() {
-        let advised = ApiError::timeout(CALL_TIMEOUT).advised("get pods");
+        let message = ApiError::timeout(CALL_TIMEOUT).with_remedy("get pods");
         assert!(
-            advised.contains("can be reached") && !advised.contains("permission"),
-            "{advised}"
+            message.contains("can be reached") && !message.contains("permission"),
+            "{message}"
         );
     }
 }

@@ -54,7 +54,6 @@ pub struct Bundle {
 /// A certificate with its private key, in PEM.
 #[derive(Clone)]
 pub struct Pair {
-    /// The certificate.
     pub certificate: String,
     /// PKCS #8.
     pub key: String,
@@ -70,24 +69,24 @@ pub struct Validity {
 }
 
 impl Validity {
-    /// How long before it is made a certificate begins: clocks may be behind by so much. What is left of a certificate
-    /// is always reckoned from its end, so this is as well where lifetimes are shorter.
-    pub const BACKDATED: Duration = Duration::HOUR;
+    /// Certificates are backdated to tolerate clock skew. Renewal depends only on the expiry, so this is safe for short
+    /// lifetimes too.
+    pub const BACKDATE: Duration = Duration::HOUR;
 
     /// From an hour before `now` until `lifetime` after it.
     #[must_use]
-    pub fn beginning(now: OffsetDateTime, lifetime: Duration) -> Self {
+    pub fn issued_at(now: OffsetDateTime, lifetime: Duration) -> Self {
         Self {
-            from: now - Self::BACKDATED,
+            from: now - Self::BACKDATE,
             until: now.saturating_add(lifetime),
         }
     }
 
-    /// How long it lasts from when it was made. That is known of what is made here, which begins
-    /// [`Self::BACKDATED`] before; of somebody else's it is less than the truth by as much.
+    /// The time from issue to expiry, assuming [`Self::BACKDATE`]. Too short by that much for a certificate that was
+    /// not backdated.
     #[must_use]
     pub fn lifetime(&self) -> Duration {
-        (self.until - self.from - Self::BACKDATED).max(Duration::ZERO)
+        (self.until - self.from - Self::BACKDATE).max(Duration::ZERO)
     }
 
     /// The intersection of both periods.
@@ -99,9 +98,8 @@ impl Validity {
         }
     }
 
-    /// Whether it holds at a moment.
     #[must_use]
-    pub fn holds(&self, now: OffsetDateTime) -> bool {
+    pub fn contains(&self, now: OffsetDateTime) -> bool {
         self.from <= now && now < self.until
     }
 }
@@ -113,7 +111,7 @@ impl Validity {
 /// # Errors
 /// If a name is not valid in a certificate.
 pub fn generate(names: &[String], lifetime: Duration) -> Result<Bundle, rcgen::Error> {
-    let validity = Validity::beginning(OffsetDateTime::now_utc(), lifetime);
+    let validity = Validity::issued_at(OffsetDateTime::now_utc(), lifetime);
     let ca = make_ca(validity)?;
     let server = sign_server(&Signer::new(&ca.certificate, &ca.key)?, names, validity)?;
     Ok(Bundle {
@@ -170,7 +168,7 @@ impl Signer {
         Issuer::from_ca_cert_pem(certificate, KeyPair::from_pem(key)?).map(Self)
     }
 
-    /// The same from the certificate's DER.
+    /// Like [`Self::new`], with the certificate in DER.
     ///
     /// # Errors
     /// If the certificate or the key can't be parsed.

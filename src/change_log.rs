@@ -7,9 +7,8 @@ use std::collections::BTreeMap;
 pub(crate) struct ChangeLog(BTreeMap<String, String>);
 
 impl ChangeLog {
-    /// Logs the state of a subject unless it is as before: a warning with the problem, or that it has ended. Both continue a
-    /// sentence that begins with `subject`.
-    pub(crate) fn note(&mut self, subject: &str, state: Result<(), String>) {
+    /// Logs `{subject} {problem}` as a warning, or `{subject} recovered`, if the state has changed.
+    pub(crate) fn report(&mut self, subject: &str, state: Result<(), String>) {
         match state.err() {
             Some(problem) if self.is_new(subject, Some(&problem)) => {
                 tracing::warn!("{subject} {problem}");

@@ -5,7 +5,7 @@ mod certs;
 mod check;
 mod completions;
 mod connect;
-mod control;
+mod controller;
 mod decisions;
 mod demo;
 mod explain;
@@ -22,10 +22,10 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use zonewise_core::words;
 
-/// Keeps Kubernetes traffic in its zone without drowning any zone.
+/// Keeps Kubernetes traffic in its zone without overloading any zone.
 ///
-/// zonewise is an admission webhook: the API server asks it about every EndpointSlice, and it puts a complete set of
-/// topology hints on the slice, in proportion to each zone's CPU, or strips every one and says why.
+/// zonewise is an admission webhook for EndpointSlices. It sets a complete set of topology hints, in proportion to each
+/// zone's CPU, or strips all hints and says why.
 ///
 /// Try `zonewise demo`: it needs no cluster.
 #[derive(Debug, Parser)]
@@ -40,9 +40,9 @@ use zonewise_core::words;
   zonewise serve --help
 
 Exit status:
-  0  all went well
-  1  it went wrong
-  2  it could not begin: wrong arguments, no such Service, a file or cluster that can't be read"
+  0  success
+  1  the command failed
+  2  invalid arguments, no such Service, or an unreadable file or cluster"
 )]
 struct Cli {
     #[command(subcommand)]
@@ -58,17 +58,17 @@ enum Command {
     Strip(strip::StripArgs),
     Simulate(simulate::SimulateArgs),
     #[command(subcommand)]
-    Certs(certs::Command),
+    Certs(certs::CertsCommand),
     Completions(completions::CompletionsArgs),
 }
 
-/// What went wrong, for the person at the terminal.
+/// The error message and exit status of a command.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
-    /// What was asked for can't be: exit status 2.
+    /// Invalid arguments or unreadable input: exit status 2.
     #[error("{0}")]
     Usage(String),
-    /// What was asked for failed: exit status 1.
+    /// The command ran and failed: exit status 1.
     #[error("{0}")]
     Failed(String),
 }
@@ -85,7 +85,7 @@ impl Failure {
     }
 }
 
-/// Whoever reads may have seen enough.
+/// A reader such as `head` may close the pipe early.
 fn ignore_closed_pipe(error: std::io::Error) -> Result<(), Failure> {
     if error.kind() == std::io::ErrorKind::BrokenPipe {
         Ok(())
@@ -94,12 +94,24 @@ fn ignore_closed_pipe(error: std::io::Error) -> Result<(), Failure> {
     }
 }
 
-/// The command line, where the variable `ZONEWISE_SOME_FLAG` stands in for each `--some-flag`.
+fn variable_name(flag: &str) -> String {
+    format!("ZONEWISE_{}", flag.replace('-', "_").to_uppercase())
+}
+
+/// A hidden flag that refuses any value, also from the environment, and names its replacement.
+fn renamed_flag((old, new): (&'static str, &str)) -> clap::Arg {
+    let message = format!("this flag was renamed to --{new} ({})", variable_name(new));
+    let flag = clap::Arg::new(old).long(old).env(variable_name(old));
+    let refuse = move |_: &str| Err::<(), _>(message.clone());
+    flag.hide(true).value_name("VALUE").value_parser(refuse)
+}
+
+/// The command line, with an environment variable `ZONEWISE_SOME_FLAG` for each visible `--some-flag`.
 fn command() -> clap::Command {
     fn with_variables(command: clap::Command) -> clap::Command {
         let command = command.mut_args(|arg| match arg.get_long() {
             Some(long) if !arg.is_hide_set() => {
-                let variable = format!("ZONEWISE_{}", long.replace('-', "_").to_uppercase());
+                let variable = variable_name(long);
                 arg.env(variable)
             }
             _ => arg,
@@ -109,11 +121,11 @@ fn command() -> clap::Command {
     with_variables(Cli::command())
 }
 
-/// Parses arguments and runs.
+/// Parses the arguments and runs the subcommand.
 #[must_use]
 pub fn main() -> ExitCode {
     let cli = Cli::from_arg_matches(&command().get_matches()).unwrap_or_else(|error| error.exit());
-    // The first provider that is installed counts for kube's connections too.
+    // kube's connections also use the default provider.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let result = match cli.command {
         Command::Serve(args) => serve::run(*args),
@@ -171,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_is_sound() {
+    fn the_clap_definition_is_valid() {
         command().debug_assert();
     }
 

@@ -1,9 +1,7 @@
 //! The controller: drift, Events and self-managed certificates.
 //!
-//! Every replica answers reviews and evaluates what differs from fresh decisions; writing to the cluster is the work of the
-//! one that holds the [`lease`].
+//! Every replica answers reviews and evaluates Services. Only the holder of the [`lease`] writes to the cluster.
 
-pub(crate) mod agenda;
 mod calls;
 pub mod certificates;
 pub(crate) mod drift;
@@ -13,3 +11,4 @@ pub mod lease;
 pub(crate) mod metrics;
 pub(crate) mod owner;
 pub(crate) mod removal;
+pub(crate) mod work_queue;

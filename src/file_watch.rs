@@ -12,8 +12,8 @@ use crate::certs::CertificateError;
 /// Some volumes send no notifications, so files are also polled.
 const POLL: Duration = Duration::from_secs(5);
 
-/// How long to let a burst of changes come to its end.
-const SETTLE: Duration = Duration::from_millis(50);
+/// How long to wait for a burst of changes to end.
+const DEBOUNCE: Duration = Duration::from_millis(50);
 
 fn is_only_read(kind: EventKind) -> bool {
     const WRITTEN: EventKind = EventKind::Access(AccessKind::Close(AccessMode::Write));
@@ -55,7 +55,7 @@ impl FileWatch {
                 .as_mut()
                 .is_some_and(|w| w.watch(folder, RecursiveMode::NonRecursive).is_ok());
             if !watching {
-                tracing::warn!(folder = %folder.display(), "can't be watched; looked at every 5 s instead");
+                tracing::warn!(folder = %folder.display(), "can't be watched; polling every 5 s instead");
             }
         }
         Self {
@@ -69,7 +69,7 @@ impl FileWatch {
         tokio::select! {
             notice = self.notices.recv() => {
                 // Without a watcher there is never a notice.
-                let pause = if notice.is_some() { SETTLE } else { POLL };
+                let pause = if notice.is_some() { DEBOUNCE } else { POLL };
                 tokio::time::sleep(pause).await;
             }
             () = tokio::time::sleep(POLL) => {}
@@ -83,7 +83,7 @@ pub(crate) async fn reload<T: Send + 'static>(
     paths: &[PathBuf],
     seen: Vec<u8>,
     read: impl Fn() -> Result<(Vec<u8>, T), CertificateError> + Clone + Send + 'static,
-    take: impl Fn(Result<T, CertificateError>),
+    on_change: impl Fn(Result<T, CertificateError>),
 ) {
     let mut watch = FileWatch::new(paths);
     let mut seen = Ok(seen);
@@ -95,7 +95,7 @@ pub(crate) async fn reload<T: Send + 'static>(
             Err(error) => (Err(error.clone()), Err(error)),
         };
         if bytes != seen {
-            take(next);
+            on_change(next);
             seen = bytes;
         }
         watch.changed().await;
@@ -108,7 +108,7 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(30);
+    const TIMEOUT: Duration = Duration::from_secs(30);
 
     #[test]
     fn reading_a_file_is_no_change() {
@@ -125,7 +125,7 @@ mod tests {
         }
         // Events arrive in order, so the first change must be this removal.
         std::fs::remove_file(&file).unwrap();
-        let kinds = std::iter::from_fn(|| events.recv_timeout(PATIENCE).ok());
+        let kinds = std::iter::from_fn(|| events.recv_timeout(TIMEOUT).ok());
         let mut changes = kinds
             .map(|event| event.unwrap().kind)
             .filter(|kind| !is_only_read(*kind));
@@ -134,12 +134,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_change_wakes_before_anyone_looks_by_himself() {
+    async fn a_change_sends_a_notification_without_polling() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("cluster.yaml");
         let mut watch = FileWatch::new(std::slice::from_ref(&file));
         std::fs::write(&file, "one").unwrap();
-        let notice = tokio::time::timeout(PATIENCE, watch.notices.recv()).await;
+        let notice = tokio::time::timeout(TIMEOUT, watch.notices.recv()).await;
         assert_eq!(notice, Ok(Some(())));
     }
 }

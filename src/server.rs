@@ -1,17 +1,17 @@
 //! The accept loop of the webhook's HTTPS server and of the plain HTTP admin server.
 //!
-//! A listener accepts, a connection ([`connection`]) serves HTTP/1.1 within its time limits, [`routes`] answers within
-//! limits on bytes, and [`drain`] brings all of it to an end without a request lost.
+//! [`connection`] serves HTTP/1.1 with timeouts, [`routes`] handles requests within memory limits, and [`drain`] shuts
+//! down without losing a request.
 
 mod answer;
 pub(crate) mod app;
 pub(crate) mod body;
+mod budget;
 pub(crate) mod clients;
 pub(crate) mod connection;
 pub(crate) mod descriptors;
 pub(crate) mod drain;
 pub(crate) mod request;
-mod room;
 pub(crate) mod routes;
 pub(crate) mod tls;
 
@@ -29,16 +29,15 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
 use self::clients::ClientCa;
-use self::connection::Times;
+use self::connection::Timeouts;
 use self::drain::{Drain, Phase};
 use crate::telemetry::Metrics;
 
-/// Limits of a server.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Limits {
-    /// Time limits of each connection; its age is spread by up to a tenth either way.
-    pub times: Times,
-    /// Open connections at once.
+    /// The maximum age of each connection gets up to 10% of jitter.
+    pub timeouts: Timeouts,
+    /// The maximum number of open connections.
     pub connections: usize,
 }
 
@@ -78,31 +77,25 @@ fn try_bind(address: SocketAddr) -> io::Result<TcpListener> {
     TcpListener::from_std(socket.into())
 }
 
-/// A server that is about to run.
 #[derive(Debug)]
 pub(crate) struct Server {
     /// The value of the `server` label in metrics.
     pub name: &'static str,
-    /// Where connections come from.
     pub listener: TcpListener,
     /// `None` for plain HTTP.
     pub tls: Option<Arc<rustls::ServerConfig>>,
     /// `None` if clients need no certificate.
     pub clients: Option<Arc<ClientCa>>,
-    /// What answers.
     pub router: Router,
-    /// Its limits.
     pub limits: Limits,
-    /// When it ends.
     pub drain: Drain,
-    /// Where it counts.
     pub metrics: Metrics,
 }
 
 impl Server {
-    /// Serves until the drain closes and every connection has ended.
+    /// Serves until [`Phase::Closing`], then waits for open connections to end.
     pub(crate) async fn run(self) {
-        let places = Arc::new(Semaphore::new(
+        let permits = Arc::new(Semaphore::new(
             self.limits.connections.min(Semaphore::MAX_PERMITS),
         ));
         let acceptor = self.tls.clone().map(TlsAcceptor::from);
@@ -117,10 +110,10 @@ impl Server {
             while connections.try_join_next().is_some() {}
             let stream = match accepted {
                 Ok((stream, _)) => stream,
-                Err(error) if is_of_one_connection(&error) => continue,
+                Err(error) if is_connection_error(&error) => continue,
                 Err(error) => {
                     if std::mem::take(&mut accepts) {
-                        tracing::warn!(server = self.name, %error, "can't accept connections for now");
+                        tracing::warn!(server = self.name, %error, "can't accept connections, retrying");
                     }
                     // The likely cause is a lack of file descriptors, so an immediate retry would spin.
                     tokio::time::sleep(Duration::from_millis(100)).await;
@@ -128,7 +121,7 @@ impl Server {
                 }
             };
             accepts = true;
-            let Ok(place) = places.clone().try_acquire_owned() else {
+            let Ok(permit) = permits.clone().try_acquire_owned() else {
                 self.metrics
                     .count_rejected_connection(self.name, "connections");
                 continue;
@@ -136,7 +129,7 @@ impl Server {
             let connection = self.connection(stream, acceptor.clone());
             connections.spawn(async move {
                 connection.await;
-                drop(place);
+                drop(permit);
             });
         }
         drop(self.listener);
@@ -148,8 +141,8 @@ impl Server {
         stream: TcpStream,
         acceptor: Option<TlsAcceptor>,
     ) -> impl Future<Output = ()> + use<> {
-        let mut times = self.limits.times;
-        times.age = spread(times.age);
+        let mut timeouts = self.limits.timeouts;
+        timeouts.age = jitter(timeouts.age);
         let (router, drain, metrics) = (
             self.router.clone(),
             self.drain.clone(),
@@ -160,34 +153,34 @@ impl Server {
             // Responses are small and latency matters.
             let _ = stream.set_nodelay(true);
             let _open = OpenConnection::count(&metrics, name);
-            let overdue = |limit| metrics.count_rejected_connection(name, limit);
+            let on_timeout = |limit| metrics.count_rejected_connection(name, limit);
             let Some(acceptor) = acceptor else {
-                return connection::serve(stream, router, times, drain, None, overdue).await;
+                return connection::serve(stream, router, timeouts, drain, None, on_timeout).await;
             };
             let mut closing = drain.clone();
             let handshake = tokio::select! {
-                handshake = tokio::time::timeout(times.first_request, acceptor.accept(stream)) => handshake,
-                // A client that is still at its handshake when all ends has a second left.
+                handshake = tokio::time::timeout(timeouts.first_request, acceptor.accept(stream)) => handshake,
+                // At shutdown, a handshake in progress gets one more second.
                 () = closing.reaches(Phase::Closing).then(|()| tokio::time::sleep(Duration::from_secs(1))) => return,
             };
             match handshake {
                 Ok(Ok(stream)) => {
-                    let shown = stream.get_ref().1.peer_certificates();
-                    let client = clients.map(|clients| clients.judge(shown));
-                    connection::serve(stream, router, times, drain, client, overdue).await;
+                    let chain = stream.get_ref().1.peer_certificates();
+                    let client = clients.map(|clients| clients.authenticate(chain));
+                    connection::serve(stream, router, timeouts, drain, client, on_timeout).await;
                 }
                 Ok(Err(error)) => {
                     metrics.handshake_errors.inc();
                     tracing::debug!(%error, "TLS handshake failed");
                 }
-                Err(_) => overdue("handshake-time"),
+                Err(_) => on_timeout("handshake-time"),
             }
         }
     }
 }
 
-/// Whether an error in accepting is about a connection that is gone, and says nothing of the next.
-fn is_of_one_connection(error: &io::Error) -> bool {
+/// Whether an accept error affects only one connection, not the listener.
+fn is_connection_error(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::ConnectionAborted
@@ -215,8 +208,8 @@ impl Drop for OpenConnection {
     }
 }
 
-/// A duration within a tenth of `duration` either way, so that connections made together do not end together.
-fn spread(duration: Duration) -> Duration {
+/// Varies `duration` by up to 10% either way, so that connections opened together do not close together.
+fn jitter(duration: Duration) -> Duration {
     use std::hash::BuildHasher as _;
     // Each RandomState has its own keys, which is random enough.
     let random = std::hash::RandomState::new().hash_one(0);

@@ -5,27 +5,24 @@ pub(crate) mod event;
 pub(crate) mod generate;
 #[cfg(test)]
 mod guarantee;
-pub(crate) mod measures;
-pub(crate) mod player;
+pub(crate) mod measurements;
+pub(crate) mod simulator;
 pub(crate) mod slices;
+pub(crate) mod topology;
 pub(crate) mod trace;
-pub(crate) mod world;
 
-use self::measures::{MeasuredState, Measures};
-use self::player::{Player, Writes};
+use self::measurements::{MeasuredState, Measurements};
+use self::simulator::{Simulator, WriteCounts};
 use self::trace::Trace;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::Settings;
 
-/// How traces are played.
 #[derive(Debug, Clone)]
-pub(crate) struct PlayRules {
-    /// How many endpoints a slice holds at most.
+pub(crate) struct ReplayConfig {
+    /// Maximum number of endpoints per slice.
     pub slice_size: usize,
-    /// How to decide.
     pub settings: Settings,
-    /// How to sum nodes up.
     pub store: StoreRules,
 }
 
@@ -40,27 +37,32 @@ pub(crate) struct Point {
     pub hint_changes: u64,
 }
 
-/// Plays a trace for a heuristic, counts what happens into `measures`, and tells `each` state after the start.
-pub(crate) fn play(
+/// Replays a trace and adds its results to `measurements`. Calls `on_point` after each event except the start event.
+pub(crate) fn replay(
     trace: &Trace,
     heuristic: Heuristic,
-    rules: &PlayRules,
-    measures: &mut Measures,
-    mut each: impl FnMut(Point),
+    config: &ReplayConfig,
+    measurements: &mut Measurements,
+    mut on_point: impl FnMut(Point),
 ) {
-    let mut player = Player::new(&trace.header.zones, heuristic, rules.clone());
+    let mut simulator = Simulator::new(&trace.header.zones, heuristic, config.clone());
     let mut before: Option<MeasuredState> = None;
-    let changes_at_start = measures.total.hint_changes;
+    let changes_at_start = measurements.total.hint_changes;
     for event in &trace.events {
-        let writes: Writes = player.play(event).expect("a trace has been tried out");
-        let threshold = rules.settings.threshold;
-        let after = MeasuredState::of(player.world(), player.endpoints(), heuristic, threshold);
+        let writes: WriteCounts = simulator.apply(event).expect("traces are validated");
+        let threshold = config.settings.threshold;
+        let after = MeasuredState::of(
+            simulator.topology(),
+            simulator.endpoints(),
+            heuristic,
+            threshold,
+        );
         if let Some(before) = &before {
-            measures.add(event, before, &after, writes);
-            each(Point {
+            measurements.add(event, before, &after, writes);
+            on_point(Point {
                 in_zone_share: after.in_zone_share,
                 worst_overload: after.worst_overload,
-                hint_changes: measures.total.hint_changes - changes_at_start,
+                hint_changes: measurements.total.hint_changes - changes_at_start,
             });
         }
         before = Some(after);

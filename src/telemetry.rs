@@ -17,7 +17,6 @@ use tracing_subscriber::field::MakeExt as _;
 use tracing_subscriber::fmt::FormatFields;
 use tracing_subscriber::fmt::format::{self, Writer};
 
-/// How log lines look.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum LogFormat {
     /// Human-readable text.
@@ -27,20 +26,19 @@ pub(crate) enum LogFormat {
     Json,
 }
 
-/// A word alone would be taken for a module, and a level that is misspelt would mute all others.
-fn check_words(level: &str) -> Result<(), String> {
+/// `EnvFilter` treats an unknown word as a module name, so a mistyped level would silence all logs.
+fn check_levels(level: &str) -> Result<(), String> {
     let words = level.split(',').map(str::trim);
-    let mut alone = words.filter(|word| !word.contains(['=', '[']));
-    match alone.find(|word| word.parse::<tracing::level_filters::LevelFilter>().is_err()) {
-        Some(word) => Err(format!("{word:?} is no level")),
+    let mut levels = words.filter(|word| !word.contains(['=', '[']));
+    match levels.find(|word| word.parse::<tracing::level_filters::LevelFilter>().is_err()) {
+        Some(word) => Err(format!("{word:?} is not a level")),
         None => Ok(()),
     }
 }
 
-/// A value of `--log-level` that is none.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "--log-level {level:?}: {problem}; say error, warn, info, debug or trace, or a filter such as zonewise=debug,kube=warn"
+    "--log-level {level:?}: {problem}; use error, warn, info, debug or trace, or a filter such as zonewise=debug,kube=warn"
 )]
 pub(crate) struct InvalidLogLevel {
     level: String,
@@ -52,7 +50,7 @@ pub(crate) fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLog
     use std::io::IsTerminal as _;
     // kube logs each failed call with the full response body. zonewise logs these failures itself.
     let filter = format!("kube_client::client=off,{level}");
-    let filter = check_words(level)
+    let filter = check_levels(level)
         .and_then(|()| EnvFilter::try_new(filter).map_err(|error| error.to_string()))
         .map_err(|problem| InvalidLogLevel {
             level: level.to_owned(),
@@ -69,12 +67,12 @@ pub(crate) fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLog
         LogFormat::Json => builder.json().flatten_event(true).init(),
     }
     std::panic::set_hook(Box::new(|panic| {
-        let place = panic
+        let location = panic
             .location()
             .map(ToString::to_string)
             .unwrap_or_default();
         let backtrace = std::backtrace::Backtrace::capture();
-        tracing::error!(place, %backtrace, "panic: {}", panic.payload_as_str().unwrap_or("(no message)"));
+        tracing::error!(location, %backtrace, "panic: {}", panic.payload_as_str().unwrap_or("(no message)"));
     }));
     Ok(())
 }
@@ -100,11 +98,11 @@ struct OneLine<W>(W);
 
 impl<W: fmt::Write> fmt::Write for OneLine<W> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        let steers = |c: char| {
+        let needs_escape = |c: char| {
             c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
         };
         text.chars().try_for_each(|c| {
-            if steers(c) {
+            if needs_escape(c) {
                 write!(self.0, "{}", c.escape_default())
             } else {
                 self.0.write_char(c)
@@ -116,7 +114,6 @@ impl<W: fmt::Write> fmt::Write for OneLine<W> {
 /// Labels of a metric, in output order.
 pub(crate) type Labels<const N: usize> = [(&'static str, &'static str); N];
 
-/// Makes metrics as it registers them.
 pub(crate) trait AddMetric {
     /// Creates and registers a metric. Clones share its value.
     fn add<M: Clone + Default + registry::Metric>(&mut self, name: &str, help: &str) -> M;
@@ -168,7 +165,7 @@ impl Metrics {
             open_connections: registry.add("zonewise_open_connections", "Open connections"),
             certificate_expiration: registry.add(
                 "zonewise_certificate_expiration_timestamp_seconds",
-                "When the certificate that is served and the CA that signs end",
+                "Unix time at which the serving certificate or the signing CA expires",
             ),
             certificate_reload_errors: registry.add(
                 "zonewise_certificate_reload_errors",
@@ -186,20 +183,17 @@ impl Metrics {
             .set(not_after);
     }
 
-    /// Counts a review.
     pub(crate) fn count_admission(&self, labels: &Labels<4>, took: Duration) {
         self.admission_requests.get_or_create(labels).inc();
         self.admission_duration.observe(took.as_secs_f64());
     }
 
-    /// Counts a connection that a limit closed.
     pub(crate) fn count_rejected_connection(&self, server: &'static str, limit: &'static str) {
         self.rejected_connections
             .get_or_create(&[("server", server), ("limit", limit)])
             .inc();
     }
 
-    /// Counts a request that a limit refused.
     pub(crate) fn count_rejected_request(&self, limit: &'static str) {
         self.rejected_requests
             .get_or_create(&[("limit", limit)])
@@ -220,12 +214,10 @@ impl Readiness {
         self.waits_for.store(Some(Arc::new(what)));
     }
 
-    /// It waits for nothing any more.
-    pub(crate) fn has_all(&self) {
+    pub(crate) fn stop_waiting(&self) {
         self.waits_for.store(None);
     }
 
-    /// What it waits for, if anything.
     #[must_use]
     pub(crate) fn waits_for(&self) -> Option<Arc<String>> {
         self.waits_for.load_full()
@@ -236,7 +228,6 @@ impl Readiness {
         self.shutting_down.store(true, Ordering::Release);
     }
 
-    /// Whether the end has begun.
     #[must_use]
     pub(crate) fn is_shutting_down(&self) -> bool {
         self.shutting_down.load(Ordering::Acquire)
@@ -262,8 +253,8 @@ mod tests {
 
     use super::*;
 
-    /// What a line of the text format says behind its target.
-    fn told(log: impl FnOnce()) -> String {
+    /// Captures log output in the text format, without time and target.
+    fn capture(log: impl FnOnce()) -> String {
         let lines = Arc::new(Mutex::new(Vec::new()));
         let written = lines.clone();
         let writer = move || Lines(written.clone());
@@ -293,21 +284,21 @@ mod tests {
     }
 
     #[test]
-    fn no_value_gets_out_of_its_line() {
+    fn control_characters_are_escaped() {
         let name = "a\nERROR forged\r\u{1b}[2J\u{9b}2J\u{202e}\u{2028}é";
         let escaped = "a\\nERROR forged\\r\\u{1b}[2J\\u{9b}2J\\u{202e}\\u{2028}é";
         assert_eq!(
-            told(|| tracing::warn!(shown = %name, "read {name}")),
+            capture(|| tracing::warn!(shown = %name, "read {name}")),
             format!(" WARN read {escaped} shown={escaped}\n")
         );
         assert_eq!(
-            told(|| tracing::warn!(name, number = 1, "read"))
+            capture(|| tracing::warn!(name, number = 1, "read"))
                 .lines()
                 .count(),
             1
         );
         assert_eq!(
-            told(|| tracing::info!(name = "web", "read")),
+            capture(|| tracing::info!(name = "web", "read")),
             " INFO read name=\"web\"\n"
         );
     }

@@ -27,19 +27,19 @@ use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
-use crate::api::{ApiError, PAGE_SIZE, PAGE_TIMEOUT, Watched, call_within};
+use crate::api::{ApiError, PAGE_SIZE, PAGE_TIMEOUT, WireObject, call_within};
 use crate::telemetry::Labels;
 use zonewise_core::cluster::store::{Resource, Writer};
 use zonewise_core::cluster::wire::Wire;
 
-/// How long one watch request lives, in seconds, and the longest that it may: [`with_timeouts`] allows for no more.
-pub(crate) const WATCH_LIFE_SECONDS: u32 = 120;
+/// The default `timeoutSeconds` of a watch. It is also the maximum that [`with_timeouts`] supports.
+pub(crate) const TIMEOUT_SECONDS: u32 = 120;
 
-/// How long a watch of this life may be silent: its life, after which the API server ends it, and a little. This bounds
-/// how long a cut connection goes unnoticed.
-fn silence_allowed(life_seconds: u32) -> Duration {
-    let life = Duration::from_secs(life_seconds.into());
-    life + life / 24
+/// How long a watch may be silent: slightly longer than its server-side timeout. This bounds how long a broken
+/// connection goes unnoticed.
+fn max_silence(timeout_seconds: u32) -> Duration {
+    let limit = Duration::from_secs(timeout_seconds.into());
+    limit + limit / 24
 }
 
 /// A watch that ends sooner without progress causes backoff.
@@ -50,7 +50,7 @@ const SHORT_WATCH: Duration = Duration::from_secs(1);
 pub(crate) fn with_timeouts(mut config: kube::Config) -> kube::Config {
     config.connect_timeout = Some(Duration::from_secs(10));
     // Longer than a watch may be silent. Counted from the request, not from when its connection became idle.
-    config.read_timeout = Some(silence_allowed(WATCH_LIFE_SECONDS) + Duration::from_secs(10));
+    config.read_timeout = Some(max_silence(TIMEOUT_SECONDS) + Duration::from_secs(10));
     config.reset_reader_on_write = true;
     config.default_retry = false;
     config
@@ -58,15 +58,15 @@ pub(crate) fn with_timeouts(mut config: kube::Config) -> kube::Config {
 
 /// Labelled by `resource`.
 #[derive(Debug, Default)]
-pub(crate) struct WatchStatus {
+pub(crate) struct WatchMetrics {
     /// Failed lists and watches.
     pub(crate) errors: Family<Labels<1>, Counter>,
     /// The time of the last object or bookmark, in Unix seconds; 0 for never.
     pub(crate) last_event: Family<Labels<1>, Gauge>,
 }
 
-/// A change of the store, made by the task that owns its writer.
-type Change = Box<dyn FnOnce(&mut Writer, Timestamp) + Send>;
+/// A change to the store. The task that owns the writer applies it.
+type StoreUpdate = Box<dyn FnOnce(&mut Writer, Timestamp) + Send>;
 
 /// The HTTP status for an expired resourceVersion, which requires a relist.
 const GONE: u16 = 410;
@@ -74,27 +74,27 @@ const GONE: u16 = 410;
 /// State shared by all reflectors.
 struct Watches {
     client: Client,
-    changes: mpsc::Sender<Change>,
-    status: Arc<WatchStatus>,
-    life_seconds: u32,
+    changes: mpsc::Sender<StoreUpdate>,
+    metrics: Arc<WatchMetrics>,
+    timeout_seconds: u32,
 }
 
-/// One resource, listed and watched for ever.
-struct Follower<'a, W: Wire + Clone + Debug> {
+/// Lists and watches one resource, like client-go's Reflector.
+struct Reflector<'a, W: Wire + Clone + Debug> {
     watches: &'a Watches,
-    api: Api<Watched<W>>,
+    api: Api<WireObject<W>>,
     resource: Resource,
     apply: fn(&mut Writer, &W, Timestamp),
     remove: fn(&mut Writer, &str),
 }
 
-impl<W> Follower<'_, W>
+impl<W> Reflector<'_, W>
 where
     W: Wire + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
     async fn run(self) {
-        let mut pauses = DefaultBackoff::default();
-        // The version to watch from; nothing when a list is needed.
+        let mut backoff = DefaultBackoff::default();
+        // The version to watch from; `None` if a list is needed.
         let mut version = None;
         let mut failures_at_version = 0;
         loop {
@@ -105,26 +105,26 @@ where
                 None => self.list().await.map(|listed| version = Some(listed)),
                 Some(version) => self.watch(version).await,
             };
-            let went_on = version != before;
+            let advanced = version != before;
             match result {
-                Ok(()) if went_on || started.elapsed() >= SHORT_WATCH => {
-                    pauses.reset();
+                Ok(()) if advanced || started.elapsed() >= SHORT_WATCH => {
+                    backoff.reset();
                     failures_at_version = 0;
                     continue;
                 }
                 Ok(()) => {}
                 Err(error) => {
-                    self.failed(call, &error);
-                    failures_at_version = if went_on { 1 } else { failures_at_version + 1 };
+                    self.report_failure(call, &error);
+                    failures_at_version = if advanced { 1 } else { failures_at_version + 1 };
                     if matches!(error, ApiError::Status(GONE, _))
-                        || failures_at_version >= MOST_FAILURES_AT_VERSION
+                        || failures_at_version >= MAX_FAILURES_AT_VERSION
                     {
                         version = None;
                         failures_at_version = 0;
                     }
                 }
             }
-            tokio::time::sleep(pauses.next().unwrap_or(LONGEST_PAUSE)).await;
+            tokio::time::sleep(backoff.next().unwrap_or(MAX_BACKOFF)).await;
         }
     }
 
@@ -147,27 +147,26 @@ where
                 let resource = self.resource;
                 self.send(move |writer, now| {
                     writer.finish(resource, now);
-                    tracing::info!(resource = resource.word(), "list taken in");
+                    tracing::info!(resource = resource.as_str(), "list synced");
                 })
                 .await;
                 let version = list
                     .metadata
                     .resource_version
                     .filter(|version| !version.is_empty());
-                return version.ok_or_else(|| {
-                    ApiError::Unanswered("a list without a resourceVersion".into())
-                });
+                return version
+                    .ok_or_else(|| ApiError::Transport("a list without a resourceVersion".into()));
             }
         }
     }
 
     /// Applies events and advances `version` until the watch ends.
     async fn watch(&self, version: &mut String) -> Result<(), ApiError> {
-        let parameters = WatchParams::default().timeout(self.watches.life_seconds);
+        let parameters = WatchParams::default().timeout(self.watches.timeout_seconds);
         let watch = call_within(PAGE_TIMEOUT, self.api.watch(&parameters, version)).await?;
         let mut events = std::pin::pin!(watch);
         loop {
-            let silence = silence_allowed(self.watches.life_seconds);
+            let silence = max_silence(self.watches.timeout_seconds);
             let event = timeout(silence, events.next()).await;
             let Some(event) = event.map_err(|_| ApiError::timeout(silence))? else {
                 return Ok(());
@@ -185,7 +184,7 @@ where
                 }
                 WatchEvent::Bookmark(bookmark) => {
                     advance(version, Some(bookmark.metadata.resource_version));
-                    self.heard();
+                    self.record_event();
                 }
                 WatchEvent::Error(status) => {
                     return Err(ApiError::of_status(
@@ -206,34 +205,34 @@ where
 
     /// Waits if the writer falls behind.
     async fn send(&self, change: impl FnOnce(&mut Writer, Timestamp) + Send + 'static) {
-        self.heard();
-        // The writer ends with the process alone.
+        self.record_event();
+        // The receiver is dropped only when the process exits.
         let _ = self.watches.changes.send(Box::new(change)).await;
     }
 
-    fn heard(&self) {
-        let last = &self.watches.status.last_event;
-        last.get_or_create(&[("resource", self.resource.word())])
+    fn record_event(&self) {
+        let last = &self.watches.metrics.last_event;
+        last.get_or_create(&[("resource", self.resource.as_str())])
             .set(Timestamp::now().as_second());
     }
 
-    fn failed(&self, call: &str, error: &ApiError) {
-        let (resource, errors) = (self.resource.word(), &self.watches.status.errors);
+    fn report_failure(&self, call: &str, error: &ApiError) {
+        let (resource, errors) = (self.resource.as_str(), &self.watches.metrics.errors);
         errors.get_or_create(&[("resource", resource)]).inc();
         let error = format!("can't {call}: {error}");
         tracing::warn!(
             resource,
             error,
-            "watch failed; trying again, with what is known so far"
+            "watch failed; retrying, and using the cached state meanwhile"
         );
     }
 }
 
-/// So many failures to watch from one version, and it may be the version.
-const MOST_FAILURES_AT_VERSION: u32 = 3;
+/// After this many failures at one resourceVersion, relist: the version may be the cause.
+const MAX_FAILURES_AT_VERSION: u32 = 3;
 
-/// Between tries, should the pauses ever run out.
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+/// The fallback if the backoff iterator ends.
+const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
 fn advance(version: &mut String, next: Option<String>) {
     if let Some(next) = next.filter(|next| !next.is_empty()) {
@@ -241,33 +240,33 @@ fn advance(version: &mut String, next: Option<String>) {
     }
 }
 
-/// Watches until the process ends, each watch for so many seconds, of which there may be [`WATCH_LIFE_SECONDS`].
+/// Runs until the process exits. `timeout_seconds` must not exceed [`TIMEOUT_SECONDS`].
 pub(crate) async fn run(
     client: Client,
     writer: Writer,
-    status: Arc<WatchStatus>,
-    life_seconds: u32,
+    metrics: Arc<WatchMetrics>,
+    timeout_seconds: u32,
 ) {
     let (changes, receiver) = mpsc::channel(PAGE_SIZE as usize);
     let watches = Watches {
         client,
         changes,
-        status,
-        life_seconds,
+        metrics,
+        timeout_seconds,
     };
     tokio::select! {
-        () = watches.follow(Resource::Nodes, Writer::apply_node, Writer::remove_node) => {}
-        () = watches.follow(
+        () = watches.reflect(Resource::Nodes, Writer::apply_node, Writer::remove_node) => {}
+        () = watches.reflect(
             Resource::Namespaces,
             |writer, namespace, _| writer.apply_namespace(namespace),
             Writer::remove_namespace,
         ) => {}
-        () = watches.follow(
+        () = watches.reflect(
             Resource::Services,
             |writer, service, _| writer.apply_service(service),
             Writer::remove_service,
         ) => {}
-        () = watches.follow(
+        () = watches.reflect(
             Resource::EndpointSlices,
             |writer, slice, _| writer.apply_slice(slice),
             Writer::remove_slice,
@@ -277,7 +276,7 @@ pub(crate) async fn run(
 }
 
 impl Watches {
-    async fn follow<W>(
+    async fn reflect<W>(
         &self,
         resource: Resource,
         apply: fn(&mut Writer, &W, Timestamp),
@@ -285,18 +284,18 @@ impl Watches {
     ) where
         W: Wire + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
     {
-        let follower = Follower {
+        let reflector = Reflector {
             watches: self,
             api: Api::all(self.client.clone()),
             resource,
             apply,
             remove,
         };
-        follower.run().await;
+        reflector.run().await;
     }
 }
 
-async fn write(mut writer: Writer, mut changes: mpsc::Receiver<Change>) {
+async fn write(mut writer: Writer, mut changes: mpsc::Receiver<StoreUpdate>) {
     loop {
         let now = Timestamp::now();
         let wake = writer
@@ -306,8 +305,8 @@ async fn write(mut writer: Writer, mut changes: mpsc::Receiver<Change>) {
             change = changes.recv() => {
                 let Some(change) = change else { return };
                 change(&mut writer, Timestamp::now());
-                // What has already come is taken in before capacity is measured again.
-                for _ in 0..MOST_AT_ONCE {
+                // Apply queued changes before capacity is measured again.
+                for _ in 0..MAX_BATCH {
                     let Ok(change) = changes.try_recv() else { break };
                     change(&mut writer, Timestamp::now());
                 }
@@ -317,5 +316,5 @@ async fn write(mut writer: Writer, mut changes: mpsc::Receiver<Change>) {
     }
 }
 
-/// Bounds how long a flood of changes keeps new capacity from being seen.
-const MOST_AT_ONCE: usize = 1000;
+/// Bounds how long a flood of changes can delay a capacity update.
+const MAX_BATCH: usize = 1000;

@@ -29,7 +29,6 @@ pub(crate) const DOMAIN: &str = ".zonewise.dev";
 /// The default port of a webhook's Service or URL.
 pub(crate) const DEFAULT_PORT: u16 = 443;
 
-/// Which of the two kinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Mutating,
@@ -89,7 +88,6 @@ impl Resource for WebhookConfiguration {
     }
 }
 
-/// One webhook of a configuration.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Webhook {
@@ -106,12 +104,10 @@ pub(crate) struct Webhook {
     pub(crate) timeout_seconds: Option<i32>,
 }
 
-/// The webhook configurations of one kind.
 pub(crate) fn api(client: &Client, kind: Kind) -> Api<WebhookConfiguration> {
     Api::all_with(client.clone(), &kind)
 }
 
-/// A webhook configuration by its kind and name.
 #[derive(Debug, Clone)]
 pub(crate) struct ConfigurationName {
     pub(crate) kind: Kind,
@@ -141,7 +137,7 @@ impl ConfigurationName {
         let bundle = STANDARD.encode(bundle);
         let webhook =
             |webhook: &Webhook| json!({"name": webhook.name, "clientConfig": {"caBundle": bundle}});
-        let webhooks: Vec<Value> = read.zonewises().map(webhook).collect();
+        let webhooks: Vec<Value> = read.own_webhooks().map(webhook).collect();
         let applied = json!({
             "apiVersion": "admissionregistration.k8s.io/v1",
             "kind": self.kind.as_str(),
@@ -159,7 +155,7 @@ impl ConfigurationName {
         Ok(())
     }
 
-    /// Whether the API server trusts a certificate chain, leaf first, by what this configuration was read as.
+    /// Whether the API server trusts a certificate chain, leaf first. `read` is the result of [`Self::get`].
     pub(crate) fn trust(
         &self,
         read: &Result<WebhookConfiguration, ApiError>,
@@ -201,8 +197,8 @@ impl WebhookConfiguration {
         self.metadata.name.as_deref().unwrap_or_default()
     }
 
-    /// The webhooks that call zonewise. Others in the same configuration have a CA of their own.
-    pub(crate) fn zonewises(&self) -> impl Iterator<Item = &Webhook> {
+    /// The webhooks that call zonewise. Other webhooks in the same configuration have their own CAs.
+    pub(crate) fn own_webhooks(&self) -> impl Iterator<Item = &Webhook> {
         self.webhooks
             .iter()
             .filter(|webhook| webhook.calls_zonewise())
@@ -217,19 +213,20 @@ impl WebhookConfiguration {
 
     /// Whether every webhook that calls zonewise has this CA bundle.
     pub(crate) fn has_bundle(&self, bundle: &[u8]) -> bool {
-        self.zonewises()
+        self.own_webhooks()
             .all(|webhook| webhook.ca_bundle() == bundle)
     }
 
     /// Whether every webhook that calls zonewise has this CA in its bundle.
     pub(crate) fn trusts_ca(&self, ca: &Certificate) -> bool {
-        self.zonewises().all(|webhook| webhook.cas().contains(ca))
+        self.own_webhooks()
+            .all(|webhook| webhook.cas().contains(ca))
     }
 
     /// The distinct CAs in the bundles of the webhooks that call zonewise.
     pub(crate) fn cas(&self) -> Vec<Certificate> {
         let mut cas = Vec::new();
-        for ca in self.zonewises().flat_map(Webhook::cas) {
+        for ca in self.own_webhooks().flat_map(Webhook::cas) {
             if !cas.contains(&ca) {
                 cas.push(ca);
             }
@@ -240,16 +237,19 @@ impl WebhookConfiguration {
     /// Whether any webhook relies on the CAs of the API server's host: it has a URL and no bundle. Services do not
     /// count, because no public CA signs a Service's name.
     pub(crate) fn uses_host_cas(&self) -> bool {
-        self.zonewises().any(|webhook| {
+        self.own_webhooks().any(|webhook| {
             webhook.ca_bundle().is_empty() && webhook.client_config.service.is_none()
         })
     }
 
     fn trusts(&self, chain: &[CertificateDer<'_>], now: OffsetDateTime) -> Trust {
-        if self.zonewises().next().is_none() {
+        if self.own_webhooks().next().is_none() {
             return Trust::Distrusted("it has no webhook that calls zonewise".to_owned());
         }
-        worst(self.zonewises().map(|webhook| webhook.trusts(chain, now)))
+        worst(
+            self.own_webhooks()
+                .map(|webhook| webhook.trusts(chain, now)),
+        )
     }
 }
 
@@ -272,7 +272,6 @@ impl Webhook {
         Some((host, url.port_u16().unwrap_or(DEFAULT_PORT)))
     }
 
-    /// The path of the requests.
     pub(crate) fn path(&self) -> Option<String> {
         let config = &self.client_config;
         if let Some(service) = &config.service {
@@ -302,10 +301,10 @@ impl Webhook {
         if self.ca_bundle().is_empty() {
             return Trust::Distrusted(format!("its webhook {name} has no CA bundle"));
         }
-        match trust::check_by(chain, &self.cas(), &server, now) {
+        match trust::verify_chain(chain, &self.cas(), &server, now) {
             Ok(()) => Trust::Trusted,
             Err(why) => Trust::Distrusted(format!(
-                "the CA bundle of its webhook {name} does not vouch for {server}: {why}"
+                "the CA bundle of its webhook {name} does not trust the certificate of {server}: {why}"
             )),
         }
     }
@@ -330,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn trust_goes_by_the_bundle_and_by_the_name_that_is_called() {
+    fn trust_depends_on_the_bundle_and_the_host_name() {
         let names = ["zonewise.zw.svc", "127.0.0.1", "::1"].map(str::to_owned);
         let made = certs::generate(&names, time::Duration::DAY).unwrap();
         let other = certs::generate(&names, time::Duration::DAY).unwrap();
@@ -372,7 +371,7 @@ mod tests {
         let webhook = |(name, client): (&str, Value)| json!({"name": name, "clientConfig": client});
         let all = [
             ("a.zonewise.dev", service("/elsewhere")),
-            ("renamed.by.somebody", service("/mutate")),
+            ("renamed.by.user", service("/mutate")),
             ("also.by.url", url("validate?timeout=1s")),
             ("x.y.z", service("/mutate-pods")),
             ("zonewise.dev.x.y", url("")),
@@ -382,20 +381,17 @@ mod tests {
             ),
         ];
         let read = read(json!({"metadata": {}, "webhooks": all.map(webhook)}));
-        let names: Vec<&str> = read.zonewises().map(|w| w.name.as_str()).collect();
-        assert_eq!(
-            names,
-            ["a.zonewise.dev", "renamed.by.somebody", "also.by.url"]
-        );
+        let names: Vec<&str> = read.own_webhooks().map(|w| w.name.as_str()).collect();
+        assert_eq!(names, ["a.zonewise.dev", "renamed.by.user", "also.by.url"]);
     }
 
     #[test]
-    fn without_a_bundle_the_hosts_cas_may_vouch_for_a_url_and_never_for_a_service() {
-        let goes = |bundle: &str, client: Value| configuration(bundle, &client).uses_host_cas();
+    fn host_cas_apply_only_to_a_url_without_a_bundle() {
+        let uses = |bundle: &str, client: Value| configuration(bundle, &client).uses_host_cas();
         let url = json!({"url": "https://zonewise.example.com/mutate"});
-        assert!(goes("", url.clone()));
-        assert!(!goes("some", url));
-        assert!(!goes(
+        assert!(uses("", url.clone()));
+        assert!(!uses("some", url));
+        assert!(!uses(
             "",
             json!({"service": {"name": "zonewise", "namespace": "zw"}})
         ));

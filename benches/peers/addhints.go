@@ -16,8 +16,8 @@ import (
 	"k8s.io/endpointslice/topologycache"
 )
 
-// slicesHold is how many endpoints the EndpointSlice controller puts in one slice unless it is told otherwise.
-const slicesHold = 100
+// defaultSliceSize is the default of the EndpointSlice controller's --max-endpoints-per-slice.
+const defaultSliceSize = 100
 
 var (
 	benchmarkSizes = []int{12, 100, 1000}
@@ -69,7 +69,7 @@ func benchmarkInput(endpoints int) (*topologycache.TopologyCache, *topologycache
 	cache := topologycache.NewTopologyCache()
 	cache.SetNodes(logr.Discard(), nodes)
 	info := &topologycache.SliceInfo{ServiceKey: namespace + "/" + serviceName, AddressType: discoveryv1.AddressTypeIPv4}
-	for chunk := range slices.Chunk(newEndpoints(endpoints, zones), slicesHold) {
+	for chunk := range slices.Chunk(newEndpoints(endpoints, zones), defaultSliceSize) {
 		slice := &discoveryv1.EndpointSlice{AddressType: info.AddressType, Endpoints: chunk}
 		info.ToUpdate = append(info.ToUpdate, slice)
 	}

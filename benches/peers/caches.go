@@ -22,7 +22,7 @@ import (
 func runCaches(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("caches", flag.ContinueOnError)
 	kubeconfig := flags.String("kubeconfig", "", "kubeconfig `file` of the cluster")
-	strip := flags.Bool("strip-managed-fields", false, "keep no metadata.managedFields, as controller-runtime offers")
+	strip := flags.Bool("strip-managed-fields", false, "drop metadata.managedFields from cached objects")
 	if err := parse(flags, args); err != nil {
 		return err
 	}

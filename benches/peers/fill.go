@@ -307,12 +307,12 @@ func (f *filler) filledEndpoints(service *corev1.Service, number int) []discover
 	// Use equally many nodes per zone, so that each zone gets three or four of a Service's ten Pods.
 	inUse := f.nodes - f.nodes%len(filledZones)
 	for i := range endpoints {
-		place := number*endpointsOfService + i
-		node := place % inUse
-		pod := replicaSet + "-" + suffix(fmt.Sprint("Pod ", place), 5)
+		index := number*endpointsOfService + i
+		node := index % inUse
+		pod := replicaSet + "-" + suffix(fmt.Sprint("Pod ", index), 5)
 		zone := filledZone(node)
 		endpoints[i] = discoveryv1.Endpoint{
-			Addresses:  []string{podAddress(node, 2+place/inUse%250)},
+			Addresses:  []string{podAddress(node, 2+index/inUse%250)},
 			Conditions: conditions(true),
 			TargetRef:  &corev1.ObjectReference{Kind: "Pod", Namespace: service.Namespace, Name: pod, UID: uid(pod)},
 			NodeName:   ptr.To(filledNodeName(node)),

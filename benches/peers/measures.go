@@ -113,18 +113,18 @@ func (s *state) changesSince(before *state) (changes, moves int) {
 	return changes, moves
 }
 
-type endpointSeen struct {
+type hintedEndpoint struct {
 	zone  string
 	hints []string
 }
 
 func (r *replay) observe() *state {
 	s := &state{hints: map[string][]string{}}
-	var endpoints []endpointSeen
+	var endpoints []hintedEndpoint
 	s.hinted = true
 	for _, slice := range r.slices {
 		for _, endpoint := range slice.Endpoints {
-			seen := endpointSeen{zone: *endpoint.Zone}
+			seen := hintedEndpoint{zone: *endpoint.Zone}
 			if endpoint.Hints != nil {
 				for _, zone := range endpoint.Hints.ForZones {
 					seen.hints = append(seen.hints, zone.Name)
@@ -136,7 +136,7 @@ func (r *replay) observe() *state {
 		}
 	}
 	s.hinted = s.hinted && len(endpoints) > 0
-	s.follow(r.milliCPUByZone(), endpoints)
+	s.route(r.milliCPUByZone(), endpoints)
 	return s
 }
 
@@ -151,9 +151,9 @@ func (r *replay) milliCPUByZone() map[string]int64 {
 	return zones
 }
 
-// follow sends each zone's traffic where kube-proxy there does: to the endpoints that are hinted for the zone, if every
-// endpoint has a hint and one names the zone; else to all.
-func (s *state) follow(zones map[string]int64, endpoints []endpointSeen) {
+// route distributes each zone's traffic as kube-proxy does. It follows hints if every endpoint has one and at least one
+// names the zone. Otherwise it uses all endpoints.
+func (s *state) route(zones map[string]int64, endpoints []hintedEndpoint) {
 	if len(zones) == 0 || len(endpoints) == 0 {
 		return
 	}
@@ -164,35 +164,35 @@ func (s *state) follow(zones map[string]int64, endpoints []endpointSeen) {
 	}
 	load := make([]float64, len(endpoints))
 	for zone, cpu := range zones {
-		named := named(endpoints, zone)
-		if s.hinted && int64(len(named)) < minimum(cpu, total, int64(len(endpoints))) {
+		targets := hintedFor(endpoints, zone)
+		if s.hinted && int64(len(targets)) < minimum(cpu, total, int64(len(endpoints))) {
 			s.violation = true
 		}
-		if !s.hinted || len(named) == 0 {
-			named = all(endpoints)
+		if !s.hinted || len(targets) == 0 {
+			targets = all(endpoints)
 		}
 		share := float64(cpu) / float64(total)
-		atHome := 0
-		for _, i := range named {
-			load[i] += share * float64(len(endpoints)) / float64(len(named))
-			atHome += count(endpoints[i].zone == zone)
+		local := 0
+		for _, i := range targets {
+			load[i] += share * float64(len(endpoints)) / float64(len(targets))
+			local += count(endpoints[i].zone == zone)
 		}
-		s.inZoneShare += share * float64(atHome) / float64(len(named))
+		s.inZoneShare += share * float64(local) / float64(len(targets))
 	}
 	s.worstOverload = slices.Max(load) - 1
 }
 
-func named(endpoints []endpointSeen, zone string) []int {
-	var named []int
+func hintedFor(endpoints []hintedEndpoint, zone string) []int {
+	var targets []int
 	for i, endpoint := range endpoints {
 		if slices.Contains(endpoint.hints, zone) {
-			named = append(named, i)
+			targets = append(targets, i)
 		}
 	}
-	return named
+	return targets
 }
 
-func all(endpoints []endpointSeen) []int {
+func all(endpoints []hintedEndpoint) []int {
 	all := make([]int, len(endpoints))
 	for i := range all {
 		all[i] = i

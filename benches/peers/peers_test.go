@@ -38,7 +38,7 @@ func TestEveryReadyEndpointGetsAHintInProportionToCPU(t *testing.T) {
 	}
 }
 
-func TestASliceOfNoServiceIsLeftAsItIs(t *testing.T) {
+func TestASliceWithoutAServiceIsUnchanged(t *testing.T) {
 	request := admission.Request{}
 	request.Object.Raw = []byte(`{"apiVersion":"discovery.k8s.io/v1","kind":"EndpointSlice","endpoints":[],"ports":[]}`)
 	response := clusterHinter(t).Handle(context.Background(), request)
@@ -127,8 +127,8 @@ func TestNodesAreReadFromDocumentsListsAndJSON(t *testing.T) {
 	}
 }
 
-// What the benchmark relies on: an operation after the first does what the first did.
-func TestAddHintsGivesTheSameAgainFromItsOwnResult(t *testing.T) {
+// The benchmark assumes that every iteration does the same work.
+func TestAddHintsIsIdempotent(t *testing.T) {
 	for _, size := range benchmarkSizes {
 		cache, info := benchmarkInput(size)
 		cache.AddHints(logr.Discard(), info)

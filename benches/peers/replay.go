@@ -35,8 +35,8 @@ import (
 // traceVersion is the supported version of the trace format (docs/simulate.md).
 const traceVersion = 1
 
-// longestLine is the longest line of a trace, in bytes, that is read.
-const longestLine = 64 << 20
+// maxLineBytes limits a line of a trace.
+const maxLineBytes = 64 << 20
 
 type (
 	traceNode struct {
@@ -83,24 +83,24 @@ type (
 
 func runReplay(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("replay", flag.ContinueOnError)
-	files := flags.String("trace", "", "files with traces, as zonewise simulate --write-trace writes them, parted by commas")
-	sliceSize := flags.Int("slice-size", slicesHold, "how many endpoints a slice holds at most")
+	files := flags.String("trace", "", "files with traces, as zonewise simulate --write-trace writes them, separated by commas")
+	sliceSize := flags.Int("slice-size", defaultSliceSize, "how many endpoints a slice holds at most")
 	if err := parse(flags, args); err != nil {
 		return err
 	}
 	// The reconciler would log every event.
 	klog.SetLogger(logr.Discard())
-	played := outcome{Heuristics: []heuristicOutcome{{Heuristic: "Kubernetes", measures: newMeasures()}}}
+	result := outcome{Heuristics: []heuristicOutcome{{Heuristic: "Kubernetes", measures: newMeasures()}}}
 	for _, file := range strings.Split(*files, ",") {
-		traces, err := replayFile(ctx, file, *sliceSize, &played.Heuristics[0].measures)
+		traces, err := replayFile(ctx, file, *sliceSize, &result.Heuristics[0].measures)
 		if err != nil {
 			return err
 		}
-		played.Traces += traces
+		result.Traces += traces
 	}
 	encoder := json.NewEncoder(out)
 	encoder.SetIndent("", "  ")
-	return encoder.Encode(played)
+	return encoder.Encode(result)
 }
 
 // replayFile plays every trace of a file and returns how many there are.
@@ -111,7 +111,7 @@ func replayFile(ctx context.Context, path string, sliceSize int, measures *measu
 	}
 	defer file.Close()
 	lines := bufio.NewScanner(file)
-	lines.Buffer(nil, longestLine)
+	lines.Buffer(nil, maxLineBytes)
 	traces := 0
 	var replay *replay
 	for number := 1; lines.Scan(); number++ {
@@ -126,7 +126,7 @@ func replayFile(ctx context.Context, path string, sliceSize int, measures *measu
 		switch {
 		case err != nil:
 		case line.Header != nil && line.Header.Version != traceVersion:
-			err = fmt.Errorf("header.version: %d is not known here; this reads version %d", line.Header.Version, traceVersion)
+			err = fmt.Errorf("header.version: %d is not supported; this reads version %d", line.Header.Version, traceVersion)
 		case line.Header != nil:
 			replay = newReplay(sliceSize)
 			traces++
@@ -313,26 +313,26 @@ func (r *replay) apply(line *traceLine) (kind string, distribution bool, err err
 		r.setReady(line.ZoneBack.Zone, true)
 		return "zoneBack", true, nil
 	}
-	return "", false, errors.New("no event of a kind that is known here")
+	return "", false, errors.New("unknown kind of event")
 }
 
-func (r *replay) setNode(described *traceNode, ready bool) {
+func (r *replay) setNode(spec *traceNode, ready bool) {
 	status := corev1.ConditionTrue
 	if !ready {
 		status = corev1.ConditionUnknown
 	}
 	node := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{
-			Name:   described.Node,
-			Labels: map[string]string{corev1.LabelTopologyZone: described.Zone},
+			Name:   spec.Node,
+			Labels: map[string]string{corev1.LabelTopologyZone: spec.Zone},
 		},
 		Status: corev1.NodeStatus{
-			Allocatable: corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(described.MilliCPU, resource.DecimalSI)},
+			Allocatable: corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(spec.MilliCPU, resource.DecimalSI)},
 			Conditions:  []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status}},
 		},
 	}
-	r.nodes[described.Node] = node
-	// An indexer in memory refuses only what has no name.
+	r.nodes[spec.Node] = node
+	// Add fails only for an object without a name.
 	_ = r.nodeIndex.Add(node)
 }
 
@@ -366,14 +366,14 @@ func (r *replay) removePodsOn(node string) {
 	}
 }
 
-func (r *replay) newPod(described *tracePod) *corev1.Pod {
+func (r *replay) newPod(spec *tracePod) *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: described.Pod, UID: types.UID(described.Pod)},
-		Spec:       corev1.PodSpec{NodeName: described.Node},
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: spec.Pod, UID: types.UID(spec.Pod)},
+		Spec:       corev1.PodSpec{NodeName: spec.Node},
 		Status: corev1.PodStatus{
 			Phase:      corev1.PodRunning,
-			PodIP:      described.IP,
-			PodIPs:     []corev1.PodIP{{IP: described.IP}},
+			PodIP:      spec.IP,
+			PodIPs:     []corev1.PodIP{{IP: spec.IP}},
 			Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
 		},
 	}

@@ -17,19 +17,19 @@ func replayed(t *testing.T, args ...string) heuristicOutcome {
 	if err := runReplay(context.Background(), args, &out); err != nil {
 		t.Fatal(err)
 	}
-	var played outcome
-	if err := json.Unmarshal(out.Bytes(), &played); err != nil {
+	var result outcome
+	if err := json.Unmarshal(out.Bytes(), &result); err != nil {
 		t.Fatal(err)
 	}
-	if played.Traces != 1 || len(played.Heuristics) != 1 {
-		t.Fatalf("%d traces, %d heuristics", played.Traces, len(played.Heuristics))
+	if result.Traces != 1 || len(result.Heuristics) != 1 {
+		t.Fatalf("%d traces, %d heuristics", result.Traces, len(result.Heuristics))
 	}
-	return played.Heuristics[0]
+	return result.Heuristics[0]
 }
 
-// The controller does not look at a node whose CPU changes: four endpoints stay hinted two by two where 2:1 is the CPU.
-// For five it still reckons with equal zones, which can't share them.
-func TestTheExampleHasTheMeasuresThatCanBeWorkedOutByHand(t *testing.T) {
+// The controller ignores a change of node CPU, so four endpoints stay hinted 2:2 although the CPU is 2:1. With five
+// endpoints it still assumes equal zones, and removes the hints.
+func TestTheExampleMatchesAManualCalculation(t *testing.T) {
 	got := replayed(t, "--trace", "../../examples/trace.jsonl")
 	if got.Events != 5 || got.Flips != 1 || got.HintedStates != 2 || got.Violations != 1 {
 		t.Errorf("%+v", got)
@@ -47,7 +47,7 @@ func TestTheExampleHasTheMeasuresThatCanBeWorkedOutByHand(t *testing.T) {
 	}
 }
 
-func TestSlicesHoldNoMoreThanTheyMay(t *testing.T) {
+func TestSlicesRespectTheSizeLimit(t *testing.T) {
 	r := newReplay(3)
 	line := traceLine{}
 	start := `{"start":{"nodes":[{"node":"n1","zone":"zone-a","milliCpu":1000}],"pods":[` +
@@ -65,9 +65,9 @@ func TestSlicesHoldNoMoreThanTheyMay(t *testing.T) {
 	}
 }
 
-func TestATraceThatCanNotBeIsToldByFileAndLine(t *testing.T) {
+func TestAnInvalidTraceIsReportedWithFileAndLine(t *testing.T) {
 	for text, want := range map[string]string{
-		"{\"header\":{\"version\":2}}": "bad.jsonl:1: header.version: 2 is not known here",
+		"{\"header\":{\"version\":2}}": "bad.jsonl:1: header.version: 2 is not supported",
 		"{\"start\":{}}":               "bad.jsonl:1: a trace begins with a header",
 		"{\"header\":{\"version\":1}}\n{\"nodeRemoved\":{\"node\":\"n\"}}": "bad.jsonl:2: nodeRemoved.node: there is no node n now",
 	} {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	fewestPods, mostPods   = 2, 15
-	fewestZones, mostZones = 2, 4
+	minPods, maxPods   = 2, 15
+	minZones, maxZones = 2, 4
 )
 
 // replicas is one line of output: the hinted zone of each endpoint, or null without hints.
@@ -36,8 +36,8 @@ func runReplicas(_ context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	lines := json.NewEncoder(out)
-	for zones := fewestZones; zones <= mostZones; zones++ {
-		for pods := fewestPods; pods <= mostPods; pods++ {
+	for zones := minZones; zones <= maxZones; zones++ {
+		for pods := minPods; pods <= maxPods; pods++ {
 			if err := lines.Encode(hintReplicas(zones, pods)); err != nil {
 				return err
 			}

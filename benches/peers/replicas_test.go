@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The replica table of docs/heuristics.md is made from the file.
-func TestTheVectorsOfReplicasAreWhatKubernetesGives(t *testing.T) {
+// replicas.jsonl is the source of the replica table in docs/heuristics.md.
+func TestReplicaVectorsMatchKubernetes(t *testing.T) {
 	vectors, err := os.ReadFile("../../crates/core/tests/vectors/replicas.jsonl")
 	if err != nil {
 		t.Fatal(err)

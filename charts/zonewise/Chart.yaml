@@ -1,6 +1,6 @@
 apiVersion: v2
 name: zonewise
-description: Admission webhook that keeps Kubernetes traffic in its zone without drowning any zone
+description: Admission webhook that keeps Kubernetes traffic in its zone without overloading any zone
 type: application
 version: 0.1.0
 appVersion: 0.1.0
@@ -23,7 +23,7 @@ annotations:
   artifacthub.io/category: networking
   artifacthub.io/license: Apache-2.0
   artifacthub.io/prerelease: "true"
-  # Where releases are to go: no image is published there yet.
+  # The planned location of releases: no image is published yet.
   artifacthub.io/images: |
     - name: zonewise
       image: ghcr.io/zonewise/zonewise:0.1.0

@@ -1,112 +1,111 @@
-# Values of the chart zonewise. README.md is made from this file (`make chart-readme`); values.schema.json checks them.
-# `helm show values` prints this.
+# `make chart-readme` generates README.md from this file. values.schema.json validates the values.
 
-# -- Values that an umbrella chart gives to all its charts. Of them `imageRegistry` takes the place of `image.registry`, and
-# `imagePullSecrets` are added to those below.
+# -- Global values of an umbrella chart. `imageRegistry` overrides `image.registry`; `imagePullSecrets` are added to the
+# chart's own.
 # @section -- Names and labels
 global: {}
 
-# -- Takes the place of the chart's name in names and labels.
+# -- Overrides the chart's name in names and labels.
 # @section -- Names and labels
 nameOverride: ""
 
-# -- Name of the Deployment, the Service and all else, in place of one made of release and chart. It is part of the name in the
-# certificate.
+# -- Overrides the name of the Deployment, the Service and all other objects. The certificate's DNS name contains it.
 # @section -- Names and labels
 fullnameOverride: ""
 
-# -- Namespace of everything, in place of the release's. It must exist.
+# -- Overrides the release's namespace. The namespace must exist.
 # @section -- Names and labels
 namespaceOverride: ""
 
-# -- Labels on every object, pods among them.
+# -- Labels on every object, including pods.
 # @section -- Names and labels
 commonLabels: {}
 
-# -- Annotations on every object, pods among them.
+# -- Annotations on every object, including pods.
 # @section -- Names and labels
 commonAnnotations: {}
 
-# -- `Active` patches slices; `Observe` decides, counts and tells, and patches nothing but in Namespaces whose `zonewise.dev/mode` is `Active`; with `Off` there is no webhook configuration,
-# so that the API server asks nobody, no pod and no permission. Certificates are kept.
-# @section -- What it does
+# -- `Active` patches slices. `Observe` only reports its decisions, except in Namespaces whose `zonewise.dev/mode` is
+# `Active`. `Off` removes the webhook configurations, the pods and the permissions, and keeps the certificates.
+# @section -- Behavior
 mode: Active
 
 validation:
   # -- How invalid annotations on Services and Namespaces, and invalid hints, are handled when a person writes them (docs/validation.md): `off`,
   # `warn` (kubectl shows a warning) or `enforce` (the write is refused). Match conditions send only Services and Namespaces that have a topology
-  # or `zonewise.dev/` annotation, and slices with hints. Writes of programs are never checked.
-  # @section -- What it does
+  # or `zonewise.dev/` annotation, and slices with hints. Writes by programs are never checked.
+  # @section -- Behavior
   mode: warn
 
 # -- How hints are planned for Services that only have `trafficDistribution: PreferSameZone` (or `PreferClose`): `Auto`, `Overlap` or
 # `PreferZone`. With `None` Kubernetes hints them, unless an annotation on the Service or its Namespace opts them in.
-# @section -- What it does
+# @section -- Behavior
 trafficDistribution: None
 
-# -- How hints are planned for Services without an opt-in, their own or their Namespace's, and without a `trafficDistribution`: `None`,
-# `Auto`, `Overlap` or `PreferZone`.
-# @section -- What it does
+# -- How hints are planned if neither a Service nor its Namespace opts in and the Service has no `trafficDistribution`:
+# `None`, `Auto`, `Overlap` or `PreferZone`.
+# @section -- Behavior
 defaultMode: None
 
-# -- How far above the average an endpoint may be loaded: 0.2 is 20 %. More makes hints possible with fewer endpoints.
-# @section -- What it does
+# -- How far an endpoint's load may exceed the average: 0.2 is 20%. A higher threshold allows hints with fewer
+# endpoints.
+# @section -- Behavior
 overloadThreshold: 0.2
 
-# -- How long a new node may lack its zone or its CPU before that counts: `90s`, `1m30s`, hours first.
-# @section -- What it does
+# -- How long a new node without a zone or CPU is ignored, such as `90s` or `1m30s` (largest unit first).
+# @section -- Behavior
 nodeGrace: 60s
 
-# -- Capacity is held as it was while more than this part of the nodes is NotReady.
-# @section -- What it does
+# -- Capacity is frozen while more than this fraction of the nodes is NotReady.
+# @section -- Behavior
 freezeNotReady: 0.55
 
-# -- Labels that leave a node out of capacity, whatever their value; `[]` leaves none out.
-# @section -- What it does
+# -- A node with one of these label keys adds no capacity. `[]` excludes no node.
+# @section -- Behavior
 excludedNodeLabels:
   - node-role.kubernetes.io/control-plane
   - node-role.kubernetes.io/master
 
-# -- Values of the label `endpointslice.kubernetes.io/managed-by` whose EndpointSlices zonewise neither hints nor counts, for a data plane that
-# does not read these slices. kube-proxy reads all slices.
-# @section -- What it does
+# -- zonewise neither hints nor counts EndpointSlices whose label `endpointslice.kubernetes.io/managed-by` has one of
+# these values. Set this only if your data plane ignores these slices: kube-proxy reads all slices.
+# @section -- Behavior
 ignoredSliceManagers: []
 
-# -- What a zone's share is measured by: `cpu` (the allocatable CPU of its nodes) or `nodes` (their number).
-# @section -- What it does
+# -- How to measure a zone's capacity: `cpu` (the allocatable CPU of its nodes) or `nodes` (their number).
+# @section -- Behavior
 capacity: cpu
 
-# -- Only nodes with these labels count, as in `pool=web,!spot`; with none all do.
-# @section -- What it does
+# -- Label selector for the nodes that add capacity, such as `pool=web,!spot`. Empty selects all nodes.
+# @section -- Behavior
 capacityNodeSelector: ""
 
-# -- The part of the counted nodes that may lack zone or CPU: hints go on without them. At 0 one such node stops all hints, as in
-# Kubernetes.
-# @section -- What it does
+# -- Fraction of the counted nodes that may lack a zone or CPU; zonewise ignores these nodes. At 0, one such node stops
+# all hints, as in Kubernetes.
+# @section -- Behavior
 nodeInfoTolerance: 0
 
 controller:
   # -- Run the controller: one replica leads, resubmits drifted slices and posts events on Services and nodes. Without it, hints follow
   # nodes only when slices are written, and the chart grants none of its permissions. Self-managed certificates need it.
-  # @section -- What it does
+  # @section -- Behavior
   enabled: true
 
 log:
   # -- `error`, `warn`, `info`, `debug`, `trace`, `off`, or a filter such as `zonewise=debug,kube=warn`.
-  # @section -- What it does
+  # @section -- Behavior
   level: info
   # -- `json` or `text`.
-  # @section -- What it does
+  # @section -- Behavior
   format: json
 
-# -- More flags of `zonewise serve`, each as `--flag=value`: `--drift-pace=5`. Flags that other values set are refused. The helm test
-# gets those that decisions follow, `--keep-overload` and `--keep-in-zone`.
-# @section -- What it does
+# -- More flags for `zonewise serve`, each as `--flag=value`, such as `--drift-qps=5`. The chart refuses flags that it
+# sets from other values. `--keep-overload` and `--keep-in-zone` affect decisions, so the helm test gets them too.
+# @section -- Behavior
 extraArgs: []
 
 image:
-  # -- Registry of the image: its host alone, or empty for an image that nodes have already. No image of this version is published
-  # under the default: build yours and set registry and repository (docs/installation.md).
+  # -- Host of the image's registry, or empty for an image that is preloaded on the nodes. No image of this version is
+  # published yet: build your own, and set registry and repository (docs/installation.md).
   # @section -- Image
   registry: ghcr.io
   # -- Repository of the image in the registry.
@@ -116,7 +115,7 @@ image:
   # @default -- the chart's appVersion
   # @section -- Image
   tag: ""
-  # -- Digest of the image, `sha256:…`; it decides whatever the tag says.
+  # -- Digest of the image, `sha256:…`. It takes precedence over the tag.
   # @section -- Image
   digest: ""
   # -- `Always`, `IfNotPresent` or `Never`.
@@ -128,73 +127,72 @@ image:
 imagePullSecrets: []
 
 certificates:
-  # -- Who makes the webhook's certificate: `self-managed` (zonewise itself; needs nothing), `cert-manager`, or `provided` (a Secret of
-  # yours). The CA bundle of the webhook configuration is kept by zonewise, by cert-manager's injector, or is
-  # `certificates.provided.caBundle`, in this order.
+  # -- Source of the webhook's certificate. `self-managed`: zonewise issues it and sets the CA bundle. `cert-manager`:
+  # cert-manager issues it and injects the CA bundle. `provided`: you supply both in `certificates.provided`.
   # @section -- Certificates
   mode: self-managed
   selfManaged:
-    # -- How long a server certificate is valid, in whole hours; renewed after two thirds of it.
+    # -- Lifetime of a server certificate, in whole hours. zonewise renews it after two thirds of this time.
     # @section -- Certificates
     certificateLifetime: 2160h
-    # -- How long a CA is valid, in whole hours, at least twice the server certificate's and at most 876000 (a hundred years); renewed
-    # after two thirds of it, with an overlap.
+    # -- Lifetime of a CA, in whole hours: at least twice `certificateLifetime`, at most 876000h (100 years). zonewise
+    # renews the CA after two thirds of this time; the old and the new CA overlap.
     # @section -- Certificates
     caLifetime: 8760h
   certManager:
-    # -- Issuer to use: `{name: corporate-ca, kind: ClusterIssuer}`; without `kind` an Issuer of zonewise's namespace. It must fill
-    # `ca.crt` of the Secret. If empty the chart brings an Issuer with a CA of its own.
+    # -- Issuer to use, such as `{name: corporate-ca, kind: ClusterIssuer}`. `kind` defaults to an Issuer in zonewise's
+    # namespace. The issuer must set `ca.crt` in the Secret. If empty, the chart creates an Issuer with its own CA.
     # @section -- Certificates
     issuerRef: {}
-    # -- How long a server certificate is valid, in whole hours.
+    # -- Lifetime of a server certificate, in whole hours.
     # @section -- Certificates
     duration: 2160h
-    # -- How long before its end it is renewed, in whole hours.
+    # -- How long before expiry cert-manager renews the certificate, in whole hours.
     # @section -- Certificates
     renewBefore: 720h
-    # -- How long the chart's own CA is valid, in whole hours. It is renewed with the key that it has.
+    # -- Lifetime of the chart's own CA, in whole hours. A renewal keeps the private key.
     # @section -- Certificates
     caDuration: 87600h
   provided:
-    # -- Secret of type `kubernetes.io/tls` in zonewise's namespace, with `tls.crt` and `tls.key` for the name `SERVICE.NAMESPACE.svc`. It is
-    # read again when it changes.
+    # -- Secret of type `kubernetes.io/tls` in zonewise's namespace, with a certificate for `SERVICE.NAMESPACE.svc`.
+    # zonewise reloads `tls.crt` and `tls.key` when they change.
     # @section -- Certificates
     secretName: ""
-    # -- The CA certificates that its chain leads to, PEM: `--set-file certificates.provided.caBundle=ca.crt`. It may be empty where
-    # `webhook.annotations` has them injected, by `cert-manager.io/inject-ca-from-secret` or another key with `inject-…ca`.
+    # -- CA bundle that verifies the certificate, as PEM: `--set-file certificates.provided.caBundle=ca.crt`. Leave it
+    # empty if `webhook.annotations` requests injection, with `cert-manager.io/inject-ca-from-secret` or another key
+    # that matches `inject-…ca`.
     # @section -- Certificates
     caBundle: ""
 
 clientAuthentication:
-  # -- ConfigMap with the CA of the API server's client certificate. If given, only who shows a certificate of it is answered; the API
-  # server must be told to show one (docs/security.md).
+  # -- ConfigMap with the CA of the API server's client certificate. If set, clients need a certificate from this CA,
+  # and you must configure the API server to present one (docs/security.md).
   # @section -- Certificates
   caConfigMap: ""
-  # -- Key in that ConfigMap.
+  # -- Key of the CA certificate in that ConfigMap.
   # @section -- Certificates
   caKey: ca.crt
-  # -- Names, one of which the certificate must have as common name or SAN; if empty, any name will do.
+  # -- Allowed common names or SANs of a client certificate. Empty allows any name.
   # @section -- Certificates
   subjectNames: []
 
 webhook:
-  # -- Seconds that a write waits for each of zonewise's webhooks at most. With `validation.mode` `warn` or `enforce` a person's write of
-  # hints may wait for two, one after the other. `failurePolicy: Ignore` covers failures, but not this time.
+  # -- Timeout of each webhook call, in seconds. A write can wait this long despite `failurePolicy: Ignore`. With
+  # validation on, a person who writes hints can wait for two calls in sequence.
   # @section -- Webhook configuration
   timeoutSeconds: 1
-  # -- `Ignore`, and no other: with `Fail` a dead webhook would keep every slice from being written, zonewise's own and the API server's
-  # among them.
+  # -- Must be `Ignore`. With `Fail`, an unavailable webhook would block all writes of EndpointSlices.
   # @section -- Webhook configuration
   failurePolicy: Ignore
-  # -- `Never` or `IfNeeded`: whether zonewise is asked once more when a webhook after it changed the slice; the write may then wait once
-  # more.
+  # -- `Never` or `IfNeeded`: whether the API server calls zonewise again after another webhook changes the slice. The
+  # second call has its own timeout.
   # @section -- Webhook configuration
   reinvocationPolicy: Never
-  # -- Namespaces whose slices zonewise is asked about; empty for all.
+  # -- The API server calls zonewise only for matching namespaces. Empty selects all.
   # @section -- Webhook configuration
   namespaceSelector: {}
-  # -- Slices that zonewise is asked about, by their labels, which they have from their Service; empty for all.
-  # `{matchLabels: {zonewise.dev/hints: enabled}}` bounds what a webhook that hangs can cost (docs/installation.md).
+  # -- The API server calls zonewise only for matching slices, which inherit the labels of their Service. Empty selects
+  # all. `{matchLabels: {zonewise.dev/hints: enabled}}` limits the impact of a hanging webhook (docs/installation.md).
   # @section -- Webhook configuration
   objectSelector: {}
   # -- Annotations of the webhook configuration, such as `admissions.enforcer/disabled: "true"` on AKS.
@@ -204,34 +202,33 @@ webhook:
   # @section -- Webhook configuration
   labels: {}
 
-# -- Number of replicas. One of them leads, all answer.
+# -- Number of replicas. All serve the webhook, and one is the leader.
 # @section -- Pods
 replicaCount: 2
 
-# -- How pods are replaced. What `rollingUpdate` leaves out is `maxUnavailable: 0` and `maxSurge: 1`, the new pod first; with
-# `hostNetwork` it is `maxUnavailable: 1` and `maxSurge: 0`, the old pod first, since its node has no ports for two.
+# -- Update strategy of the Deployment. `rollingUpdate` defaults to `maxUnavailable: 0` and `maxSurge: 1`. With
+# `hostNetwork` it defaults to `maxUnavailable: 1` and `maxSurge: 0`, because the old pod must release its ports first.
 # @section -- Pods
 strategy:
   type: RollingUpdate
   rollingUpdate: {}
 
-# -- Old ReplicaSets that are kept for `kubectl rollout undo`.
+# -- Number of old ReplicaSets to keep for `kubectl rollout undo`.
 # @section -- Pods
 revisionHistoryLimit: 3
 
 podDisruptionBudget:
-  # -- Whether there is a PodDisruptionBudget. Pods that are not ready never block a drain.
+  # -- Create a PodDisruptionBudget. Pods that are not ready never block a drain.
   # @section -- Pods
   enabled: true
-  # -- Pods that may be away at once, a number or a percentage; at least 1, so that one replica never blocks a drain.
+  # -- Number or percentage of pods that may be unavailable. At least 1, so that a single replica never blocks a drain.
   # @section -- Pods
   maxUnavailable: 1
 
-# -- CPU and memory. A replica was measured to take 62 MiB with 10,000 Services of 10 endpoints each and 5,000 nodes: 14 MiB for the
-# program, and about 500 bytes for each endpoint together with its share of Services and nodes. That is the request. Requests in
-# flight may take 64 MiB more (`--max-in-flight-bytes`), and a large one some 10 MiB to be read. So the limit is to be at least
-# 90 MiB + 1,000 bytes × endpoints, which counts endpoints twice: 256Mi will do for 170,000. There is no CPU limit, since a throttled answer
-# comes too late.
+# -- CPU and memory. The memory request follows a measurement: 62 MiB with 5,000 nodes and 10,000 Services of 10
+# endpoints each. That is 14 MiB plus about 500 bytes per endpoint. Webhook calls in flight can add 64 MiB
+# (`--max-in-flight-bytes`), and parsing a large one about 10 MiB. Set the limit to at least 90 MiB + 1,000 bytes per
+# endpoint: 256Mi covers 170,000 endpoints. There is no CPU limit, because throttling delays responses.
 # @section -- Pods
 resources:
   requests:
@@ -240,29 +237,30 @@ resources:
   limits:
     memory: 256Mi
 
-# -- Seconds to go on serving after SIGTERM, so that API servers hear of the end first; at most a day.
+# -- Seconds to keep serving after SIGTERM, so that API servers stop calling the pod first. At most a day.
 # @section -- Pods
 shutdownDelaySeconds: 15
 
-# -- Seconds until a pod that ends is killed; more than `shutdownDelaySeconds` and the 10 seconds that a request may take.
+# -- Seconds until a terminating pod is killed. Must exceed `shutdownDelaySeconds` plus the request timeout of 10
+# seconds.
 # @section -- Pods
 terminationGracePeriodSeconds: 30
 
-# -- Times of the startup probe (`/healthz`).
+# -- Timing of the startup probe (`/healthz`).
 # @section -- Pods
 startupProbe:
   periodSeconds: 2
   timeoutSeconds: 3
   failureThreshold: 30
 
-# -- Times of the liveness probe (`/healthz`).
+# -- Timing of the liveness probe (`/healthz`).
 # @section -- Pods
 livenessProbe:
   periodSeconds: 10
   timeoutSeconds: 5
   failureThreshold: 3
 
-# -- Times of the readiness probe (`/readyz`).
+# -- Timing of the readiness probe (`/readyz`).
 # @section -- Pods
 readinessProbe:
   periodSeconds: 5
@@ -281,8 +279,8 @@ podAnnotations: {}
 # @section -- Pods
 podLabels: {}
 
-# -- Security context of pods; fit for the Pod Security Standard `restricted`. On OpenShift set `runAsUser`, `runAsGroup` and `fsGroup` to
-# `null`.
+# -- Security context of pods. It meets the Pod Security Standard `restricted`. On OpenShift, set `runAsUser`,
+# `runAsGroup` and `fsGroup` to `null`.
 # @section -- Pods
 podSecurityContext:
   runAsNonRoot: true
@@ -308,20 +306,20 @@ priorityClassName: ""
 # @section -- Pods
 runtimeClassName: ""
 
-# -- Labels of nodes that may run a replica, or the helm test. The image is for Linux.
+# -- Node selector of the replicas and the helm test. The image needs Linux.
 # @section -- Pods
 nodeSelector:
   kubernetes.io/os: linux
 
-# -- Taints that pods tolerate, that of the helm test too.
+# -- Tolerations of the replicas and the helm test.
 # @section -- Pods
 tolerations: []
 
-# -- Affinity of pods. If empty, with `hostNetwork` no two replicas share a node.
+# -- Affinity of pods. With `hostNetwork`, the default keeps replicas on separate nodes.
 # @section -- Pods
 affinity: {}
 
-# -- How replicas spread. A constraint without `labelSelector` gets that of the replicas.
+# -- Topology spread constraints of pods. A missing `labelSelector` selects the replicas.
 # @section -- Pods
 topologySpreadConstraints:
   - topologyKey: topology.kubernetes.io/zone
@@ -333,7 +331,7 @@ topologySpreadConstraints:
     whenUnsatisfiable: ScheduleAnyway
     matchLabelKeys: [pod-template-hash]
 
-# -- More environment variables. Those of flags that other values set, and of flags that decisions follow, are refused.
+# -- More environment variables. The chart refuses a variable if its flag comes from another value or affects decisions.
 # @section -- Pods
 extraEnv: []
 
@@ -345,12 +343,12 @@ extraEnvFrom: []
 # @section -- Pods
 extraVolumes: []
 
-# -- Where they are mounted.
+# -- More volume mounts.
 # @section -- Pods
 extraVolumeMounts: []
 
-# -- Whether pods use the network of their node: for clusters whose API server can't reach pods. Needs as many nodes as there are
-# replicas, and changes what `strategy` leaves out. Not allowed by the Pod Security Standards `baseline` and `restricted`.
+# -- Use the node's network, for clusters whose API server can't reach pods. This needs one node per replica and changes
+# the defaults of `strategy`. The Pod Security Standards `baseline` and `restricted` forbid it.
 # @section -- Network
 hostNetwork: false
 
@@ -363,30 +361,31 @@ dnsPolicy: ""
 # @section -- Network
 dnsConfig: {}
 
-# -- Address that a replica listens on. `[::]` takes IPv4 too, and is `0.0.0.0` where the node has no IPv6; `0.0.0.0` takes IPv4 alone.
+# -- Address to listen on. `[::]` accepts IPv6 and IPv4, and falls back to `0.0.0.0` on a node without IPv6. `0.0.0.0`
+# accepts only IPv4.
 # @section -- Network
 listenAddress: "[::]"
 
 ports:
-  # -- Port of pods that the API server reaches (HTTPS). 443 and 10250 are what some private control planes may reach; below 1024
-  # the chart asks for the pod's own `net.ipv4.ip_unprivileged_port_start`.
+  # -- Container port of the webhook (HTTPS). Some private control planes can only reach 443 and 10250. For a port below
+  # 1024, the chart sets the pod's sysctl `net.ipv4.ip_unprivileged_port_start`.
   # @section -- Network
   webhook: 8443
-  # -- Port of pods for metrics and probes (HTTP).
+  # -- Container port for metrics and probes (HTTP).
   # @section -- Network
   metrics: 8080
 
 service:
-  # -- Port of the Service that the webhook configuration names.
+  # -- Port of the Service for the webhook.
   # @section -- Network
   port: 443
   # -- Port of the Service for metrics.
   # @section -- Network
   metricsPort: 8080
-  # -- `SingleStack`, `PreferDualStack` or `RequireDualStack`; empty for the cluster's way.
+  # -- `SingleStack`, `PreferDualStack` or `RequireDualStack`. Empty uses the cluster's default.
   # @section -- Network
   ipFamilyPolicy: ""
-  # -- IP families, `IPv4` and `IPv6`, in order; empty for the cluster's.
+  # -- IP families in order: `IPv4`, `IPv6`. Empty uses the cluster's default.
   # @section -- Network
   ipFamilies: []
   # -- Annotations of the Service.
@@ -397,15 +396,16 @@ service:
   labels: {}
 
 serviceMesh:
-  # -- Whether Linkerd, Istio and Kuma are told to leave the webhook port alone: the API server is in no mesh.
+  # -- Exclude the webhook port from Linkerd, Istio and Kuma, because the API server is outside the mesh.
   # @section -- Network
   skipWebhookPort: true
 
 networkPolicy:
-  # -- Whether there is a NetworkPolicy: anybody may come, to the two ports alone. API servers come from addresses that no policy can name.
+  # -- Create a NetworkPolicy that allows ingress only to the webhook and metrics ports. It allows any source, because a
+  # policy can't select API servers.
   # @section -- Network
   enabled: false
-  # -- Rules for what pods may reach; empty for no limit. The API server must be among it.
+  # -- Egress rules, which must allow the API server. Empty allows all egress.
   # @section -- Network
   egress: []
   # -- Annotations of the NetworkPolicy.
@@ -413,43 +413,43 @@ networkPolicy:
   annotations: {}
 
 serviceAccount:
-  # -- Whether the chart brings a ServiceAccount.
+  # -- Create a ServiceAccount.
   # @section -- Permissions
   create: true
-  # -- Its name.
+  # -- Name of the ServiceAccount.
   # @default -- the fullname
   # @section -- Permissions
   name: ""
-  # -- Its annotations.
+  # -- Annotations of the ServiceAccount.
   # @section -- Permissions
   annotations: {}
-  # -- Its labels.
+  # -- Labels of the ServiceAccount.
   # @section -- Permissions
   labels: {}
 
 rbac:
-  # -- Whether the chart brings roles and bindings, those of the helm test too. docs/security.md says what each permission is for.
+  # -- Create roles and bindings, also for the helm test. docs/security.md explains each permission.
   # @section -- Permissions
   create: true
 
 serviceMonitor:
-  # -- Whether there is a ServiceMonitor, which needs the Prometheus operator.
+  # -- Create a ServiceMonitor. Needs the Prometheus operator.
   # @section -- Monitoring
   enabled: false
-  # -- Its namespace.
-  # @default -- zonewise's
+  # -- Namespace of the ServiceMonitor.
+  # @default -- zonewise's namespace
   # @section -- Monitoring
   namespace: ""
-  # -- Its labels, such as those that your Prometheus selects by.
+  # -- Labels of the ServiceMonitor, for example to match your Prometheus's selector.
   # @section -- Monitoring
   labels: {}
-  # -- Its annotations.
+  # -- Annotations of the ServiceMonitor.
   # @section -- Monitoring
   annotations: {}
-  # -- How often metrics are read.
+  # -- Scrape interval.
   # @section -- Monitoring
   interval: 30s
-  # -- How long that may take, no more than `interval`.
+  # -- Scrape timeout, at most `interval`.
   # @section -- Monitoring
   scrapeTimeout: 10s
   # -- Relabelings of targets.
@@ -460,58 +460,59 @@ serviceMonitor:
   metricRelabelings: []
 
 prometheusRule:
-  # -- Whether there is a PrometheusRule with alerts (docs/alerts.md), which needs the Prometheus operator.
+  # -- Create a PrometheusRule with alerts (docs/alerts.md). Needs the Prometheus operator.
   # @section -- Monitoring
   enabled: false
-  # -- Its namespace.
-  # @default -- zonewise's
+  # -- Namespace of the PrometheusRule.
+  # @default -- zonewise's namespace
   # @section -- Monitoring
   namespace: ""
-  # -- Its labels, such as those that your Prometheus selects by.
+  # -- Labels of the PrometheusRule, for example to match your Prometheus's selector.
   # @section -- Monitoring
   labels: {}
-  # -- Its annotations.
+  # -- Annotations of the PrometheusRule.
   # @section -- Monitoring
   annotations: {}
-  # -- Labels that zonewise's metrics have in your Prometheus, as in a PromQL selector.
-  # @default -- `namespace="NAMESPACE",job="FULLNAME"`, which the ServiceMonitor gives
+  # -- PromQL label matchers that select zonewise's metrics.
+  # @default -- `namespace="NAMESPACE",job="FULLNAME"`, as set by the ServiceMonitor
   # @section -- Monitoring
   selector: ""
-  # -- Alerts to leave out, by name.
+  # -- Names of alerts to disable.
   # @section -- Monitoring
   disabled: []
   # -- Labels on every alert.
   # @section -- Monitoring
   alertLabels: {}
-  # -- Page whose anchors are the runbooks.
+  # -- URL of the runbook. Each alert appends its name as an anchor.
   # @section -- Monitoring
   runbookUrl: https://github.com/zonewise/zonewise/blob/main/docs/alerts.md
-  # -- A certificate that ends within so many hours is told of; less than a third of its lifetime. Where that is 3 hours or less,
-  # disable ZonewiseCertificateExpiresSoon.
+  # -- Alert if a certificate expires within this many hours. Must be less than a third of the certificate's lifetime.
+  # For a lifetime of 3 hours or less, disable ZonewiseCertificateExpiresSoon.
   # @section -- Monitoring
   certificateExpiryHours: 168
 
 grafanaDashboard:
-  # -- Whether there is a ConfigMap with a dashboard, for Grafana's sidecar.
+  # -- Create a ConfigMap with a dashboard for Grafana's sidecar.
   # @section -- Monitoring
   enabled: false
-  # -- Its namespace.
-  # @default -- zonewise's
+  # -- Namespace of the ConfigMap.
+  # @default -- zonewise's namespace
   # @section -- Monitoring
   namespace: ""
-  # -- Its labels, by which the sidecar finds it.
+  # -- Labels of the ConfigMap, which the sidecar selects.
   # @section -- Monitoring
   labels:
     grafana_dashboard: "1"
-  # -- Its annotations, such as `grafana_folder`.
+  # -- Annotations of the ConfigMap, such as `grafana_folder`.
   # @section -- Monitoring
   annotations: {}
 
 helmTest:
-  # -- Whether `helm test` has a pod that runs `zonewise check`, with a ServiceAccount and permissions of its own while it runs. With
-  # `rbac.create=false` there is none without `helmTest.serviceAccountName`.
+  # -- Add a `helm test` pod that runs `zonewise check` with a temporary ServiceAccount and roles. With
+  # `rbac.create=false`, the test exists only if you set `helmTest.serviceAccountName`.
   # @section -- Helm test
   enabled: true
-  # -- ServiceAccount of zonewise's namespace that the test runs as, with the permissions of docs/check.md; the chart brings none then.
+  # -- Existing ServiceAccount in zonewise's namespace for the test, with the permissions in docs/check.md. If empty,
+  # the chart creates one.
   # @section -- Helm test
   serviceAccountName: ""

@@ -7,10 +7,10 @@ use x509_parser::x509::X509Version;
 
 /// Why an API server would reject this certificate as an issuer. The text refers to the certificate as "it".
 #[must_use]
-pub(crate) fn objection(certificate: &X509Certificate<'_>) -> Option<&'static str> {
-    // CheckSignatureFrom: before version 3 nothing said who is a CA.
+pub(crate) fn issuer_error(certificate: &X509Certificate<'_>) -> Option<&'static str> {
+    // Go's `CheckSignatureFrom`: certificates before version 3 have no CA flag.
     if certificate.version() == X509Version::V3 && !certificate.is_ca() {
-        return Some("it is no CA");
+        return Some("it is not a CA");
     }
     if !may_sign_certificates(certificate) {
         return Some("its key usage lacks keyCertSign");
@@ -82,25 +82,29 @@ mod tests {
 
     use crate::certs::read::Certificate;
 
-    fn objection(change: impl FnOnce(&mut CertificateParams)) -> Option<&'static str> {
+    fn issuer_error(change: impl FnOnce(&mut CertificateParams)) -> Option<&'static str> {
         let mut ca = CertificateParams::default();
         ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         change(&mut ca);
         let made = ca.self_signed(&KeyPair::generate().unwrap()).unwrap();
-        Certificate::read(made.der()).unwrap().objection
+        Certificate::read(made.der()).unwrap().issuer_error
     }
 
     #[test]
-    fn an_issuer_is_a_ca_that_may_sign_and_whose_uses_are_those_of_servers() {
-        assert_eq!(objection(|_| {}), None);
-        assert_eq!(objection(|ca| ca.is_ca = IsCa::NoCa), Some("it is no CA"));
-        let usage = |usage: &[Usage]| objection(|ca| ca.key_usages = usage.to_vec());
+    fn an_issuer_must_be_a_ca_that_may_sign_server_certificates() {
+        assert_eq!(issuer_error(|_| {}), None);
+        assert_eq!(
+            issuer_error(|ca| ca.is_ca = IsCa::NoCa),
+            Some("it is not a CA")
+        );
+        let usage = |usage: &[Usage]| issuer_error(|ca| ca.key_usages = usage.to_vec());
         assert_eq!(usage(&[Usage::CrlSign, Usage::KeyCertSign]), None);
         assert_eq!(
             usage(&[Usage::DigitalSignature]),
             Some("its key usage lacks keyCertSign")
         );
-        let extended = |uses: &[Extended]| objection(|ca| ca.extended_key_usages = uses.to_vec());
+        let extended =
+            |uses: &[Extended]| issuer_error(|ca| ca.extended_key_usages = uses.to_vec());
         assert_eq!(
             extended(&[Extended::ClientAuth, Extended::ServerAuth]),
             None
@@ -113,11 +117,11 @@ mod tests {
     }
 
     #[test]
-    fn a_critical_extension_of_somebodys_own_spoils_a_certificate_and_one_that_is_not_does_not() {
+    fn an_unknown_extension_is_rejected_only_if_critical() {
         let with = |critical| {
             let mut own = CustomExtension::from_oid_content(&[1, 2, 3, 4], vec![5, 0]);
             own.set_criticality(critical);
-            objection(|ca| ca.custom_extensions = vec![own])
+            issuer_error(|ca| ca.custom_extensions = vec![own])
         };
         assert_eq!(with(false), None);
         assert_eq!(

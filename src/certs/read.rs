@@ -15,23 +15,18 @@ use super::{CertificateError, Validity, issuer};
 /// The fields of a certificate that zonewise uses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
-    /// The whole of it.
     pub der: CertificateDer<'static>,
-    /// When it holds.
     pub validity: Validity,
-    /// What an API server has against it as an [`issuer`] of a server's certificate, if anything.
-    pub objection: Option<&'static str>,
-    /// Its public key with the algorithm, DER.
+    /// Why an API server would reject this certificate as an [`issuer`].
+    pub issuer_error: Option<&'static str>,
+    /// The SubjectPublicKeyInfo, in DER.
     pub public_key: Vec<u8>,
-    /// The common name, if there is one.
     pub common_name: Option<String>,
     /// Subject alternative names: DNS names in lower case, IP addresses, email addresses and URIs.
     pub names: BTreeSet<String>,
 }
 
 impl Certificate {
-    /// Reads one.
-    ///
     /// # Errors
     /// If `der` is not an X.509 certificate.
     pub fn read(der: &CertificateDer<'static>) -> Result<Self, CertificateError> {
@@ -45,7 +40,7 @@ impl Certificate {
         let common_name = common_name.and_then(|name| name.as_str().ok());
         Ok(Self {
             validity,
-            objection: issuer::objection(&parsed),
+            issuer_error: issuer::issuer_error(&parsed),
             public_key: parsed.public_key().raw.to_vec(),
             common_name: common_name.map(str::to_owned),
             names: names(&parsed),
@@ -53,9 +48,8 @@ impl Certificate {
         })
     }
 
-    /// Whether it has ended.
     #[must_use]
-    pub fn has_ended(&self, now: OffsetDateTime) -> bool {
+    pub fn is_expired(&self, now: OffsetDateTime) -> bool {
         self.validity.until <= now
     }
 }

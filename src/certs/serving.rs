@@ -25,7 +25,7 @@ pub(crate) fn chain(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Certific
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
     let chain = chain.map_err(CertificateError::of)?;
     if chain.is_empty() {
-        return Err("no certificate in PEM in there".into());
+        return Err("no PEM certificate found".into());
     }
     Ok(chain)
 }
@@ -33,7 +33,7 @@ pub(crate) fn chain(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Certific
 /// Reads a private key in PEM.
 pub(crate) fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, CertificateError> {
     PrivateKeyDer::from_pem_slice(pem)
-        .map_err(|error| CertificateError(format!("no private key in PEM in there: {error}")))
+        .map_err(|error| CertificateError(format!("no PEM private key found: {error}")))
 }
 
 impl ServingCertificate {
@@ -49,8 +49,6 @@ impl ServingCertificate {
         self.not_after
     }
 
-    /// Makes one from DER.
-    ///
     /// # Errors
     /// If the chain is empty or malformed, or the key does not match the leaf.
     pub fn new(
@@ -75,7 +73,6 @@ pub(crate) struct CurrentCertificate {
 }
 
 impl CurrentCertificate {
-    /// Starts without one.
     #[must_use]
     pub(crate) fn none(metrics: Metrics) -> Arc<Self> {
         Arc::new(Self {
@@ -84,7 +81,6 @@ impl CurrentCertificate {
         })
     }
 
-    /// Starts with `certificate`.
     #[must_use]
     pub(crate) fn new(certificate: &ServingCertificate, metrics: Metrics) -> Arc<Self> {
         let current = Self::none(metrics);
@@ -92,7 +88,6 @@ impl CurrentCertificate {
         current
     }
 
-    /// What new connections get.
     #[must_use]
     pub(crate) fn get(&self) -> Option<Arc<ServingCertificate>> {
         self.current.load_full()
@@ -105,8 +100,7 @@ impl CurrentCertificate {
             .set_certificate_expiration("serving", certificate.not_after);
     }
 
-    /// Counts another that was refused.
-    pub(crate) fn count_refused(&self) {
+    pub(crate) fn count_reload_error(&self) {
         self.metrics.certificate_reload_errors.inc();
     }
 }

@@ -8,10 +8,6 @@ use rustls_pki_types::CertificateDer;
 
 use super::provider;
 
-/// In TLS 1.2.
-///
-/// # Errors
-/// What is wrong with it.
 pub(crate) fn verify_tls12(
     message: &[u8],
     certificate: &CertificateDer<'_>,
@@ -21,10 +17,6 @@ pub(crate) fn verify_tls12(
     verify_tls12_signature(message, certificate, signature, &algorithms)
 }
 
-/// In TLS 1.3.
-///
-/// # Errors
-/// What is wrong with it.
 pub(crate) fn verify_tls13(
     message: &[u8],
     certificate: &CertificateDer<'_>,

@@ -15,35 +15,35 @@ use super::{CertificateError, provider};
 /// Verifies a chain, leaf first, for a DNS name or an IP address, as an API server does at `now`.
 ///
 /// # Errors
-/// Why it is not trusted, in words that are the same at the next look.
-pub(crate) fn check_by(
+/// If the chain is not trusted. The message does not include `now`, so logs can deduplicate it.
+pub(crate) fn verify_chain(
     chain: &[CertificateDer<'_>],
     cas: &[Certificate],
     name: &str,
     now: OffsetDateTime,
 ) -> Result<(), CertificateError> {
     let (leaf, rest) = chain.split_first().ok_or("there is no certificate")?;
-    let valid: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.holds(now)).collect();
-    // rustls alone would take a root for valid whenever.
+    let valid: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.contains(now)).collect();
+    // rustls ignores the validity period of roots.
     if valid.is_empty() {
-        return Err("there is no CA in there that is valid now".into());
+        return Err("no CA in the bundle is valid now".into());
     }
-    let objection = |der: &CertificateDer<'_>| {
+    let issuer_error = |der: &CertificateDer<'_>| {
         let read = Certificate::read(&der.clone().into_owned());
-        read.ok().and_then(|certificate| certificate.objection)
+        read.ok().and_then(|certificate| certificate.issuer_error)
     };
-    let issuers = rest.iter().filter(|der| objection(der).is_none());
+    let issuers = rest.iter().filter(|der| issuer_error(der).is_none());
     let issuers: Vec<_> = issuers.cloned().collect();
-    // What is in the bundle itself needs no issuer.
-    let is_root = |ca: &&Certificate| ca.objection.is_none() || ca.der == *leaf;
+    // A leaf that is itself in the bundle needs no issuer.
+    let is_root = |ca: &&Certificate| ca.issuer_error.is_none() || ca.der == *leaf;
     let roots: Vec<_> = valid.iter().copied().filter(is_root).collect();
     let verified = verify(leaf, &issuers, &roots, name, now);
-    let of_the_cas = valid.iter().filter_map(|ca| ca.objection);
-    let would_else = || roots.is_empty() || verify(leaf, rest, &valid, name, now).is_ok();
-    match rest.iter().filter_map(objection).chain(of_the_cas).next() {
-        Some(objection) if verified.is_err() && would_else() => Err(CertificateError(format!(
-            "the CA that would have to vouch for it is none for servers: {objection}"
-        ))),
+    let ca_errors = valid.iter().filter_map(|ca| ca.issuer_error);
+    let is_only_cause = || roots.is_empty() || verify(leaf, rest, &valid, name, now).is_ok();
+    match rest.iter().filter_map(issuer_error).chain(ca_errors).next() {
+        Some(issuer_error) if verified.is_err() && is_only_cause() => Err(CertificateError(
+            format!("its issuer may not sign server certificates: {issuer_error}"),
+        )),
         _ => verified,
     }
 }
@@ -51,7 +51,7 @@ pub(crate) fn check_by(
 /// Verifies with rustls only, without the [issuer](super::issuer) rules.
 fn verify(
     leaf: &CertificateDer<'_>,
-    between: &[CertificateDer<'_>],
+    intermediates: &[CertificateDer<'_>],
     cas: &[&Certificate],
     name: &str,
     now: OffsetDateTime,
@@ -63,27 +63,27 @@ fn verify(
     let server = ServerName::try_from(name).map_err(CertificateError::of)?;
     let at = u64::try_from(now.unix_timestamp()).unwrap_or(0);
     let at = UnixTime::since_unix_epoch(Duration::from_secs(at));
-    let result = verifier.verify_server_cert(leaf, between, &server, &[], at);
+    let result = verifier.verify_server_cert(leaf, intermediates, &server, &[], at);
     result.map(drop).map_err(|error| match error {
-        rustls::Error::InvalidCertificate(error) => CertificateError(in_words(&error)),
+        rustls::Error::InvalidCertificate(error) => CertificateError(describe(&error)),
         error => CertificateError::of(error),
     })
 }
 
-/// rustls tells of an end with the time of the look, which is another at each.
-fn in_words(error: &Invalid) -> String {
+/// Omits the current time, which rustls includes in validity errors.
+fn describe(error: &Invalid) -> String {
     match error {
         Invalid::ExpiredContext { not_after, .. } => {
-            format!("a certificate expired at {}", moment(*not_after))
+            format!("a certificate expired at {}", utc(*not_after))
         }
         Invalid::NotValidYetContext { not_before, .. } => {
-            format!("a certificate is not valid before {}", moment(*not_before))
+            format!("a certificate is not valid before {}", utc(*not_before))
         }
         error => error.to_string(),
     }
 }
 
-fn moment(time: UnixTime) -> Timestamp {
+fn utc(time: UnixTime) -> Timestamp {
     let seconds = i64::try_from(time.as_secs()).unwrap_or(i64::MAX);
     Timestamp::from_second(seconds).unwrap_or(Timestamp::MAX)
 }
@@ -105,11 +105,11 @@ mod tests {
         now: OffsetDateTime,
     ) -> Result<(), CertificateError> {
         let (cas, _) = certs::read::certificates(bundle);
-        check_by(chain, &cas, name, now)
+        verify_chain(chain, &cas, name, now)
     }
 
     /// A leaf for `a.b.svc` and its CA, PEM.
-    fn of(
+    fn leaf_and_ca(
         change_ca: impl FnOnce(&mut CertificateParams),
         change_leaf: impl FnOnce(&mut CertificateParams),
     ) -> (CertificateDer<'static>, String) {
@@ -126,11 +126,11 @@ mod tests {
     }
 
     #[test]
-    fn a_root_that_is_no_issuer_for_servers_vouches_for_none_and_that_is_told() {
-        type Change = fn(&mut CertificateParams);
+    fn an_invalid_root_is_rejected_with_the_reason() {
+        type EditParams = fn(&mut CertificateParams);
         let now = OffsetDateTime::now_utc();
-        let wrongs: [(Change, &str); 3] = [
-            (|ca| ca.is_ca = IsCa::ExplicitNoCa, "it is no CA"),
+        let cases: [(EditParams, &str); 3] = [
+            (|ca| ca.is_ca = IsCa::ExplicitNoCa, "it is not a CA"),
             (
                 |ca| ca.key_usages = vec![KeyUsagePurpose::DigitalSignature],
                 "its key usage lacks keyCertSign",
@@ -140,24 +140,22 @@ mod tests {
                 "its extended key usage lacks serverAuth",
             ),
         ];
-        let another = of(|_| {}, |_| {}).1;
-        for (change, objection) in wrongs {
-            let (leaf, bundle) = of(change, |_| {});
+        let another = leaf_and_ca(|_| {}, |_| {}).1;
+        for (change, issuer_error) in cases {
+            let (leaf, bundle) = leaf_and_ca(change, |_| {});
             for bundle in [bundle.clone(), another.clone() + &bundle] {
                 let chain = std::slice::from_ref(&leaf);
                 let why = check(chain, bundle.as_bytes(), "a.b.svc", now)
                     .unwrap_err()
                     .to_string();
-                let wanted = format!(
-                    "the CA that would have to vouch for it is none for servers: {objection}"
-                );
+                let wanted = format!("its issuer may not sign server certificates: {issuer_error}");
                 assert_eq!(why, wanted);
             }
         }
     }
 
     #[test]
-    fn names_and_uses_that_a_ca_or_a_leaf_is_limited_to_are_kept() {
+    fn name_constraints_and_key_usages_are_enforced() {
         let now = OffsetDateTime::now_utc();
         let trusts = |(leaf, bundle): (CertificateDer<'static>, String)| {
             check(&[leaf], bundle.as_bytes(), "a.b.svc", now).is_ok()
@@ -169,9 +167,9 @@ mod tests {
                 excluded_subtrees: Vec::new(),
             }
         };
-        let limited = |name| of(|ca| ca.name_constraints = Some(permits(name)), |_| {});
+        let limited = |name| leaf_and_ca(|ca| ca.name_constraints = Some(permits(name)), |_| {});
         assert!(trusts(limited("svc")) && !trusts(limited("example.com")));
-        let for_use = |usage| of(|_| {}, |leaf| leaf.extended_key_usages = vec![usage]);
+        let for_use = |usage| leaf_and_ca(|_| {}, |leaf| leaf.extended_key_usages = vec![usage]);
         assert!(trusts(for_use(ExtendedKeyUsagePurpose::ServerAuth)));
         assert!(!trusts(for_use(ExtendedKeyUsagePurpose::ClientAuth)));
     }
@@ -186,10 +184,10 @@ mod tests {
         assert_eq!(check(&chain, own.pem().as_bytes(), "a.b.svc", now), Ok(()));
     }
 
-    fn made() -> (Vec<CertificateDer<'static>>, String, Validity) {
+    fn issue() -> (Vec<CertificateDer<'static>>, String, Validity) {
         let now = OffsetDateTime::from_unix_timestamp(1_800_000_000).unwrap();
-        let day = Validity::beginning(now, time::Duration::DAY);
-        let hour = Validity::beginning(now, time::Duration::HOUR);
+        let day = Validity::issued_at(now, time::Duration::DAY);
+        let hour = Validity::issued_at(now, time::Duration::HOUR);
         let ca = certs::make_ca(day).unwrap();
         let signer = Signer::new(&ca.certificate, &ca.key).unwrap();
         let server = certs::sign_server(&signer, &["a.b.svc".to_owned()], hour).unwrap();
@@ -199,8 +197,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_certificate_is_told_in_the_same_words_at_each_look() {
-        let (chain, bundle, valid) = made();
+    fn error_messages_do_not_include_the_current_time() {
+        let (chain, bundle, valid) = issue();
         let why = |at| {
             check(&chain, bundle.as_bytes(), "a.b.svc", at)
                 .unwrap_err()
@@ -211,7 +209,7 @@ mod tests {
         assert_eq!(late[1], late[0]);
         assert_eq!(
             why(valid.from - time::Duration::SECOND),
-            "there is no CA in there that is valid now"
+            "no CA in the bundle is valid now"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! The flags and the start of what has to do with certificates.
+//! Certificate flags, and the task that keeps the serving certificate up to date.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -7,47 +7,45 @@ use std::time::Duration;
 use futures::future::{BoxFuture, OptionFuture, join};
 use prometheus_client::registry::Registry;
 
-use super::connect::Connected;
-use super::control::{Controller, ControllerArgs};
+use super::connect::ApiConnection;
+use super::controller::{ControllerArgs, ControllerTasks};
 use super::{Failure, values};
 use crate::certs;
 use crate::certs::serving::CurrentCertificate;
 use crate::controller::certificates::metrics::CertificateMetrics;
 use crate::controller::certificates::rules::CertificateRules;
 use crate::controller::certificates::secret::SecretName;
-use crate::controller::certificates::watching::{self, Watching};
-use crate::controller::certificates::{self, Certificates};
+use crate::controller::certificates::trust_monitor::{self, TrustMonitor};
+use crate::controller::certificates::{self, CertificateDeps};
 use crate::server::clients::ClientCa;
 use crate::server::tls::{self, CertificateFiles};
 use crate::telemetry::{Metrics, Readiness};
 
-/// Where the serving certificate comes from, and who may ask.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Certificates")]
 pub(super) struct CertificateArgs {
-    /// Certificate chain of the webhook, PEM, leaf first; read again when it changes
+    /// Certificate chain of the webhook, PEM, leaf first; reloaded when it changes
     #[arg(long, value_name = "FILE")]
     tls_cert_file: Option<PathBuf>,
-    /// Private key of the certificate, PEM; read again when it changes
+    /// Private key of the certificate, PEM; reloaded when it changes
     #[arg(long, value_name = "FILE")]
     tls_private_key_file: Option<PathBuf>,
-    /// In place of files: Secret in the lease's namespace in which zonewise keeps a CA and a certificate that it makes and
-    /// renews itself
+    /// Use self-managed certificates instead of files, and store them in this Secret in the lease's namespace
     #[arg(long, value_name = "NAME")]
     certificate_secret: Option<String>,
-    /// Names in the certificate, separated by commas; without it, that of --own-service: NAME.NAMESPACE.svc
+    /// Names in the certificate, separated by commas; defaults to NAME.NAMESPACE.svc from --own-service
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
     certificate_names: Vec<String>,
-    /// How long a certificate lasts; renewed after two thirds of that. At least 5s
+    /// Lifetime of a certificate, at least 5s. It is renewed after two thirds of its lifetime
     #[arg(long, default_value = "2160h", value_parser = values::duration, value_name = "DURATION")]
     certificate_lifetime: Duration,
-    /// How long a CA lasts; followed by the next after two thirds of that. At least twice as long as a certificate
+    /// Lifetime of a CA, at least twice --certificate-lifetime. It is rotated after two thirds of its lifetime
     #[arg(long, default_value = "8760h", value_parser = values::duration, value_name = "DURATION")]
     ca_lifetime: Duration,
-    /// Answer only clients that show a certificate of this CA, PEM; read again when it changes
+    /// Require client certificates signed by this CA, PEM; reloaded when it changes
     #[arg(long, value_name = "FILE")]
     client_ca_file: Option<PathBuf>,
-    /// …with one of these as its common name or among its alternative names, separated by commas
+    /// Allowed common names or subject alternative names of client certificates, separated by commas
     #[arg(
         long,
         value_name = "NAME,...",
@@ -57,11 +55,10 @@ pub(super) struct CertificateArgs {
     client_subject_names: Vec<String>,
 }
 
-/// Where the serving certificate comes from.
-enum Source {
+enum CertificateSource {
     Files {
         files: CertificateFiles,
-        seen: Vec<u8>,
+        contents: Vec<u8>,
     },
     Secret {
         name: String,
@@ -69,20 +66,19 @@ enum Source {
     },
 }
 
-/// The serving certificate, and what keeps it up to date.
-pub(super) struct ServedCertificate {
-    source: Source,
-    /// What is served.
+/// The serving certificate and the source of its updates.
+pub(super) struct CertificateSetup {
+    source: CertificateSource,
     pub current: Arc<CurrentCertificate>,
 }
 
 impl CertificateArgs {
-    /// Reads the files, or checks how certificates are to be made.
+    /// Reads the certificate files, or validates the flags for self-managed certificates.
     pub(super) fn read(
         &self,
         own_service: Option<&str>,
         metrics: &Metrics,
-    ) -> Result<ServedCertificate, Failure> {
+    ) -> Result<CertificateSetup, Failure> {
         let files = (&self.tls_cert_file, &self.tls_private_key_file);
         match (&self.certificate_secret, files) {
             (None, (Some(certificate), Some(key))) => {
@@ -90,14 +86,14 @@ impl CertificateArgs {
                     certificate: certificate.clone(),
                     key: key.clone(),
                 };
-                ServedCertificate::of_files(files, metrics)
+                CertificateSetup::from_files(files, metrics)
             }
             (Some(name), (None, None)) => {
                 let names = self.names(own_service)?;
                 let rules =
                     CertificateRules::new(names, self.certificate_lifetime, self.ca_lifetime);
-                Ok(ServedCertificate {
-                    source: Source::Secret {
+                Ok(CertificateSetup {
+                    source: CertificateSource::Secret {
                         name: name.clone(),
                         rules: rules.map_err(|error| {
                             Failure::usage(format!(
@@ -109,11 +105,10 @@ impl CertificateArgs {
                 })
             }
             (Some(_), _) => Err(Failure::usage(
-                "--certificate-secret and --tls-cert-file or --tls-private-key-file: give the Secret or the files, not both",
+                "--certificate-secret and --tls-cert-file or --tls-private-key-file: use the Secret or the files, not both",
             )),
             (None, _) => Err(Failure::usage(
-                "no certificate: give --tls-cert-file and --tls-private-key-file, or --certificate-secret for certificates \
-                 that zonewise makes itself",
+                "no certificate: pass --tls-cert-file and --tls-private-key-file, or --certificate-secret for self-managed certificates",
             )),
         }
     }
@@ -140,51 +135,51 @@ impl CertificateArgs {
         })
     }
 
-    /// Who may ask, where that is not everybody.
-    pub(super) fn clients(&self) -> Result<Option<Arc<ClientCa>>, Failure> {
+    /// `None` if clients are not authenticated.
+    pub(super) fn client_ca(&self) -> Result<Option<Arc<ClientCa>>, Failure> {
         let file = self.client_ca_file.clone();
         let read = file.map(|file| ClientCa::read(file, self.client_subject_names.clone()));
         read.transpose().map_err(Failure::usage)
     }
 }
 
-impl ServedCertificate {
-    fn of_files(files: CertificateFiles, metrics: &Metrics) -> Result<Self, Failure> {
-        let (seen, certificate) = files.read().map_err(Failure::usage)?;
+impl CertificateSetup {
+    fn from_files(files: CertificateFiles, metrics: &Metrics) -> Result<Self, Failure> {
+        let (contents, certificate) = files.read().map_err(Failure::usage)?;
         Ok(Self {
             current: CurrentCertificate::new(&certificate, metrics.clone()),
-            source: Source::Files { files, seen },
+            source: CertificateSource::Files { files, contents },
         })
     }
 
-    /// Checks that what it needs besides is wished for.
+    /// Checks that the flags enable everything that self-managed certificates need.
     pub(super) fn check(
         &self,
         controller: &ControllerArgs,
         has_cluster: bool,
     ) -> Result<(), Failure> {
-        if matches!(self.source, Source::Files { .. }) {
+        if matches!(self.source, CertificateSource::Files { .. }) {
             return Ok(());
         }
-        let lacking = if !has_cluster {
-            "a cluster, which --from-files stands in for"
-        } else if !controller.is_wanted() {
+        let missing = if !has_cluster {
+            "a cluster, not --from-files"
+        } else if !controller.is_enabled() {
             "the controller, which --controller false switches off"
         } else if controller.configurations().is_empty() {
-            "--webhook-configuration or --validating-webhook-configuration, whose CA bundle it looks after"
+            "--webhook-configuration or --validating-webhook-configuration to set the CA bundle"
         } else {
             return Ok(());
         };
-        let sentence = format!(
-            "--certificate-secret needs {lacking}; or give --tls-cert-file and --tls-private-key-file"
+        let message = format!(
+            "--certificate-secret needs {missing}; or pass --tls-cert-file and --tls-private-key-file"
         );
-        Err(Failure::usage(sentence))
+        Err(Failure::usage(message))
     }
 
-    /// Keeps it up to date until the process ends.
-    pub(super) fn keep(
+    /// Returns the task that reloads or renews the certificate. The task never ends.
+    pub(super) fn into_task(
         self,
-        cluster: Option<(&Connected, &Controller)>,
+        cluster: Option<(&ApiConnection, &ControllerTasks)>,
         args: &ControllerArgs,
         readiness: Readiness,
         serving_metrics: Metrics,
@@ -193,14 +188,14 @@ impl ServedCertificate {
         let current = self.current;
         let configurations = args.configurations();
         match (self.source, cluster) {
-            (Source::Secret { name, rules }, Some((connected, controller))) => {
-                let namespace = args.namespace(connected).to_owned();
-                Box::pin(certificates::run(Certificates {
-                    client: connected.client.clone(),
+            (CertificateSource::Secret { name, rules }, Some((connection, controller))) => {
+                let namespace = args.namespace(connection).to_owned();
+                Box::pin(certificates::run(CertificateDeps {
+                    client: connection.client.clone(),
                     secret: SecretName { namespace, name },
                     rules,
                     configurations,
-                    owner: args.owner(connected),
+                    owner: args.owner(connection),
                     leadership: controller.drift.leadership.clone(),
                     current,
                     readiness,
@@ -208,22 +203,22 @@ impl ServedCertificate {
                     serving_metrics,
                 }))
             }
-            (Source::Files { files, seen }, cluster) => {
-                let reload = tls::reload(files, seen, current.clone());
+            (CertificateSource::Files { files, contents }, cluster) => {
+                let reload = tls::reload(files, contents, current.clone());
                 let watched = cluster.filter(|_| !configurations.is_empty());
-                let watching = watched.map(|(connected, _)| {
-                    watching::run(Watching {
-                        client: connected.client.clone(),
+                let monitor = watched.map(|(connection, _)| {
+                    trust_monitor::run(TrustMonitor {
+                        client: connection.client.clone(),
                         configurations,
                         current,
                         metrics: CertificateMetrics::register(registry),
                     })
                 });
                 Box::pin(async move {
-                    join(reload, OptionFuture::from(watching)).await;
+                    join(reload, OptionFuture::from(monitor)).await;
                 })
             }
-            (Source::Secret { .. }, None) => unreachable!("`check` refuses it"),
+            (CertificateSource::Secret { .. }, None) => unreachable!("`check` refuses it"),
         }
     }
 }

@@ -9,33 +9,33 @@ use std::time::Duration;
 use super::{Failure, values};
 use crate::certs;
 
-/// Make certificates
+/// Generate certificates
 #[derive(Debug, clap::Subcommand)]
-pub(super) enum Command {
+pub(super) enum CertsCommand {
     Generate(GenerateArgs),
 }
 
-/// Make a CA and a server certificate for development
+/// Generate a CA and a server certificate for development
 ///
-/// Writes ca.crt, tls.crt and tls.key. The CA's private key is not kept: run it again for another certificate.
+/// Writes ca.crt, tls.crt and tls.key. The CA's private key is discarded, so each run creates a new CA.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise certs generate --dns localhost 127.0.0.1
   zonewise certs generate --dns zonewise.zonewise.svc --dir certs --lifetime 720h")]
 pub(super) struct GenerateArgs {
-    /// Folder to write to; made where it is missing
+    /// Output directory; created if it is missing
     #[arg(long, default_value = "certs", value_name = "DIR")]
     dir: PathBuf,
-    /// Names that clients reach the server by: DNS names or IP addresses
+    /// DNS names or IP addresses of the server
     #[arg(long, required = true, num_args = 1.., value_delimiter = ',', value_name = "NAME")]
     dns: Vec<String>,
-    /// How long they are valid
+    /// Lifetime of both certificates
     #[arg(long, default_value = "8760h", value_parser = values::duration, value_name = "DURATION")]
     lifetime: Duration,
 }
 
-pub(super) fn run(command: &Command) -> Result<(), Failure> {
-    let Command::Generate(args) = command;
+pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {
+    let CertsCommand::Generate(args) = command;
     if let Some(name) = args.dns.iter().find(|name| !certs::is_server_name(name)) {
         return Err(Failure::usage(format!(
             "--dns {name:?}: neither a DNS name nor an IP address"
@@ -57,7 +57,7 @@ pub(super) fn run(command: &Command) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Writes beside the file and renames, so that a server that reads it never sees half of it.
+/// Writes a temporary file and renames it, so a server never reads a partial file.
 fn write(path: &Path, text: &str, mode: u32) -> std::io::Result<()> {
     let temporary = path.with_extension("tmp");
     let mut file = fs::OpenOptions::new()

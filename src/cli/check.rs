@@ -4,8 +4,8 @@ mod cluster;
 mod configuration;
 mod data_plane;
 mod lease;
-mod line;
 mod probe;
+mod report;
 mod served;
 mod target;
 mod trust;
@@ -18,10 +18,10 @@ use kube::{Api, Client};
 use time::OffsetDateTime;
 
 use self::cluster::ClusterState;
-use self::configuration::Ours;
-use self::line::{CheckReport, Named, Status, failure, not_looked_at};
+use self::configuration::OwnWebhook;
 use self::probe::{Clues, ProbeOutcome};
-use self::served::{Handshakes, Served};
+use self::report::{CheckReport, NamedFinding, Status, failure, not_checked};
+use self::served::{Handshakes, TlsCheck};
 use self::target::Target;
 use self::trust::CaBundle;
 use self::versions::Version;
@@ -33,13 +33,13 @@ use crate::api::{ApiError, call};
 use crate::webhook_configuration::{Kind, WebhookConfiguration};
 use zonewise_core::words;
 
-/// Tell whether an installation works, and what is wrong
+/// Check whether an installation works, and report what is wrong
 ///
-/// Looks at the API server, the webhook configuration and its CA, sends a write that stores nothing to see whether it
-/// reaches zonewise, and looks at nodes, Services, other webhooks, versions, the data plane and the Lease. Each line is
-/// ok, a warning or a failure, with what to do and where the documentation says more.
+/// Checks the API server, the webhook configuration and its CA, nodes, Services, other webhooks, versions, the data
+/// plane and the Lease. Sends a dry run to test whether writes reach zonewise. Each result is ok, a warning or a
+/// failure. Warnings and failures include advice and a link to the documentation.
 ///
-/// It stores nothing. What it may not look at it says in a warning, and goes on.
+/// The command changes nothing in the cluster. If it lacks a permission, it prints a warning and continues.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise check --namespace zonewise
@@ -49,15 +49,15 @@ use zonewise_core::words;
 Exit status:
   0  no failure; there may be warnings
   1  at least one failure
-  2  the arguments are wrong, or there is no cluster to ask
+  2  the arguments are wrong, or no cluster is configured
 
-docs/check.md has each line, the JSON and the permissions.")]
+docs/check.md describes each check, the JSON and the permissions.")]
 pub(super) struct CheckArgs {
-    /// Namespace of zonewise: of the dry run and of the Lease; by default that of the service account or of the
-    /// kubeconfig's context
+    /// Namespace of zonewise, used for the dry run and the Lease; defaults to the namespace of the service account or
+    /// kubeconfig context
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
-    /// The MutatingWebhookConfiguration; by default the one with a webhook called ….zonewise.dev
+    /// Name of the MutatingWebhookConfiguration; defaults to the one with a webhook named *.zonewise.dev
     #[arg(long, value_name = "NAME")]
     webhook_configuration: Option<String>,
     /// Name of the Lease
@@ -65,7 +65,7 @@ pub(super) struct CheckArgs {
     lease_name: String,
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// table for people, json for programs
+    /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     output: Output,
     #[command(flatten)]
@@ -89,7 +89,7 @@ pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
     }
 }
 
-async fn check(args: &CheckArgs) -> Result<Vec<Named>, Failure> {
+async fn check(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     let connected = args.cluster.connect().await?;
     let (client, server) = (&connected.client, &connected.config.cluster_url);
     let namespace = args.namespace.as_deref().unwrap_or(&connected.namespace);
@@ -97,8 +97,8 @@ async fn check(args: &CheckArgs) -> Result<Vec<Named>, Failure> {
         Ok(info) => info.git_version,
         Err(error) => {
             let unreachable = failure(
-                format!("{server} can't be asked: {error}"),
-                "see that the cluster is up and that --kubeconfig and --context name the right one; nothing else was looked at",
+                format!("{server} can't be queried: {error}"),
+                "check that the cluster is up and that --kubeconfig and --context select it; all other checks were skipped",
             );
             return Ok(vec![("api-server", unreachable)]);
         }
@@ -131,25 +131,25 @@ async fn check(args: &CheckArgs) -> Result<Vec<Named>, Failure> {
     Ok(checks)
 }
 
-/// Checks the webhook configurations, and the way from the API server to zonewise.
+/// Checks the webhook configurations, and whether the API server reaches zonewise.
 async fn webhook(
     client: &Client,
     namespace: &str,
-    ours: &Ours,
+    ours: &OwnWebhook,
     all: Result<Vec<WebhookConfiguration>, ApiError>,
-) -> Vec<Named> {
+) -> Vec<NamedFinding> {
     let (webhook, now) = (ours.webhook(), OffsetDateTime::now_utc());
     let mut handshakes = Handshakes::default();
     let target = Target(webhook);
-    let (service, has_endpoints) = target.look(client).await;
+    let (service, has_endpoints) = target.check(client).await;
     let bundle = CaBundle::of(webhook, now);
     let outcome = probe::send(client, namespace, webhook).await;
-    let served = Served::look(&mut handshakes, &bundle, webhook, now).await;
+    let served = TlsCheck::check(&mut handshakes, &bundle, webhook, now).await;
     let clues = Clues {
         webhook,
         namespace_labels: labels_of(client, namespace).await,
         has_endpoints,
-        trusts_nothing: bundle.is_broken(),
+        bundle_is_broken: bundle.is_broken(),
         served: &served,
         readyz: match &outcome {
             ProbeOutcome::Unanswered => target.readyz(client).await,
@@ -160,7 +160,7 @@ async fn webhook(
     let validating = configuration::list(client, Kind::Validating).await;
     let validating = configuration::validating(&validating, &mut handshakes, now).await;
     let others = all.map_or_else(
-        |error| not_looked_at(&error, "list mutatingwebhookconfigurations"),
+        |error| not_checked(&error, "list mutatingwebhookconfigurations"),
         |all| configuration::others(&all, ours),
     );
     vec![

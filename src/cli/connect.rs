@@ -1,4 +1,4 @@
-//! The way to a cluster.
+//! Connects to the API server.
 
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -11,10 +11,9 @@ use crate::api::ApiError;
 use crate::watch;
 use zonewise_core::words::with_causes;
 
-/// Which cluster.
 #[derive(Debug, clap::Args)]
 pub(super) struct ClusterArgs {
-    /// Kubeconfig of the cluster; without it, the pod's service account or the usual kubeconfig
+    /// Kubeconfig of the cluster; defaults to the pod's service account or the default kubeconfig
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
     /// Context of the kubeconfig
@@ -23,11 +22,11 @@ pub(super) struct ClusterArgs {
 }
 
 impl ClusterArgs {
-    /// Connects by the kubeconfig or context that is given, else as a pod, else by the usual kubeconfig.
-    pub(super) async fn connect(&self) -> Result<Connected, Failure> {
+    /// Uses `--kubeconfig` and `--context` if set. Otherwise kube infers the configuration.
+    pub(super) async fn connect(&self) -> Result<ApiConnection, Failure> {
         let config = watch::with_timeouts(self.configuration().await?);
         let client = Client::try_from(config.clone());
-        Ok(Connected {
+        Ok(ApiConnection {
             client: client.map_err(|error| Failure::usage(with_causes(&error)))?,
             namespace: config.default_namespace.clone(),
             config,
@@ -53,32 +52,31 @@ impl ClusterArgs {
     }
 }
 
-/// A client, and the namespace that its configuration names.
-pub(super) struct Connected {
+/// A client and its default namespace.
+pub(super) struct ApiConnection {
     pub client: Client,
     pub namespace: String,
-    /// What further clients are made of.
+    /// For building more clients.
     pub config: Config,
 }
 
-fn unusable(what: &str, error: &KubeconfigError) -> Failure {
+fn unusable(source: &str, error: &KubeconfigError) -> Failure {
     match error {
         KubeconfigError::ReadConfig(cause, path) => {
             Failure::usage(format!("kubeconfig {}: {cause}", path.display()))
         }
-        error => Failure::usage(format!("{what}: {}", first_line(error))),
+        error => Failure::usage(format!("{source}: {}", first_line(error))),
     }
 }
 
-/// What is wrong with YAML comes with a drawing of the place.
+/// Drops the source excerpt that follows a YAML error.
 fn first_line(error: &KubeconfigError) -> String {
     let text = with_causes(error);
     text.lines().next().unwrap_or_default().to_owned()
 }
 
 fn not_found(error: &InferConfigError) -> Failure {
-    const ADVICE: &str =
-        "give --kubeconfig FILE, or files in place of a cluster (explain -f, serve --from-files)";
+    const ADVICE: &str = "pass --kubeconfig FILE, or use files instead of a cluster (explain -f, serve --from-files)";
     let in_pod = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
     let kubeconfig = std::error::Error::source(error)
         .and_then(|source| source.downcast_ref::<KubeconfigError>());
@@ -94,14 +92,14 @@ fn not_found(error: &InferConfigError) -> Failure {
     Failure::usage(format!("no cluster: {problem}; {ADVICE}"))
 }
 
-impl Connected {
-    /// What is the matter when a kind can't be listed.
-    pub(super) fn refused(&self, plural: &str, error: &ApiError) -> Failure {
+impl ApiConnection {
+    /// Explains why a list failed and what to do.
+    pub(super) fn list_failure(&self, plural: &str, error: &ApiError) -> Failure {
         let server = &self.config.cluster_url;
         Failure::usage(match error {
-            ApiError::Unanswered(problem) => format!(
-                "can't list {plural} from {server}: {problem}; see that the cluster is up and that --kubeconfig and \
-                 --context name the right one, or give files with -f"
+            ApiError::Transport(problem) => format!(
+                "can't list {plural} from {server}: {problem}; check that the cluster is up and that --kubeconfig and \
+                 --context are correct, or pass files with -f"
             ),
             ApiError::Forbidden(_) => format!(
                 "{server} refuses to list {plural}: {error}; explain needs permission to list nodes, namespaces, services and \

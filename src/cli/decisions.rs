@@ -1,4 +1,4 @@
-//! The flags that decisions follow, the same for every command that decides.
+//! Flags that affect decisions, shared between subcommands.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -12,7 +12,6 @@ use zonewise_core::planner::capacity::{CapacityRules, Measure};
 use zonewise_core::planner::keep::KeepRules;
 use zonewise_core::settings::{Mode, Settings};
 
-/// What decisions follow.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
 pub(super) struct DecisionArgs {
@@ -21,73 +20,72 @@ pub(super) struct DecisionArgs {
     mode: Mode,
     #[command(flatten)]
     plans: PlanArgs,
-    /// How long a node may lack zone or CPU before that counts: a new one is left out meanwhile, and one that has lost them
-    /// counts as before
+    /// How long a node may lack zone or CPU. During this time a new node is ignored, and an existing node keeps its
+    /// last values
     #[arg(long, default_value = "60s", value_parser = values::duration, value_name = "DURATION")]
     node_grace: Duration,
-    /// Labels that leave a node out of capacity, whatever their value, separated by commas [default:
+    /// Label keys that exclude a node from capacity, separated by commas [default:
     /// node-role.kubernetes.io/control-plane,node-role.kubernetes.io/master]
     #[arg(long, default_values = CONTROL_PLANE_LABELS, hide_default_value = true, value_parser = values::label_key, value_delimiter = ',', value_name = "LABEL,...")]
     excluded_node_labels: Vec<String>,
-    /// What a zone's share is measured by: the allocatable CPU of its nodes, or their number
+    /// How to measure a zone's capacity
     #[arg(long, default_value = "cpu", value_parser = values::one_of(values::MEASURES), ignore_case = true)]
     capacity: Measure,
-    /// Only nodes with these labels count, as in pool=web,!spot
+    /// Count only nodes that match this label selector, such as pool=web,!spot
     #[arg(long, value_parser = values::node_selector, value_name = "SELECTOR")]
     capacity_node_selector: Option<NodeSelector>,
-    /// The part of the counted nodes that may lack zone or CPU: hints go on without them. At 0 one such node stops all hints,
-    /// as in Kubernetes
+    /// Fraction of the counted nodes that may lack zone or CPU; these nodes are ignored. At 0, one such node disables
+    /// all hints, as in Kubernetes
     #[arg(long, default_value = "0", value_parser = values::tolerance, allow_negative_numbers = true, value_name = "FRACTION")]
     node_info_tolerance: u32,
-    /// Neither hint nor count slices whose label endpointslice.kubernetes.io/managed-by has one of these values: for a data
-    /// plane that does not read them, such as slices of Cilium's cluster mesh. kube-proxy reads all slices
+    /// Ignore slices with one of these values in the label endpointslice.kubernetes.io/managed-by. Use it for slices
+    /// that your data plane does not read, such as Cilium cluster mesh slices. kube-proxy reads all slices
     #[arg(long, value_parser = values::label_value, value_delimiter = ',', value_name = "MANAGER,...")]
     ignored_slice_managers: Vec<String>,
     #[command(flatten)]
     opt_in: OptInArgs,
 }
 
-/// Which Services are zonewise's to hint.
+/// Flags that select the Services to hint.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
 pub(super) struct OptInArgs {
-    /// How hints are planned for Services that only have trafficDistribution: PreferSameZone or PreferClose: Auto, Overlap or
-    /// PreferZone; with None Kubernetes hints them
+    /// Heuristic for Services that only set trafficDistribution to PreferSameZone or PreferClose: Auto, Overlap or
+    /// PreferZone. None leaves them to Kubernetes
     #[arg(long, default_value = "None", value_parser = values::optional_heuristic, value_name = "HEURISTIC")]
     traffic_distribution: values::OptionalHeuristic,
-    /// How hints are planned for Services without an opt-in and without a trafficDistribution: None, Auto, Overlap or PreferZone
+    /// Heuristic for Services with neither an opt-in nor a trafficDistribution: None, Auto, Overlap or PreferZone
     #[arg(long, default_value = "None", value_parser = values::optional_heuristic, value_name = "HEURISTIC")]
     default_mode: values::OptionalHeuristic,
     /// zonewise's own Service, whose slices are left alone
     #[arg(long, value_parser = values::service_name, value_name = "NAMESPACE/NAME")]
     own_service: Option<String>,
-    // Flags that --traffic-distribution replaces: each value is refused, also from the environment.
+    // Replaced by --traffic-distribution. Any value is refused, also from the environment.
     #[arg(long, env = "ZONEWISE_HONOR_TRAFFIC_DISTRIBUTION", hide = true, num_args = 0..=1, default_missing_value = "true", value_parser = values::honor_traffic_distribution)]
     honor_traffic_distribution: Option<Infallible>,
     #[arg(long, env = "ZONEWISE_DEFAULT_HEURISTIC", hide = true, value_parser = values::default_heuristic)]
     default_heuristic: Option<Infallible>,
 }
 
-/// What plans follow, whatever Services and nodes say.
+/// Planner flags, which `simulate` takes too.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
 pub(super) struct PlanArgs {
-    /// How far above the average an endpoint may be loaded: 0.2 is 20 %
+    /// Maximum load of an endpoint above the average: 0.2 is 20%
     #[arg(long, default_value = "0.2", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     overload_threshold: Threshold,
     /// Hints that meet the threshold stay unless a fresh plan lowers the worst overload by more than this
     #[arg(long, default_value = "0.10", value_parser = values::fraction, allow_negative_numbers = true, value_name = "FRACTION")]
     keep_overload: f64,
-    /// …or raises the part of the traffic that stays in its zone by more than this
+    /// Hints that meet the threshold stay unless a fresh plan raises the in-zone share of traffic by more than this
     #[arg(long, default_value = "0.05", value_parser = values::fraction, allow_negative_numbers = true, value_name = "FRACTION")]
     keep_in_zone: f64,
-    /// Hold capacity as it was while more than this part of the nodes is NotReady
+    /// Freeze capacity while more than this fraction of the nodes is NotReady
     #[arg(long, default_value = "0.55", value_parser = values::fraction, allow_negative_numbers = true, value_name = "FRACTION")]
     freeze_not_ready: f64,
 }
 
 impl PlanArgs {
-    /// How to decide, all else being as by default.
     pub(super) fn settings(&self) -> Settings {
         Settings {
             threshold: self.overload_threshold,
@@ -99,7 +97,6 @@ impl PlanArgs {
         }
     }
 
-    /// How to sum nodes up, all else being as by default.
     pub(super) fn store_rules(&self) -> StoreRules {
         StoreRules {
             freeze_not_ready: self.freeze_not_ready,
@@ -109,12 +106,11 @@ impl PlanArgs {
 }
 
 impl OptInArgs {
-    /// How to decide, all else being as by default.
     pub(super) fn settings(&self) -> Settings {
-        self.within(Settings::default())
+        self.apply_to(Settings::default())
     }
 
-    fn within(&self, settings: Settings) -> Settings {
+    fn apply_to(&self, settings: Settings) -> Settings {
         Settings {
             traffic_distribution: self.traffic_distribution,
             default_mode: self.default_mode,
@@ -130,16 +126,14 @@ impl DecisionArgs {
         self.opt_in.own_service.as_deref()
     }
 
-    /// How to decide.
     pub(super) fn settings(&self) -> Settings {
         Settings {
             mode: self.mode,
             ignored_slice_managers: without_empty(&self.ignored_slice_managers),
-            ..self.opt_in.within(self.plans.settings())
+            ..self.opt_in.apply_to(self.plans.settings())
         }
     }
 
-    /// How to read and sum up nodes.
     pub(super) fn store_rules(&self) -> StoreRules {
         StoreRules {
             nodes: NodeRules {
@@ -150,14 +144,14 @@ impl DecisionArgs {
                     tolerance: self.node_info_tolerance,
                 },
                 grace: self.node_grace,
-                grace_of_loss: self.node_grace,
+                loss_grace: self.node_grace,
             },
             ..self.plans.store_rules()
         }
     }
 }
 
-/// For clap an empty list is one empty text.
+/// clap parses an empty list as one empty string.
 fn without_empty<T: FromIterator<String>>(list: &[String]) -> T {
     list.iter()
         .filter(|text| !text.is_empty())

@@ -22,14 +22,14 @@ use serde_json::{Value, json};
 use super::{Failure, Signals, render};
 use crate::certs::serving::{self, CurrentCertificate, ServingCertificate};
 use crate::server::app::App;
-use crate::server::connection::Times;
+use crate::server::connection::Timeouts;
 use crate::server::drain::{self, Drain, DrainControl, Phase};
-use crate::server::request::Bodies;
+use crate::server::request::BodyLimits;
 use crate::server::routes;
 use crate::server::tls;
 use crate::server::{Limits, Server, bind};
 use crate::telemetry::{Metrics, Readiness};
-use crate::watch::WatchStatus;
+use crate::watch::WatchMetrics;
 use crate::{admin, certs};
 use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::store::{StoreRules, Writer};
@@ -37,24 +37,25 @@ use zonewise_core::report::{Filter, Report, slice_name};
 use zonewise_core::settings::Settings;
 use zonewise_core::words::{self, with_causes};
 
-/// Show it at work, with no cluster
+/// Run a demo without a cluster
 ///
-/// Starts the same server as `serve` on loopback, with a certificate made in memory, over a sample cluster; sends it
-/// each EndpointSlice as an API server would, applies the patches that come back, and shows what was decided and why.
+/// Starts the webhook server on loopback with an in-memory certificate and a sample cluster. Sends it each
+/// EndpointSlice as an API server would, applies the patches, and shows each decision and its reason.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise demo
   zonewise demo --once -f cluster.yaml
 
 Exit status:
-  0  every answer is what its plan says
-  1  one is not
+  0  every response matches its plan
+  1  a response differs from its plan
   2  a file can't be read, or the arguments are wrong")]
 pub(super) struct DemoArgs {
-    /// End after that; exit status 1 if an answer is not what its plan says
+    /// Exit after the report instead of continuing to serve
     #[arg(long, value_parser = BoolishValueParser::new())]
     once: bool,
-    /// Files or folders with another cluster; - is standard input. The variable counts for explain too
+    /// Read the cluster from these files or directories; - is standard input. The environment variable also applies to
+    /// explain
     #[arg(short, long = "file", num_args = 1.., value_delimiter = ',', value_name = "FILE")]
     files: Vec<PathBuf>,
 }
@@ -64,7 +65,7 @@ const SAMPLE: &str = include_str!("../../examples/cluster.yaml");
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     let objects = read(&args.files)?;
     let runtime = tokio::runtime::Runtime::new().map_err(Failure::failed)?;
-    runtime.block_on(demo(args.once, &objects))
+    runtime.block_on(run_demo(args.once, &objects))
 }
 
 fn read(files: &[PathBuf]) -> Result<Objects, Failure> {
@@ -78,42 +79,42 @@ fn read(files: &[PathBuf]) -> Result<Objects, Failure> {
     Ok(objects)
 }
 
-async fn demo(once: bool, objects: &Objects) -> Result<(), Failure> {
+async fn run_demo(once: bool, objects: &Objects) -> Result<(), Failure> {
     let mut writer = objects.load(StoreRules::default(), Timestamp::now());
     let settings = Settings::default();
     let slices = &objects.slices;
     let report = Report::new(&writer.cluster(), &settings, objects, &Filter::default());
-    let running = Running::start(&writer, settings)?;
-    let patched = play(&report, slices, &running, &mut writer).await?;
-    show(&report, slices.len(), &running).or_else(super::ignore_closed_pipe)?;
+    let demo = DemoServer::start(&writer, settings)?;
+    let patched = submit_all(&report, slices, &demo, &mut writer).await?;
+    show(&report, slices.len(), &demo).or_else(super::ignore_closed_pipe)?;
     if !once {
-        running.stay(patched.or(slices.first())).await?;
+        demo.wait_for_exit(patched.or(slices.first())).await?;
     }
-    running.control.enter(Phase::Closing);
+    demo.control.enter(Phase::Closing);
     Ok(())
 }
 
-/// Writes each slice as it is, in the order in which the report decides on them: what is stored of one depends on those
-/// before it. The first that was patched.
-async fn play<'a>(
+/// Submits the slices in the report's order, because each result depends on the earlier ones. Returns the first patched
+/// slice.
+async fn submit_all<'a>(
     report: &Report,
     slices: &'a [Value],
-    running: &Running,
+    demo: &DemoServer,
     writer: &mut Writer,
 ) -> Result<Option<&'a Value>, Failure> {
     let (mut patched, mut wrong) = (None, Vec::new());
     let services = report.services.iter();
-    let planned = services.flat_map(|service| service.places.iter().zip(&service.stored));
-    for (&place, planned) in planned {
-        let slice = &slices[place];
-        let stored = running.write(slice).await?;
+    let planned = services.flat_map(|service| service.input_indexes.iter().zip(&service.stored));
+    for (&index, planned) in planned {
+        let slice = &slices[index];
+        let stored = demo.write(slice).await?;
         if stored != *planned {
             wrong.push(slice_name(slice));
         }
         if stored != *slice {
             patched.get_or_insert(slice);
         }
-        // As the watch would tell it.
+        // Update the cache as the watch would.
         if let Some(typed) = typed_slice(&stored) {
             writer.apply_slice(&typed);
         }
@@ -122,26 +123,25 @@ async fn play<'a>(
         return Ok(patched);
     }
     Err(Failure::failed(format!(
-        "the answers for these slices are not what was planned: {}",
+        "the responses for these slices differ from the plan: {}",
         wrong.join(", ")
     )))
 }
 
-fn show(report: &Report, slices: usize, running: &Running) -> std::io::Result<()> {
+fn show(report: &Report, slices: usize, demo: &DemoServer) -> std::io::Result<()> {
     let mut out = anstream::stdout().lock();
     render::report(&mut out, report)?;
-    let sent = if slices == 1 { "was" } else { "were" };
+    let verb = if slices == 1 { "was" } else { "were" };
     writeln!(out)?;
     let text = format!(
-        "{} {sent} sent to https://localhost:{}/mutate, certificate verified, and patched as planned.",
+        "{} {verb} sent to https://localhost:{}/mutate, certificate verified, and patched as planned.",
         words::count(slices, "slice"),
-        running.webhook.port()
+        demo.webhook.port()
     );
     render::paragraph(&mut out, anstyle::Style::new(), ("", ""), &text)
 }
 
-/// The server and how to reach it.
-struct Running {
+struct DemoServer {
     webhook: SocketAddr,
     metrics: SocketAddr,
     ca: String,
@@ -149,13 +149,13 @@ struct Running {
     control: DrainControl,
 }
 
-impl Running {
+impl DemoServer {
     fn start(writer: &Writer, settings: Settings) -> Result<Self, Failure> {
         let names = ["localhost".to_owned(), Ipv4Addr::LOCALHOST.to_string()];
         let bundle = certs::generate(&names, time::Duration::DAY).map_err(Failure::failed)?;
         let mut registry = Registry::default();
         let metrics = Metrics::register(&mut registry);
-        admin::register(&mut registry, writer.cluster(), &WatchStatus::default());
+        admin::register(&mut registry, writer.cluster(), &WatchMetrics::default());
         let chain = serving::chain(bundle.certificate.as_bytes()).map_err(Failure::failed)?;
         let key = serving::private_key(bundle.key.as_bytes()).map_err(Failure::failed)?;
         let certificate = ServingCertificate::new(chain, key).map_err(Failure::failed)?;
@@ -166,7 +166,7 @@ impl Running {
             settings: Arc::new(settings),
             metrics: metrics.clone(),
             readiness: Readiness::default(),
-            bodies: Bodies::new(16 << 20, 64 << 20, Duration::from_secs(10)),
+            bodies: BodyLimits::new(16 << 20, 64 << 20, Duration::from_secs(10)),
         };
         let (control, drain) = drain::channel();
         let start = |name, tls, router| start_server(name, tls, router, &drain, &metrics);
@@ -174,15 +174,15 @@ impl Running {
         Ok(Self {
             webhook,
             metrics: start("metrics", None, admin::routes(app, Arc::new(registry)))?,
-            client: trusting(&bundle.ca, webhook)?,
+            client: client_with_ca(&bundle.ca, webhook)?,
             ca: bundle.ca,
             control,
         })
     }
 
-    /// Writes a slice as the API server would: asks the webhook and applies its patch.
+    /// Writes a slice as the API server would: calls the webhook and applies its patch.
     async fn write(&self, slice: &Value) -> Result<Value, Failure> {
-        let answer = self.ask(&review(slice)).await?;
+        let answer = self.post(&review(slice)).await?;
         let response = &answer["response"];
         if response["allowed"] != true {
             let name = slice_name(slice);
@@ -197,43 +197,45 @@ impl Running {
         Ok(stored)
     }
 
-    async fn ask(&self, review: &Value) -> Result<Value, Failure> {
+    async fn post(&self, review: &Value) -> Result<Value, Failure> {
         let request = Request::post("/mutate?timeout=1s")
             .header(header::CONTENT_TYPE, "application/json")
             .body(review.to_string().into_bytes())
             .map_err(Failure::failed)?;
         self.client.request(request).await.map_err(|error| {
-            Failure::failed(format!("the webhook answered: {}", with_causes(&error)))
+            Failure::failed(format!(
+                "calling the webhook failed: {}",
+                with_causes(&error)
+            ))
         })
     }
 
-    /// Tells how to try it by hand, with a slice, and waits for Ctrl-C or SIGTERM.
-    async fn stay(&self, slice: Option<&Value>) -> Result<(), Failure> {
-        // Before the files are there: a signal without a handler would leave them behind.
+    /// Prints how to send `slice` with curl, then waits for Ctrl-C or SIGTERM.
+    async fn wait_for_exit(&self, slice: Option<&Value>) -> Result<(), Failure> {
+        // Install the handlers first: an unhandled signal would leave the files behind.
         let mut signals = Signals::new().map_err(Failure::failed)?;
-        let folder = tempfile::tempdir().map_err(Failure::failed)?;
-        write_files(folder.path(), &self.ca, slice).map_err(Failure::failed)?;
-        let text = self.manual(folder.path());
+        let dir = tempfile::tempdir().map_err(Failure::failed)?;
+        write_files(dir.path(), &self.ca, slice).map_err(Failure::failed)?;
+        let text = self.instructions(dir.path());
         write!(std::io::stdout(), "{text}").or_else(super::ignore_closed_pipe)?;
         signals.next().await;
         Ok(())
     }
 
-    /// How to try the webhook by hand, with the files of a folder.
-    fn manual(&self, folder: &Path) -> String {
+    fn instructions(&self, dir: &Path) -> String {
         format!(
             "
-Try it by hand; a patch travels in base64, and the last line shows it:
+Try it by hand; the pipeline decodes the base64 patch:
   curl --silent --cacert {} \\
     -H 'Content-Type: application/json' --data @{} \\
     'https://localhost:{}/mutate?timeout=1s' |
     jq -r '.response.patch // empty' | base64 -d | jq -c '.[]'
   curl http://{}/metrics
 
-Ctrl-C ends it.
+Press Ctrl-C to exit.
 ",
-            folder.join("ca.crt").display(),
-            folder.join("review.json").display(),
+            dir.join("ca.crt").display(),
+            dir.join("review.json").display(),
             self.webhook.port(),
             self.metrics
         )
@@ -241,7 +243,7 @@ Ctrl-C ends it.
 }
 
 const LIMITS: Limits = Limits {
-    times: Times {
+    timeouts: Timeouts {
         first_request: Duration::from_secs(10),
         request: Duration::from_secs(10),
         idle: Duration::from_secs(150),
@@ -250,7 +252,7 @@ const LIMITS: Limits = Limits {
     connections: 100,
 };
 
-/// Starts a server on loopback, and says where.
+/// Starts a server on a free loopback port and returns its address.
 fn start_server(
     name: &'static str,
     tls: Option<Arc<ServerConfig>>,
@@ -274,8 +276,8 @@ fn start_server(
     Ok(address)
 }
 
-/// A client that trusts this CA alone, as the API server does.
-fn trusting(ca: &str, webhook: SocketAddr) -> Result<kube::Client, Failure> {
+/// Trusts only this CA, as the API server does.
+fn client_with_ca(ca: &str, webhook: SocketAddr) -> Result<kube::Client, Failure> {
     let url = format!("https://localhost:{}", webhook.port());
     let mut config = kube::Config::new(url.parse().map_err(Failure::failed)?);
     let ca = CertificateDer::from_pem_slice(ca.as_bytes()).map_err(Failure::failed)?;
@@ -283,7 +285,7 @@ fn trusting(ca: &str, webhook: SocketAddr) -> Result<kube::Client, Failure> {
     kube::Client::try_from(config).map_err(Failure::failed)
 }
 
-/// The review that an API server sends when a slice is written as it is.
+/// The AdmissionReview for an update that changes nothing.
 fn review(slice: &Value) -> Value {
     json!({
         "apiVersion": "admission.k8s.io/v1",
@@ -302,9 +304,9 @@ fn review(slice: &Value) -> Value {
     })
 }
 
-/// Files to try it by hand with, which go with the folder.
-fn write_files(folder: &Path, ca: &str, slice: Option<&Value>) -> std::io::Result<()> {
-    std::fs::write(folder.join("ca.crt"), ca)?;
+/// Writes the files for the curl example.
+fn write_files(dir: &Path, ca: &str, slice: Option<&Value>) -> std::io::Result<()> {
+    std::fs::write(dir.join("ca.crt"), ca)?;
     let review = review(slice.unwrap_or(&Value::Null));
-    std::fs::write(folder.join("review.json"), review.to_string())
+    std::fs::write(dir.join("review.json"), review.to_string())
 }

@@ -13,7 +13,7 @@ use kube::core::Resource;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use super::connect::{ClusterArgs, Connected};
+use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
 use super::{Failure, render};
 use crate::api::for_each;
@@ -23,11 +23,11 @@ use zonewise_core::cluster::wire::Namespace;
 use zonewise_core::report::{Filter, Report};
 use zonewise_core::words;
 
-/// Explain what is decided for each Service, and why
+/// Explain the decision for each Service
 ///
-/// Reads Nodes, Namespaces, Services and EndpointSlices from a cluster, or from files, decides as the webhook would at the next
-/// write of each slice, and shows the decision, the numbers behind it, and what kube-proxy in each zone will do.
-/// It changes nothing.
+/// Reads Nodes, Namespaces, Services and EndpointSlices from a cluster or from files. Decides as the webhook would on
+/// the next write of each slice. Shows the decision, its numbers, and what kube-proxy will do in each zone. It changes
+/// nothing.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise explain -n shop web
@@ -35,33 +35,33 @@ use zonewise_core::words;
   kubectl get nodes,namespaces,services,endpointslices -A -o yaml | zonewise explain -f -
 
 Exit status:
-  0  whatever is decided
+  0  success, regardless of the decisions
   2  the cluster or a file can't be read, there is no such Service, or the arguments are wrong")]
 pub(super) struct ExplainArgs {
-    /// Only the Service of this name; NAMESPACE/NAME takes the place of -n
+    /// Show only this Service; NAMESPACE/NAME replaces -n
     #[arg(value_name = "[NAMESPACE/]NAME")]
     name: Option<String>,
-    /// Only Services of this namespace; by default that of the kubeconfig's context, with files all
+    /// Show only this namespace; defaults to the kubeconfig context's namespace, or to all namespaces with -f
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
-    /// Services of all namespaces
+    /// Show Services in all namespaces
     #[arg(short = 'A', long, value_parser = BoolishValueParser::new())]
     all_namespaces: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Files or folders with Nodes, Namespaces, Services and EndpointSlices in place of a cluster; - is standard input.
-    /// The variable counts for demo too
+    /// Read Nodes, Namespaces, Services and EndpointSlices from these files or directories instead of a cluster; - is
+    /// standard input. The environment variable also applies to demo
     #[arg(short, long = "file", num_args = 1.., value_delimiter = ',', value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// table for people, json for programs, yaml for the slices as they would be stored
+    /// Output format; yaml prints the slices as they would be stored
     #[arg(short, long, value_enum, default_value_t)]
-    output: Output,
+    output: ExplainOutput,
     #[command(flatten)]
     decisions: DecisionArgs,
 }
 
 #[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
-enum Output {
+enum ExplainOutput {
     #[default]
     Table,
     Json,
@@ -74,7 +74,7 @@ pub(super) fn run(args: &ExplainArgs) -> Result<(), Failure> {
         runtime.block_on(list(args))?
     } else {
         (
-            Objects::read(&args.files).map_err(|error| unreadable(&error, args))?,
+            Objects::read(&args.files).map_err(|error| read_failure(&error, args))?,
             None,
         )
     };
@@ -84,82 +84,84 @@ pub(super) fn run(args: &ExplainArgs) -> Result<(), Failure> {
         .cluster();
     let report = Report::new(&cluster, &args.decisions.settings(), &objects, &filter);
     if report.services.is_empty() {
-        let nothing = nothing_matches(&cluster, &filter);
+        let message = no_match_message(&cluster, &filter);
         if args.name.is_some() || (args.namespace.is_some() && !args.all_namespaces) {
-            return Err(Failure::usage(nothing));
+            return Err(Failure::usage(message));
         }
-        if matches!(args.output, Output::Table) {
-            let wider = filter.namespace.map_or("", |_| "; -A takes all namespaces");
-            anstream::eprintln!("{nothing}{wider}");
+        if matches!(args.output, ExplainOutput::Table) {
+            let advice = filter.namespace.map_or("", |_| "; -A shows all namespaces");
+            anstream::eprintln!("{message}{advice}");
         }
     }
     print(args.output, &report).or_else(super::ignore_closed_pipe)
 }
 
-/// Which Services are asked for: `web`, `shop/web`, or as kubectl has it, `service/web`.
+/// Accepts `web`, `shop/web`, and kubectl's `service/web`.
 fn filter(args: &ExplainArgs, default_namespace: Option<String>) -> Result<Filter, Failure> {
     const KINDS: [&str; 3] = ["svc", "service", "services"];
-    let (before, name) = match args.name.as_deref().map(|name| name.rsplit_once('/')) {
-        Some(Some((before, name))) => (Some(before), Some(name)),
+    let (prefix, name) = match args.name.as_deref().map(|name| name.rsplit_once('/')) {
+        Some(Some((prefix, name))) => (Some(prefix), Some(name)),
         Some(None) => (None, args.name.as_deref()),
         None => (None, None),
     };
-    let before = before.filter(|before| !KINDS.contains(before));
-    if let (Some(before), Some(namespace)) = (before, &args.namespace)
-        && before != namespace
+    let prefix = prefix.filter(|prefix| !KINDS.contains(prefix));
+    if let (Some(prefix), Some(namespace)) = (prefix, &args.namespace)
+        && prefix != namespace
     {
         return Err(Failure::usage(format!(
-            "the Service is asked for in namespace {before}, and by -n in {namespace}: leave out one of both"
+            "the argument names namespace {prefix}, but -n names {namespace}: remove one of them"
         )));
     }
-    let asked = before.map(str::to_owned).or_else(|| args.namespace.clone());
+    let explicit = prefix.map(str::to_owned).or_else(|| args.namespace.clone());
     Ok(Filter {
-        namespace: asked.or(default_namespace).filter(|_| !args.all_namespaces),
+        namespace: explicit
+            .or(default_namespace)
+            .filter(|_| !args.all_namespaces),
         name: name.map(str::to_owned),
     })
 }
 
-/// Says that no Service is what was asked for, and which there are.
-fn nothing_matches(cluster: &Cluster, filter: &Filter) -> String {
+/// The message for a filter that matches no Service, with suggestions.
+fn no_match_message(cluster: &Cluster, filter: &Filter) -> String {
     let (namespace, name) = (filter.namespace.as_deref(), filter.name.as_deref());
-    let asked = name.map(|name| format!(" {name}")).unwrap_or_default();
-    let place = namespace.map_or_else(|| "any namespace".to_owned(), |n| format!("namespace {n}"));
+    let name_suffix = name.map(|name| format!(" {name}")).unwrap_or_default();
+    let scope = namespace.map_or_else(|| "any namespace".to_owned(), |n| format!("namespace {n}"));
     let known = cluster.service_names();
     let known: Vec<(&str, &str)> = known.iter().filter_map(|s| s.split_once('/')).collect();
     if known.is_empty() {
-        let any = if name.is_some() {
-            asked
+        let suffix = if name.is_some() {
+            name_suffix
         } else {
             " at all".to_owned()
         };
-        return format!("there is no Service{any} in what was read");
+        return format!("there is no Service{suffix} in the input");
     }
-    let namesakes = known.iter().filter(|(_, other)| name == Some(other));
-    let namesakes: Vec<&str> = namesakes.map(|(namespace, _)| *namespace).collect();
-    let neighbours = known
+    let found_in = known.iter().filter(|(_, other)| name == Some(other));
+    let found_in: Vec<&str> = found_in.map(|(namespace, _)| *namespace).collect();
+    let candidates = known
         .iter()
         .filter(|(other, _)| namespace.is_none_or(|n| n == *other));
-    let neighbours: Vec<&str> = neighbours.map(|(_, name)| *name).collect();
-    let there_are = if !namesakes.is_empty() {
-        format!("one is in {}", words::first(&namesakes))
-    } else if let Some(meant) =
-        name.and_then(|name| words::nearest(name, neighbours.iter().copied()))
+    let candidates: Vec<&str> = candidates.map(|(_, name)| *name).collect();
+    let suggestion = if !found_in.is_empty() {
+        format!("it exists in {}", words::first(&found_in))
+    } else if let Some(similar) =
+        name.and_then(|name| words::nearest(name, candidates.iter().copied()))
     {
-        format!("did you mean {meant}?")
-    } else if let [only] = neighbours[..] {
-        format!("there is {only}")
-    } else if !neighbours.is_empty() {
-        format!("there are {}", words::first(&neighbours))
+        format!("did you mean {similar}?")
+    } else if let [only] = candidates[..] {
+        format!("the only Service is {only}")
+    } else if !candidates.is_empty() {
+        format!("found {}", words::first(&candidates))
     } else {
         let mut namespaces: Vec<&str> = known.iter().map(|(namespace, _)| *namespace).collect();
         namespaces.dedup();
-        format!("there are some in {}", words::first(&namespaces))
+        format!("found Services in {}", words::first(&namespaces))
     };
-    format!("there is no Service{asked} in {place}; {there_are}")
+    format!("there is no Service{name_suffix} in {scope}; {suggestion}")
 }
 
-/// A file that is missing may be the name of a Service, all of which `-f` takes for files.
-fn unreadable(error: &FileError, args: &ExplainArgs) -> Failure {
+/// `-f` consumes all following arguments, so a missing file may be a misplaced Service name.
+fn read_failure(error: &FileError, args: &ExplainArgs) -> Failure {
     let may_be_name = |path: &Path| {
         let is_name = |c: char| c.is_ascii_alphanumeric() || "-/".contains(c);
         path.to_str().is_some_and(|path| path.chars().all(is_name))
@@ -178,11 +180,11 @@ fn unreadable(error: &FileError, args: &ExplainArgs) -> Failure {
     Failure::usage(format!("{error}{advice}"))
 }
 
-fn print(output: Output, report: &Report) -> std::io::Result<()> {
+fn print(output: ExplainOutput, report: &Report) -> std::io::Result<()> {
     match output {
-        Output::Table => render::report(&mut anstream::stdout().lock(), report),
-        Output::Json => render::json(report),
-        Output::Yaml => {
+        ExplainOutput::Table => render::report(&mut anstream::stdout().lock(), report),
+        ExplainOutput::Json => render::json(report),
+        ExplainOutput::Yaml => {
             let mut out = std::io::stdout().lock();
             for slice in report.services.iter().flat_map(|service| &service.stored) {
                 let text = serde_saphyr::to_string(slice).map_err(std::io::Error::other)?;
@@ -194,33 +196,33 @@ fn print(output: Output, report: &Report) -> std::io::Result<()> {
 }
 
 async fn list(args: &ExplainArgs) -> Result<(Objects, Option<String>), Failure> {
-    let connected = args.cluster.connect().await?;
-    let nodes = list_kind::<core::Node>(&connected).await?;
-    let namespaces = list_kind::<core::Namespace>(&connected).await?;
+    let connection = args.cluster.connect().await?;
+    let nodes = list_kind::<core::Node>(&connection).await?;
+    let namespaces = list_kind::<core::Namespace>(&connection).await?;
     let objects = Objects {
         nodes,
         namespaces: namespaces
             .iter()
             .filter_map(|namespace| Namespace::deserialize(namespace).ok())
             .collect(),
-        services: list_kind::<core::Service>(&connected).await?,
-        slices: list_kind::<EndpointSlice>(&connected).await?,
+        services: list_kind::<core::Service>(&connection).await?,
+        slices: list_kind::<EndpointSlice>(&connection).await?,
     };
-    Ok((objects, Some(connected.namespace)))
+    Ok((objects, Some(connection.namespace)))
 }
 
 async fn list_kind<K: Resource<DynamicType = ()>>(
-    connected: &Connected,
+    connection: &ApiConnection,
 ) -> Result<Vec<Value>, Failure> {
     let resource = ApiResource::erase::<K>(&());
-    let api = Api::<DynamicObject>::all_with(connected.client.clone(), &resource);
+    let api = Api::<DynamicObject>::all_with(connection.client.clone(), &resource);
     let mut objects = Vec::new();
     let listed = for_each(&api, ListParams::default(), |object| {
-        // Items of a list do not say their kind, but a slice that is printed should.
+        // List items lack `kind` and `apiVersion`, which a printed slice needs.
         let types = Some(TypeMeta::resource::<K>());
         objects.push(json!(DynamicObject { types, ..object }));
     });
     let listed = listed.await;
-    listed.map_err(|error| connected.refused(&resource.plural, &error))?;
+    listed.map_err(|error| connection.list_failure(&resource.plural, &error))?;
     Ok(objects)
 }

@@ -1,4 +1,4 @@
-//! Reports for people, for terminals of 80 columns.
+//! Prints reports for an 80-column terminal.
 
 mod service;
 
@@ -18,20 +18,18 @@ const fn colour(colour: AnsiColor) -> Style {
 
 /// For errors.
 pub(super) const RED: Style = colour(AnsiColor::Red).bold();
-/// For what is well.
+/// For success.
 pub(super) const GREEN: Style = colour(AnsiColor::Green);
-/// For what is to be looked at.
+/// For warnings.
 pub(super) const YELLOW: Style = colour(AnsiColor::Yellow);
-/// For what is to be done, and for bars.
+/// For advice and bars.
 pub(super) const CYAN: Style = colour(AnsiColor::Cyan);
-/// For what is said by the way.
+/// For notes.
 pub(super) const DIM: Style = Style::new().dimmed();
 /// For headings.
 pub(super) const BOLD: Style = Style::new().bold();
-/// For all else.
 pub(super) const PLAIN: Style = Style::new();
 
-/// How an answer looks.
 #[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
 pub(super) enum Output {
     #[default]
@@ -39,18 +37,16 @@ pub(super) enum Output {
     Json,
 }
 
-/// Prints an answer as JSON.
-pub(super) fn json(answer: &impl Serialize) -> io::Result<()> {
+pub(super) fn json(value: &impl Serialize) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    serde_json::to_writer_pretty(&mut out, answer)?;
+    serde_json::to_writer_pretty(&mut out, value)?;
     writeln!(out)
 }
 
-/// Columns of a line.
+/// In characters.
 const WIDTH: usize = 80;
 const INDENT: &str = "  ";
 
-/// Prints a report.
 pub(super) fn report(out: &mut impl Write, report: &Report) -> io::Result<()> {
     if report.opted_in_services == 0 && !report.services.is_empty() {
         paragraph(out, YELLOW, ("", ""), NONE_OPTED_IN)?;
@@ -67,7 +63,7 @@ pub(super) fn report(out: &mut impl Write, report: &Report) -> io::Result<()> {
 const NONE_OPTED_IN: &str = "No Service is opted in, so zonewise changes nothing. Below, \"To opt in\" says what a Service would gain; \
                              `zonewise explain -A` shows all.";
 
-/// Prints a text whose lines begin with `first` and then with `rest`, as many as it takes.
+/// Prints wrapped text. The first line has the prefix `first`, all others the prefix `rest`.
 pub(super) fn paragraph(
     out: &mut impl Write,
     style: Style,
@@ -82,7 +78,7 @@ pub(super) fn paragraph(
     Ok(())
 }
 
-/// Breaks a text between words; a word that is longer than a line has one of its own.
+/// Wraps at whitespace. A word longer than `width` gets its own line.
 fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split_whitespace() {
@@ -101,42 +97,39 @@ fn length(text: &str) -> usize {
     text.chars().count()
 }
 
-/// A name that fits: its beginning and its end, which tell zones apart.
-fn shortened(name: &str, most: usize) -> String {
+/// Cuts out the middle, because zone names differ at the start or the end.
+fn shortened(name: &str, max: usize) -> String {
     let name: Vec<char> = name.chars().collect();
-    if name.len() <= most {
+    if name.len() <= max {
         return name.iter().collect();
     }
-    let end = most / 2;
-    let beginning = name[..most - 1 - end].iter();
+    let end = max / 2;
+    let beginning = name[..max - 1 - end].iter();
     beginning
         .chain(&['…'])
         .chain(&name[name.len() - end..])
         .collect()
 }
 
-/// How a table divides its lines between the names of zones, bars and the other columns.
+/// Widths of a table's zone name column and bar column.
 struct Columns {
     name: usize,
     bar: usize,
 }
 
 impl Columns {
-    const WIDEST_BAR: usize = 16;
-    const NARROWEST_BAR: usize = 4;
+    const MAX_BAR: usize = 16;
+    const MIN_BAR: usize = 4;
 
-    /// For zones of these names, where other columns and the gaps before them take `others` columns and the gap
-    /// before the bar comes on top.
+    /// `others` is the total width of the other columns and their gaps, without the gap before the bar.
     fn new<'a>(names: impl Iterator<Item = &'a str>, others: usize) -> Self {
         let free = WIDTH - INDENT.len() - others;
         let name = names.map(length).max().unwrap_or(0);
         let name = name.clamp("zone".len(), free);
-        let bar = (free - name)
-            .saturating_sub(GAP.len())
-            .min(Self::WIDEST_BAR);
+        let bar = (free - name).saturating_sub(GAP.len()).min(Self::MAX_BAR);
         Self {
             name,
-            bar: if bar < Self::NARROWEST_BAR { 0 } else { bar },
+            bar: if bar < Self::MIN_BAR { 0 } else { bar },
         }
     }
 
@@ -144,15 +137,15 @@ impl Columns {
         format!("{INDENT}{:w$}", shortened(name, self.name), w = self.name)
     }
 
-    /// The gap and a bar of a length between 0 and 1, where there is room for bars.
-    fn bar(&self, part: f64) -> String {
+    /// A gap and a bar, or an empty string if bars don't fit.
+    fn bar(&self, fraction: f64) -> String {
         if self.bar == 0 {
             return String::new();
         }
-        format!("{GAP}{CYAN}{}{CYAN:#}", bar(part, self.bar))
+        format!("{GAP}{CYAN}{}{CYAN:#}", bar(fraction, self.bar))
     }
 
-    fn no_bar(&self) -> String {
+    fn bar_padding(&self) -> String {
         if self.bar == 0 {
             return String::new();
         }
@@ -162,16 +155,16 @@ impl Columns {
 
 const GAP: &str = "  ";
 
-/// Prints the zones' shares, and the nodes that lack something or do not count.
+/// Prints the zones' shares, the nodes without zone or CPU, and the ignored nodes.
 fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
-    const SHARE_CORES_AND_NODES: usize = 36;
+    const OTHER_COLUMNS_WIDTH: usize = 36;
     let measure = match capacity.measure {
         Measure::Cpu => "allocatable CPU",
         Measure::Nodes => "their nodes",
     };
     writeln!(out, "{BOLD}Zones by {measure}{BOLD:#}")?;
     let names = capacity.zones.iter().map(|zone| &*zone.name);
-    let columns = Columns::new(names, SHARE_CORES_AND_NODES);
+    let columns = Columns::new(names, OTHER_COLUMNS_WIDTH);
     for zone in &capacity.zones {
         writeln!(
             out,
@@ -184,8 +177,8 @@ fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
         )?;
     }
     if capacity.frozen {
-        let held = "held as it was: too many nodes are NotReady at once";
-        paragraph(out, YELLOW, (INDENT, INDENT), held)?;
+        let frozen = "capacity is frozen: too many nodes are NotReady at once";
+        paragraph(out, YELLOW, (INDENT, INDENT), frozen)?;
     }
     if let Some(message) = &capacity.message {
         paragraph(out, RED, (INDENT, INDENT), message)?;
@@ -201,7 +194,7 @@ fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
         );
         paragraph(out, YELLOW, (INDENT, INDENT), &tolerated)?;
     }
-    left_out(out, &capacity.ignored_nodes)?;
+    ignored_nodes(out, &capacity.ignored_nodes)?;
     notes(out, &capacity.notes)
 }
 
@@ -212,8 +205,8 @@ fn notes(out: &mut impl Write, notes: &[String]) -> io::Result<()> {
     Ok(())
 }
 
-/// Names the nodes that do not count, by the reason.
-fn left_out(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Result<()> {
+/// Lists the ignored nodes, grouped by reason.
+fn ignored_nodes(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Result<()> {
     const REASONS: [(&str, &str); 4] = [
         ("ControlPlane", "ControlPlane"),
         ("NotSelected", "NotSelected by --capacity-node-selector"),
@@ -221,14 +214,14 @@ fn left_out(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Result<()>
         ("Settling", "Settling: new, and still without zone or CPU"),
     ];
     let mut heading = "  Left out: ";
-    for (because, in_words) in REASONS {
+    for (because, label) in REASONS {
         let names: Vec<&str> = nodes
             .iter()
             .filter(|node| node.because == because)
             .map(|node| &*node.name)
             .collect();
         if !names.is_empty() {
-            let text = format!("{} ({in_words})", words::first(&names));
+            let text = format!("{} ({label})", words::first(&names));
             paragraph(out, DIM, (heading, "            "), &text)?;
             heading = "            ";
         }
@@ -236,24 +229,24 @@ fn left_out(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Result<()>
     Ok(())
 }
 
-/// A bar of a length between 0 and 1.
-fn bar(part: f64, width: usize) -> String {
+/// `fraction` is between 0 and 1.
+fn bar(fraction: f64, width: usize) -> String {
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
         clippy::cast_precision_loss
     )]
-    let full = (part.clamp(0.0, 1.0) * width as f64).round() as usize;
+    let full = (fraction.clamp(0.0, 1.0) * width as f64).round() as usize;
     format!("{}{}", "█".repeat(full), "·".repeat(width - full))
 }
 
 fn cores(milli: u64) -> String {
-    let (whole, rest) = (milli / 1000, milli % 1000);
-    match (whole, rest) {
+    let (cores, rest) = (milli / 1000, milli % 1000);
+    match (cores, rest) {
         (1, 0) => "1 core".to_owned(),
-        (whole, 0) => format!("{whole} cores"),
-        (whole, rest) => {
-            let decimal = format!("{whole}.{rest:03}");
+        (cores, 0) => format!("{cores} cores"),
+        (cores, rest) => {
+            let decimal = format!("{cores}.{rest:03}");
             format!("{} cores", decimal.trim_end_matches('0'))
         }
     }
@@ -280,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn bars_make_room_for_names() {
+    fn bars_shrink_for_long_names() {
         let columns = |name: &str| {
             let columns = Columns::new([name].into_iter(), 59);
             (columns.name, columns.bar)
@@ -291,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn one_core_is_not_several() {
+    fn cores_are_pluralized() {
         assert_eq!(
             [1000, 500, 4000, 3920].map(cores),
             ["1 core", "0.5 cores", "4 cores", "3.92 cores"]

@@ -10,26 +10,26 @@ use jiff::Timestamp;
 use prometheus_client::registry::Registry;
 use tokio::task::{Id, JoinSet};
 
-use super::certificates::{CertificateArgs, ServedCertificate};
-use super::connect::{ClusterArgs, Connected};
-use super::control::{Controller, ControllerArgs};
+use super::certificates::{CertificateArgs, CertificateSetup};
+use super::connect::{ApiConnection, ClusterArgs};
+use super::controller::{ControllerArgs, ControllerTasks};
 use super::decisions::DecisionArgs;
 use super::values;
 use super::{Failure, Signals};
 use crate::admin;
 use crate::certs::serving::CurrentCertificate;
 use crate::controller::drift;
-use crate::follow::{Signature, follow};
+use crate::follow::{FileStamps, follow};
 use crate::server::app::App;
 use crate::server::clients::ClientCa;
-use crate::server::connection::Times;
+use crate::server::connection::Timeouts;
 use crate::server::drain::{self, Drain, DrainControl, Phase};
-use crate::server::request::Bodies;
+use crate::server::request::BodyLimits;
 use crate::server::routes;
 use crate::server::tls;
 use crate::server::{Limits, Server, bind, descriptors};
 use crate::telemetry::{self, Human, LogFormat, Metrics, Readiness};
-use crate::watch::{self, WatchStatus};
+use crate::watch::{self, WatchMetrics};
 use zonewise_core::VERSION;
 use zonewise_core::cluster::files::{self, LeanObjects};
 use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
@@ -50,7 +50,7 @@ pub(super) struct ServeArgs {
     source: SourceArgs,
     #[command(flatten)]
     decisions: DecisionArgs,
-    /// How /validate handles invalid annotations or hints that a person writes
+    /// How /validate handles invalid annotations or hints
     #[arg(long, default_value = "off", value_parser = values::one_of(values::VALIDATIONS), ignore_case = true, help_heading = "Decisions")]
     validation: Validation,
     #[command(flatten)]
@@ -61,16 +61,15 @@ pub(super) struct ServeArgs {
     logs: LogArgs,
     #[command(flatten)]
     shutdown: ShutdownArgs,
-    /// Panic when deciding for this Service: shows that a panic costs nothing but its own answer
+    /// For tests: panic when deciding for this Service, to show that a panic affects only its own request
     #[arg(long, hide = true, value_parser = values::service_name)]
     panic_on_service: Option<String>,
 }
 
-/// Where it is reached, and what it shows there.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Addresses")]
 struct ListenArgs {
-    /// Address of the webhook (HTTPS); [::] takes IPv4 too
+    /// Address of the webhook (HTTPS); [::] also accepts IPv4
     #[arg(long, default_value = "[::]:8443", value_name = "ADDRESS")]
     webhook_bind_address: SocketAddr,
     /// Address of /metrics, /healthz and /readyz (plain HTTP)
@@ -78,62 +77,58 @@ struct ListenArgs {
     metrics_bind_address: SocketAddr,
 }
 
-/// What it tells of itself.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Logs")]
 struct LogArgs {
     /// error, warn, info, debug, trace, or a filter such as zonewise=debug,kube=warn
     #[arg(long, default_value = "info", value_name = "LEVEL")]
     log_level: String,
-    /// How log lines look
+    /// Format of log lines
     #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
     log_format: LogFormat,
 }
 
-/// How it ends.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Shutdown")]
 struct ShutdownArgs {
-    /// How long to go on serving after SIGTERM, so that the API server hears of the end first
+    /// How long to keep serving after SIGTERM, so that API servers can stop sending requests first
     #[arg(long, default_value = "15s", value_parser = values::duration, value_name = "DURATION")]
     shutdown_delay_duration: Duration,
 }
 
-/// Where the cluster is known from.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Cluster")]
 struct SourceArgs {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Files or folders with Nodes, Services and EndpointSlices in place of any cluster, separated by commas; read again
-    /// when they change
+    /// Files or directories with Nodes, Services and EndpointSlices, separated by commas. They replace the cluster and
+    /// are reloaded when they change
     #[arg(long, value_name = "PATH,...", value_delimiter = ',', conflicts_with_all = ["kubeconfig", "context"])]
     from_files: Vec<PathBuf>,
-    /// How long each watch lives, in seconds; shorter than by default only so that tests need not wait
-    #[arg(long, hide = true, default_value_t = watch::WATCH_LIFE_SECONDS, value_parser = clap::value_parser!(u32).range(1..=i64::from(watch::WATCH_LIFE_SECONDS)))]
+    /// For tests: shorten the timeout of each watch, in seconds
+    #[arg(long, hide = true, default_value_t = watch::TIMEOUT_SECONDS, value_parser = clap::value_parser!(u32).range(1..=i64::from(watch::TIMEOUT_SECONDS)))]
     watch_life_seconds: u32,
 }
 
-/// What a server takes on.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Limits")]
 struct LimitArgs {
-    /// Largest body of a request
+    /// Maximum size of a request body
     #[arg(long, default_value = "16Mi", value_parser = values::bytes, value_name = "BYTES")]
     max_body_bytes: usize,
-    /// Bytes of all bodies and answers at once; bodies over 256Ki leave a quarter to smaller ones
+    /// Memory budget for all request and response bodies; a quarter is reserved for bodies up to 256Ki
     #[arg(long, default_value = "64Mi", value_parser = values::bytes, value_name = "BYTES")]
     max_in_flight_bytes: usize,
-    /// Open connections at once, of the webhook and of metrics each
+    /// Maximum open connections per server (webhook and metrics)
     #[arg(long, default_value = "1000", value_name = "NUMBER")]
     max_connections: usize,
-    /// Age after which a connection's next answer is its last, so that API servers spread over new replicas
+    /// Close a connection of this age after its next response, so that API servers spread over new replicas
     #[arg(long, default_value = "5m", value_parser = values::duration, value_name = "DURATION")]
     max_connection_age: Duration,
-    /// Time for the TLS handshake, and again for a connection's first request
+    /// Timeout for the TLS handshake, and separately for a connection's first request
     #[arg(long, default_value = "10s", value_parser = values::duration, value_name = "DURATION")]
     first_request_timeout: Duration,
-    /// Time for a request once it has begun; less if its client says that it waits for less
+    /// Timeout for a request, from its start; a shorter timeout from the client takes precedence
     #[arg(long, default_value = "10s", value_parser = values::duration, value_name = "DURATION")]
     request_timeout: Duration,
     /// How long an idle connection is kept; at least 120s, since API servers keep theirs for 90s
@@ -145,28 +140,28 @@ impl LimitArgs {
     fn check(&self) -> Result<(), Failure> {
         if self.max_in_flight_bytes < self.max_body_bytes {
             return Err(Failure::usage(
-                "--max-in-flight-bytes is less than --max-body-bytes, so the largest bodies could never be taken",
+                "--max-in-flight-bytes is less than --max-body-bytes, so the largest bodies would never fit",
             ));
         }
         Ok(())
     }
 
-    fn make_room_for_connections(&self) {
-        /// What is open beside connections: listeners, watches, files, the log.
-        const OTHERS: usize = 64;
+    fn raise_open_file_limit(&self) {
+        /// File descriptors for listeners, watches, files and the log.
+        const RESERVED: usize = 64;
         let Some(limit) = descriptors::raise_limit() else {
             return;
         };
         let needed = self
             .max_connections
             .saturating_mul(2)
-            .saturating_add(OTHERS);
+            .saturating_add(RESERVED);
         if limit < needed {
             tracing::warn!(
                 limit,
                 needed,
-                "--max-connections {} on two servers takes more open files than the hard limit (ulimit -Hn) allows: \
-                 raise that or lower the flag, else the last connections wait until others end",
+                "--max-connections {} on two servers needs more open files than the hard limit (ulimit -Hn) allows: \
+                 raise the limit or lower the flag; otherwise new connections wait until others close",
                 self.max_connections
             );
         }
@@ -174,7 +169,7 @@ impl LimitArgs {
 
     fn limits(&self) -> Limits {
         Limits {
-            times: Times {
+            timeouts: Timeouts {
                 first_request: self.first_request_timeout,
                 request: self.request_timeout,
                 idle: self.idle_timeout,
@@ -184,8 +179,8 @@ impl LimitArgs {
         }
     }
 
-    fn bodies(&self) -> Bodies {
-        Bodies::new(
+    fn bodies(&self) -> BodyLimits {
+        BodyLimits::new(
             self.max_body_bytes,
             self.max_in_flight_bytes,
             self.request_timeout,
@@ -197,35 +192,35 @@ pub(super) fn run(args: ServeArgs) -> Result<(), Failure> {
     telemetry::init_logs(&args.logs.log_level, args.logs.log_format).map_err(Failure::usage)?;
     let runtime = tokio::runtime::Runtime::new().map_err(Failure::failed)?;
     let result = runtime.block_on(serve(args));
-    // Whatever still runs has had its time.
+    // The drain is over, so don't wait for the remaining tasks.
     runtime.shutdown_background();
     result
 }
 
 async fn serve(args: ServeArgs) -> Result<(), Failure> {
     args.limits.check()?;
-    // First of all: as process 1 of a container, a signal without a handler is lost.
+    // Install the handlers early: PID 1 of a container ignores signals without a handler.
     let mut signals = Signals::new().map_err(Failure::failed)?;
-    args.limits.make_room_for_connections();
+    args.limits.raise_open_file_limit();
     let mut registry = Registry::default();
     let metrics = Metrics::register(&mut registry);
     let certificate = args
         .certificates
         .read(args.decisions.own_service(), &metrics)?;
     certificate.check(&args.controller, args.source.from_files.is_empty())?;
-    let clients = args.certificates.clients()?;
+    let clients = args.certificates.client_ca()?;
     let mut tasks = Tasks::default();
 
-    let watch_status = Arc::new(WatchStatus::default());
+    let watches = Arc::new(WatchMetrics::default());
     let writer = Writer::new(args.store_rules());
     let app = args.app(&writer, metrics);
-    let connected = start_source(&args.source, writer, watch_status.clone(), &mut tasks).await?;
-    admin::register(&mut registry, app.cluster.clone(), &watch_status);
+    let connection = start_source(&args.source, writer, watches.clone(), &mut tasks).await?;
+    admin::register(&mut registry, app.cluster.clone(), &watches);
     let current = certificate.current.clone();
     let (control, drain) = drain::channel();
     start_controller(
         &args,
-        connected,
+        connection,
         certificate,
         &app,
         &mut registry,
@@ -235,12 +230,12 @@ async fn serve(args: ServeArgs) -> Result<(), Failure> {
 
     let readiness = app.readiness.clone();
     let servers = Servers::bind(&args, app, current, clients.clone(), registry, &drain)?;
-    servers.announce(args.decisions.settings().mode)?;
+    servers.log_start(args.decisions.settings().mode)?;
     servers.start(&mut tasks);
     if let Some(clients) = clients {
-        tasks.spawn("the reloading of the CA of clients", clients.reload());
+        tasks.spawn("the client CA reloader", clients.reload());
     }
-    until_the_end(
+    run_until_shutdown(
         tasks,
         &mut signals,
         &control,
@@ -254,8 +249,8 @@ impl ServeArgs {
     fn store_rules(&self) -> StoreRules {
         let mut rules = self.decisions.store_rules();
         if !self.source.from_files.is_empty() {
-            // Whoever edits a file means what it says.
-            rules.nodes.grace_of_loss = Duration::ZERO;
+            // An edit to a file is deliberate, so it needs no grace period.
+            rules.nodes.loss_grace = Duration::ZERO;
         }
         rules
     }
@@ -276,39 +271,39 @@ impl ServeArgs {
     }
 }
 
-/// Starts the controller where there is a cluster and it is wanted, and what keeps the certificate up to date.
+/// Starts the certificate task. Also starts the controller if it is enabled and there is a cluster.
 fn start_controller(
     args: &ServeArgs,
-    connected: Option<Connected>,
-    certificate: ServedCertificate,
+    connection: Option<ApiConnection>,
+    certificate: CertificateSetup,
     app: &App,
     registry: &mut Registry,
     drain: &Drain,
     tasks: &mut Tasks,
 ) -> Result<(), Failure> {
-    let connected = connected.filter(|_| args.controller.is_wanted());
-    let prepare = |connected: &Connected, registry: &mut Registry| {
+    let connection = connection.filter(|_| args.controller.is_enabled());
+    let prepare = |connection: &ApiConnection, registry: &mut Registry| {
         let (cluster, settings) = (app.cluster.clone(), app.settings.clone());
         args.controller
-            .prepare(connected, cluster, settings, registry)
+            .prepare(connection, cluster, settings, registry)
     };
-    let controller = connected.as_ref();
-    let controller = controller.map(|connected| prepare(connected, registry));
+    let controller = connection.as_ref();
+    let controller = controller.map(|connection| prepare(connection, registry));
     let controller = controller.transpose()?;
-    let keeping = certificate.keep(
-        connected.as_ref().zip(controller.as_ref()),
+    let task = certificate.into_task(
+        connection.as_ref().zip(controller.as_ref()),
         &args.controller,
         app.readiness.clone(),
         app.metrics.clone(),
         registry,
     );
-    tasks.spawn("the care for the certificate", keeping);
-    if let Some(Controller { elector, drift }) = controller {
-        // A replica that does not know the cluster must not keep others from leading.
+    tasks.spawn("the certificate task", task);
+    if let Some(ControllerTasks { elector, drift }) = controller {
+        // A replica must not take the lease before its cache has synced.
         let (cluster, mut drain) = (app.cluster.clone(), drain.clone());
         let election = async move {
             tokio::select! {
-                () = has_synced(&cluster) => {}
+                () = wait_for_sync(&cluster) => {}
                 () = drain.reaches(Phase::Draining) => return,
             }
             elector.run(drain.reaches(Phase::Draining)).await;
@@ -316,14 +311,14 @@ fn start_controller(
         tasks.spawn(ELECTION, election);
         let cluster = app.cluster.clone();
         tasks.spawn("the controller", async move {
-            has_synced(&cluster).await;
+            wait_for_sync(&cluster).await;
             drift::run(drift).await;
         });
     }
     Ok(())
 }
 
-async fn has_synced(cluster: &Cluster) {
+async fn wait_for_sync(cluster: &Cluster) {
     while !cluster.all_synced() {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
@@ -376,7 +371,7 @@ impl Servers {
         })
     }
 
-    fn announce(&self, mode: Mode) -> Result<(), Failure> {
+    fn log_start(&self, mode: Mode) -> Result<(), Failure> {
         tracing::info!(
             version = VERSION,
             webhook = %local_address(&self.webhook)?,
@@ -399,38 +394,40 @@ fn local_address(server: &Server) -> Result<SocketAddr, Failure> {
 
 const WEBHOOK_SERVER: &str = "the webhook server";
 const METRICS_SERVER: &str = "the metrics server";
-const ELECTION: &str = "the election of the leader";
+const ELECTION: &str = "the leader election";
 
 async fn start_source(
     source: &SourceArgs,
     mut writer: Writer,
-    status: Arc<WatchStatus>,
+    watches: Arc<WatchMetrics>,
     tasks: &mut Tasks,
-) -> Result<Option<Connected>, Failure> {
+) -> Result<Option<ApiConnection>, Failure> {
     if source.from_files.is_empty() {
-        let connected = source.cluster.connect().await?;
-        let client = connected.client.clone();
+        let connection = source.cluster.connect().await?;
+        let client = connection.client.clone();
         tasks.spawn(
-            "the watch of the cluster",
-            watch::run(client, writer, status, source.watch_life_seconds),
+            "the cluster watch",
+            watch::run(client, writer, watches, source.watch_life_seconds),
         );
-        return Ok(Some(connected));
+        return Ok(Some(connection));
     }
     let mut paths = source.from_files.iter();
     if paths.any(|path| path.as_os_str() == files::STANDARD_INPUT) {
         return Err(Failure::usage(
-            "--from-files can't be standard input, which can't be read again",
+            "--from-files can't be standard input, because it can't be reloaded",
         ));
     }
-    let (paths, signature) = (source.from_files.clone(), Signature::of(&source.from_files));
+    let (paths, stamps) = (
+        source.from_files.clone(),
+        FileStamps::of(&source.from_files),
+    );
     let objects = LeanObjects::read(&paths).map_err(Failure::usage)?;
     objects.apply(&mut writer, Timestamp::now());
-    tasks.spawn("the reading of files", follow(paths, signature, writer));
+    tasks.spawn("the file watch", follow(paths, stamps, writer));
     Ok(None)
 }
 
-/// What runs for as long as the process does. One that ends or panics ends the process: a pod that is Ready and does
-/// nothing would be worse.
+/// Tasks that run until shutdown. If one ends or panics, the process exits, so a broken pod does not stay Ready.
 #[derive(Default)]
 struct Tasks {
     set: JoinSet<()>,
@@ -443,12 +440,11 @@ impl Tasks {
         self.names.insert(handle.id(), name);
     }
 
-    /// Whether one with such a name still runs.
-    fn has_any(&self, names: &[&str]) -> bool {
+    fn any_running(&self, names: &[&str]) -> bool {
         self.names.values().any(|name| names.contains(name))
     }
 
-    /// Waits for one to end; its name, and whether it panicked.
+    /// Waits for a task to end. Returns its name and whether it panicked.
     async fn next_ended(&mut self) -> (&'static str, bool) {
         let (id, panicked) = match self.set.join_next_with_id().await {
             Some(Ok((id, ()))) => (id, false),
@@ -459,8 +455,8 @@ impl Tasks {
     }
 }
 
-/// Waits for a signal, then drains: not ready at once, closing after `delay`.
-async fn until_the_end(
+/// Waits for a signal, then fails readiness at once and closes the servers after `delay`.
+async fn run_until_shutdown(
     mut tasks: Tasks,
     signals: &mut Signals,
     control: &DrainControl,
@@ -479,7 +475,7 @@ async fn until_the_end(
     control.enter(Phase::Draining);
     let mut closing = std::pin::pin!(tokio::time::sleep(delay));
     let mut is_closing = false;
-    while tasks.has_any(&[WEBHOOK_SERVER, ELECTION]) {
+    while tasks.any_running(&[WEBHOOK_SERVER, ELECTION]) {
         tokio::select! {
             () = &mut closing, if !is_closing => {
                 control.enter(Phase::Closing);
@@ -489,21 +485,21 @@ async fn until_the_end(
                 (WEBHOOK_SERVER | METRICS_SERVER | ELECTION, false) => {}
                 ended => return Err(ended_early(ended)),
             },
-            () = signals.next() => return Err(cut_off()),
+            () = signals.next() => return Err(forced_exit()),
         }
     }
     tracing::info!("ended");
     Ok(())
 }
 
-fn cut_off() -> Failure {
-    Failure::failed("a second signal came, so requests in flight, if any, were cut off")
+fn forced_exit() -> Failure {
+    Failure::failed("received a second signal; any requests in flight were aborted")
 }
 
 fn ended_early((name, panicked): (&str, bool)) -> Failure {
     let how = if panicked { "panicked" } else { "ended" };
     Failure::failed(format!(
-        "{name} {how}, which it never should; zonewise ends so that it is started anew"
+        "{name} {how} unexpectedly; exiting so that zonewise is restarted"
     ))
 }
 
@@ -512,9 +508,9 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_task_that_ends_or_panics_is_told_by_name() {
+    async fn a_task_that_ends_or_panics_is_reported_by_name() {
         let mut tasks = Tasks::default();
-        tasks.spawn("the watch of the cluster", std::future::pending());
+        tasks.spawn("the cluster watch", std::future::pending());
         tasks.spawn("the metrics server", async {});
         let ended = tasks.next_ended().await;
         assert_eq!(ended, ("the metrics server", false));
@@ -522,7 +518,7 @@ mod tests {
         let failure = ended_early(tasks.next_ended().await).to_string();
         assert_eq!(
             failure,
-            "the webhook server panicked, which it never should; zonewise ends so that it is started anew"
+            "the webhook server panicked unexpectedly; exiting so that zonewise is restarted"
         );
     }
 }

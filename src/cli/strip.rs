@@ -1,6 +1,6 @@
 //! `zonewise strip`.
 
-mod choice;
+mod selection;
 mod write;
 
 use std::io::{IsTerminal as _, Write as _};
@@ -11,63 +11,64 @@ use indicatif::{ProgressBar, ProgressStyle};
 use kube::Client;
 use tokio::time::{MissedTickBehavior, interval};
 
-use self::choice::{Asking, Candidate, Selected, Selection};
-use self::write::{StripError, Written};
+use self::selection::{Candidate, OptIns, Selection, StripPlan};
+use self::write::{StripError, StripOutcome};
 use super::connect::ClusterArgs;
 use super::decisions::OptInArgs;
 use super::{Failure, Signals, values};
 use crate::api::ApiError;
 use zonewise_core::words;
 
-/// Take away the hints of Services that asked zonewise for them
+/// Remove the hints of Services that opted in to zonewise
 ///
-/// For when zonewise is off or uninstalled: hints that are stored stay in force until somebody writes the slice.
+/// Run this after you turn off or uninstall zonewise: stored hints stay in effect until the slice is written again.
 ///
-/// Nothing in a slice says who gave its hints. A slice loses all of them if its Service asks zonewise for hints, by
-/// annotation or by trafficDistribution, as zonewise explain shows it, at the moment at which the slice is written. What
-/// Kubernetes itself would write again stays: where a trafficDistribution alone asks, its own EndpointSlice controller
-/// manages the slice, and each ready endpoint is hinted for its own zone. Services that name another implementation, opt
-/// out, or ask for nothing are never touched. Where the annotation says Auto, Kubernetes' own controller, which acts on
-/// it too, may have given the hints, and may then write them again.
+/// A slice does not record who set its hints. strip removes all hints of a slice if its Service is opted in at the time
+/// of the write, by annotation or by trafficDistribution (see zonewise explain). It skips Services that name another
+/// implementation, opt out, or never opted in.
 ///
-/// So leave out with -n or -l what zonewise never hinted: namespaces and slices that the selectors of its webhook left
-/// out, and all of them if it only ever observed.
+/// It also keeps hints that Kubernetes would write again: the Service opts in only by trafficDistribution, the
+/// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone. That controller also
+/// acts on topology-mode: Auto, so it may restore the hints of such Services.
+///
+/// Use -n or -l to skip the namespaces and slices that the webhook's selectors excluded. If zonewise only ever ran in
+/// mode Observe, there is nothing to strip.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise strip -A --dry-run
   zonewise strip -n shop web api
   zonewise strip -A -l team=shop
-  zonewise strip -A --yes --pace 10
+  zonewise strip -A --yes --qps 10
 
-Set mode: Off first, or uninstall zonewise: a webhook that is still Active would put the hints back, and strip refuses.
+Set mode: Off first, or uninstall zonewise: a webhook that is still Active would restore the hints, so strip refuses to run.
 
 Exit status:
-  0  no slice is left that has such hints; with --dry-run, whatever there is
-  1  it was refused, stopped, or some slices could not be stripped
-  2  the arguments are wrong, there is no such Service, there is nobody to ask, or the cluster can't be read
+  0  all such hints were removed, or would be with --dry-run
+  1  strip refused to run, was stopped, or failed for some slices
+  2  the arguments are wrong, a Service does not exist, there is no terminal for the prompt, or the cluster can't be read
 
-docs/strip.md has the rule in full and the permissions.")]
+docs/strip.md has the full rule and the permissions.")]
 pub(super) struct StripArgs {
-    /// Only the slices of the Services of these names
+    /// Strip only the slices of these Services
     names: Vec<String>,
-    /// Only Services of this namespace; by default that of the kubeconfig's context
+    /// Namespace of the Services; defaults to the namespace of the kubeconfig context
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
-    /// Only slices with these labels, as kubectl writes them: those that the webhook's objectSelector took
+    /// Label selector for slices, in kubectl syntax; use the webhook's objectSelector
     #[arg(short = 'l', long, value_name = "SELECTOR")]
     selector: Option<String>,
-    /// Services of all namespaces
+    /// Strip Services in all namespaces
     #[arg(short = 'A', long, value_parser = BoolishValueParser::new())]
     all_namespaces: bool,
-    /// Show what would be stripped, by dry runs of the API server, and change nothing
+    /// Show what would be stripped, using server-side dry runs
     #[arg(long, value_parser = BoolishValueParser::new())]
     dry_run: bool,
-    /// Do not ask
+    /// Skip the confirmation prompt
     #[arg(short, long, value_parser = BoolishValueParser::new())]
     yes: bool,
-    /// Slices a second; each write reaches the kube-proxy of every node
-    #[arg(long, default_value = "50", value_parser = values::pace, value_name = "NUMBER")]
-    pace: f64,
+    /// Slices per second; each write reaches kube-proxy on every node
+    #[arg(long, default_value = "50", value_parser = values::qps, value_name = "NUMBER")]
+    qps: f64,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -75,9 +76,9 @@ pub(super) struct StripArgs {
 }
 
 pub(super) fn run(args: &StripArgs) -> Result<(), Failure> {
-    if !args.dry_run && !args.yes && !can_ask() {
+    if !args.dry_run && !args.yes && !can_prompt() {
         return Err(Failure::usage(
-            "there is no terminal to ask on: give --yes to strip without being asked, or --dry-run to see what would be \
+            "confirmation needs a terminal: pass --yes to skip it, or --dry-run to see what would be \
              stripped",
         ));
     }
@@ -85,7 +86,7 @@ pub(super) fn run(args: &StripArgs) -> Result<(), Failure> {
     runtime.block_on(strip(args))
 }
 
-fn can_ask() -> bool {
+fn can_prompt() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 
@@ -99,24 +100,24 @@ async fn strip(args: &StripArgs) -> Result<(), Failure> {
         selector: args.selector.clone(),
     };
     let unreadable = |error: ApiError| unreadable(&error, &scope);
-    let services = Asking::list(&client, &scope, args.opt_in.settings());
+    let services = OptIns::list(&client, &scope, args.opt_in.settings());
     let services = services.await.map_err(unreadable)?;
     refuse_unknown(&scope, &services)?;
-    let choice = Selected::list(&client, &scope, &services);
-    let choice = choice.await.map_err(unreadable)?;
-    if choice.candidates.is_empty() {
-        return say(&format!(
-            "no slice has hints that zonewise may have given{}",
-            left(&choice)
+    let plan = StripPlan::list(&client, &scope, &services);
+    let plan = plan.await.map_err(unreadable)?;
+    if plan.candidates.is_empty() {
+        return print(&format!(
+            "no slice has hints that zonewise may have set{}",
+            kept_suffix(&plan)
         ));
     }
-    refuse_if_put_back(&client, &services, &choice).await?;
+    refuse_if_restored(&client, &services, &plan).await?;
     if !args.dry_run && !args.yes {
-        ask(&choice, args.pace)?;
+        confirm(&plan, args.qps)?;
     }
-    // Not before: Ctrl-C ends the question too.
+    // Install the handlers after the prompt, so that Ctrl-C can abort it.
     let mut signals = Signals::new().map_err(Failure::failed)?;
-    Work::new(args, &client, &services, &choice)
+    StripRun::new(args, &client, &services, &plan)
         .run(&mut signals)
         .await
 }
@@ -125,65 +126,63 @@ fn unreadable(error: &ApiError, scope: &Selection) -> Failure {
     let ApiError::Forbidden(_) = error else {
         return Failure::usage(format!("the cluster can't be read: {error}"));
     };
-    let place = scope.namespace.as_ref();
-    let place = place.map_or("every namespace".to_owned(), |n| format!("namespace {n}"));
+    let location = scope.namespace.as_ref();
+    let location = location.map_or("every namespace".to_owned(), |n| format!("namespace {n}"));
     Failure::usage(format!(
         "the cluster can't be read: {error}; strip needs permission to list and get services, and to list and patch \
-         endpointslices, in {place}"
+         endpointslices, in {location}"
     ))
 }
 
-fn refuse_unknown(scope: &Selection, services: &Asking) -> Result<(), Failure> {
+fn refuse_unknown(scope: &Selection, services: &OptIns) -> Result<(), Failure> {
     let unknown: Vec<&String> = scope
         .names
         .iter()
-        .filter(|name| !services.knows(name))
+        .filter(|name| !services.has_service(name))
         .collect();
     if unknown.is_empty() {
         return Ok(());
     }
-    let place = scope.namespace.as_ref();
-    let place = place.map_or("any namespace".to_owned(), |n| format!("namespace {n}"));
+    let location = scope.namespace.as_ref();
+    let location = location.map_or("any namespace".to_owned(), |n| format!("namespace {n}"));
     Err(Failure::usage(format!(
-        "there is no Service {} in {place}",
+        "there is no Service {} in {location}",
         words::first(&unknown)
     )))
 }
 
-/// What is left alone, where anything is.
-fn left(choice: &Selected) -> String {
-    match choice.kubernetes {
+/// A message suffix that counts the slices left to Kubernetes. Empty if there are none.
+fn kept_suffix(plan: &StripPlan) -> String {
+    match plan.left_to_kubernetes {
         0 => String::new(),
-        slices => format!(
-            "; {} left as Kubernetes itself writes them",
-            words::count(slices, "slice")
-        ),
+        slices => format!("; {} left to Kubernetes", words::count(slices, "slice")),
     }
 }
 
-fn say(text: &str) -> Result<(), Failure> {
+fn print(text: &str) -> Result<(), Failure> {
     writeln!(std::io::stdout(), "{text}").or_else(super::ignore_closed_pipe)
 }
 
-/// How many dry runs are made, at the most, to see one go through.
-const TRIALS: usize = 10;
+const MAX_DRY_RUNS: usize = 10;
 
-/// Sees by dry runs whether hints would come back at once. A slice that can't be stripped holds up no other.
-async fn refuse_if_put_back(
+/// Fails if a dry run shows that hints would be restored at once. If a dry run fails, tries the next slice.
+async fn refuse_if_restored(
     client: &Client,
-    services: &Asking,
-    choice: &Selected,
+    services: &OptIns,
+    plan: &StripPlan,
 ) -> Result<(), Failure> {
     let mut failed = Vec::new();
-    for candidate in choice.candidates.iter().take(TRIALS) {
+    for candidate in plan.candidates.iter().take(MAX_DRY_RUNS) {
         match write::strip(client, services, candidate, true).await {
-            Ok(Written::Nothing) => {}
-            Ok(Written::Stripped(_)) => return Ok(()),
-            Ok(Written::CameBack) => return Err(Failure::failed(put_back(&candidate.full_name()))),
+            Ok(StripOutcome::Skipped) => {}
+            Ok(StripOutcome::Stripped(_)) => return Ok(()),
+            Ok(StripOutcome::Restored) => {
+                return Err(Failure::failed(restored(&candidate.full_name())));
+            }
             Err(why) => failed.push(format!("{}: {why}", candidate.full_name())),
         }
     }
-    if failed.len() == choice.candidates.len() {
+    if failed.len() == plan.candidates.len() {
         let problem = failed.join("; ");
         return Err(Failure::failed(format!(
             "no slice can be stripped, as dry runs show: {problem}"
@@ -192,26 +191,26 @@ async fn refuse_if_put_back(
     Ok(())
 }
 
-fn put_back(slice: &str) -> String {
+fn restored(slice: &str) -> String {
     format!(
-        "the hints of {slice} come back as it is written: most likely the API server still asks a zonewise that is Active; \
-         set mode: Off first (helm upgrade … --reuse-values --set mode=Off, or --mode Off) and wait until its pods have \
+        "the hints of {slice} come back on each write: the API server probably still calls a zonewise in mode Active; set \
+         mode: Off first (helm upgrade … --reuse-values --set mode=Off, or --mode Off) and wait until the pods have \
          restarted, or delete the webhook configuration"
     )
 }
 
-/// Asks on the terminal whether to go on.
-fn ask(choice: &Selected, pace: f64) -> Result<(), Failure> {
-    let count = choice.candidates.len();
-    let names: Vec<String> = choice.candidates.iter().map(Candidate::full_name).collect();
+/// Prompts for confirmation on the terminal.
+fn confirm(plan: &StripPlan, qps: f64) -> Result<(), Failure> {
+    let count = plan.candidates.len();
+    let names: Vec<String> = plan.candidates.iter().map(Candidate::full_name).collect();
     #[expect(clippy::cast_precision_loss)]
-    let seconds = (count as f64 / pace).ceil();
+    let seconds = (count as f64 / qps).ceil();
     anstream::eprint!(
         "Strip {} of all hints, in about {seconds} s: {}{}?\n\
-         Their Services ask zonewise for hints; nothing in a slice says who gave them. [y/N] ",
+         Their Services are opted in to zonewise, but a slice does not record who set its hints. [y/N] ",
         words::count(count, "slice"),
         words::first(&names),
-        left(choice)
+        kept_suffix(plan)
     );
     let mut answer = String::new();
     std::io::stdin()
@@ -224,37 +223,37 @@ fn ask(choice: &Selected, pace: f64) -> Result<(), Failure> {
     }
 }
 
-/// The slices one after the other.
-struct Work<'a> {
+/// Strips the slices one at a time and counts the results.
+struct StripRun<'a> {
     client: &'a Client,
-    services: &'a Asking,
-    choice: &'a Selected,
+    services: &'a OptIns,
+    plan: &'a StripPlan,
     dry_run: bool,
     pause: Duration,
     bar: ProgressBar,
     done: usize,
-    /// Slices that had nothing to lose any more when their turn came.
-    needless: usize,
-    /// Sentences about those that could not be stripped.
+    /// Slices that no longer needed stripping when the run reached them.
+    skipped: usize,
+    /// One error message for each slice that could not be stripped.
     failed: Vec<String>,
 }
 
-impl<'a> Work<'a> {
+impl<'a> StripRun<'a> {
     fn new(
         args: &StripArgs,
         client: &'a Client,
-        services: &'a Asking,
-        choice: &'a Selected,
+        services: &'a OptIns,
+        plan: &'a StripPlan,
     ) -> Self {
         Self {
             client,
             services,
-            choice,
+            plan,
             dry_run: args.dry_run,
-            pause: Duration::from_secs_f64(1.0 / args.pace),
-            bar: progress(choice.candidates.len()),
+            pause: Duration::from_secs_f64(1.0 / args.qps),
+            bar: progress(plan.candidates.len()),
             done: 0,
-            needless: 0,
+            skipped: 0,
             failed: Vec::new(),
         }
     }
@@ -262,35 +261,40 @@ impl<'a> Work<'a> {
     async fn run(mut self, signals: &mut Signals) -> Result<(), Failure> {
         let mut ticks = interval(self.pause);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let choice = self.choice;
-        for candidate in &choice.candidates {
+        let plan = self.plan;
+        for candidate in &plan.candidates {
             tokio::select! {
                 biased;
                 () = signals.next() => return Err(self.stopped()),
                 _ = ticks.tick() => {}
             }
-            let written = write::strip(self.client, self.services, candidate, self.dry_run).await;
-            self.note(&candidate.full_name(), written)?;
+            let outcome = write::strip(self.client, self.services, candidate, self.dry_run).await;
+            self.record(&candidate.full_name(), outcome)?;
         }
         self.finish()
     }
 
-    fn note(&mut self, name: &str, written: Result<Written, StripError>) -> Result<(), Failure> {
+    fn record(
+        &mut self,
+        name: &str,
+        outcome: Result<StripOutcome, StripError>,
+    ) -> Result<(), Failure> {
         self.bar.inc(1);
-        match written {
-            Ok(Written::Stripped(hints)) => {
+        match outcome {
+            Ok(StripOutcome::Stripped(hints)) => {
                 self.done += 1;
                 let verb = if self.dry_run { "would lose" } else { "lost" };
                 let hints = words::count(hints, "hint");
-                self.bar.suspend(|| say(&format!("{name} {verb} {hints}")))
+                self.bar
+                    .suspend(|| print(&format!("{name} {verb} {hints}")))
             }
-            Ok(Written::Nothing) => {
-                self.needless += 1;
+            Ok(StripOutcome::Skipped) => {
+                self.skipped += 1;
                 Ok(())
             }
-            Ok(Written::CameBack) => {
-                self.tell_failed();
-                let (why, progress) = (put_back(name), self.progress());
+            Ok(StripOutcome::Restored) => {
+                self.print_failures();
+                let (why, progress) = (restored(name), self.progress());
                 Err(Failure::failed(format!("stopped, {progress}: {why}")))
             }
             Err(why) => {
@@ -300,10 +304,9 @@ impl<'a> Work<'a> {
         }
     }
 
-    /// How far it came.
     fn progress(&self) -> String {
-        let (done, failed) = (self.done + self.needless, self.failed.len());
-        let left = self.choice.candidates.len() - done - failed;
+        let (done, failed) = (self.done + self.skipped, self.failed.len());
+        let left = self.plan.candidates.len() - done - failed;
         let failed = match failed {
             0 => String::new(),
             failed => format!(", {failed} failed"),
@@ -312,7 +315,7 @@ impl<'a> Work<'a> {
         format!("{done} done{failed}, {left} left")
     }
 
-    fn tell_failed(&self) {
+    fn print_failures(&self) {
         self.bar.finish_and_clear();
         for problem in &self.failed {
             anstream::eprintln!("not stripped: {problem}");
@@ -320,42 +323,45 @@ impl<'a> Work<'a> {
     }
 
     fn stopped(&self) -> Failure {
-        self.tell_failed();
+        self.print_failures();
         Failure::failed(format!(
-            "stopped: {}; run it again to go on",
+            "stopped: {}; run it again to continue",
             self.progress()
         ))
     }
 
     fn finish(self) -> Result<(), Failure> {
-        self.tell_failed();
+        self.print_failures();
         let verb = if self.dry_run {
             "would be stripped"
         } else {
             "stripped"
         };
         let slices = words::count(self.done, "slice");
-        let needless = match self.needless {
+        let skipped = match self.skipped {
             0 => String::new(),
             slices => format!(
-                "; {} had nothing to lose any more",
+                "; {} no longer needed stripping",
                 words::count(slices, "slice")
             ),
         };
-        say(&format!("{slices} {verb}{needless}{}", left(self.choice)))?;
+        print(&format!(
+            "{slices} {verb}{skipped}{}",
+            kept_suffix(self.plan)
+        ))?;
         match self.failed.len() {
             0 => Ok(()),
             failed => Err(Failure::failed(format!(
-                "{} could not be stripped; fix what is named above and run it again",
+                "{} could not be stripped; fix the errors above and run it again",
                 words::count(failed, "slice")
             ))),
         }
     }
 }
 
-/// On standard error, and only where that is a terminal.
+/// The bar is drawn on standard error, and only if that is a terminal.
 fn progress(slices: usize) -> ProgressBar {
     let style = ProgressStyle::with_template("{bar:40} {pos} of {len} slices, {eta} left")
-        .expect("the template is sound");
+        .expect("the template is valid");
     ProgressBar::new(slices as u64).with_style(style)
 }

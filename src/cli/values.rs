@@ -1,4 +1,4 @@
-//! Values of flags.
+//! Parsers for flag values.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use zonewise_core::planner::decimal;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::{Mode, Validation};
 
-/// The word of a value, the value, and its help.
-pub(super) type Choice<T> = (&'static str, T, &'static str);
+/// Name, value and help text.
+pub(super) type NamedValue<T> = (&'static str, T, &'static str);
 
-pub(super) const MODES: &[Choice<Mode>] = &[
+pub(super) const MODES: &[NamedValue<Mode>] = &[
     ("Active", Mode::Active, "Decide and patch"),
     (
         "Observe",
@@ -26,73 +26,74 @@ pub(super) const MODES: &[Choice<Mode>] = &[
     ("Off", Mode::Off, "Leave every slice alone"),
 ];
 
-pub(super) const VALIDATIONS: &[Choice<Validation>] = &[
-    ("off", Validation::Off, "They are not checked"),
-    ("warn", Validation::Warn, "The person gets a warning"),
+pub(super) const VALIDATIONS: &[NamedValue<Validation>] = &[
+    ("off", Validation::Off, "Do not check them"),
+    ("warn", Validation::Warn, "Return a warning"),
     (
         "enforce",
         Validation::Enforce,
-        "A write that makes a fault is refused",
+        "Deny a write that introduces an invalid value",
     ),
 ];
 
-pub(super) const MEASURES: &[Choice<Measure>] = &[
-    ("cpu", Measure::Cpu, "The allocatable CPU of their nodes"),
-    ("nodes", Measure::Nodes, "The number of their nodes"),
+pub(super) const MEASURES: &[NamedValue<Measure>] = &[
+    (
+        "cpu",
+        Measure::Cpu,
+        "The allocatable CPU of the zone's nodes",
+    ),
+    ("nodes", Measure::Nodes, "The number of the zone's nodes"),
 ];
 
-/// Parses one of few values, in upper or lower case where the flag has `ignore_case`.
-pub(super) fn one_of<T>(choices: &'static [Choice<T>]) -> impl TypedValueParser<Value = T>
+/// Parses one of `choices`. Case is ignored if the flag sets `ignore_case`.
+pub(super) fn one_of<T>(choices: &'static [NamedValue<T>]) -> impl TypedValueParser<Value = T>
 where
     T: Copy + Send + Sync + 'static,
 {
-    let words = choices
+    let names = choices
         .iter()
-        .map(|(word, _, help)| PossibleValue::new(*word).help(*help));
-    PossibleValuesParser::new(words).map(|text| {
+        .map(|(name, _, help)| PossibleValue::new(*name).help(*help));
+    PossibleValuesParser::new(names).map(|text| {
         let mut choices = choices.iter();
-        let chosen = choices.find(|(word, ..)| word.eq_ignore_ascii_case(&text));
-        chosen.expect("the parser knows the words").1
+        let chosen = choices.find(|(name, ..)| name.eq_ignore_ascii_case(&text));
+        chosen.expect("clap accepts only these names").1
     })
 }
 
-/// A duration such as `15s`, `5m` or `1h30m`, of at most a hundred years, with which any clock can reckon.
+/// A duration such as `15s`, `5m` or `1h30m`. The limit of 100 years prevents overflow in clock arithmetic.
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
-    const LONGEST: Duration = Duration::from_hours(100 * 365 * 24);
+    const MAX: Duration = Duration::from_hours(100 * 365 * 24);
     let parsed: jiff::SignedDuration = text
         .parse()
-        .map_err(|_| format!("{text:?} is no duration; write it like 15s, 5m or 1h30m"))?;
-    let duration = Duration::try_from(parsed).map_err(|_| format!("{text:?} is below zero"))?;
-    if duration > LONGEST {
+        .map_err(|_| format!("{text:?} is not a duration; write it like 15s, 5m or 1h30m"))?;
+    let duration = Duration::try_from(parsed).map_err(|_| format!("{text:?} is negative"))?;
+    if duration > MAX {
         return Err(format!("{text} is longer than a hundred years"));
     }
     Ok(duration)
 }
 
-fn duration_of(text: &str, least: Duration, most: Duration) -> Result<Duration, String> {
+fn duration_in(text: &str, min: Duration, max: Duration) -> Result<Duration, String> {
     let duration = duration(text)?;
-    if (least..=most).contains(&duration) {
+    if (min..=max).contains(&duration) {
         return Ok(duration);
     }
-    let (least, most) = (Human(least), Human(most));
-    Err(format!("{text} is not between {least} and {most}"))
+    let (min, max) = (Human(min), Human(max));
+    Err(format!("{text} is not between {min} and {max}"))
 }
 
-/// A duration of at most ten minutes.
-pub(super) fn waiting_time(text: &str) -> Result<Duration, String> {
-    duration_of(text, Duration::ZERO, Duration::from_mins(10))
+pub(super) fn delay(text: &str) -> Result<Duration, String> {
+    duration_in(text, Duration::ZERO, Duration::from_mins(10))
 }
 
-/// A duration between ten seconds and a day.
-pub(super) fn full_look(text: &str) -> Result<Duration, String> {
-    duration_of(text, Duration::from_secs(10), Duration::from_hours(24))
+pub(super) fn resync_period(text: &str) -> Result<Duration, String> {
+    duration_in(text, Duration::from_secs(10), Duration::from_hours(24))
 }
 
-/// A duration of at least two minutes.
 pub(super) fn idle_duration(text: &str) -> Result<Duration, String> {
-    let least = Duration::from_mins(2);
+    let min = Duration::from_mins(2);
     let duration = duration(text)?;
-    if duration < least {
+    if duration < min {
         return Err(
             "API servers keep idle connections for 90s, so this must be at least 120s".into(),
         );
@@ -109,60 +110,57 @@ pub(super) fn bytes(text: &str) -> Result<usize, String> {
             .ok()?
             .checked_mul(unit)
     };
-    units
-        .into_iter()
-        .find_map(parse)
-        .ok_or_else(|| format!("{text:?} is no number of bytes; write it like 65536, 64Ki or 16Mi"))
+    units.into_iter().find_map(parse).ok_or_else(|| {
+        format!("{text:?} is not a number of bytes; write it like 65536, 64Ki or 16Mi")
+    })
 }
 
-/// A number a second, above zero.
-pub(super) fn pace(text: &str) -> Result<f64, String> {
+pub(super) fn qps(text: &str) -> Result<f64, String> {
     number(text, 0.001, 1e6)
 }
 
-/// A fraction between 0 and 1.
 pub(super) fn fraction(text: &str) -> Result<f64, String> {
     number(text, 0.0, 1.0)
 }
 
-fn number(text: &str, least: f64, most: f64) -> Result<f64, String> {
-    let parsed: f64 = text.parse().map_err(|_| format!("{text:?} is no number"))?;
-    let is_within = (least..=most).contains(&parsed);
+fn number(text: &str, min: f64, max: f64) -> Result<f64, String> {
+    let parsed: f64 = text
+        .parse()
+        .map_err(|_| format!("{text:?} is not a number"))?;
+    let is_within = (min..=max).contains(&parsed);
     is_within
         .then_some(parsed)
-        .ok_or_else(|| format!("{text} is not between {least} and {most}"))
+        .ok_or_else(|| format!("{text} is not between {min} and {max}"))
 }
 
-/// A whole number from 1 on.
-pub(super) fn up_to<T: TryFrom<u64>>(most: u64) -> RangedU64ValueParser<T> {
-    RangedU64ValueParser::new().range(1..=most)
+/// An integer from 1 to `max`.
+pub(super) fn up_to<T: TryFrom<u64>>(max: u64) -> RangedU64ValueParser<T> {
+    RangedU64ValueParser::new().range(1..=max)
 }
 
-/// The fewest and the most pods that a trace may have, as in `2-14`.
+/// An inclusive range of pod counts, such as `2-14`.
 pub(super) fn pods(text: &str) -> Result<(usize, usize), String> {
-    const MOST: usize = 1000;
+    const MAX: usize = 1000;
     let range = text.split_once('-');
-    let range = range.and_then(|(least, most)| Some((least.parse().ok()?, most.parse().ok()?)));
+    let range = range.and_then(|(min, max)| Some((min.parse().ok()?, max.parse().ok()?)));
     range
-        .filter(|(least, most)| 1 <= *least && least <= most && *most <= MOST)
-        .ok_or_else(|| format!("{text:?} is not LEAST-MOST between 1 and {MOST}, as in 2-14"))
+        .filter(|(min, max)| 1 <= *min && min <= max && *max <= MAX)
+        .ok_or_else(|| format!("{text:?} is not MIN-MAX between 1 and {MAX}, as in 2-14"))
 }
 
-/// A heuristic by its word.
 pub(super) fn heuristic(text: &str) -> Result<Heuristic, String> {
     let all = Heuristic::ALL;
     all.into_iter()
-        .find(|heuristic| heuristic.word().eq_ignore_ascii_case(text))
+        .find(|heuristic| heuristic.as_str().eq_ignore_ascii_case(text))
         .ok_or_else(|| {
-            let words = all.map(Heuristic::word).join(", ");
-            format!("{text:?} is no heuristic; there are {words}")
+            let names = all.map(Heuristic::as_str).join(", ");
+            format!("{text:?} is not a heuristic; use one of {names}")
         })
 }
 
-/// The value of a flag that takes `None` as a word; clap would take `Option` for a flag that may be absent.
+/// For flags that accept the literal `None`. The alias keeps clap from treating the flag as optional.
 pub(super) type OptionalHeuristic = Option<Heuristic>;
 
-/// A heuristic by its word, or `None`.
 pub(super) fn optional_heuristic(text: &str) -> Result<OptionalHeuristic, String> {
     if text.eq_ignore_ascii_case("None") {
         return Ok(None);
@@ -186,31 +184,31 @@ pub(super) fn honor_traffic_distribution(text: &str) -> Result<Infallible, Strin
 
 /// The flag `--default-heuristic`, which `--traffic-distribution` replaces.
 pub(super) fn default_heuristic(text: &str) -> Result<Infallible, String> {
-    let heuristic = heuristic(text).unwrap_or(Heuristic::Overlap).word();
+    let heuristic = heuristic(text).unwrap_or(Heuristic::Overlap).as_str();
     Err(format!(
         "write --traffic-distribution {heuristic}, which replaces it"
     ))
 }
 
-/// The key of a label; nothing at all stands for no label.
+/// An empty string means no label.
 pub(super) fn label_key(text: &str) -> Result<String, String> {
     if text.is_empty() {
         return Ok(String::new());
     }
-    selector::key_of(text).map_err(|problem| format!("{problem}; write it like example.com/pool"))
+    selector::parse_key(text)
+        .map_err(|problem| format!("{problem}; write it like example.com/pool"))
 }
 
-/// The value of a label; nothing at all stands for no label.
+/// An empty string means no label.
 pub(super) fn label_value(text: &str) -> Result<String, String> {
     if text.is_empty() || selector::is_name(text) {
         return Ok(text.to_owned());
     }
     Err(format!(
-        "{text:?} is no value of a label, which has at most 63 letters, digits, dashes, underscores and dots"
+        "{text:?} is not a label value; use at most 63 letters, digits, dashes, underscores and dots"
     ))
 }
 
-/// Labels that a node needs.
 pub(super) fn node_selector(text: &str) -> Result<NodeSelector, String> {
     NodeSelector::parse(text).map_err(|error| error.to_string())
 }
@@ -219,13 +217,12 @@ pub(super) fn node_selector(text: &str) -> Result<NodeSelector, String> {
 pub(super) fn tolerance(text: &str) -> Result<u32, String> {
     let millionths = decimal::millionths(text, 1).and_then(|millionths| millionths.try_into().ok());
     millionths.ok_or_else(|| {
-        format!("{text:?} is no decimal between 0 and 1 of at most six digits behind its point, such as 0.05")
+        format!("{text:?} is not a decimal between 0 and 1 with at most six decimal places, such as 0.05")
     })
 }
 
-/// An overload threshold.
 pub(super) fn threshold(text: &str) -> Result<Threshold, String> {
-    Threshold::parse(text).ok_or_else(|| format!("{text:?} is no {}", Threshold::FORM))
+    Threshold::parse(text).ok_or_else(|| format!("{text:?} is not a {}", Threshold::FORM))
 }
 
 /// A Service as `namespace/name`.
@@ -235,7 +232,7 @@ pub(super) fn service_name(text: &str) -> Result<String, String> {
         return Ok(text.to_owned());
     }
     Err(format!(
-        "{text:?} is no Service; write it as NAMESPACE/NAME"
+        "{text:?} is not a Service; write it as NAMESPACE/NAME"
     ))
 }
 
@@ -251,11 +248,11 @@ mod tests {
         assert!(duration("876000h").is_ok() && duration("876001h").is_err());
         assert!(duration("9223372036854775807s").is_err());
         assert!(idle_duration("90s").is_err());
-        assert!(full_look("10s").is_ok() && full_look("9.9s").is_err());
-        assert!(full_look("24h").is_ok() && full_look("0s").is_err());
-        assert_eq!(waiting_time("0s"), Ok(Duration::ZERO));
+        assert!(resync_period("10s").is_ok() && resync_period("9.9s").is_err());
+        assert!(resync_period("24h").is_ok() && resync_period("0s").is_err());
+        assert_eq!(delay("0s"), Ok(Duration::ZERO));
         assert_eq!(
-            waiting_time("10m1s"),
+            delay("10m1s"),
             Err("10m1s is not between 0s and 10m".to_owned())
         );
         assert_eq!(bytes("16Mi"), Ok(16 << 20));
@@ -265,7 +262,7 @@ mod tests {
         assert!(label_key("example.com/pool").is_ok() && label_key("a=b").is_err());
         assert_eq!(tolerance("0.05"), Ok(50_000));
         assert!(tolerance("1.000001").is_err() && tolerance("0.0000001").is_err());
-        assert_eq!(threshold("10"), Ok(Threshold::HIGHEST));
+        assert_eq!(threshold("10"), Ok(Threshold::MAX));
         assert!(threshold("10.000001").is_err() && threshold("-0.1").is_err());
         assert_eq!(optional_heuristic("none"), Ok(None));
         assert_eq!(optional_heuristic("overlap"), Ok(Some(Heuristic::Overlap)));

@@ -4,13 +4,13 @@ use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use super::agenda::{SliceName, WriteOutcome};
 use super::evaluation::SliceWrite;
 use super::removal::{self, Removal, StoredSlice};
+use super::work_queue::{SliceName, WriteOutcome};
 use crate::api::{ApiError, call, objects};
 use crate::webhook_configuration::scope::Scope;
 use crate::webhook_configuration::{self, Kind};
-use zonewise_core::cluster::key::Key;
+use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::decide::Decision;
 use zonewise_core::settings::FIELD_MANAGER;
 
@@ -19,7 +19,7 @@ pub(super) async fn write(
     client: &Client,
     (service, slice): &SliceName,
     write: &SliceWrite,
-    version: Key,
+    version: NameHash,
 ) -> Result<WriteOutcome, ApiError> {
     let namespace = service
         .split_once('/')
@@ -30,7 +30,7 @@ pub(super) async fn write(
     };
     match written {
         Ok(stored) => {
-            let stored = Key::of(removal::version_of(&stored));
+            let stored = NameHash::of(removal::version_of(&stored));
             let is_new = stored != version;
             Ok(if is_new {
                 WriteOutcome::Stored(stored)
@@ -60,11 +60,11 @@ async fn remove_hints(
     namespace: &str,
     slice: &str,
     bare: &Decision,
-    version: Key,
+    version: NameHash,
 ) -> Result<StoredSlice, ApiError> {
     let stored = removal::read(client, namespace, slice).await?;
     let stored = stored.ok_or_else(|| ApiError::NotFound(slice.to_owned()))?;
-    if Key::of(removal::version_of(&stored)) != version {
+    if NameHash::of(removal::version_of(&stored)) != version {
         return Err(ApiError::Conflict(slice.to_owned()));
     }
     match Removal::of(bare, &stored) {
@@ -75,20 +75,19 @@ async fn remove_hints(
 
 /// The scopes of one version of the webhook configuration. Empty if the configuration does not exist.
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct Configuration {
+pub(super) struct WebhookScopes {
     version: Option<String>,
-    /// What its webhooks are called for.
     pub(super) scopes: Vec<Scope>,
 }
 
-/// The MutatingWebhookConfiguration of this name as it is now.
-pub(super) async fn configuration(client: &Client, name: &str) -> Result<Configuration, ApiError> {
+/// Reads a MutatingWebhookConfiguration.
+pub(super) async fn configuration(client: &Client, name: &str) -> Result<WebhookScopes, ApiError> {
     match call(webhook_configuration::api(client, Kind::Mutating).get(name)).await {
-        Ok(configuration) => Ok(Configuration {
+        Ok(configuration) => Ok(WebhookScopes {
             scopes: configuration.scopes(),
             version: configuration.metadata.resource_version,
         }),
-        Err(ApiError::NotFound(_)) => Ok(Configuration::default()),
+        Err(ApiError::NotFound(_)) => Ok(WebhookScopes::default()),
         Err(error) => Err(error),
     }
 }

@@ -1,21 +1,20 @@
 //! Self-managed certificates.
 //!
-//! One Secret holds a CA and a server certificate. The replica that leads makes them, renews them, and puts the CA into the
-//! webhook configurations; every replica, the leader too, serves what it reads in the Secret, and looks whether the webhook
-//! configurations trust that. All of it is read with plain calls, every few seconds ([`rules`]).
+//! One Secret holds a CA and a server certificate. The leader issues and renews both, and writes the CA bundle to the
+//! webhook configurations. Every replica serves the Secret's certificate and checks that the configurations trust it.
+//! Replicas poll these objects every few seconds ([`rules`]).
 //!
-//! - What is due is decided by [`plan`](mod@plan), which knows no clock and makes no calls. Writes of the Secret name the version that
-//!   they replace, so of several leaders one is first, and the others read again.
-//! - A replica keeps the last good certificate when the Secret is gone or spoilt, and goes over to another only when the
-//!   webhook configurations are known to trust that one, or not to trust its own, or when its own is about to end.
-//! - CAs that a replica knows to have signed stay in the bundle when the Secret is put back to an older state or gets a CA of
-//!   somebody else's ([`state`]).
-//! - The CA bundle is put in by server-side apply, with the uid and the version of what was read: it never makes a webhook
-//!   configuration. What another tool takes out again and again is put in less and less often ([`state`]).
+//! - [`plan`](mod@plan) decides what is due. Updates of the Secret carry its resourceVersion, so if two leaders race,
+//!   one wins and the other reads again.
+//! - A replica keeps its certificate if the Secret is missing or corrupt. It switches only if the new certificate is
+//!   trusted, or if its own is distrusted or about to expire.
+//! - The last signing CA stays in the bundle if the Secret is restored from a backup or replaced ([`state`]).
+//! - The bundle is written by server-side apply with a uid and a resourceVersion, so the write never creates a
+//!   configuration. If another tool keeps reverting the bundle, the leader backs off ([`state`]).
 //!
-//! Permissions, beside those of the [lease](super::lease): `create` on secrets, and `get` and `update` on the one by its
-//! name, in the own namespace; `get` and `patch` on the webhook configurations by their names. Where certificates come from
-//! files, `get` alone is needed, for [`watching`].
+//! Permissions, besides those for the [lease](super::lease): `create` on Secrets in zonewise's namespace, `get` and
+//! `update` on this Secret, and `get` and `patch` on the named webhook configurations. With certificates from files,
+//! [`trust_monitor`] needs only `get` on the configurations.
 
 pub mod contents;
 pub(crate) mod metrics;
@@ -23,7 +22,7 @@ pub(crate) mod plan;
 pub(crate) mod rules;
 pub(crate) mod secret;
 pub(crate) mod state;
-pub(crate) mod watching;
+pub(crate) mod trust_monitor;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,10 +34,12 @@ use tokio::time::{Instant, sleep};
 
 use self::contents::{Contents, Data, ServerCertificate};
 use self::metrics::CertificateMetrics;
-use self::plan::{CaStep, CertificatePlan, Circumstances, plan};
+use self::plan::{CaStep, CertificatePlan, RenewalContext, plan};
 use self::rules::CertificateRules;
 use self::secret::SecretName;
-use self::state::{Overlap, Puts, Remembered, Seen, SeenConfigurations, Wanted};
+use self::state::{
+    BundleWrites, ConfigurationCache, ConfigurationRead, DesiredBundle, LastGoodBundle, TrustTimes,
+};
 use super::lease::Leadership;
 use super::owner::OwnerDeployment;
 use crate::api::ApiError;
@@ -49,70 +50,63 @@ use crate::change_log::ChangeLog;
 use crate::telemetry::{Metrics, Readiness};
 use crate::webhook_configuration::{ConfigurationName, Trust, WebhookConfiguration, worst};
 
-/// What it works with.
-pub(crate) struct Certificates {
-    /// The API server.
+/// The certificate controller's dependencies.
+pub(crate) struct CertificateDeps {
     pub client: Client,
-    /// Where they are kept.
     pub secret: SecretName,
-    /// Names and lifetimes.
     pub rules: CertificateRules,
     /// The configurations that get the CA bundle.
     pub configurations: Vec<ConfigurationName>,
     /// The owner of the Secret.
     pub owner: Option<OwnerDeployment>,
-    /// Whether this replica leads.
     pub leadership: Leadership,
-    /// What is served.
     pub current: Arc<CurrentCertificate>,
     /// Becomes ready once the serving certificate is trusted.
     pub readiness: Readiness,
-    /// What it counts.
     pub metrics: CertificateMetrics,
     /// Holds the expiry gauges.
     pub serving_metrics: Metrics,
 }
 
-/// Between two rounds at least.
-const LEAST_PAUSE: Duration = Duration::from_millis(100);
+/// The minimum time between reconciliations.
+const MIN_PAUSE: Duration = Duration::from_millis(100);
 
-/// A bundle that is taken out so often is somebody's doing again and again.
-const MANY: u32 = 3;
+/// After this many reverts in a row, the leader warns that another tool manages the bundle.
+const WARN_AFTER_REVERTS: u32 = 3;
 
-/// A leader adds CAs at once and removes others only after it has led for so long: until then a former leader may still write
-/// the Secret, and a replica may serve what it signed.
-const BEFORE_REMOVAL: Duration = Duration::from_secs(30);
+/// A leader adds CAs at once, but removes foreign ones only after leading this long. Until then a former leader may
+/// still write the Secret, and a replica may serve that certificate.
+const CA_REMOVAL_DELAY: Duration = Duration::from_secs(30);
 
 /// The maximum time between reconciliations until the process is ready.
 const PAUSE_BEFORE_READY: Duration = Duration::from_secs(1);
 
-/// Looks after certificates until the process ends.
-pub(crate) async fn run(certificates: Certificates) {
+/// Reconciles until the process exits.
+pub(crate) async fn run(certificates: CertificateDeps) {
     certificates
         .readiness
         .wait_for(format!("for Secret {}", certificates.secret));
-    let mut work = Work::new(certificates);
+    let mut controller = CertificateController::new(certificates);
     loop {
-        let wrote = work.round().await;
-        work.pause(wrote).await;
+        let wrote = controller.reconcile().await;
+        controller.pause(wrote).await;
     }
 }
 
-struct Work {
-    with: Certificates,
-    looks: SeenConfigurations,
-    overlap: Overlap,
-    remembered: Remembered,
-    puts: Puts,
-    /// When a bundle that another tool took out is put in again.
-    next_put: Option<Instant>,
+struct CertificateController {
+    deps: CertificateDeps,
+    cache: ConfigurationCache,
+    trust: TrustTimes,
+    last_good: LastGoodBundle,
+    writes: BundleWrites,
+    /// When the next reverted bundle may be rewritten.
+    next_write: Option<Instant>,
     has_been_trusted: bool,
     /// The term of leadership, and when this replica first saw it.
     term: Option<(u64, Instant)>,
     log: ChangeLog,
 }
 
-/// The moment of a look.
 #[derive(Debug, Clone, Copy)]
 struct Moment {
     /// Wall-clock time, for certificate validity.
@@ -130,145 +124,143 @@ impl Moment {
     }
 }
 
-/// How the Secret stands after a look.
-enum Kept {
-    /// As it should be.
-    InOrder,
-    /// Written, by whomever: it has to be read again.
+/// The result of reconciling the Secret.
+enum SecretSync {
+    UpToDate,
+    /// This replica or another client wrote the Secret, so it must be read again.
     Written,
-    /// Not as it should be.
     Failed,
 }
 
-impl Work {
-    fn new(with: Certificates) -> Self {
+impl CertificateController {
+    fn new(deps: CertificateDeps) -> Self {
         Self {
-            looks: SeenConfigurations::new(with.configurations.clone()),
-            with,
-            overlap: Overlap::default(),
-            remembered: Remembered::default(),
-            puts: Puts::default(),
-            next_put: None,
+            cache: ConfigurationCache::new(deps.configurations.clone()),
+            deps,
+            trust: TrustTimes::default(),
+            last_good: LastGoodBundle::default(),
+            writes: BundleWrites::default(),
+            next_write: None,
             has_been_trusted: false,
             term: None,
             log: ChangeLog::default(),
         }
     }
 
-    /// Looks at everything once. Whether anything was written, after which another look is due.
-    async fn round(&mut self) -> bool {
+    /// Returns whether anything was written, in which case the next reconciliation is due at once.
+    async fn reconcile(&mut self) -> bool {
         // The Secret comes last, so it has every CA that another leader has added to a webhook configuration.
-        self.looks.look(&self.with.client).await;
-        let secret = self.with.secret.get(&self.with.client).await;
-        self.tell_failures(&secret);
+        self.cache.refresh(&self.deps.client).await;
+        let secret = self.deps.secret.get(&self.deps.client).await;
+        self.log_read_errors(&secret);
         let data = match &secret {
             Ok(Some(secret)) => secret::data(secret),
             Ok(None) | Err(_) => Data::new(),
         };
         let contents = Contents::read(&data);
         let now = Moment::now();
-        self.note_trusted(&contents, now);
-        let lacks = match &secret {
-            Ok(_) => "has no certificate yet; the replica that leads makes one",
+        self.record_trust(&contents, now);
+        let problem = match &secret {
+            Ok(_) => "has no certificate yet; the leader issues one",
             Err(_) => "can't be read",
         };
-        self.serve(&contents, lacks, now);
-        self.next_put = None;
-        let (Ok(secret), true) = (secret, self.with.leadership.holds()) else {
+        self.serve(&contents, problem, now);
+        self.next_write = None;
+        let (Ok(secret), true) = (secret, self.deps.leadership.is_leader()) else {
             return false;
         };
         self.lead(secret.as_ref(), &data, &contents, now.time).await
     }
 
     async fn pause(&mut self, wrote: bool) {
-        let interval = self.with.rules.interval();
+        let interval = self.deps.rules.interval();
         let pause = if wrote {
-            LEAST_PAUSE
+            MIN_PAUSE
         } else if self.has_been_trusted {
             interval
         } else {
             interval.min(PAUSE_BEFORE_READY)
         };
-        let put = self.next_put.map(|at| at - Instant::now());
-        let pause = put.map_or(pause, |put| pause.min(put.max(LEAST_PAUSE)));
+        let put = self.next_write.map(|at| at - Instant::now());
+        let pause = put.map_or(pause, |put| pause.min(put.max(MIN_PAUSE)));
         tokio::select! {
-            () = self.with.leadership.changed() => sleep(LEAST_PAUSE).await,
+            () = self.deps.leadership.changed() => sleep(MIN_PAUSE).await,
             () = sleep(pause) => {}
         }
     }
 
-    fn tell_failures(&mut self, secret: &Result<Option<Secret>, ApiError>) {
+    fn log_read_errors(&mut self, secret: &Result<Option<Secret>, ApiError>) {
         let unreadable =
-            |failed: &ApiError| Err(format!("can't be read: {}", failed.advised("get it")));
+            |failed: &ApiError| Err(format!("can't be read: {}", failed.with_remedy("get it")));
         let secret_state = secret.as_ref().map(drop).or_else(unreadable);
         self.log
-            .note(&format!("Secret {}", self.with.secret), secret_state);
-        for (name, seen) in self.looks.now() {
+            .report(&format!("Secret {}", self.deps.secret), secret_state);
+        for (name, seen) in self.cache.latest() {
             let state = match seen {
                 Err(ApiError::NotFound(_)) => Err(
-                    "is not there: no API server calls zonewise by it; zonewise never makes one, Helm does"
+                    "does not exist, so its webhooks are not called; Helm creates it, zonewise does not"
                         .to_owned(),
                 ),
                 seen => seen.as_ref().map(drop).or_else(unreadable),
             };
-            self.log.note(&name.to_string(), state);
+            self.log.report(&name.to_string(), state);
         }
     }
 
-    /// For how long CAs have been trusted wherever anybody could be called from.
-    fn note_trusted(&mut self, contents: &Contents, now: Moment) {
+    /// Records which CAs all existing webhook configurations trust.
+    fn record_trust(&mut self, contents: &Contents, now: Moment) {
         let is_trusted = |ca: &Certificate| {
-            self.looks.now().all(|(_, seen)| match seen {
+            self.cache.latest().all(|(_, seen)| match seen {
                 Ok(configuration) => configuration.trusts_ca(ca),
                 Err(failed) => matches!(failed, ApiError::NotFound(_)),
             })
         };
         let trusted = contents.bundle.iter().filter(|ca| is_trusted(ca));
         let keys = trusted.map(|ca| ca.public_key.as_slice());
-        self.overlap.note(keys, now.clock);
+        self.trust.record(keys, now.clock);
     }
 
     // === Every replica ===
 
-    /// Serves what is in the Secret, which otherwise `lacks` something, and tells whether that is trusted.
-    fn serve(&mut self, contents: &Contents, lacks: &str, now: Moment) {
+    /// Serves the Secret's certificate and reports whether it is trusted. `problem` explains a missing certificate.
+    fn serve(&mut self, contents: &Contents, problem: &str, now: Moment) {
         let offered = contents.server.as_ref();
-        let offered = offered.filter(|server| server.leaf.validity.holds(now.time));
+        let offered = offered.filter(|server| server.leaf.validity.contains(now.time));
         if let Some(server) = offered {
-            self.take_over(server, contents, now);
+            self.switch_to(server, contents, now);
         }
         if let Some(ca) = &contents.signing {
             let until = ca.certificate.validity.until.unix_timestamp();
-            self.with
+            self.deps
                 .serving_metrics
                 .set_certificate_expiration("ca", until);
         }
-        let looks = &self.looks;
-        self.remembered
-            .note(contents, now.time, |ca| looks.may_trust_ca(ca));
-        // While the API server does not answer, the clock of what was last seen goes on.
-        let trust = match self.with.current.get() {
-            Some(serving) => trust(self.looks.last(), &serving, now.time),
-            None => Trust::Distrusted(format!("Secret {} {lacks}", self.with.secret)),
+        let cache = &self.cache;
+        self.last_good
+            .record(contents, now.time, |ca| cache.may_trust_ca(ca));
+        // During an API server outage, the last known configurations still reveal an expiry.
+        let trust = match self.deps.current.get() {
+            Some(serving) => trust(self.cache.known(), &serving, now.time),
+            None => Trust::Distrusted(format!("Secret {} {problem}", self.deps.secret)),
         };
-        self.tell_trust(trust);
+        self.report_trust(trust);
     }
 
-    /// Serves what is offered, unless what is served is better.
-    fn take_over(&mut self, offered: &ServerCertificate, contents: &Contents, now: Moment) {
-        let serving = self.with.current.get();
-        if serving.is_some_and(|serving| self.stays_with(&serving, offered, contents, now)) {
+    /// Switches to the Secret's certificate, unless the current one is safer.
+    fn switch_to(&mut self, offered: &ServerCertificate, contents: &Contents, now: Moment) {
+        let serving = self.deps.current.get();
+        if serving.is_some_and(|serving| self.keeps(&serving, offered, contents, now)) {
             return;
         }
         let offered = &offered.serving;
-        self.with.current.replace(offered);
+        self.deps.current.replace(offered);
         let until = jiff::Timestamp::from_second(offered.not_after()).unwrap_or_default();
-        tracing::info!(secret = %self.with.secret, %until, "serving the certificate of the Secret");
+        tracing::info!(secret = %self.deps.secret, %until, "serving the certificate from the Secret");
     }
 
-    /// Whether what is served is offered, or better: it is not known to be distrusted, and what is offered has not been
-    /// known to be trusted for long enough for every API server to have heard of it.
-    fn stays_with(
+    /// Whether to keep `serving`. A working certificate stays until `offered` has been trusted for one interval, so
+    /// that every API server has seen the new bundle.
+    fn keeps(
         &self,
         serving: &ServingCertificate,
         offered: &ServerCertificate,
@@ -278,53 +270,51 @@ impl Work {
         if serving.chain() == offered.serving.chain() {
             return true;
         }
-        let trust = |serving: &_| trust(self.looks.now(), serving, now.time);
-        let (interval, would_be) = (self.with.rules.interval(), trust(&offered.serving));
-        let at_the_next_look_but_one = now.time + interval * 2;
+        let trust = |serving: &_| trust(self.cache.latest(), serving, now.time);
+        let (interval, new_trust) = (self.deps.rules.interval(), trust(&offered.serving));
+        let soon = now.time + interval * 2;
         let has_settled = |ca: &Certificate| {
-            let is_known = self.overlap.is_over(&ca.public_key, interval, now.clock);
-            is_known && offered.is_of(ca, &self.with.rules, now.time)
+            let is_known = self.trust.trusted_for(&ca.public_key, interval, now.clock);
+            is_known && offered.is_from(ca, &self.deps.rules, now.time)
         };
         if matches!(trust(serving), Trust::Distrusted(_)) {
             false
-        } else if matches!(would_be, Trust::Distrusted(_)) {
+        } else if matches!(new_trust, Trust::Distrusted(_)) {
             true
-        } else if serving.not_after() <= at_the_next_look_but_one.unix_timestamp() {
+        } else if serving.not_after() <= soon.unix_timestamp() {
             false
         } else {
-            would_be != Trust::Trusted || !contents.bundle.iter().any(has_settled)
+            new_trust != Trust::Trusted || !contents.bundle.iter().any(has_settled)
         }
     }
 
-    fn tell_trust(&mut self, trust: Trust) {
+    fn report_trust(&mut self, trust: Trust) {
         let state = match trust {
             Trust::Trusted => {
-                self.with.metrics.set_trusted(Some(true));
+                self.deps.metrics.set_trusted(Some(true));
                 if !std::mem::replace(&mut self.has_been_trusted, true) {
-                    self.with.readiness.has_all();
-                    tracing::info!(
-                        "the webhook configurations trust the certificate that is served"
-                    );
+                    self.deps.readiness.stop_waiting();
+                    tracing::info!("the webhook configurations trust the serving certificate");
                 }
                 Ok(())
             }
             Trust::Distrusted(why) => {
-                self.with.metrics.set_trusted(Some(false));
+                self.deps.metrics.set_trusted(Some(false));
                 Err(why)
             }
             Trust::Unknown(why) if self.has_been_trusted => {
-                tracing::debug!(why, "can't tell whether the certificate is trusted");
+                tracing::debug!(why, "can't check whether the certificate is trusted");
                 return;
             }
             Trust::Unknown(why) => Err(why),
         };
         if let (Err(why), false) = (&state, self.has_been_trusted) {
             let waits = format!("until the API server trusts the certificate: {why}");
-            self.with.readiness.wait_for(waits);
+            self.deps.readiness.wait_for(waits);
             return;
         }
         let state = state.map_err(|why| format!("is not trusted: {why}"));
-        self.log.note("the certificate that is served", state);
+        self.log.report("the serving certificate", state);
     }
 
     // === The leader ===
@@ -336,212 +326,213 @@ impl Work {
         contents: &Contents,
         now: OffsetDateTime,
     ) -> bool {
-        self.tell_replaced(contents, now);
-        match self.keep_secret(secret, data, contents, now).await {
-            Kept::Written => true,
-            // Some CA that can sign is better than none.
-            Kept::Failed if contents.signing.is_none() => false,
-            Kept::InOrder | Kept::Failed => {
-                let trusted = self.remembered.added_to(contents, now);
-                self.keep_bundles(&trusted, now).await
+        self.log_replaced(contents, now);
+        match self.sync_secret(secret, data, contents, now).await {
+            SecretSync::Written => true,
+            // Without a signing CA there is no useful bundle to write.
+            SecretSync::Failed if contents.signing.is_none() => false,
+            SecretSync::UpToDate | SecretSync::Failed => {
+                let trusted = self.last_good.added_to(contents, now);
+                self.sync_bundles(&trusted, now).await
             }
         }
     }
 
-    fn tell_replaced(&mut self, contents: &Contents, now: OffsetDateTime) {
-        let is_missing = self.remembered.is_missing_in(&contents.bundle, now);
+    fn log_replaced(&mut self, contents: &Contents, now: OffsetDateTime) {
+        let is_missing = self.last_good.is_missing_in(&contents.bundle, now);
         let state = if is_missing && contents.signing.is_some() {
-            Err("was replaced: it lacks the CA of what replicas serve, which stays trusted")
+            Err("was replaced: it lacks the serving certificate's CA; that CA stays trusted")
         } else {
             Ok(())
         };
-        let about = format!("the bundle of Secret {}", self.with.secret);
-        self.log.note(&about, state.map_err(str::to_owned));
+        let subject = format!("the bundle of Secret {}", self.deps.secret);
+        self.log.report(&subject, state.map_err(str::to_owned));
     }
 
-    /// Writes the Secret where something is due.
-    async fn keep_secret(
+    /// Writes the Secret if its data or its owner must change.
+    async fn sync_secret(
         &mut self,
         secret: Option<&Secret>,
         data: &Data,
         contents: &Contents,
         now: OffsetDateTime,
-    ) -> Kept {
-        let circumstances = Circumstances {
+    ) -> SecretSync {
+        let context = RenewalContext {
             now,
             next_is_trusted: self.next_is_trusted(contents),
-            remembered: &self.remembered,
+            last_good: &self.last_good,
         };
-        let due = plan(contents, &self.with.rules, &circumstances);
-        let after = plan::carry_out(&due, contents, &self.with.rules, &circumstances);
+        let due = plan(contents, &self.deps.rules, &context);
+        let after = plan::apply(&due, contents, &self.deps.rules, &context);
         let after = match after {
             Ok(after) => {
-                self.log.note("a certificate", Ok(()));
+                self.log.report("a certificate", Ok(()));
                 after
             }
             Err(problem) => {
                 self.count(&due, "failed");
-                let problem = format!("can't be made: {problem}");
-                self.log.note("a certificate", Err(problem));
-                return Kept::Failed;
+                let problem = format!("can't be issued: {problem}");
+                self.log.report("a certificate", Err(problem));
+                return SecretSync::Failed;
             }
         };
-        let wanted = after.in_place_in(data);
-        let (name, client) = (&self.with.secret, &self.with.client);
+        let desired = after.merged_into(data);
+        let (name, client) = (&self.deps.secret, &self.deps.client);
         let mut written = secret.cloned().unwrap_or_else(|| name.empty());
-        let owner = self.with.owner.as_ref();
-        if let Some(owner) = owner.filter(|owner| !owner.is_in(&written.metadata)) {
+        let owner = self.deps.owner.as_ref();
+        if let Some(owner) = owner.filter(|owner| !owner.owns(&written.metadata)) {
             owner
                 .add_to(&mut written.metadata, client, &mut self.log)
                 .await;
         }
-        if wanted == *data && secret.is_some_and(|secret| secret.metadata == written.metadata) {
-            return Kept::InOrder;
+        if desired == *data && secret.is_some_and(|secret| secret.metadata == written.metadata) {
+            return SecretSync::UpToDate;
         }
-        let written = name.put(client, written, &wanted).await;
+        let written = name.put(client, written, &desired).await;
         let is_immutable = secret.is_some_and(|secret| secret.immutable == Some(true));
-        self.note_written(written, is_immutable, &due, &after)
+        self.on_secret_write(written, is_immutable, &due, &after)
     }
 
     fn next_is_trusted(&self, contents: &Contents) -> bool {
-        let overlap = self.with.rules.overlap();
+        let overlap = self.deps.rules.overlap();
         contents.next.as_ref().is_some_and(|next| {
             let key = &next.certificate.public_key;
-            self.overlap.is_over(key, overlap, Instant::now())
+            self.trust.trusted_for(key, overlap, Instant::now())
         })
     }
 
-    fn note_written(
+    fn on_secret_write(
         &mut self,
         written: Result<(), ApiError>,
         is_immutable: bool,
         due: &CertificatePlan,
         after: &Contents,
-    ) -> Kept {
-        let about = format!("writing Secret {}", self.with.secret);
+    ) -> SecretSync {
+        let subject = format!("writing Secret {}", self.deps.secret);
         match written {
             Ok(()) => {
                 self.count(due, "renewed");
-                self.log.note(&about, Ok(()));
-                tell_step(due, after, &self.with.secret);
-                Kept::Written
+                self.log.report(&subject, Ok(()));
+                log_step(due, after, &self.deps.secret);
+                SecretSync::Written
             }
-            // Somebody else was faster; what is due now is seen at the next look.
-            Err(ApiError::Conflict(_)) => Kept::Written,
-            Err(ApiError::NotFound(_)) => Kept::Failed,
+            // Another client wrote first. The next reconciliation plans again.
+            Err(ApiError::Conflict(_)) => SecretSync::Written,
+            Err(ApiError::NotFound(_)) => SecretSync::Failed,
             Err(failed) => {
                 self.count(due, "failed");
-                let why = unwritten(&failed, is_immutable);
-                self.log.note(&about, Err(format!("fails: {why}")));
-                Kept::Failed
+                let why = write_error(&failed, is_immutable);
+                self.log.report(&subject, Err(format!("fails: {why}")));
+                SecretSync::Failed
             }
         }
     }
 
     fn count(&self, due: &CertificatePlan, result: &'static str) {
         if due.ca != CaStep::Keep {
-            self.with.metrics.count_renewal("ca", result);
+            self.deps.metrics.count_renewal("ca", result);
         }
         if due.server.is_some() {
-            self.with.metrics.count_renewal("serving", result);
+            self.deps.metrics.count_renewal("serving", result);
         }
     }
 
-    /// Puts the bundle where it is not. Whether it was put anywhere.
-    async fn keep_bundles(&mut self, trusted: &Contents, now: OffsetDateTime) -> bool {
-        let has_settled = self.has_led_for(BEFORE_REMOVAL);
-        let seen = self.looks.now();
+    /// Writes the bundle to each configuration that lacks it. Returns whether any configuration changed.
+    async fn sync_bundles(&mut self, trusted: &Contents, now: OffsetDateTime) -> bool {
+        let has_settled = self.has_led_for(CA_REMOVAL_DELAY);
+        let seen = self.cache.latest();
         let seen = seen.filter_map(|(name, seen)| Some((name.clone(), seen.clone().ok()?)));
         let mut wrote = false;
         for (name, configuration) in seen.collect::<Vec<_>>() {
             let mut trusted = trusted.clone();
             if !has_settled {
                 let mut others = configuration.cas();
-                others.retain(|ca| !ca.has_ended(now) && !trusted.bundle.contains(ca));
+                others.retain(|ca| !ca.is_expired(now) && !trusted.bundle.contains(ca));
                 trusted.bundle.extend(others);
             }
-            let wanted = Wanted {
+            let desired = DesiredBundle {
                 uid: configuration.metadata.uid.clone().unwrap_or_default(),
                 bundle: trusted.bundle_pem().into_bytes(),
             };
-            if !self.is_to_be_put(&name, &configuration, &wanted, Instant::now()) {
+            if !self.needs_write(&name, &configuration, &desired, Instant::now()) {
                 continue;
             }
-            let client = &self.with.client;
+            let client = &self.deps.client;
             let put = name
-                .set_ca_bundle(client, &configuration, &wanted.bundle)
+                .set_ca_bundle(client, &configuration, &desired.bundle)
                 .await;
-            wrote |= self.note_put(&name, wanted, put);
+            wrote |= self.on_bundle_write(&name, desired, put);
         }
         wrote
     }
 
     fn has_led_for(&mut self, duration: Duration) -> bool {
-        let term = self.with.leadership.term();
+        let term = self.deps.leadership.term();
         let known = self.term.filter(|(known, _)| Some(*known) == term);
         self.term = known.or_else(|| Some((term?, Instant::now())));
         self.term
             .is_some_and(|(_, since)| since.elapsed() >= duration)
     }
 
-    /// Whether the bundle is not there and may be put in at this moment.
-    fn is_to_be_put(
+    /// Whether the configuration lacks the bundle and the backoff allows a write.
+    fn needs_write(
         &mut self,
         name: &ConfigurationName,
         configuration: &WebhookConfiguration,
-        wanted: &Wanted,
+        desired: &DesiredBundle,
         now: Instant,
     ) -> bool {
         let name = name.to_string();
-        let about = format!("the CA bundle in {name}");
-        if configuration.has_bundle(&wanted.bundle) {
-            if self.puts.has_stayed(&name, now) {
-                self.log.note(&about, Ok(()));
+        let subject = format!("the CA bundle in {name}");
+        if configuration.has_bundle(&desired.bundle) {
+            if self.writes.is_stable(&name, now) {
+                self.log.report(&subject, Ok(()));
             }
             return false;
         }
         let mut due = now;
-        if let Some(put) = self.puts.last(&name, wanted, now) {
-            if !std::mem::replace(&mut put.is_undone, true) {
-                self.with.metrics.count_undone();
+        if let Some(put) = self.writes.backoff(&name, desired, now) {
+            if !std::mem::replace(&mut put.is_reverted, true) {
+                self.deps.metrics.count_revert();
             }
-            if put.times >= MANY {
-                let problem = "is taken out again each time that it is put in, which is done less and less often: find the \
-                               tool by managedFields, and have it leave webhooks[].clientConfig.caBundle alone";
-                self.log.note(&about, Err(problem.to_owned()));
+            if put.times >= WARN_AFTER_REVERTS {
+                let problem = "is reverted after each write, retrying with backoff: find the responsible \
+                               tool in managedFields, and make it ignore webhooks[].clientConfig.caBundle";
+                self.log.report(&subject, Err(problem.to_owned()));
             }
-            due = put.again_at();
+            due = put.retry_at();
         }
         if due > now {
-            self.next_put = Some(self.next_put.map_or(due, |next| next.min(due)));
+            self.next_write = Some(self.next_write.map_or(due, |next| next.min(due)));
         }
         due <= now
     }
 
-    fn note_put(
+    fn on_bundle_write(
         &mut self,
         name: &ConfigurationName,
-        wanted: Wanted,
+        desired: DesiredBundle,
         put: Result<(), ApiError>,
     ) -> bool {
-        let about = format!("the CA bundle of {name}");
+        let subject = format!("the CA bundle of {name}");
         match put {
             Ok(()) => {
-                self.with.metrics.count_bundle("stored");
-                self.puts.note(&name.to_string(), wanted, Instant::now());
-                self.log.note(&about, Ok(()));
-                tracing::info!(configuration = %name, "the CA bundle is put in");
+                self.deps.metrics.count_bundle("stored");
+                self.writes
+                    .record(&name.to_string(), desired, Instant::now());
+                self.log.report(&subject, Ok(()));
+                tracing::info!(configuration = %name, "CA bundle written");
                 true
             }
             Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => {
-                self.with.metrics.count_bundle("conflict");
+                self.deps.metrics.count_bundle("conflict");
                 true
             }
             Err(failed) => {
-                self.with.metrics.count_bundle("failed");
-                let problem = failed.advised("patch it");
+                self.deps.metrics.count_bundle("failed");
+                let problem = failed.with_remedy("patch it");
                 self.log
-                    .note(&about, Err(format!("can't be put in: {problem}")));
+                    .report(&subject, Err(format!("can't be written: {problem}")));
                 false
             }
         }
@@ -550,7 +541,7 @@ impl Work {
 
 /// Whether all these webhook configurations trust the certificate.
 fn trust<'a>(
-    seen: impl Iterator<Item = (&'a ConfigurationName, &'a Seen)>,
+    seen: impl Iterator<Item = (&'a ConfigurationName, &'a ConfigurationRead)>,
     serving: &ServingCertificate,
     now: OffsetDateTime,
 ) -> Trust {
@@ -558,34 +549,32 @@ fn trust<'a>(
 }
 
 /// Why the Secret can't be written, and what to do.
-fn unwritten(failed: &ApiError, is_immutable: bool) -> String {
+fn write_error(failed: &ApiError, is_immutable: bool) -> String {
     match failed {
         ApiError::Invalid(problem) if is_immutable => format!(
-            "{problem}; it is immutable, so delete it: zonewise makes another, and replicas serve on meanwhile"
+            "{problem}; it is immutable, so delete it: zonewise recreates it, and replicas keep serving"
         ),
-        failed => failed.advised("create secrets, and to update this one"),
+        failed => failed.with_remedy("create secrets, and to update this one"),
     }
 }
 
-fn tell_step(due: &CertificatePlan, after: &Contents, secret: &SecretName) {
+fn log_step(due: &CertificatePlan, after: &Contents, secret: &SecretName) {
     let ca = |ca: &Option<contents::Ca>| {
         let ca = ca.as_ref().map(|ca| &ca.certificate);
         ca.map(|ca| certs::fingerprint(&ca.public_key))
             .unwrap_or_default()
     };
     let what = match due.ca {
-        CaStep::Keep => "no CA is new",
-        CaStep::StartAfresh => {
-            "a new CA signs, since there was none that could so that API servers trust it"
-        }
-        CaStep::MakeNext => "the next CA is made, and will sign when it is trusted everywhere",
-        CaStep::UseNext => "the next CA signs from now on",
+        CaStep::Keep => "the CAs are unchanged",
+        CaStep::Bootstrap => "a new CA signs, because the Secret had no CA that API servers accept",
+        CaStep::CreateNext => "the next CA is created; it signs once all configurations trust it",
+        CaStep::PromoteNext => "the next CA signs from now on",
     };
     tracing::info!(
         %secret,
         ca = ca(&after.signing),
         next_ca = ca(&after.next),
-        new_certificate_because = due.server.unwrap_or_default(),
+        renewal_reason = due.server.unwrap_or_default(),
         "certificates written: {what}"
     );
 }

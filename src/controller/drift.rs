@@ -17,12 +17,12 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-use super::agenda::{Agenda, SliceName, Waits, WriteOutcome};
-use super::calls::Configuration;
+use super::calls::WebhookScopes;
 use super::evaluation::{ServiceEvaluation, SliceWrite};
 use super::events::Events;
 use super::lease::Leadership;
 use super::metrics::ControllerMetrics;
+use super::work_queue::{Delays, SliceName, WorkQueue, WriteOutcome};
 use crate::api::ApiError;
 use crate::change_log::ChangeLog;
 use crate::telemetry::Labels;
@@ -30,20 +30,19 @@ use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity};
 use zonewise_core::settings::Settings;
 
-/// How drift is worked on.
 #[derive(Debug, Clone)]
 pub(crate) struct DriftSettings {
-    pub(crate) waits: Waits,
-    /// Slices a second; by default as many as suit the number of nodes.
-    pub(crate) pace: Option<f64>,
-    /// How often every Service is evaluated, whatever has changed.
+    pub(crate) delays: Delays,
+    /// Slice writes per second. The default depends on the number of nodes.
+    pub(crate) qps: Option<f64>,
+    /// How often all Services are evaluated, even without changes.
     pub(crate) resync_period: Duration,
     /// The MutatingWebhookConfiguration that calls zonewise. A change to it triggers a resync.
     pub(crate) webhook_configuration: Option<String>,
 }
 
-/// What the controller works with.
-pub(crate) struct Drift {
+/// The controller's dependencies.
+pub(crate) struct DriftDeps {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) decisions: Arc<Settings>,
     pub(crate) settings: DriftSettings,
@@ -53,35 +52,35 @@ pub(crate) struct Drift {
     pub(crate) metrics: ControllerMetrics,
 }
 
-/// How many tasks run at once: calls, each for another Service, and the posting of Events.
-const MOST_TASKS: usize = 9;
+/// Limits concurrent tasks: one posts Events, the others make API calls.
+const MAX_TASKS: usize = 9;
 
 const CONFIGURATION_PERIOD: Duration = Duration::from_secs(10);
 
-/// Runs until the process ends, on a cluster that has synced.
-pub(crate) async fn run(drift: Drift) {
+/// Runs until the process exits. The cluster cache must have synced.
+pub(crate) async fn run(deps: DriftDeps) {
     let changed = Arc::new(Notify::new());
     let wake = Arc::clone(&changed);
-    drift.cluster.changes().want(move || wake.notify_one());
-    let mut controller = Controller::new(drift);
+    deps.cluster.changes().subscribe(move || wake.notify_one());
+    let mut controller = DriftController::new(deps);
     loop {
         controller.step().await;
         controller.wait(&changed).await;
     }
 }
 
-struct Controller {
-    drift: Drift,
-    /// What the metrics count of each Service.
+struct DriftController {
+    deps: DriftDeps,
+    /// The labels under which `zonewise_services` counts each Service.
     decisions: HashMap<Arc<str>, Vec<Labels<2>>>,
-    /// Services that were there when the process started and whose state was not recorded since.
-    unseen: HashSet<Arc<str>>,
-    /// The uid of each Service whose state may be recorded for Events.
+    /// Services that existed at startup and have no recorded state yet. Their first state causes no Event.
+    initial: HashSet<Arc<str>>,
+    /// The last known uid of each Service, to detect that it was deleted or recreated.
     uids: HashMap<Arc<str>, Box<str>>,
     opted_in: HashSet<Arc<str>>,
-    /// Slices with hints of an opt-in that was withdrawn: each is to lose them once.
-    outlived: HashMap<Arc<str>, HashSet<Box<str>>>,
-    /// The capacity whose nodes Events were last recorded for.
+    /// Slices that still have hints from a withdrawn opt-in, by Service. These hints are removed once.
+    leftovers: HashMap<Arc<str>, HashSet<Box<str>>>,
+    /// The capacity at the last check for Node Events.
     capacity: Option<Arc<MeasuredCapacity>>,
     next_resync: Instant,
     log: ChangeLog,
@@ -91,37 +90,36 @@ struct Controller {
 /// State that is reset when leadership changes, because another leader may have acted meanwhile.
 struct Term {
     number: Option<u64>,
-    agenda: Agenda,
+    queue: WorkQueue,
     /// The last evaluation of each Service with slices to write.
     evaluations: HashMap<Arc<str>, ServiceEvaluation>,
-    tasks: JoinSet<Done>,
+    tasks: JoinSet<TaskResult>,
     next_write: Instant,
-    /// Nothing until it was read or could not be: before, it is unknown for which slices the API server calls the webhook.
-    configuration: Option<Configuration>,
+    /// `None` until the first read succeeds or fails. Writes wait for that, because the webhook's scope is unknown.
+    configuration: Option<WebhookScopes>,
     next_configuration: Instant,
 }
 
-/// The end of a task.
-enum Done {
+enum TaskResult {
     SliceWrite(SliceName, SliceWrite, Result<WriteOutcome, ApiError>),
-    Configuration(Result<Configuration, ApiError>),
+    Scopes(Result<WebhookScopes, ApiError>),
 }
 
 impl Term {
-    fn new(drift: &Drift, number: Option<u64>, now: Instant) -> Self {
+    fn new(deps: &DriftDeps, number: Option<u64>, now: Instant) -> Self {
         let mut tasks = JoinSet::new();
         if number.is_some() {
-            let events = drift.events.clone();
+            let events = deps.events.clone();
             tasks.spawn(async move { match events.run().await {} });
         }
-        let is_named = drift.settings.webhook_configuration.is_some();
+        let is_named = deps.settings.webhook_configuration.is_some();
         Self {
             number,
-            agenda: Agenda::new(drift.settings.waits),
+            queue: WorkQueue::new(deps.settings.delays),
             evaluations: HashMap::new(),
             tasks,
             next_write: now,
-            configuration: (!is_named).then(Configuration::default),
+            configuration: (!is_named).then(WebhookScopes::default),
             next_configuration: now,
         }
     }
@@ -132,51 +130,51 @@ impl Term {
     }
 }
 
-impl Controller {
-    fn new(drift: Drift) -> Self {
+impl DriftController {
+    fn new(deps: DriftDeps) -> Self {
         let now = Instant::now();
-        let names = drift.cluster.service_names();
+        let names = deps.cluster.service_names();
         Self {
             decisions: HashMap::new(),
-            unseen: names.into_iter().map(Arc::from).collect(),
+            initial: names.into_iter().map(Arc::from).collect(),
             uids: HashMap::new(),
             opted_in: HashSet::new(),
-            outlived: HashMap::new(),
+            leftovers: HashMap::new(),
             capacity: None,
             next_resync: now,
             log: ChangeLog::default(),
-            term: Term::new(&drift, None, now),
-            drift,
+            term: Term::new(&deps, None, now),
+            deps,
         }
     }
 
     async fn step(&mut self) {
         let now = Instant::now();
-        let term = self.drift.leadership.term();
+        let term = self.deps.leadership.term();
         if term != self.term.number {
-            self.drift.events.forget_old();
-            self.term = Term::new(&self.drift, term, now);
-            self.drift.metrics.leader.set(i64::from(term.is_some()));
+            self.deps.events.forget_old();
+            self.term = Term::new(&self.deps, term, now);
+            self.deps.metrics.leader.set(i64::from(term.is_some()));
             self.resync(now);
         }
-        let changed = self.drift.cluster.changes().take();
+        let changed = self.deps.cluster.changes().take();
         for (name, change) in changed.services {
             self.term
-                .agenda
-                .note_service(&Arc::from(name), &change, now);
+                .queue
+                .record_change(&Arc::from(name), &change, now);
         }
         if changed.capacity {
-            self.term.agenda.note_capacity(now);
+            self.term.queue.record_capacity(now);
         }
-        if self.term.agenda.take_all(now) || now >= self.next_resync {
+        if self.term.queue.take_resync(now) || now >= self.next_resync {
             self.resync(now);
         }
         self.evaluate_due(now).await;
         self.write_due();
         self.read_configuration(now);
         let number = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
-        let metrics = &self.drift.metrics;
-        let (waiting, parked) = self.term.agenda.waiting_and_parked();
+        let metrics = &self.deps.metrics;
+        let (waiting, parked) = self.term.queue.waiting_and_parked();
         metrics.drifted.set(number(waiting));
         metrics.parked.set(number(parked));
     }
@@ -184,20 +182,20 @@ impl Controller {
     /// Waits for a change, a deadline or a finished task, and handles the task's result.
     async fn wait(&mut self, changed: &Notify) {
         let mut until = self.next_resync;
-        if let Some(at) = self.term.agenda.wakes_at() {
+        if let Some(at) = self.term.queue.wakes_at() {
             until = until.min(at);
         }
-        if self.term.agenda.has_queue() && self.may_write() {
+        if self.term.queue.has_ready() && self.may_write() {
             until = until.min(self.term.next_write);
         }
-        if self.drift.settings.webhook_configuration.is_some() {
+        if self.deps.settings.webhook_configuration.is_some() {
             until = until.min(self.term.next_configuration);
         }
         tokio::select! {
             () = changed.notified() => {}
-            () = self.drift.leadership.changed() => {}
+            () = self.deps.leadership.changed() => {}
             () = sleep_until(until) => {}
-            Some(done) = self.term.tasks.join_next() => self.take_done(done),
+            Some(done) = self.term.tasks.join_next() => self.on_task(done),
         }
     }
 }

@@ -18,7 +18,6 @@ pub struct ServiceEvaluation {
     /// `None` if the Service is gone.
     pub(crate) service: Option<Arc<ServiceState>>,
     capacity: Option<Arc<MeasuredCapacity>>,
-    /// Slices that have other hints than a fresh decision gives.
     pub drifted: Vec<DriftedSlice>,
     /// One entry per address type that has slices.
     pub(crate) address_types: Vec<AddressTypeDecision>,
@@ -50,38 +49,38 @@ pub(crate) struct AddressTypeDecision {
     pub(crate) address_type: AddressType,
     /// The first decision that is not `Hints`, or else the last decision.
     pub(crate) decision: Decision,
-    /// Whether all slices are as decided.
-    pub(crate) is_carried_out: bool,
+    /// Whether no slice has drifted.
+    pub(crate) is_in_sync: bool,
 }
 
 /// A decision panicked. The Service's slices stay unchanged.
 #[derive(Debug, thiserror::Error)]
 #[error("deciding panicked")]
-pub struct Panicked {
-    /// The address types that it has slices of.
+pub struct DecisionPanic {
+    /// The address types of the Service's slices.
     pub(crate) address_types: Vec<AddressType>,
 }
 
 /// Evaluates `service` (`namespace/name`). `leftovers` names the slices that have hints from a withdrawn opt-in.
 ///
 /// # Errors
-/// [`Panicked`].
-#[expect(clippy::implicit_hasher, reason = "no caller has another")]
+/// If a decision panics.
+#[expect(clippy::implicit_hasher, reason = "all callers use the default hasher")]
 pub fn evaluate(
     cluster: &Cluster,
     settings: &Settings,
     service: &str,
-    outlived: &HashSet<Box<str>>,
-) -> Result<ServiceEvaluation, Panicked> {
+    leftovers: &HashSet<Box<str>>,
+) -> Result<ServiceEvaluation, DecisionPanic> {
     let snapshot = Snapshot::take(cluster, Some(service));
     let Some(state) = snapshot.service().cloned() else {
         return Ok(ServiceEvaluation::default());
     };
     let evaluate = || {
-        settings.panic_where_asked(service);
-        evaluate_slices(&state, &snapshot, settings, service, outlived)
+        settings.inject_panic(service);
+        evaluate_slices(&state, &snapshot, settings, service, leftovers)
     };
-    let evaluation = catch_unwind(AssertUnwindSafe(evaluate)).map_err(|_| Panicked {
+    let evaluation = catch_unwind(AssertUnwindSafe(evaluate)).map_err(|_| DecisionPanic {
         address_types: address_types(state.slices.iter().map(|slice| &**slice)),
     })?;
     Ok(ServiceEvaluation {
@@ -96,7 +95,7 @@ fn evaluate_slices(
     snapshot: &Snapshot<'_>,
     settings: &Settings,
     service: &str,
-    outlived: &HashSet<Box<str>>,
+    leftovers: &HashSet<Box<str>>,
 ) -> ServiceEvaluation {
     let slices = || state.slices.iter().map(|slice| &**slice);
     let has_hint = |slice: &&SliceRecord| {
@@ -118,19 +117,19 @@ fn evaluate_slices(
             continue;
         }
         let record = state.service.as_deref();
-        let bare = removal::of_outlived(record, &decision, slice, outlived.contains(&slice.name));
+        let bare = removal::strip_stale(record, &decision, slice, leftovers.contains(&slice.name));
         let write = match bare {
             Some(bare) => Some(SliceWrite::Remove(bare)),
             None => decision.differs(slice).then_some(SliceWrite::Resubmit),
         };
-        let is_carried_out = write.is_none();
-        let is_without = !hinted.contains(&slice.address_type);
+        let is_in_sync = write.is_none();
+        let lacks_hints = !hinted.contains(&slice.address_type);
         evaluation.drifted.extend(write.map(|write| DriftedSlice {
             name: slice.name.clone(),
-            was_bypassed: decision.verdict() == Verdict::Hints && is_without,
+            was_bypassed: decision.verdict() == Verdict::Hints && lacks_hints,
             write,
         }));
-        evaluation.note(slice.address_type, decision, is_carried_out);
+        evaluation.record(slice.address_type, decision, is_in_sync);
     }
     evaluation
 }
@@ -154,7 +153,7 @@ pub(crate) fn summary(
             settings,
         );
         if slice.address_type == address_type && decision.verdict() == Verdict::Hints {
-            decided.push((decision.carried_out(slice), decision));
+            decided.push((decision.apply(slice), decision));
         }
     }
     let slices: Vec<&SliceRecord> = decided.iter().map(|(slice, _)| slice).collect();
@@ -206,9 +205,8 @@ impl ServiceEvaluation {
                 .is_some_and(|then| Arc::ptr_eq(then, &capacity))
     }
 
-    /// Whether anything asks for hints.
     pub(crate) fn is_opted_in(&self) -> bool {
-        self.any(|decision| decision.asked.is_some())
+        self.any(|decision| decision.params.is_some())
     }
 
     /// Whether any decision is `Kept`, so that the opt-in may be unknown.
@@ -216,27 +214,27 @@ impl ServiceEvaluation {
         self.any(|decision| decision.verdict() == Verdict::Kept)
     }
 
-    /// Whether nothing does, and nothing opts out or names another implementation either.
-    pub(crate) fn is_silent(&self) -> bool {
+    /// Whether the Service neither opts in, nor opts out, nor names another implementation.
+    pub(crate) fn is_unconfigured(&self) -> bool {
         !self.any(|decision| decision.reason != Some(Reason::NotOptedIn))
     }
 
-    fn any(&self, holds: impl Fn(&Decision) -> bool) -> bool {
+    fn any(&self, predicate: impl Fn(&Decision) -> bool) -> bool {
         self.address_types
             .iter()
-            .any(|decided| holds(&decided.decision))
+            .any(|decided| predicate(&decided.decision))
     }
 
-    fn note(&mut self, address_type: AddressType, decision: Decision, is_carried_out: bool) {
+    fn record(&mut self, address_type: AddressType, decision: Decision, is_in_sync: bool) {
         let mut known = self.address_types.iter_mut();
         match known.find(|decided| decided.address_type == address_type) {
             None => self.address_types.push(AddressTypeDecision {
                 address_type,
                 decision,
-                is_carried_out,
+                is_in_sync,
             }),
             Some(decided) => {
-                decided.is_carried_out &= is_carried_out;
+                decided.is_in_sync &= is_in_sync;
                 if decided.decision.verdict() == Verdict::Hints {
                     decided.decision = decision;
                 }

@@ -49,14 +49,13 @@ use zonewise_core::planner::reason::Reason;
 
 pub use self::record::CONTROLLER;
 
-/// Between two Events of the leader, so five a second.
-pub const GAP: Duration = Duration::from_millis(200);
+/// Limits the leader to five Events per second.
+pub const POST_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A new leader posts changes up to this age, because its predecessor may have missed them.
 const CATCH_UP: Duration = Duration::from_mins(1);
 
-/// The longest pause after failures.
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
 /// What an Event is about. Nodes sort before Services.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -75,7 +74,7 @@ pub enum Subject {
 
 /// The state that an Event reports. A new message for the same state causes no Event.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum State {
+pub enum EventState {
     /// Hints are on.
     Enabled,
     /// Hints are off, or a Node can't be counted. Holds the name of the reason.
@@ -86,9 +85,9 @@ pub enum State {
     Silent,
 }
 
-impl State {
-    /// The state that a decision leads to. Nothing where it is soon over or none was possible ([`Verdict::Kept`]): the state
-    /// before stays.
+impl EventState {
+    /// The state after a decision. `None` keeps the previous state: the condition is transient, or no decision was
+    /// possible.
     #[must_use]
     pub fn of(verdict: Verdict, reason: Option<&Reason>) -> Option<Self> {
         match (verdict, reason) {
@@ -100,18 +99,18 @@ impl State {
             (Verdict::Untouched, _) | (Verdict::Strip, Some(Reason::OptedOut) | None) => {
                 Some(Self::Silent)
             }
-            (Verdict::Strip, Some(reason)) => Some(Self::Disabled(reason.word().into())),
+            (Verdict::Strip, Some(reason)) => Some(Self::Disabled(reason.as_str().into())),
         }
     }
 }
 
 /// The result of posting an Event, as the label of `zonewise_events_total`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct Posted {
+pub struct PostResult {
     pub result: &'static str,
 }
 
-impl Posted {
+impl PostResult {
     pub const POSTED: Self = Self { result: "posted" };
     /// Another replica posted the Event, or the response to an earlier call was lost.
     pub const EXISTS: Self = Self {
@@ -142,24 +141,24 @@ pub struct Events {
     client: Client,
     /// The Events' `reportingInstance`.
     instance: String,
-    gap: Duration,
+    pause: Duration,
     journal: Mutex<Journal>,
     changed: Notify,
-    posted: Family<Posted, Counter>,
+    posted: Family<PostResult, Counter>,
 }
 
 impl Events {
     #[must_use]
-    pub fn new(client: Client, instance: &str, gap: Duration, registry: &mut Registry) -> Self {
-        let posted: Family<Posted, Counter> =
+    pub fn new(client: Client, instance: &str, pause: Duration, registry: &mut Registry) -> Self {
+        let posted: Family<PostResult, Counter> =
             registry.add("zonewise_events", "Events posted, by result");
-        for result in Posted::ALL {
+        for result in PostResult::ALL {
             drop(posted.get_or_create(&result));
         }
         Self {
             client,
             instance: instance.to_owned(),
-            gap,
+            pause,
             journal: Mutex::default(),
             changed: Notify::new(),
             posted,
@@ -171,23 +170,23 @@ impl Events {
     pub fn observe(
         &self,
         service: Subject,
-        state: State,
-        is_known: bool,
-        sentence: impl FnOnce() -> String,
+        state: EventState,
+        is_initial: bool,
+        message: impl FnOnce() -> String,
     ) {
-        self.journal().observe(service, state, is_known, sentence);
+        self.journal().observe(service, state, is_initial, message);
         self.changed.notify_one();
     }
 
-    /// Records all the Nodes that make capacity insufficient.
-    pub fn observe_nodes(&self, insufficient: &[InsufficientNode], are_known: bool) {
+    /// Records the complete set of Nodes that prevent measuring capacity.
+    pub fn observe_nodes(&self, insufficient: &[InsufficientNode], is_initial: bool) {
         let mut journal = self.journal();
-        journal.keep_nodes(|name| insufficient.iter().any(|node| *node.name == *name));
+        journal.retain_nodes(|name| insufficient.iter().any(|node| *node.name == *name));
         for node in insufficient {
-            let lacks: Vec<&str> = node.missing.iter().map(Missing::word).collect();
-            let state = State::Disabled(lacks.join("+").into());
-            let sentence = || Reason::insufficient_node_info(std::slice::from_ref(node)).message();
-            journal.observe(Subject::Node(node.name.clone()), state, are_known, sentence);
+            let missing: Vec<&str> = node.missing.iter().map(Missing::as_str).collect();
+            let state = EventState::Disabled(missing.join("+").into());
+            let message = || Reason::insufficient_node_info(std::slice::from_ref(node)).message();
+            journal.observe(Subject::Node(node.name.clone()), state, is_initial, message);
         }
         drop(journal);
         self.changed.notify_one();
@@ -205,13 +204,13 @@ impl Events {
 
     /// How many calls had this result.
     #[must_use]
-    pub fn count(&self, result: Posted) -> u64 {
+    pub fn count(&self, result: PostResult) -> u64 {
         self.posted.get_or_create(&result).get()
     }
 
     /// Posts pending Events forever. Poll this future only while the replica leads.
     pub async fn run(&self) -> Infallible {
-        let mut pauses = DefaultBackoff::default();
+        let mut backoff = DefaultBackoff::default();
         let mut log = ChangeLog::default();
         loop {
             let next = self.journal().next();
@@ -220,34 +219,35 @@ impl Events {
                 continue;
             };
             let result = self.post(&transition, &mut log).await;
-            self.journal().settle(&transition, result != Posted::FAILED);
-            if result == Posted::FAILED {
-                sleep(pauses.next().unwrap_or(LONGEST_PAUSE)).await;
+            self.journal()
+                .settle(&transition, result != PostResult::FAILED);
+            if result == PostResult::FAILED {
+                sleep(backoff.next().unwrap_or(MAX_BACKOFF)).await;
             } else {
-                pauses.reset();
-                sleep(self.gap).await;
+                backoff.reset();
+                sleep(self.pause).await;
             }
         }
     }
 
-    async fn post(&self, transition: &Transition, log: &mut ChangeLog) -> Posted {
+    async fn post(&self, transition: &Transition, log: &mut ChangeLog) -> PostResult {
         let event = record::event(transition, &self.instance);
         let namespace = event.metadata.namespace.clone().unwrap_or_default();
         let events: Api<Event> = Api::namespaced(self.client.clone(), &namespace);
         let created = call(events.create(&PostParams::default(), &event)).await;
-        let result = Posted::of(&created);
+        let result = PostResult::of(&created);
         self.posted.get_or_create(&result).inc();
         let state = match created {
-            Err(error) if result != Posted::EXISTS => {
+            Err(error) if result != PostResult::EXISTS => {
                 let needs = "create events.events.k8s.io in every namespace";
                 Err(format!(
                     "fails in namespace {namespace}: {}",
-                    error.advised(needs)
+                    error.with_remedy(needs)
                 ))
             }
             _ => Ok(()),
         };
-        log.note("posting an Event", state);
+        log.report("posting an Event", state);
         result
     }
 

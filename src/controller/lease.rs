@@ -34,7 +34,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::owner::OwnerDeployment;
 use crate::api::{ApiError, CALL_TIMEOUT, call};
 use crate::change_log::ChangeLog;
-use zonewise_core::words::for_a_line;
+use zonewise_core::words::for_log;
 
 /// The times of an election, named as in client-go.
 #[derive(Debug, Clone, Copy)]
@@ -60,7 +60,6 @@ const _: () = assert!(
         < LeaseTimes::DEFAULT.lease_duration.as_secs()
 );
 
-/// Which Lease, and who wants it.
 #[derive(Debug, Clone)]
 pub struct LeaseSettings {
     pub namespace: String,
@@ -103,19 +102,19 @@ pub fn client(mut config: kube::Config) -> kube::Result<Client> {
 /// A shared view of whether this process leads.
 #[derive(Debug, Clone)]
 pub struct Leadership {
-    term: watch::Receiver<Term>,
-    /// The number that [`Self::changed`] last returned for.
+    term: watch::Receiver<LeaseTerm>,
+    /// The term when [`Self::changed`] last returned.
     seen: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct Term {
+struct LeaseTerm {
     number: u64,
     /// The renewal deadline. `None` after the term has ended.
     until: Option<Instant>,
 }
 
-impl Term {
+impl LeaseTerm {
     fn current(self) -> Option<u64> {
         let until = self.until.filter(|until| Instant::now() < *until);
         until.map(|_| self.number)
@@ -123,8 +122,7 @@ impl Term {
 }
 
 impl Leadership {
-    /// Whether this process leads now.
-    pub fn holds(&self) -> bool {
+    pub fn is_leader(&self) -> bool {
         self.term().is_some()
     }
 
@@ -153,14 +151,14 @@ pub struct Elector {
     leases: Api<Lease>,
     settings: LeaseSettings,
     client: Client,
-    term: watch::Sender<Term>,
-    /// The Lease as it was last seen, and since when it says the same.
+    term: watch::Sender<LeaseTerm>,
+    /// The last observed spec, and when it was first observed.
     observed: Option<(LeaseSpec, Instant)>,
     log: ChangeLog,
 }
 
 impl Elector {
-    /// The client should be that of [`client`].
+    /// Pass a dedicated [`client`].
     #[must_use]
     pub fn new(client: Client, settings: LeaseSettings) -> Self {
         Self {
@@ -173,7 +171,6 @@ impl Elector {
         }
     }
 
-    /// Whether this process leads, for others to read.
     #[must_use]
     pub fn leadership(&self) -> Leadership {
         Leadership {
@@ -192,7 +189,7 @@ impl Elector {
             self.end_term("shutting down");
             if let Err(error) = self.release().await {
                 let lease = self.full_name();
-                tracing::warn!(lease, %error, "the Lease is not released: others wait until it expires");
+                tracing::warn!(lease, %error, "releasing the Lease failed; other replicas wait until it expires");
             }
         }
     }
@@ -200,16 +197,16 @@ impl Elector {
     async fn campaign(&mut self) {
         loop {
             let started = Instant::now();
-            let lapse = self.term.borrow().until;
-            let renewed = match lapse {
-                Some(lapse) => timeout_at(lapse, self.acquire_or_renew()).await,
+            let deadline = self.term.borrow().until;
+            let renewed = match deadline {
+                Some(deadline) => timeout_at(deadline, self.acquire_or_renew()).await,
                 None => Ok(self.acquire_or_renew().await),
             };
             let renewed = renewed.unwrap_or_else(|_| Err(ApiError::timeout(started.elapsed())));
             if let Ok(holder) = &renewed {
-                self.note_holder(holder, started);
+                self.record_holder(holder, started);
             }
-            self.note_result(renewed.map(drop));
+            self.log_result(renewed.map(drop));
             let until = self.term.borrow().until;
             if until.is_some_and(|until| until <= Instant::now()) {
                 self.end_term("the Lease could not be renewed");
@@ -240,7 +237,7 @@ impl Elector {
         if !is_ours && !self.is_free(&spec) {
             return Ok(holder);
         }
-        lease.spec = Some(self.held(spec, is_ours));
+        lease.spec = Some(self.own_spec(spec, is_ours));
         let is_new = lease.metadata.resource_version.is_none();
         if !is_ours && let Some(owner) = &self.settings.owner {
             owner
@@ -278,7 +275,7 @@ impl Elector {
         !is_held || now.duration_since(since) >= self.settings.times.lease_duration
     }
 
-    fn held(&self, before: LeaseSpec, is_renewal: bool) -> LeaseSpec {
+    fn own_spec(&self, before: LeaseSpec, is_renewal: bool) -> LeaseSpec {
         let now = Some(MicroTime(Timestamp::now()));
         let duration = self.settings.times.lease_duration.as_secs().max(1);
         LeaseSpec {
@@ -315,12 +312,12 @@ impl Elector {
         call(released).await.map(drop)
     }
 
-    fn note_holder(&mut self, holder: &str, sent: Instant) {
+    fn record_holder(&mut self, holder: &str, sent: Instant) {
         let leads = self.term.borrow().current().is_some();
         if holder != self.settings.identity {
             // Empty after a conflict.
             if leads && !holder.is_empty() {
-                self.end_term(&format!("{} holds the Lease", for_a_line(holder)));
+                self.end_term(&format!("{} holds the Lease", for_log(holder)));
             }
             return;
         }
@@ -348,12 +345,12 @@ impl Elector {
         );
     }
 
-    fn note_result(&mut self, result: Result<(), ApiError>) {
+    fn log_result(&mut self, result: Result<(), ApiError>) {
         let subject = format!("Lease {}", self.full_name());
         let needs = "create, get and update it (leases.coordination.k8s.io)";
-        let state =
-            result.map_err(|error| format!("can't be renewed or taken: {}", error.advised(needs)));
-        self.log.note(&subject, state);
+        let state = result
+            .map_err(|error| format!("can't be renewed or acquired: {}", error.with_remedy(needs)));
+        self.log.report(&subject, state);
     }
 
     fn full_name(&self) -> String {

@@ -6,7 +6,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
-use super::agenda::WriteOutcome;
+use super::work_queue::WriteOutcome;
 use crate::telemetry::{AddMetric as _, Labels};
 
 #[derive(Debug, Clone)]
@@ -49,18 +49,18 @@ impl ControllerMetrics {
             ),
             parked: registry.add(
                 "zonewise_slices_parked",
-                "Slices that differ and are left alone until something changes",
+                "Drifted slices that are not retried until something changes",
             ),
             services: registry.add(
                 "zonewise_services",
-                "Services by decision, each address type for itself",
+                "Services by decision, counted once per address type",
             ),
             bypassed: registry.add(
                 "zonewise_bypassed_writes",
                 "Slices that were written without the hints that the webhook would have given",
             ),
             panicked: registry.add(
-                "zonewise_panicked_looks",
+                "zonewise_evaluation_panics",
                 "Evaluations of a Service in which deciding panicked",
             ),
             replanning,

@@ -7,7 +7,6 @@ use kube::{Api, Client};
 use crate::api::{ApiError, call};
 use crate::change_log::ChangeLog;
 
-/// A Deployment by its name.
 #[derive(Debug, Clone)]
 pub struct OwnerDeployment {
     pub namespace: String,
@@ -33,18 +32,18 @@ impl OwnerDeployment {
                 Ok(())
             }
             Err(error @ ApiError::NotFound(_)) => Err(format!("{error}; see --owner-deployment")),
-            Err(error) => Err(error.advised("get it")),
+            Err(error) => Err(error.with_remedy("get it")),
         };
         let state = state.map_err(|why| {
-            format!("can't own the Lease and the Secret, which stay when it goes: {why}")
+            format!("can't own the Lease and the Secret, so they outlive it: {why}")
         });
-        log.note(&subject, state);
+        log.report(&subject, state);
     }
 
-    /// Whether an object names this Deployment, of whatever uid.
-    pub(crate) fn is_in(&self, metadata: &ObjectMeta) -> bool {
-        let mut named = metadata.owner_references.iter().flatten();
-        named.any(|named| named.kind == "Deployment" && named.name == self.name)
+    /// Whether `metadata` references this Deployment, with any uid.
+    pub(crate) fn owns(&self, metadata: &ObjectMeta) -> bool {
+        let mut owners = metadata.owner_references.iter().flatten();
+        owners.any(|other| other.kind == "Deployment" && other.name == self.name)
     }
 }
 
@@ -60,9 +59,9 @@ fn reference(name: &str, uid: String) -> OwnerReference {
 
 /// Adds `owner`, replacing any reference with the same kind and name.
 fn replace(metadata: &mut ObjectMeta, owner: OwnerReference) {
-    let named = metadata.owner_references.get_or_insert_default();
-    named.retain(|named| named.kind != owner.kind || named.name != owner.name);
-    named.push(owner);
+    let owners = metadata.owner_references.get_or_insert_default();
+    owners.retain(|other| other.kind != owner.kind || other.name != owner.name);
+    owners.push(owner);
 }
 
 #[cfg(test)]

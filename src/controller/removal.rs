@@ -12,7 +12,6 @@ use zonewise_core::decide::Decision;
 use zonewise_core::patch::patch;
 use zonewise_core::settings::FIELD_MANAGER;
 
-/// A slice as it is stored.
 pub(crate) type StoredSlice = EndpointSlice<Box<str>>;
 
 /// The removal of the hints of one version of a slice.
@@ -41,14 +40,14 @@ impl Removal {
 
     /// Whether the patch was built for this version of the slice.
     #[must_use]
-    pub(crate) fn is_of_version(&self, slice: &StoredSlice) -> bool {
+    pub(crate) fn matches_version(&self, slice: &StoredSlice) -> bool {
         self.version == version_of(slice)
     }
 
     /// Sends the patch and returns the resulting slice.
     ///
     /// # Errors
-    /// [`ApiError::Conflict`] or [`ApiError::Invalid`] where the slice may have another version by now.
+    /// [`ApiError::Conflict`] or [`ApiError::Invalid`] if the slice changed after it was read.
     pub(crate) async fn patch(
         &self,
         client: &Client,
@@ -68,17 +67,14 @@ impl Removal {
     }
 }
 
-/// Reads a slice, if there is one of this name. A list, so that no permission to get slices is needed.
-///
-/// # Errors
-/// Those of [`call`].
+/// Reads a slice with a `list` call, so that the `get` permission is not needed.
 pub(crate) async fn read(
     client: &Client,
     namespace: &str,
     name: &str,
 ) -> Result<Option<StoredSlice>, ApiError> {
-    let of_this_name = ListParams::default().fields(&format!("metadata.name={name}"));
-    let list = call(objects::<StoredSlice>(client, Some(namespace)).list(&of_this_name)).await?;
+    let by_name = ListParams::default().fields(&format!("metadata.name={name}"));
+    let list = call(objects::<StoredSlice>(client, Some(namespace)).list(&by_name)).await?;
     Ok(list.items.into_iter().next().map(|slice| slice.wire))
 }
 

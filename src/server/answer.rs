@@ -7,25 +7,22 @@ use axum::extract::Request;
 use tokio::time::{Instant, timeout_at};
 
 use super::app::App;
+use super::budget::{LARGE, Reservation};
 use super::request::RequestError;
-use super::room::{LARGE, Room};
 use crate::telemetry::Labels;
 use zonewise_core::webhook::answer::{Answer, ValidationNotice};
-use zonewise_core::webhook::decided::Decided;
+use zonewise_core::webhook::decision_log::DecisionLogEntry;
 use zonewise_core::webhook::{mutate, validate};
 
-/// What is asked of zonewise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum WebhookKind {
-    /// Which hints a slice gets.
     Mutate,
-    /// What is wrong with what a person writes.
     Validate,
 }
 
 impl WebhookKind {
-    /// Its word in metrics.
-    fn word(self) -> &'static str {
+    /// The value of the `webhook` label in metrics.
+    fn as_str(self) -> &'static str {
         match self {
             Self::Mutate => "mutate",
             Self::Validate => "validate",
@@ -40,49 +37,47 @@ pub(super) async fn answer(
     request: Request,
     deadline: Instant,
 ) -> Result<Bytes, RequestError> {
-    let (body, room) = app.bodies.read(request, deadline).await?;
+    let (body, memory) = app.bodies.read(request, deadline).await?;
     let start = Instant::now();
-    let reviewed = if body.len() > LARGE {
-        review_aside(app.clone(), webhook, body, room, deadline).await
+    let output = if body.len() > LARGE {
+        review_large(app.clone(), webhook, body, memory, deadline).await
     } else {
-        review(app, webhook, body, room, deadline)
+        review(app, webhook, body, memory, deadline)
     }?;
-    app.metrics
-        .count_admission(&reviewed.labels, start.elapsed());
-    if let Some(decided) = reviewed.decided {
-        decided.tell();
+    app.metrics.count_admission(&output.labels, start.elapsed());
+    if let Some(decided) = output.decided {
+        decided.log();
     }
-    if let Some(notice) = reviewed.notice {
+    if let Some(notice) = output.notice {
         notice.log();
     }
-    Ok(reviewed.answer)
+    Ok(output.answer)
 }
 
-/// An answer that has its room, and what is to be told of it when it goes out.
-struct Reviewed {
+/// A response body whose memory is reserved, with the metric labels and log entries to record when it is sent.
+struct ReviewOutput {
     labels: Labels<4>,
-    decided: Option<Decided>,
+    decided: Option<DecisionLogEntry>,
     notice: Option<ValidationNotice>,
     answer: Bytes,
 }
 
-/// Reviews where that holds up nobody: the largest bodies take a tenth of a second and more, and there are as few workers
-/// as processors.
-async fn review_aside(
+/// Reviews on a blocking thread. The largest bodies take 100 ms or more, and the runtime has only one worker per CPU.
+async fn review_large(
     app: App,
     webhook: WebhookKind,
     body: Bytes,
-    room: Room,
+    memory: Reservation,
     deadline: Instant,
-) -> Result<Reviewed, RequestError> {
-    let place = app.bodies.places.clone().acquire_owned();
-    let place = timeout_at(deadline, place)
+) -> Result<ReviewOutput, RequestError> {
+    let permit = app.bodies.permits.clone().acquire_owned();
+    let permit = timeout_at(deadline, permit)
         .await
         .map_err(|_| RequestError::Overdue)?;
     let work = tokio::task::spawn_blocking(move || {
-        let reviewed = review(&app, webhook, body, room, deadline);
-        drop(place);
-        reviewed
+        let output = review(&app, webhook, body, memory, deadline);
+        drop(permit);
+        output
     });
     timeout_at(deadline, work)
         .await
@@ -94,38 +89,38 @@ fn review(
     app: &App,
     webhook: WebhookKind,
     body: Bytes,
-    mut room: Room,
+    mut memory: Reservation,
     deadline: Instant,
-) -> Result<Reviewed, RequestError> {
+) -> Result<ReviewOutput, RequestError> {
     if Instant::now() >= deadline {
         return Err(RequestError::Overdue);
     }
     let answer = answer_or_allow(app, webhook, &body)?;
     drop(body);
-    room.resize(answer.body.len())?;
-    Ok(Reviewed {
+    memory.resize(answer.body.len())?;
+    Ok(ReviewOutput {
         labels: [
-            ("webhook", webhook.word()),
-            ("operation", answer.operation.word()),
+            ("webhook", webhook.as_str()),
+            ("operation", answer.operation.as_str()),
             ("decision", answer.decision),
             ("reason", answer.reason),
         ],
-        decided: answer.decided,
+        decided: answer.log_entry,
         notice: answer.notice,
-        answer: Bytes::from_owner(Charged {
+        answer: Bytes::from_owner(ReservedBody {
             answer: answer.body,
-            _room: room,
+            _memory: memory,
         }),
     })
 }
 
-/// An answer with the room that it takes, for as long as the connection holds any of it.
-struct Charged {
+/// Keeps a response's memory reserved while the connection holds any part of the response.
+struct ReservedBody {
     answer: Vec<u8>,
-    _room: Room,
+    _memory: Reservation,
 }
 
-impl AsRef<[u8]> for Charged {
+impl AsRef<[u8]> for ReservedBody {
     fn as_ref(&self) -> &[u8] {
         &self.answer
     }
@@ -142,7 +137,7 @@ fn answer_or_allow(app: &App, webhook: WebhookKind, body: &[u8]) -> Result<Answe
     }
     let allowed = std::panic::catch_unwind(|| match webhook {
         WebhookKind::Mutate => mutate::allow_untouched(body),
-        WebhookKind::Validate => validate::allow_unjudged(body),
+        WebhookKind::Validate => validate::allow_unvalidated(body),
     });
     allowed.ok().flatten().ok_or(RequestError::Panicked)
 }
@@ -162,7 +157,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::server::request::Bodies;
+    use crate::server::request::BodyLimits;
     use crate::telemetry::{Metrics, Readiness};
     use zonewise_core::cluster::files::Objects;
     use zonewise_core::cluster::store::StoreRules;
@@ -193,7 +188,7 @@ spec: {clusterIP: 10.0.0.1}
             settings: Arc::new(Settings::default()),
             metrics: Metrics::register(&mut Registry::default()),
             readiness: Readiness::default(),
-            bodies: Bodies::new(in_flight, in_flight, Duration::from_hours(1)),
+            bodies: BodyLimits::new(in_flight, in_flight, Duration::from_hours(1)),
         }
     }
 
@@ -226,13 +221,13 @@ spec: {clusterIP: 10.0.0.1}
     }
 
     #[tokio::test]
-    async fn large_bodies_wait_for_a_place_and_small_ones_do_not() {
+    async fn only_large_bodies_wait_for_a_permit() {
         let app = app(64 << 20);
-        let places = app.bodies.places.available_permits();
+        let permits = app.bodies.permits.available_permits();
         let processors = std::thread::available_parallelism().unwrap().get();
-        assert_eq!(places, processors.div_ceil(2));
-        let all = u32::try_from(places).unwrap();
-        let taken = app.bodies.places.acquire_many(all).await.unwrap();
+        assert_eq!(permits, processors.div_ceil(2));
+        let all = u32::try_from(permits).unwrap();
+        let taken = app.bodies.permits.acquire_many(all).await.unwrap();
         let mut large = Box::pin(answer(&app, WebhookKind::Mutate, review(LARGE + 1), far()));
         assert!((&mut large).now_or_never().is_none());
         let small = answer(&app, WebhookKind::Mutate, review(LARGE), far())
@@ -241,14 +236,14 @@ spec: {clusterIP: 10.0.0.1}
         assert!((&mut large).now_or_never().is_none());
         drop(taken);
         assert_eq!(large.await.unwrap(), small);
-        assert_eq!(app.bodies.places.available_permits(), places);
+        assert_eq!(app.bodies.permits.available_permits(), permits);
     }
 
     #[tokio::test]
     async fn a_large_body_waits_no_longer_than_its_client() {
         let app = app(64 << 20);
-        let all = u32::try_from(app.bodies.places.available_permits()).unwrap();
-        let taken = app.bodies.places.acquire_many(all).await.unwrap();
+        let all = u32::try_from(app.bodies.permits.available_permits()).unwrap();
+        let taken = app.bodies.permits.acquire_many(all).await.unwrap();
         let soon = Instant::now() + Duration::from_millis(20);
         let refused = answer(&app, WebhookKind::Mutate, review(LARGE + 1), soon)
             .await
@@ -266,7 +261,7 @@ spec: {clusterIP: 10.0.0.1}
     }
 
     #[tokio::test]
-    async fn what_finds_no_room_to_be_answered_was_not_decided() {
+    async fn a_decision_is_not_logged_if_its_response_exceeds_the_budget() {
         let logged = |app: &App| {
             let state = app.cluster.service("shop/web").unwrap();
             state.last_logged[0].load(Ordering::Relaxed)
@@ -288,7 +283,7 @@ spec: {clusterIP: 10.0.0.1}
     }
 
     #[tokio::test]
-    async fn a_panic_in_judging_allows_the_write() {
+    async fn a_panic_in_validation_allows_the_write() {
         let mut app = app(64 << 20);
         app.settings = Arc::new(Settings {
             validation: Validation::Enforce,

@@ -11,8 +11,7 @@ use std::time::Duration;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
 
-/// How long the rest of a body is waited for.
-const TIME: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A request body shared by the handler and the connection, which discards the unread part.
 #[derive(Debug, Clone)]
@@ -40,7 +39,7 @@ impl SharedBody {
             }
             true
         };
-        tokio::time::timeout(TIME, end).await.unwrap_or(false)
+        tokio::time::timeout(TIMEOUT, end).await.unwrap_or(false)
     }
 }
 

@@ -22,21 +22,21 @@ use crate::file_watch;
 
 /// The result of authenticating a connection's client, attached to each request as an extension.
 #[derive(Debug, Clone)]
-pub(crate) struct Client(Result<(), CertificateError>);
+pub(crate) struct ClientAuth(Result<(), CertificateError>);
 
 /// Fails if the client failed authentication. Always succeeds if authentication is off.
 pub(super) fn admit(extensions: &Extensions) -> Result<(), CertificateError> {
-    let client = extensions.get::<Client>();
-    client.map_or(Ok(()), |Client(admitted)| admitted.clone())
+    let client = extensions.get::<ClientAuth>();
+    client.map_or(Ok(()), |ClientAuth(admitted)| admitted.clone())
 }
 
 /// The CA and the subject names that client certificates must match.
 #[derive(Debug)]
 pub(crate) struct ClientCa {
     file: PathBuf,
-    /// The bytes of the file at the start.
-    seen: Vec<u8>,
-    /// No names means any.
+    /// The file's contents at startup.
+    contents: Vec<u8>,
+    /// An empty list allows any name.
     names: Vec<String>,
     verifier: ArcSwap<Arc<dyn ClientCertVerifier>>,
 }
@@ -47,23 +47,23 @@ impl ClientCa {
     /// # Errors
     /// If the file is unreadable or invalid. The message names the file.
     pub(crate) fn read(file: PathBuf, names: Vec<String>) -> Result<Arc<Self>, CertificateError> {
-        let (seen, verifier) = read::file(&file, verifier)?;
+        let (contents, verifier) = read::file(&file, verifier)?;
         Ok(Arc::new(Self {
             file,
-            seen,
+            contents,
             names,
             verifier: ArcSwap::from_pointee(verifier),
         }))
     }
 
-    /// Judges the certificates that a client showed, leaf first.
-    pub(crate) fn judge(&self, shown: Option<&[CertificateDer<'static>]>) -> Client {
-        Client(self.check(shown.unwrap_or_default()))
+    /// Verifies a client's certificate chain, leaf first.
+    pub(crate) fn authenticate(&self, chain: Option<&[CertificateDer<'static>]>) -> ClientAuth {
+        ClientAuth(self.check(chain.unwrap_or_default()))
     }
 
-    fn check(&self, shown: &[CertificateDer<'static>]) -> Result<(), CertificateError> {
-        let (leaf, rest) = shown.split_first().ok_or(
-            "a client certificate is needed here, and this client showed none; see --client-ca-file in \
+    fn check(&self, chain: &[CertificateDer<'static>]) -> Result<(), CertificateError> {
+        let (leaf, rest) = chain.split_first().ok_or(
+            "a client certificate is required, but the client sent none; see --client-ca-file in \
              docs/certificates.md",
         )?;
         let verifier = self.verifier.load();
@@ -86,10 +86,10 @@ impl ClientCa {
         {
             return Ok(());
         }
-        let shown: Vec<String> = leaf.common_name.into_iter().chain(leaf.names).collect();
-        let shown = zonewise_core::words::for_a_line(&format!("{shown:?}"));
+        let names: Vec<String> = leaf.common_name.into_iter().chain(leaf.names).collect();
+        let names = zonewise_core::words::for_log(&format!("{names:?}"));
         Err(CertificateError(format!(
-            "the client certificate is for {shown} and none of these may ask; see --client-subject-names in \
+            "the client certificate is for {names}, but none of these names is allowed; see --client-subject-names in \
              docs/certificates.md"
         )))
     }
@@ -98,18 +98,18 @@ impl ClientCa {
     pub(crate) async fn reload(self: Arc<Self>) {
         let file = self.file.clone();
         let read = move || read::file(&file, verifier);
-        let take = |read| match read {
+        let apply = |read| match read {
             Ok(verifier) => {
                 self.verifier.store(Arc::new(verifier));
-                tracing::info!(file = %self.file.display(), "CA of clients read again");
+                tracing::info!(file = %self.file.display(), "client CA reloaded");
             }
             Err(error) => tracing::warn!(
                 %error,
-                "the new CA of clients is refused, the one before goes on"
+                "reloading the client CA failed, keeping the previous one"
             ),
         };
         let files = std::slice::from_ref(&self.file);
-        file_watch::reload(files, self.seen.clone(), read, take).await;
+        file_watch::reload(files, self.contents.clone(), read, apply).await;
     }
 }
 
@@ -120,7 +120,7 @@ fn verifier(pem: &[u8]) -> Result<Arc<dyn ClientCertVerifier>, CertificateError>
         roots.add(certificate.der).map_err(CertificateError::of)?;
     }
     if roots.is_empty() || !all_read {
-        return Err("no certificates in PEM in there, or a broken one".into());
+        return Err("no PEM certificates, or a malformed one".into());
     }
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
     verifier.build().map_err(CertificateError::of)

@@ -25,13 +25,12 @@ use tokio::time::Instant;
 use tower::ServiceExt as _;
 
 use super::body::SharedBody;
-use super::clients::Client;
+use super::clients::ClientAuth;
 use super::drain::{Drain, Phase};
 
-/// Time limits of a connection.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Times {
-    /// From being accepted to the end of the handshake, and from there to the first request.
+pub(crate) struct Timeouts {
+    /// Applies twice: from accept to the end of the handshake, and from there to the first request.
     pub first_request: Duration,
     /// From the first byte of a request to the last byte of its response.
     pub request: Duration,
@@ -41,7 +40,6 @@ pub(crate) struct Times {
     pub age: Duration,
 }
 
-/// Where a connection is between two requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     /// No bytes have arrived yet.
@@ -57,18 +55,18 @@ enum Stage {
 /// The stage and when it began, shared by the stream, the service and the watchdog of one connection.
 #[derive(Debug)]
 struct Progress {
-    times: Times,
-    born: Instant,
+    timeouts: Timeouts,
+    opened: Instant,
     stage: Mutex<(Stage, Instant)>,
 }
 
 impl Progress {
-    fn new(times: Times) -> Self {
-        let born = Instant::now();
+    fn new(timeouts: Timeouts) -> Self {
+        let opened = Instant::now();
         Self {
-            times,
-            born,
-            stage: Mutex::new((Stage::New, born)),
+            timeouts,
+            opened,
+            stage: Mutex::new((Stage::New, opened)),
         }
     }
 
@@ -92,28 +90,28 @@ impl Progress {
 
     /// Whether the next response must close the connection.
     fn is_old(&self) -> bool {
-        self.born.elapsed() > self.times.age
+        self.opened.elapsed() > self.timeouts.age
     }
 
     /// Returns the `limit` label of the timeout that has expired, if any.
     fn overdue(&self) -> Option<&'static str> {
         let (stage, since) = *self.stage();
-        let (most, limit) = match stage {
-            Stage::New => (self.times.first_request, "first-request-time"),
-            Stage::Busy | Stage::Answered => (self.times.request, "request-time"),
-            Stage::Idle => (self.times.idle, "idle-time"),
+        let (max, limit) = match stage {
+            Stage::New => (self.timeouts.first_request, "first-request-time"),
+            Stage::Busy | Stage::Answered => (self.timeouts.request, "request-time"),
+            Stage::Idle => (self.timeouts.idle, "idle-time"),
         };
-        (since.elapsed() > most).then_some(limit)
+        (since.elapsed() > max).then_some(limit)
     }
 }
 
-/// A stream that notes when bytes come and go.
-struct Noted<S> {
+/// A stream that updates the connection's stage on reads and flushes.
+struct TrackedStream<S> {
     stream: S,
     progress: Arc<Progress>,
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Noted<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for TrackedStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -128,7 +126,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Noted<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Noted<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -168,17 +166,17 @@ const TICK: Duration = Duration::from_millis(500);
 pub(crate) async fn serve<S>(
     stream: S,
     router: Router,
-    times: Times,
+    timeouts: Timeouts,
     drain: Drain,
-    client: Option<Client>,
-    overdue: impl FnOnce(&'static str),
+    client: Option<ClientAuth>,
+    on_timeout: impl FnOnce(&'static str),
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let progress = Arc::new(Progress::new(times));
+    let progress = Arc::new(Progress::new(timeouts));
     let mut tick = tokio::time::interval(TICK);
     let (mut phase, mut closing) = (drain.clone(), false);
-    let stream = Noted {
+    let stream = TrackedStream {
         stream,
         progress: progress.clone(),
     };
@@ -194,7 +192,7 @@ pub(crate) async fn serve<S>(
             }
             _ = tick.tick() => {
                 if let Some(limit) = progress.overdue() {
-                    return overdue(limit);
+                    return on_timeout(limit);
                 }
             }
             () = phase.reaches(Phase::Closing), if !closing => closing = true,
@@ -206,21 +204,21 @@ pub(crate) async fn serve<S>(
     }
 }
 
-type Answer = Result<axum::response::Response, Infallible>;
+type HttpResult = Result<axum::response::Response, Infallible>;
 
 fn connection<S: AsyncRead + AsyncWrite + Unpin + 'static>(
-    stream: Noted<S>,
+    stream: TrackedStream<S>,
     router: Router,
     progress: Arc<Progress>,
     drain: Drain,
-    client: Option<Client>,
+    client: Option<ClientAuth>,
 ) -> Connection<
-    TokioIo<Noted<S>>,
+    TokioIo<TrackedStream<S>>,
     impl HttpService<
         Incoming,
         ResBody = Body,
         Error = Infallible,
-        Future = impl Future<Output = Answer>,
+        Future = impl Future<Output = HttpResult>,
     >,
 > {
     let service = hyper::service::service_fn(move |mut request: Request<Incoming>| {
@@ -230,29 +228,31 @@ fn connection<S: AsyncRead + AsyncWrite + Unpin + 'static>(
         answer(request, router.clone(), progress.clone(), drain.clone())
     });
     let mut builder = hyper::server::conn::http1::Builder::new();
-    builder.header_read_timeout(None).max_buf_size(HEAD_BYTES);
+    builder
+        .header_read_timeout(None)
+        .max_buf_size(MAX_HEAD_BYTES);
     builder.serve_connection(TokioIo::new(stream), service)
 }
 
 /// At shutdown, a connection younger than this may still send its first request.
 const JUST_CONNECTED: Duration = Duration::from_secs(1);
 
-/// The most bytes of a request's head.
-const HEAD_BYTES: usize = 64 * 1024;
+/// Limits the request line and the headers.
+const MAX_HEAD_BYTES: usize = 64 * 1024;
 
 async fn answer(
     request: Request<Incoming>,
     router: Router,
     progress: Arc<Progress>,
     drain: Drain,
-) -> Answer {
-    // Its clock began with its first byte, unless that came with the request before.
+) -> HttpResult {
+    // The first byte normally starts the request timer, but a pipelined request may have been read earlier.
     progress.enter(Stage::Busy, &[Stage::New, Stage::Answered, Stage::Idle]);
     let request = request.map(SharedBody::new);
     let body = request.body().clone();
     let mut response = router.oneshot(request.map(Body::new)).await?;
-    let whole = body.discard().await;
-    if !whole || drain.is_draining() || progress.is_old() {
+    let reusable = body.discard().await;
+    if !reusable || drain.is_draining() || progress.is_old() {
         response
             .headers_mut()
             .insert(header::CONNECTION, HeaderValue::from_static("close"));

@@ -2,10 +2,8 @@
 
 use tokio::sync::watch;
 
-/// How far the end has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Phase {
-    /// As ever.
     Serving,
     /// The server still accepts connections and requests, but each response closes its connection.
     Draining,
@@ -21,7 +19,7 @@ pub(crate) struct Drain(watch::Receiver<Phase>);
 #[derive(Debug)]
 pub(crate) struct DrainControl(watch::Sender<Phase>);
 
-/// Both ends, serving.
+/// Starts in [`Phase::Serving`].
 #[must_use]
 pub(crate) fn channel() -> (DrainControl, Drain) {
     let (sender, receiver) = watch::channel(Phase::Serving);
@@ -29,7 +27,6 @@ pub(crate) fn channel() -> (DrainControl, Drain) {
 }
 
 impl DrainControl {
-    /// Goes on to a phase.
     pub(crate) fn enter(&self, phase: Phase) {
         self.0.send_replace(phase);
     }

@@ -11,39 +11,38 @@ use futures::StreamExt as _;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use super::room::{NoRoom, Room, Rooms};
+use super::budget::{MemoryBudget, OverBudget, Reservation};
 use crate::certs::CertificateError;
 use zonewise_core::webhook::review::BadReview;
 
-/// Limits on bodies.
 #[derive(Debug, Clone)]
-pub(crate) struct Bodies {
-    most: usize,
-    time: Duration,
-    rooms: Rooms,
-    /// Places to work on large ones.
-    pub(super) places: Arc<Semaphore>,
+pub(crate) struct BodyLimits {
+    max: usize,
+    timeout: Duration,
+    budget: MemoryBudget,
+    /// Limits how many large bodies are processed at once.
+    pub(super) permits: Arc<Semaphore>,
 }
 
-impl Bodies {
-    /// `most` bytes a body, `in_flight` bytes over all bodies and answers at once, and `time` for each request.
+impl BodyLimits {
+    /// `max` limits the bytes of one body, and `in_flight` the bytes of all bodies and responses together.
     #[must_use]
-    pub(crate) fn new(most: usize, in_flight: usize, time: Duration) -> Self {
-        // The other half of the processors is for everybody else.
+    pub(crate) fn new(max: usize, in_flight: usize, timeout: Duration) -> Self {
+        // Large bodies may use half of the CPUs, so that other requests are not starved.
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
-            most,
-            time,
-            rooms: Rooms::new(in_flight, most),
-            places: Arc::new(Semaphore::new(processors.div_ceil(2))),
+            max,
+            timeout,
+            budget: MemoryBudget::new(in_flight, max),
+            permits: Arc::new(Semaphore::new(processors.div_ceil(2))),
         }
     }
 
     /// Returns the deadline of a request that starts now.
     #[must_use]
-    pub(crate) fn deadline(&self, patience: Duration) -> Instant {
-        const FAR: Duration = Duration::from_hours(24);
-        Instant::now() + patience.min(self.time).min(FAR)
+    pub(crate) fn deadline(&self, client_timeout: Duration) -> Instant {
+        const MAX_TIMEOUT: Duration = Duration::from_hours(24);
+        Instant::now() + client_timeout.min(self.timeout).min(MAX_TIMEOUT)
     }
 
     /// Reads a body and reserves memory for it.
@@ -51,18 +50,18 @@ impl Bodies {
         &self,
         request: Request,
         deadline: Instant,
-    ) -> Result<(Bytes, Room), RequestError> {
+    ) -> Result<(Bytes, Reservation), RequestError> {
         let length = content_length(&request)?;
-        if length > self.most {
+        if length > self.max {
             return Err(RequestError::TooLarge {
                 length,
-                most: self.most,
+                max: self.max,
             });
         }
-        let mut room = self.rooms.enter(length);
-        let body = collect(request.into_body(), length, &mut room);
+        let mut memory = self.budget.reserve(length);
+        let body = collect(request.into_body(), length, &mut memory);
         let body = tokio::time::timeout_at(deadline, body).await;
-        Ok((body.map_err(|_| RequestError::TooSlow)??, room))
+        Ok((body.map_err(|_| RequestError::TooSlow)??, memory))
     }
 }
 
@@ -78,37 +77,41 @@ fn content_length(request: &Request) -> Result<usize, RequestError> {
         .ok_or(RequestError::NoLength)
 }
 
-async fn collect(body: Body, length: usize, room: &mut Room) -> Result<Bytes, RequestError> {
+async fn collect(
+    body: Body,
+    length: usize,
+    memory: &mut Reservation,
+) -> Result<Bytes, RequestError> {
     let mut stream = body.into_data_stream();
     let mut bytes = Vec::new();
     while let Some(chunk) = stream.next().await {
         let chunk = chunk.map_err(|error| RequestError::Broken(error.to_string()))?;
         if chunk.len() == length {
-            room.resize(length)?;
+            memory.resize(length)?;
             return Ok(chunk);
         }
-        make_space(&mut bytes, chunk.len(), length, room)?;
+        grow(&mut bytes, chunk.len(), length, memory)?;
         bytes.extend_from_slice(&chunk);
     }
     Ok(bytes.into())
 }
 
-/// Makes space for a chunk of a body, and ahead of the rest in proportion to what has come.
-fn make_space(
+/// Grows the buffer to fit a chunk. Spare capacity is proportional to the bytes received so far.
+fn grow(
     bytes: &mut Vec<u8>,
     chunk: usize,
     length: usize,
-    room: &mut Room,
-) -> Result<(), NoRoom> {
-    /// Up to here by four times, so that a body of usual length is moved once at most.
-    const QUICK: usize = 64 * 1024;
+    memory: &mut Reservation,
+) -> Result<(), OverBudget> {
+    /// The buffer grows fourfold up to this size, so that a typical body is moved at most once.
+    const FAST_GROWTH: usize = 64 * 1024;
     let needed = bytes.len() + chunk;
     if needed <= bytes.capacity() {
         return Ok(());
     }
-    let ahead = (4 * needed).min(QUICK).max(2 * bytes.capacity());
+    let ahead = (4 * needed).min(FAST_GROWTH).max(2 * bytes.capacity());
     let capacity = ahead.min(length).max(needed);
-    room.resize(capacity)?;
+    memory.resize(capacity)?;
     bytes.reserve_exact(capacity - bytes.len());
     Ok(())
 }
@@ -118,36 +121,35 @@ fn make_space(
 pub(super) enum RequestError {
     #[error("{0}\n")]
     BadReview(#[from] BadReview),
-    #[error("the body has {length} bytes and may have {most}; see --max-body-bytes\n")]
-    TooLarge { length: usize, most: usize },
-    #[error("a Content-Length is needed, which every API server sends\n")]
+    #[error("the body has {length} bytes, but the limit is {max}; see --max-body-bytes\n")]
+    TooLarge { length: usize, max: usize },
+    #[error("Content-Length is required; every API server sends it\n")]
     NoLength,
-    #[error("other requests and answers use up what --max-in-flight-bytes allows; try again\n")]
+    #[error("other requests and responses have used up --max-in-flight-bytes; try again\n")]
     Busy,
-    #[error("the body did not come in time\n")]
+    #[error("timed out reading the body\n")]
     TooSlow,
-    #[error("the body came, but there is no time left to answer in; try again\n")]
+    #[error("the deadline passed before the review finished; try again\n")]
     Overdue,
-    #[error("the body broke off: {0}\n")]
+    #[error("reading the body failed: {0}\n")]
     Broken(String),
     #[error("{0}\n")]
-    Client(CertificateError),
-    #[error("deciding failed in a way that should never be; the log has a line about it\n")]
+    ClientAuth(CertificateError),
+    #[error("internal error; see the log\n")]
     Panicked,
 }
 
-impl From<NoRoom> for RequestError {
-    fn from(NoRoom: NoRoom) -> Self {
+impl From<OverBudget> for RequestError {
+    fn from(OverBudget: OverBudget) -> Self {
         Self::Busy
     }
 }
 
 impl RequestError {
-    /// The status of the answer.
     pub(super) fn status(&self) -> StatusCode {
         match self {
             Self::BadReview(_) | Self::Broken(_) => StatusCode::BAD_REQUEST,
-            Self::Client(_) => StatusCode::FORBIDDEN,
+            Self::ClientAuth(_) => StatusCode::FORBIDDEN,
             Self::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Self::NoLength => StatusCode::LENGTH_REQUIRED,
             Self::Busy => StatusCode::SERVICE_UNAVAILABLE,
@@ -161,7 +163,7 @@ impl RequestError {
     pub(super) fn limit(&self) -> &'static str {
         match self {
             Self::BadReview(_) => "review",
-            Self::Client(_) => "client-certificate",
+            Self::ClientAuth(_) => "client-certificate",
             Self::TooLarge { .. } => "body-bytes",
             Self::NoLength => "content-length",
             Self::Busy => "in-flight-bytes",

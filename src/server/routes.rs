@@ -17,7 +17,6 @@ use super::request::RequestError;
 use zonewise_core::cluster::store::Resource;
 use zonewise_core::webhook::{MUTATE_PATH, VALIDATE_PATH};
 
-/// The paths of the webhook server.
 pub(crate) fn webhook(app: App) -> Router {
     let mutate = |app, parameters, request| serve(WebhookKind::Mutate, app, parameters, request);
     let validate =
@@ -31,7 +30,6 @@ pub(crate) fn webhook(app: App) -> Router {
         .with_state(app)
 }
 
-/// That the process answers.
 pub(crate) async fn healthz() -> &'static str {
     "ok\n"
 }
@@ -41,7 +39,7 @@ pub(crate) async fn readyz(State(app): State<App>) -> Response {
     let waiting: Vec<&str> = Resource::ALL
         .into_iter()
         .filter(|resource| !app.cluster.has_synced(*resource))
-        .map(Resource::word)
+        .map(Resource::as_str)
         .collect();
     if app.readiness.is_shutting_down() {
         return (StatusCode::SERVICE_UNAVAILABLE, "shutting down\n").into_response();
@@ -62,7 +60,7 @@ pub(crate) async fn readyz(State(app): State<App>) -> Response {
 async fn not_found() -> (StatusCode, &'static str) {
     (
         StatusCode::NOT_FOUND,
-        "there is /mutate and /validate for reviews, /healthz and /readyz\n",
+        "not found; the paths are /mutate, /validate, /healthz and /readyz\n",
     )
 }
 
@@ -73,15 +71,15 @@ struct Parameters {
 }
 
 impl Parameters {
-    /// How long the API server waits, from its `?timeout=`; ten seconds, its default, where it does not say.
-    fn patience(&self) -> Duration {
+    /// How long the API server waits: the value of `?timeout=`, or its default of 10 s.
+    fn client_timeout(&self) -> Duration {
         let text = self.timeout.as_deref().unwrap_or("10s");
         let parsed = text
             .parse::<jiff::SignedDuration>()
             .ok()
             .and_then(|duration| Duration::try_from(duration).ok());
         parsed
-            .filter(|patience| !patience.is_zero())
+            .filter(|client_timeout| !client_timeout.is_zero())
             .unwrap_or(Duration::from_secs(10))
     }
 }
@@ -95,9 +93,9 @@ async fn serve(
     request: Request,
 ) -> Response {
     if let Err(refused) = clients::admit(request.extensions()) {
-        return refuse(&app, RequestError::Client(refused));
+        return refuse(&app, RequestError::ClientAuth(refused));
     }
-    let deadline = app.bodies.deadline(parameters.patience());
+    let deadline = app.bodies.deadline(parameters.client_timeout());
     match answer::answer(&app, webhook, request, deadline).await {
         Ok(answer) => ([(header::CONTENT_TYPE, JSON)], answer).into_response(),
         Err(refused) => refuse(&app, refused),

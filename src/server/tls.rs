@@ -14,7 +14,6 @@ use crate::file_watch;
 pub(crate) struct CertificateFiles {
     /// The chain, leaf first.
     pub certificate: PathBuf,
-    /// Its private key.
     pub key: PathBuf,
 }
 
@@ -28,7 +27,7 @@ impl CertificateFiles {
         match ServingCertificate::new(chain, key) {
             Ok(serving) => Ok((bytes, serving)),
             Err(error) => Err(CertificateError(format!(
-                "{certificate} and {key_file} do not go together: {error}"
+                "{certificate} and {key_file} do not match: {error}"
             ))),
         }
     }
@@ -57,31 +56,31 @@ pub(crate) fn server_config(
 /// Reloads the certificate whenever the files change. `contents` holds their bytes at startup.
 pub(crate) async fn reload(
     files: CertificateFiles,
-    seen: Vec<u8>,
+    contents: Vec<u8>,
     certificate: Arc<CurrentCertificate>,
 ) {
-    /// A volume may be swapped between the reading of one file and the other.
-    const AGAIN: Duration = Duration::from_millis(200);
+    /// A failed read is retried once, because the kubelet may swap the volume between the reads of the two files.
+    const RETRY_DELAY: Duration = Duration::from_millis(200);
     let paths = [files.certificate.clone(), files.key.clone()];
     let file = files.certificate.display().to_string();
     let read = move || {
         files.read().or_else(|_| {
-            std::thread::sleep(AGAIN);
+            std::thread::sleep(RETRY_DELAY);
             files.read()
         })
     };
-    let take = |read| match read {
+    let apply = |read| match read {
         Ok(next) => {
             certificate.replace(&next);
-            tracing::info!(file, "serving certificate read again");
+            tracing::info!(file, "serving certificate reloaded");
         }
         Err(error) => {
-            certificate.count_refused();
+            certificate.count_reload_error();
             tracing::warn!(
                 %error,
-                "the new serving certificate is refused, the one before goes on"
+                "reloading the serving certificate failed, keeping the previous one"
             );
         }
     };
-    file_watch::reload(&paths, seen, read, take).await;
+    file_watch::reload(&paths, contents, read, apply).await;
 }

@@ -23,13 +23,12 @@ const STROKES: [(&str, &str); 4] = [
     ("#cc79a7", "10 3 2 3"),
 ];
 
-/// A measure that has a panel.
 struct Panel {
     title: &'static str,
     unit: &'static str,
     value: fn(&Point) -> Option<f64>,
-    /// What the axis reaches even where no value does.
-    least_top: f64,
+    /// The y axis extends at least to this value.
+    min_range: f64,
 }
 
 #[expect(clippy::cast_precision_loss, reason = "no trace has 2^53 changes")]
@@ -38,19 +37,19 @@ const PANELS: [Panel; 3] = [
         title: "Traffic that stays in its zone",
         unit: "%",
         value: |point| point.in_zone_share.map(|share| 100.0 * share),
-        least_top: 100.0,
+        min_range: 100.0,
     },
     Panel {
         title: "Worst overload: the busiest endpoint above the average",
         unit: "%",
         value: |point| point.worst_overload.map(|overload| 100.0 * overload),
-        least_top: 20.0,
+        min_range: 20.0,
     },
     Panel {
-        title: "Changed hints of endpoints that stay, since the start",
+        title: "Hint changes on existing endpoints, since the start",
         unit: "hints",
         value: |point| Some(point.hint_changes as f64),
-        least_top: 10.0,
+        min_range: 10.0,
     },
 ];
 
@@ -58,7 +57,7 @@ const PANELS: [Panel; 3] = [
 #[must_use]
 pub(crate) fn draw(title: &str, lines: &[ChartLine<'_>]) -> String {
     let height = TOP + f64_of(PANELS.len()) * (PANEL + GAP) - GAP + BOTTOM;
-    let mut svg = opening(title, lines, height);
+    let mut svg = svg_header(title, lines, height);
     text(&mut svg, (LEFT, 30.0), "start", "title", title);
     legend(&mut svg, lines);
     let events = lines.iter().map(|(_, points)| points.len()).max();
@@ -66,14 +65,14 @@ pub(crate) fn draw(title: &str, lines: &[ChartLine<'_>]) -> String {
     for (number, panel) in PANELS.iter().enumerate() {
         let top = TOP + f64_of(number) * (PANEL + GAP);
         let values = lines.iter().flat_map(|(_, points)| *points);
-        let most = values
+        let max = values
             .filter_map(panel.value)
-            .fold(panel.least_top, f64::max);
+            .fold(panel.min_range, f64::max);
         let frame = Frame {
             top,
             events,
-            step: nice_step(most),
-            most: (most / nice_step(most)).ceil() * nice_step(most),
+            step: nice_step(max),
+            max: (max / nice_step(max)).ceil() * nice_step(max),
         };
         text(&mut svg, (LEFT, top - 10.0), "start", "panel", panel.title);
         frame.axes(&mut svg, panel.unit, number + 1 == PANELS.len());
@@ -85,7 +84,7 @@ pub(crate) fn draw(title: &str, lines: &[ChartLine<'_>]) -> String {
     svg
 }
 
-fn opening(title: &str, lines: &[ChartLine<'_>], height: f64) -> String {
+fn svg_header(title: &str, lines: &[ChartLine<'_>], height: f64) -> String {
     let names: Vec<&str> = lines.iter().map(|(name, _)| *name).collect();
     let panels: Vec<&str> = PANELS.iter().map(|panel| panel.title).collect();
     format!(
@@ -126,7 +125,7 @@ struct Frame {
     top: f64,
     events: f64,
     step: f64,
-    most: f64,
+    max: f64,
 }
 
 impl Frame {
@@ -135,12 +134,12 @@ impl Frame {
     }
 
     fn y(&self, value: f64) -> f64 {
-        self.top + PANEL * (1.0 - value / self.most)
+        self.top + PANEL * (1.0 - value / self.max)
     }
 
     fn axes(&self, svg: &mut String, unit: &str, is_last: bool) {
         let (right, bottom) = (WIDTH - RIGHT, self.top + PANEL);
-        for value in ticks(self.most, self.step) {
+        for value in ticks(self.max, self.step) {
             let y = self.y(value);
             let _ = writeln!(
                 svg,
@@ -155,12 +154,12 @@ impl Frame {
             top = self.top
         );
         for event in ticks(self.events, nice_step(self.events)) {
-            let place = (self.x(event), bottom + 18.0);
-            text(svg, place, "middle", "tick", &event.to_string());
+            let position = (self.x(event), bottom + 18.0);
+            text(svg, position, "middle", "tick", &event.to_string());
         }
         if is_last {
-            let place = (f64::midpoint(LEFT, right), bottom + 40.0);
-            text(svg, place, "middle", "unit", "events since the start");
+            let position = (f64::midpoint(LEFT, right), bottom + 40.0);
+            text(svg, position, "middle", "unit", "events since the start");
         }
     }
 
@@ -206,12 +205,12 @@ fn escaped(text: &str) -> String {
         .replace('>', "&gt;")
 }
 
-/// 1, 2 or 5 times a power of ten: so wide that there are at most five steps up to `most`.
-fn nice_step(most: f64) -> f64 {
+/// The smallest step of 1, 2 or 5 times a power of ten that reaches `max` in five steps.
+fn nice_step(max: f64) -> f64 {
     let mut unit = 1.0;
     loop {
         for step in [unit, 2.0 * unit, 5.0 * unit] {
-            if most <= 5.0 * step {
+            if max <= 5.0 * step {
                 return step;
             }
         }
@@ -219,10 +218,10 @@ fn nice_step(most: f64) -> f64 {
     }
 }
 
-fn ticks(most: f64, step: f64) -> impl Iterator<Item = f64> {
+fn ticks(max: f64, step: f64) -> impl Iterator<Item = f64> {
     (0..=5u8)
         .map(move |number| f64::from(number) * step)
-        .take_while(move |tick| *tick <= most)
+        .take_while(move |tick| *tick <= max)
 }
 
 #[expect(clippy::cast_precision_loss, reason = "no trace has 2^53 events")]
@@ -246,14 +245,14 @@ mod tests {
     #[test]
     fn steps_are_round() {
         assert_eq!(
-            [3.0, 10.0, 100.0, 173.0].map(|most| nice_step(most).to_string()),
+            [3.0, 10.0, 100.0, 173.0].map(|max| nice_step(max).to_string()),
             ["1", "2", "20", "50"]
         );
         assert_eq!(ticks(100.0, 20.0).last(), Some(100.0));
     }
 
     #[test]
-    fn a_chart_says_in_words_what_it_shows() {
+    fn a_chart_has_text_labels() {
         let svg = draw(
             "2 events of <x>",
             &[("Auto", &points(&[Some(0.5), Some(0.7)]))],
@@ -272,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_breaks_where_nothing_is_known() {
+    fn a_line_breaks_at_a_missing_value() {
         let svg = draw("x", &[("Auto", &points(&[Some(0.5), None, Some(0.5)]))]);
         let path = svg
             .lines()

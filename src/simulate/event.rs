@@ -4,7 +4,6 @@ use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
 
-/// A node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct SimulatedNode {
@@ -22,12 +21,10 @@ pub(crate) struct SimulatedNode {
 pub(crate) struct Pod {
     /// The name, unique within a trace.
     pub pod: String,
-    /// The node that it runs on.
     pub node: String,
     pub ip: Ipv4Addr,
 }
 
-/// Something that happens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[strum(serialize_all = "camelCase")]
 #[serde(
@@ -39,7 +36,6 @@ pub(crate) enum Event {
     /// The initial state.
     Start {
         nodes: Vec<SimulatedNode>,
-        /// The pods.
         pods: Vec<Pod>,
     },
     /// A pod becomes ready.
@@ -50,7 +46,6 @@ pub(crate) enum Event {
     PodReplaced {
         /// The name of the deleted pod.
         pod: String,
-        /// The other.
         by: Pod,
     },
     /// A ready node joins.
@@ -72,11 +67,10 @@ pub(crate) enum Event {
 impl Event {
     /// The event's JSON key in a trace.
     #[must_use]
-    pub(crate) fn word(&self) -> &'static str {
+    pub(crate) fn kind(&self) -> &'static str {
         self.into()
     }
 
-    /// Whether nodes come, go or change.
     pub(crate) fn changes_nodes(&self) -> bool {
         !matches!(
             self,

@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use super::event::{Event, Pod, SimulatedNode};
+use super::topology::Topology;
 use super::trace::{Header, Trace, VERSION};
-use super::world::World;
 
-/// What a random trace is like.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TraceShape {
     /// Number of events after the start event.
@@ -19,7 +18,6 @@ pub(crate) struct TraceShape {
     pub pods: (usize, usize),
     /// Minimum and maximum number of zones, at most 26.
     pub zones: (usize, usize),
-    /// How much happens to nodes.
     pub node_changes: NodeChanges,
 }
 
@@ -47,12 +45,12 @@ impl Default for TraceShape {
 /// Typical allocatable millicores of cloud nodes with 2, 4, 8 and 16 CPUs.
 const NODE_SIZES: [u64; 4] = [1930, 3920, 7910, 15_890];
 
-const MOST_NODES_OF_ZONE: usize = 6;
+const MAX_NODES_PER_ZONE: usize = 6;
 
 /// SplitMix64, so that a seed gives the same trace in every version and on every machine.
-struct Dice(u64);
+struct SplitMix64(u64);
 
-impl Dice {
+impl SplitMix64 {
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -64,11 +62,11 @@ impl Dice {
         usize::try_from(self.next() % bound as u64).expect("less than a usize")
     }
 
-    fn between(&mut self, (least, most): (usize, usize)) -> usize {
-        least + self.below(most - least + 1)
+    fn between(&mut self, (min, max): (usize, usize)) -> usize {
+        min + self.below(max - min + 1)
     }
 
-    fn of<T: Copy>(&mut self, items: &[T]) -> T {
+    fn choose<T: Copy>(&mut self, items: &[T]) -> T {
         items[self.below(items.len())]
     }
 
@@ -77,61 +75,60 @@ impl Dice {
     }
 }
 
-/// Makes a trace up.
 #[must_use]
 pub(crate) fn generate(seed: u64, shape: TraceShape) -> Trace {
-    let mut dice = Dice(seed);
-    let zones = dice.between(shape.zones);
+    let mut rng = SplitMix64(seed);
+    let zones = rng.between(shape.zones);
     let zones = (b'a'..).take(zones);
     let zones: Vec<String> = zones.map(|z| format!("zone-{}", char::from(z))).collect();
-    let mut author = Author {
-        world: World::new(&zones),
+    let mut generator = Generator {
+        topology: Topology::new(&zones),
         events: Vec::with_capacity(shape.events + 1),
         addresses: BTreeMap::new(),
-        pods_so_far: 0,
-        nodes_so_far: 0,
+        pods_created: 0,
+        nodes_created: 0,
         in_outage: false,
         zones,
-        dice,
+        rng,
         shape,
     };
-    author.start();
-    while !author.is_done() {
-        author.episode();
+    generator.start();
+    while !generator.is_done() {
+        generator.scenario();
     }
     Trace {
         header: Header {
             version: VERSION,
             seed: Some(seed),
-            zones: author.zones,
+            zones: generator.zones,
         },
-        events: author.events,
+        events: generator.events,
     }
 }
 
-struct Author {
-    dice: Dice,
+struct Generator {
+    rng: SplitMix64,
     shape: TraceShape,
     zones: Vec<String>,
-    world: World,
+    topology: Topology,
     events: Vec<Event>,
     /// For each node, its subnet number and how many addresses it has allocated.
     addresses: BTreeMap<String, (u32, u32)>,
-    pods_so_far: usize,
-    nodes_so_far: u32,
+    pods_created: usize,
+    nodes_created: u32,
     in_outage: bool,
 }
 
-impl Author {
+impl Generator {
     fn is_done(&self) -> bool {
         self.events.len() > self.shape.events
     }
 
     fn emit(&mut self, event: Event) {
         if !self.is_done() {
-            self.world
+            self.topology
                 .apply(&event)
-                .expect("only what can happen is made up");
+                .expect("generated events are valid");
             self.events.push(event);
         }
     }
@@ -139,7 +136,7 @@ impl Author {
     fn start(&mut self) {
         let mut nodes = Vec::new();
         for zone in self.zones.clone() {
-            for _ in 0..self.dice.between((1, 4)) {
+            for _ in 0..self.rng.between((1, 4)) {
                 nodes.push(self.new_node(zone.clone()));
             }
         }
@@ -147,21 +144,21 @@ impl Author {
             nodes: nodes.clone(),
             pods: Vec::new(),
         };
-        let empty = self.world.clone();
-        self.world.apply(&with_nodes).expect("all nodes are new");
+        let empty = self.topology.clone();
+        self.topology.apply(&with_nodes).expect("all nodes are new");
         let mut pods = Vec::new();
-        for _ in 0..self.dice.between(self.shape.pods) {
+        for _ in 0..self.rng.between(self.shape.pods) {
             let pod = self.new_pod(None);
             let added = Event::PodAdded(pod.clone());
-            self.world.apply(&added).expect("the pod is new");
+            self.topology.apply(&added).expect("the pod is new");
             pods.push(pod);
         }
-        self.world = empty;
+        self.topology = empty;
         self.emit(Event::Start { nodes, pods });
     }
 
-    fn episode(&mut self) {
-        let drawn = self.dice.below(100);
+    fn scenario(&mut self) {
+        let drawn = self.rng.below(100);
         match self.shape.node_changes {
             NodeChanges::Few => match drawn {
                 0..40 => self.rolling_update(),
@@ -188,10 +185,10 @@ impl Author {
 
     fn rolling_update(&mut self) {
         let mut old = self.pods();
-        self.dice.shuffle(&mut old);
-        // Half of them are of a part: a canary, or one that is rolled back.
-        if self.dice.below(2) == 0 {
-            let part = self.dice.between((1, old.len().max(1)));
+        self.rng.shuffle(&mut old);
+        // Half of all updates replace only some pods, like a canary or an aborted rollout.
+        if self.rng.below(2) == 0 {
+            let part = self.rng.between((1, old.len().max(1)));
             old.truncate(part);
         }
         for pod in old {
@@ -200,23 +197,23 @@ impl Author {
     }
 
     fn replace(&mut self, pod: String) {
-        let avoided = self.world.pods()[&pod].node.clone();
-        // Mostly on another node.
-        let avoided = (self.dice.below(5) > 0).then_some(avoided);
+        let avoided = self.topology.pods()[&pod].node.clone();
+        // Usually schedule the replacement on another node.
+        let avoided = (self.rng.below(5) > 0).then_some(avoided);
         let by = self.new_pod(avoided.as_deref());
         self.emit(Event::PodReplaced { pod, by });
     }
 
     fn scale(&mut self) {
-        let now = self.world.pods().len();
-        let (least, most) = self.shape.pods;
-        let step = self.dice.between((1, (now / 4).max(2)));
-        if self.dice.below(2) == 0 {
-            self.add_pods(step.min(most.saturating_sub(now)));
+        let now = self.topology.pods().len();
+        let (min, max) = self.shape.pods;
+        let step = self.rng.between((1, (now / 4).max(2)));
+        if self.rng.below(2) == 0 {
+            self.add_pods(step.min(max.saturating_sub(now)));
         } else {
             let mut pods = self.pods();
-            self.dice.shuffle(&mut pods);
-            pods.truncate(step.min(now.saturating_sub(least)));
+            self.rng.shuffle(&mut pods);
+            pods.truncate(step.min(now.saturating_sub(min)));
             for pod in pods {
                 self.emit(Event::PodRemoved { pod });
             }
@@ -231,10 +228,10 @@ impl Author {
     }
 
     fn add_node(&mut self) {
-        let zones = self.world.milli_cpu_by_zone();
+        let zones = self.topology.milli_cpu_by_zone();
         let zones: Vec<&str> = zones.into_keys().collect();
-        let zone = self.dice.of(&zones).to_owned();
-        if self.nodes_of(&zone) < MOST_NODES_OF_ZONE {
+        let zone = self.rng.choose(&zones).to_owned();
+        if self.nodes_in(&zone) < MAX_NODES_PER_ZONE {
             let node = self.new_node(zone);
             self.emit(Event::NodeAdded(node));
         }
@@ -242,17 +239,21 @@ impl Author {
 
     /// A node that is not the last of its zone.
     fn spare_node(&mut self) -> Option<String> {
-        let nodes = self.world.ready_nodes();
-        let spare = nodes.filter(|node| self.nodes_of(&node.zone) > 1);
+        let nodes = self.topology.ready_nodes();
+        let spare = nodes.filter(|node| self.nodes_in(&node.zone) > 1);
         let spare: Vec<&str> = spare.map(|node| node.node.as_str()).collect();
-        (!spare.is_empty()).then(|| self.dice.of(&spare).to_owned())
+        (!spare.is_empty()).then(|| self.rng.choose(&spare).to_owned())
     }
 
     fn drain_node(&mut self) {
         let Some(node) = self.spare_node() else {
             return;
         };
-        let on_node = self.world.pods().iter().filter(|(_, pod)| pod.node == node);
+        let on_node = self
+            .topology
+            .pods()
+            .iter()
+            .filter(|(_, pod)| pod.node == node);
         let on_node: Vec<String> = on_node.map(|(name, _)| name.clone()).collect();
         for pod in on_node {
             let by = self.new_pod(Some(&node));
@@ -265,15 +266,15 @@ impl Author {
         let Some(node) = self.spare_node() else {
             return;
         };
-        let before = self.world.pods().len();
+        let before = self.topology.pods().len();
         self.emit(Event::NodeRemoved { node });
-        self.add_pods(before - self.world.pods().len());
+        self.add_pods(before - self.topology.pods().len());
     }
 
     fn resize_node(&mut self) {
-        let nodes: Vec<&SimulatedNode> = self.world.ready_nodes().collect();
-        let node = self.dice.of(&nodes);
-        let milli_cpu = self.dice.of(&NODE_SIZES);
+        let nodes: Vec<&SimulatedNode> = self.topology.ready_nodes().collect();
+        let node = self.rng.choose(&nodes);
+        let milli_cpu = self.rng.choose(&NODE_SIZES);
         if milli_cpu != node.milli_cpu {
             let node = node.node.clone();
             self.emit(Event::NodeResized { node, milli_cpu });
@@ -283,7 +284,7 @@ impl Author {
     fn restart_pod(&mut self) {
         let mut pods = self.pods();
         if !pods.is_empty() {
-            let pod = pods.swap_remove(self.dice.below(pods.len()));
+            let pod = pods.swap_remove(self.rng.below(pods.len()));
             self.emit(Event::PodRemoved { pod });
             self.add_pods(1);
         }
@@ -295,102 +296,102 @@ impl Author {
         if self.in_outage {
             return;
         }
-        let most = self.world.nodes().len() / 2;
-        let zones = self.world.milli_cpu_by_zone();
-        let zones = zones.into_keys().filter(|zone| self.nodes_of(zone) <= most);
+        let max = self.topology.nodes().len() / 2;
+        let zones = self.topology.milli_cpu_by_zone();
+        let zones = zones.into_keys().filter(|zone| self.nodes_in(zone) <= max);
         let zones: Vec<&str> = zones.collect();
         if zones.is_empty() {
             return;
         }
-        let zone = self.dice.of(&zones).to_owned();
+        let zone = self.rng.choose(&zones).to_owned();
         self.in_outage = true;
-        let before = self.world.pods().len();
+        let before = self.topology.pods().len();
         self.emit(Event::ZoneLost { zone: zone.clone() });
-        self.add_pods(before - self.world.pods().len());
-        for _ in 0..self.dice.below(3) {
-            self.episode();
+        self.add_pods(before - self.topology.pods().len());
+        for _ in 0..self.rng.below(3) {
+            self.scenario();
         }
         self.emit(Event::ZoneBack { zone });
         self.in_outage = false;
     }
 
     fn pods(&self) -> Vec<String> {
-        self.world.pods().keys().cloned().collect()
+        self.topology.pods().keys().cloned().collect()
     }
 
-    fn nodes_of(&self, zone: &str) -> usize {
-        let nodes = self.world.nodes().values();
+    fn nodes_in(&self, zone: &str) -> usize {
+        let nodes = self.topology.nodes().values();
         nodes.filter(|node| node.zone == zone).count()
     }
 
     fn new_node(&mut self, zone: String) -> SimulatedNode {
-        self.nodes_so_far += 1;
-        let node = format!("node-{}", self.nodes_so_far);
-        self.addresses.insert(node.clone(), (self.nodes_so_far, 0));
+        self.nodes_created += 1;
+        let node = format!("node-{}", self.nodes_created);
+        self.addresses.insert(node.clone(), (self.nodes_created, 0));
         SimulatedNode {
             node,
             zone,
-            milli_cpu: self.dice.of(&NODE_SIZES),
+            milli_cpu: self.rng.choose(&NODE_SIZES),
         }
     }
 
     fn new_pod(&mut self, avoided: Option<&str>) -> Pod {
-        let node = self.place(avoided);
-        self.pods_so_far += 1;
+        let node = self.schedule(avoided);
+        self.pods_created += 1;
         let ip = self.address_on(&node);
         Pod {
-            pod: format!("web-{}", self.pods_so_far),
+            pod: format!("web-{}", self.pods_created),
             node,
             ip,
         }
     }
 
-    /// A node for a pod: of two that are drawn by their CPU, the one with fewer pods for its CPU. Other workloads, which
-    /// a trace does not show, keep a real scheduler from doing better.
-    fn place(&mut self, avoided: Option<&str>) -> String {
+    /// Picks two random nodes, weighted by CPU, and returns the one with fewer pods per CPU. A real scheduler does no
+    /// better, because it also places other workloads.
+    fn schedule(&mut self, avoided: Option<&str>) -> String {
         let load = |name: &str| {
-            let pods = self.world.pods().values();
+            let pods = self.topology.pods().values();
             let pods = pods.filter(|pod| pod.node == name).count() as u64 + 1;
-            pods * 1_000_000 / self.world.nodes()[name].milli_cpu
+            pods * 1_000_000 / self.topology.nodes()[name].milli_cpu
         };
-        let mut nodes: Vec<&SimulatedNode> = self.world.ready_nodes().collect();
+        let mut nodes: Vec<&SimulatedNode> = self.topology.ready_nodes().collect();
         if nodes.iter().any(|node| Some(&*node.node) != avoided) {
             nodes.retain(|node| Some(&*node.node) != avoided);
         }
-        let drawn = [(); 2].map(|()| draw_by_cpu(&mut self.dice, &nodes));
-        let least = drawn.into_iter().min_by_key(|name| load(name));
-        least.expect("two are drawn").to_owned()
+        let drawn = [(); 2].map(|()| draw_by_cpu(&mut self.rng, &nodes));
+        let best = drawn.into_iter().min_by_key(|name| load(name));
+        best.expect("two are drawn").to_owned()
     }
 
     /// The next free address in the node's subnet. As on a real node, allocation is sequential and wraps around.
     fn address_on(&mut self, node: &str) -> Ipv4Addr {
-        const OF_NODE: u32 = 250;
-        let (number, given) = self
+        const PER_NODE: u32 = 250;
+        let (number, allocated) = self
             .addresses
             .get_mut(node)
             .expect("every node has a network");
         loop {
             let ip = Ipv4Addr::from_bits(
-                Ipv4Addr::new(10, 64, 0, 2).to_bits() + *number * 256 + *given % OF_NODE,
+                Ipv4Addr::new(10, 64, 0, 2).to_bits() + *number * 256 + *allocated % PER_NODE,
             );
-            *given += 1;
-            if self.world.pods().values().all(|pod| pod.ip != ip) {
+            *allocated += 1;
+            if self.topology.pods().values().all(|pod| pod.ip != ip) {
                 return ip;
             }
         }
     }
 }
 
-fn draw_by_cpu<'a>(dice: &mut Dice, nodes: &[&'a SimulatedNode]) -> &'a str {
+fn draw_by_cpu<'a>(rng: &mut SplitMix64, nodes: &[&'a SimulatedNode]) -> &'a str {
     let total: u64 = nodes.iter().map(|node| node.milli_cpu).sum();
-    let mut drawn = dice.next() % total;
+    let mut drawn = rng.next() % total;
     for node in nodes {
         if drawn < node.milli_cpu {
             return &node.node;
         }
         drawn -= node.milli_cpu;
     }
-    unreachable!("what is drawn is below the total")
+    unreachable!("the random number is below the total")
 }
 
 #[cfg(test)]
@@ -399,7 +400,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn a_seed_gives_one_trace_and_another_gives_another() {
+    fn the_seed_determines_the_trace() {
         let shape = TraceShape::default();
         assert_eq!(generate(7, shape), generate(7, shape));
         assert_ne!(generate(7, shape), generate(8, shape));
@@ -407,7 +408,7 @@ mod tests {
 
     #[test]
     fn traces_have_their_length_and_every_kind_of_event() {
-        let mut words = BTreeSet::new();
+        let mut kinds = BTreeSet::new();
         for seed in 0..60 {
             let shape = TraceShape {
                 node_changes: [NodeChanges::Few, NodeChanges::Many][usize::from(seed >= 30)],
@@ -415,8 +416,8 @@ mod tests {
             };
             let trace = generate(seed, shape);
             assert_eq!(trace.events.len(), 201);
-            words.extend(trace.events.iter().map(Event::word));
+            kinds.extend(trace.events.iter().map(Event::kind));
         }
-        assert_eq!(words.len(), 9, "{words:?}");
+        assert_eq!(kinds.len(), 9, "{kinds:?}");
     }
 }

@@ -2,10 +2,10 @@
 
 use std::cell::Cell;
 
-use super::PlayRules;
+use super::ReplayConfig;
 use super::generate::{TraceShape, generate};
-use super::measures::MeasuredState;
-use super::player::{Player, Write};
+use super::measurements::MeasuredState;
+use super::simulator::{Simulator, WriteKind};
 use super::trace::Trace;
 use proptest::prelude::*;
 use zonewise_core::cluster::store::StoreRules;
@@ -27,19 +27,19 @@ fn traces() -> impl Strategy<Value = Trace> {
     })
 }
 
-fn player(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Player {
-    let rules = PlayRules {
+fn simulator(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Simulator {
+    let config = ReplayConfig {
         slice_size,
         settings: Settings::default(),
         store: StoreRules::default(),
     };
-    Player::new(&trace.header.zones, heuristic, rules)
+    Simulator::new(&trace.header.zones, heuristic, config)
 }
 
-fn state(player: &Player, heuristic: Heuristic) -> MeasuredState {
+fn state(simulator: &Simulator, heuristic: Heuristic) -> MeasuredState {
     MeasuredState::of(
-        player.world(),
-        player.endpoints(),
+        simulator.topology(),
+        simulator.endpoints(),
         heuristic,
         Settings::default().threshold,
     )
@@ -48,22 +48,27 @@ fn state(player: &Player, heuristic: Heuristic) -> MeasuredState {
 /// Checks that no slice write breaks the guarantee, and that after every event the guarantee holds and no slice has
 /// drifted. Returns the number of states with hints.
 fn check(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Result<u32, TestCaseError> {
-    let mut player = player(trace, heuristic, slice_size);
+    let mut simulator = simulator(trace, heuristic, slice_size);
     let mut hinted = 0;
     for event in &trace.events {
         let mut broken = false;
         // A capacity change may break the guarantee before the first write.
         let mut held = !event.changes_nodes();
-        let writes = player.play_watched(event, |now, write| {
+        let writes = simulator.apply_with(event, |now, write| {
             let holds = !state(now, heuristic).is_violation;
-            broken |= held && !holds && write == Write::Admitted;
+            broken |= held && !holds && write == WriteKind::Admitted;
             held = holds;
         });
-        writes.map_err(|refused| TestCaseError::fail(refused.problem))?;
+        writes.map_err(|error| TestCaseError::fail(error.problem))?;
         prop_assert!(!broken, "a write breaks the guarantee: {:?}", event);
-        let after = state(&player, heuristic);
+        let after = state(&simulator, heuristic);
         prop_assert!(!after.is_violation, "{:?} leads to {:?}", event, after);
-        prop_assert_eq!(player.unsettled(), Vec::<&str>::new(), "{:?}", event);
+        prop_assert_eq!(
+            simulator.drifted_slices(),
+            Vec::<&str>::new(),
+            "{:?}",
+            event
+        );
         hinted += u32::from(after.is_hinted);
     }
     Ok(hinted)
@@ -76,30 +81,27 @@ fn for_all_traces(cases: u32, heuristic: Heuristic, slice_size: usize) {
         Ok(())
     });
     let hinted = hinted.get();
-    assert!(
-        is_often(hinted, cases),
-        "{hinted} of many states are hinted"
-    );
+    assert!(is_often(hinted, cases), "only {hinted} states have hints");
 }
 
 #[test]
-fn the_guarantee_holds_after_every_event_and_decisions_stay_with_one_slice() {
+fn auto_keeps_the_guarantee_and_converges_with_one_slice() {
     for_all_traces(10_000, Heuristic::Auto, 100);
 }
 
 #[test]
-fn the_guarantee_holds_after_every_event_and_decisions_stay_with_several_slices() {
+fn auto_keeps_the_guarantee_and_converges_with_several_slices() {
     for_all_traces(10_000, Heuristic::Auto, 5);
 }
 
 #[test]
-fn no_endpoint_that_is_shared_is_above_the_ceiling_with_one_slice() {
+fn overlap_and_prefer_zone_stay_under_the_ceiling_with_one_slice() {
     for_all_traces(3_000, Heuristic::Overlap, 100);
     for_all_traces(1_000, Heuristic::PreferZone, 100);
 }
 
 #[test]
-fn no_endpoint_that_is_shared_is_above_the_ceiling_with_several_slices() {
+fn overlap_and_prefer_zone_stay_under_the_ceiling_with_several_slices() {
     for_all_traces(3_000, Heuristic::Overlap, 5);
     for_all_traces(1_000, Heuristic::PreferZone, 5);
 }

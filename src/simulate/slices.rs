@@ -11,12 +11,9 @@ use zonewise_core::cluster::loose::Loose;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::wire;
 
-/// The namespace of the Service.
 pub(crate) const NAMESPACE: &str = "simulated";
-/// The name of the Service.
 pub(crate) const SERVICE: &str = "web";
 
-/// An endpoint: a pod, and the zones that it is hinted for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SliceEndpoint {
     /// The pod's name, also used as its uid.
@@ -60,7 +57,6 @@ fn text(text: &str) -> Loose<Box<str>> {
     Loose::Value(text.into())
 }
 
-/// A slice as an object.
 #[must_use]
 pub(crate) fn to_wire(name: &str, endpoints: &[SliceEndpoint]) -> wire::EndpointSlice<Box<str>> {
     let labels = serde_json::json!({ SERVICE_NAME_LABEL: SERVICE });
@@ -87,25 +83,23 @@ pub(crate) fn to_wire(name: &str, endpoints: &[SliceEndpoint]) -> wire::Endpoint
 }
 
 /// Slices by name.
-pub(crate) type SliceController = BTreeMap<String, Vec<SliceEndpoint>>;
+pub(crate) type SliceMap = BTreeMap<String, Vec<SliceEndpoint>>;
 
 /// The controller's writes. It drops all hints from a slice that it writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct SliceChanges {
     /// New slices have no name yet.
     pub create: Vec<Vec<SliceEndpoint>>,
-    /// Slices to update.
-    pub update: SliceController,
-    /// Slices to delete.
+    pub update: SliceMap,
     pub delete: BTreeSet<String>,
 }
 
 /// Computes the writes that make the `stored` slices hold the `desired` endpoints, at most `max` per slice.
 #[must_use]
 pub(crate) fn reconcile(
-    stored: &SliceController,
+    stored: &SliceMap,
     desired: Vec<SliceEndpoint>,
-    most: usize,
+    max: usize,
 ) -> SliceChanges {
     let mut desired: BTreeMap<String, SliceEndpoint> =
         desired.into_iter().map(|e| (e.pod.clone(), e)).collect();
@@ -123,59 +117,59 @@ pub(crate) fn reconcile(
         }
     }
     let mut new: Vec<SliceEndpoint> = desired.into_values().collect();
-    fill_changed(&mut changes.update, &mut new, most);
+    fill_changed(&mut changes.update, &mut new, max);
     while !new.is_empty() {
-        if let Some(name) = fitting(stored, &unchanged, new.len(), most) {
+        if let Some(name) = best_fit(stored, &unchanged, new.len(), max) {
             unchanged.remove(name);
-            let mut filled = bare(&stored[name]);
+            let mut filled = unhinted(&stored[name]);
             filled.append(&mut new);
             changes.update.insert(name.to_owned(), filled);
         } else {
-            let created = new.drain(..most.min(new.len())).collect();
+            let created = new.drain(..max.min(new.len())).collect();
             changes.create.push(created);
         }
     }
-    rather_update(&mut changes);
+    reuse_deleted(&mut changes);
     changes
 }
 
-/// The fullest first.
-fn fill_changed(changed: &mut SliceController, new: &mut Vec<SliceEndpoint>, most: usize) {
+/// Fills the fullest slices first.
+fn fill_changed(changed: &mut SliceMap, new: &mut Vec<SliceEndpoint>, max: usize) {
     let mut fullest: Vec<&mut Vec<SliceEndpoint>> = changed.values_mut().collect();
     fullest.sort_by_key(|endpoints| std::cmp::Reverse(endpoints.len()));
     for endpoints in fullest {
-        fill(endpoints, new, most);
+        fill(endpoints, new, max);
     }
 }
 
-fn fill(endpoints: &mut Vec<SliceEndpoint>, new: &mut Vec<SliceEndpoint>, most: usize) {
-    let room = most.saturating_sub(endpoints.len()).min(new.len());
-    endpoints.extend(new.drain(..room));
+fn fill(endpoints: &mut Vec<SliceEndpoint>, new: &mut Vec<SliceEndpoint>, max: usize) {
+    let free = max.saturating_sub(endpoints.len()).min(new.len());
+    endpoints.extend(new.drain(..free));
 }
 
-/// Of the unchanged slices that have room for all, the one that is fullest then.
-fn fitting<'a>(
-    stored: &SliceController,
+/// The fullest unchanged slice that can take all `new` endpoints.
+fn best_fit<'a>(
+    stored: &SliceMap,
     unchanged: &BTreeSet<&'a str>,
     new: usize,
-    most: usize,
+    max: usize,
 ) -> Option<&'a str> {
-    let room = |name: &&str| most.checked_sub(stored[*name].len() + new);
-    let able = unchanged.iter().filter(|_| new < most);
-    let able = able.filter_map(|name| Some((room(name)?, *name)));
-    able.min().map(|(_, name)| name)
+    let free = |name: &&str| max.checked_sub(stored[*name].len() + new);
+    let fits = unchanged.iter().filter(|_| new < max);
+    let fits = fits.filter_map(|name| Some((free(name)?, *name)));
+    fits.min().map(|(_, name)| name)
 }
 
-fn bare(endpoints: &[SliceEndpoint]) -> Vec<SliceEndpoint> {
-    let bare = |endpoint: &SliceEndpoint| SliceEndpoint {
+fn unhinted(endpoints: &[SliceEndpoint]) -> Vec<SliceEndpoint> {
+    let unhinted = |endpoint: &SliceEndpoint| SliceEndpoint {
         hints: Vec::new(),
         ..endpoint.clone()
     };
-    endpoints.iter().map(bare).collect()
+    endpoints.iter().map(unhinted).collect()
 }
 
-/// Rather than to delete a slice and to create another, the controller updates the one.
-fn rather_update(changes: &mut SliceChanges) {
+/// The controller merges a delete and a create into one update.
+fn reuse_deleted(changes: &mut SliceChanges) {
     while !changes.create.is_empty()
         && let Some(name) = changes.delete.pop_first()
     {
@@ -202,7 +196,7 @@ mod tests {
         endpoints.iter().map(|e| e.pod.as_str()).collect()
     }
 
-    fn stored(slices: &[&[u8]]) -> SliceController {
+    fn stored(slices: &[&[u8]]) -> SliceMap {
         let slices = slices.iter().zip(1..);
         slices
             .map(|(pods, i)| (format!("s{i}"), pods.iter().map(|&p| endpoint(p)).collect()))
@@ -210,12 +204,12 @@ mod tests {
     }
 
     fn reconciled(slices: &[&[u8]], desired: &[u8]) -> SliceChanges {
-        let desired = desired.iter().map(|&p| bare(&[endpoint(p)]).remove(0));
+        let desired = desired.iter().map(|&p| unhinted(&[endpoint(p)]).remove(0));
         reconcile(&stored(slices), desired.collect(), 3)
     }
 
     #[test]
-    fn nothing_is_written_where_nothing_changed() {
+    fn unchanged_pods_cause_no_writes() {
         assert_eq!(reconciled(&[&[1, 2]], &[1, 2]), SliceChanges::default());
     }
 
@@ -228,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn new_pods_go_to_the_fullest_slice_that_has_room_for_all_and_else_to_a_new_one() {
+    fn new_pods_go_to_the_fullest_slice_that_fits_them_or_to_a_new_slice() {
         let changes = reconciled(&[&[1], &[2, 3]], &[1, 2, 3, 4]);
         assert_eq!(pods(&changes.update["s2"]), ["p2", "p3", "p4"]);
         assert!(changes.update["s2"].iter().all(|e| e.hints.is_empty()));
@@ -237,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn an_emptied_slice_goes_or_takes_what_would_else_be_created() {
+    fn an_emptied_slice_is_deleted_or_reused() {
         let changes = reconciled(&[&[1], &[2]], &[2]);
         assert_eq!(changes.delete, BTreeSet::from(["s1".to_owned()]));
         let changes = reconciled(&[&[1], &[2, 3, 4]], &[2, 3, 4, 5]);

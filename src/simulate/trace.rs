@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::event::Event;
-use super::world::{TraceFault, World, refuse};
+use super::topology::{FieldError, Topology, invalid};
 use zonewise_core::words::printable;
 
 /// The only supported version of the format.
@@ -19,7 +19,7 @@ pub(crate) const VERSION: u32 = 1;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct Header {
-    /// [`VERSION`].
+    /// Must be [`VERSION`].
     pub version: u32,
     /// Set if the trace was generated.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,9 +31,8 @@ pub(crate) struct Header {
 /// A validated trace: its events apply in order without errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Trace {
-    /// What it begins with.
     pub header: Header,
-    /// The first is [`Event::Start`], and no other.
+    /// The first event is the only [`Event::Start`].
     pub events: Vec<Event>,
 }
 
@@ -44,122 +43,122 @@ pub(crate) struct TraceError(String);
 
 /// Reads every trace of a file; `file` is its name for errors.
 pub(crate) fn read(file: &str, mut lines: impl BufRead) -> Result<Vec<Trace>, TraceError> {
-    let mut reader = Reader::default();
+    let mut reader = TraceReader::default();
     let mut number = 0;
     let mut read_all = || {
         while let Some(line) = next_line(&mut lines, &mut number)? {
-            reader.take(&line)?;
+            reader.read_line(&line)?;
         }
         reader.finish()
     };
-    read_all().map_err(|TraceFault { field, problem }| {
+    read_all().map_err(|FieldError { field, problem }| {
         let (field, problem) = (printable(&field), printable(&problem));
         let colon = if field.is_empty() { "" } else { ": " };
         TraceError(format!("{file}:{number}: {field}{colon}{problem}"))
     })
 }
 
-/// A start with a million pods fits; what never ends a line does not fill the memory.
-const LONGEST_LINE: u64 = 256 << 20;
+/// Fits a start event with a million pods, and bounds memory for input without newlines.
+const MAX_LINE_BYTES: u64 = 256 << 20;
 
-/// Reads a line and counts it; the end of the file counts only where there is no line.
-fn next_line(lines: &mut impl BufRead, number: &mut usize) -> Result<Option<String>, TraceFault> {
+/// Reads a line and increments the line `number`. An empty file counts as one line.
+fn next_line(lines: &mut impl BufRead, number: &mut usize) -> Result<Option<String>, FieldError> {
     let mut line = Vec::new();
-    let read = lines.take(LONGEST_LINE).read_until(b'\n', &mut line);
+    let read = lines.take(MAX_LINE_BYTES).read_until(b'\n', &mut line);
     if !matches!(read, Ok(0)) || *number == 0 {
         *number += 1;
     }
     match read {
         Ok(0) => Ok(None),
-        Ok(bytes) if bytes as u64 == LONGEST_LINE => {
-            refuse("", format!("is longer than {} MiB", LONGEST_LINE >> 20))
+        Ok(bytes) if bytes as u64 == MAX_LINE_BYTES => {
+            invalid("", format!("is longer than {} MiB", MAX_LINE_BYTES >> 20))
         }
         Ok(_) => match String::from_utf8(line) {
             Ok(line) => Ok(Some(line)),
-            Err(_) => refuse("", "can't be read: it is not UTF-8"),
+            Err(_) => invalid("", "can't be read: it is not UTF-8"),
         },
-        Err(error) => refuse("", format!("can't be read: {error}")),
+        Err(error) => invalid("", format!("can't be read: {error}")),
     }
 }
 
 #[derive(Default)]
-struct Reader {
+struct TraceReader {
     traces: Vec<Trace>,
-    world: World,
+    topology: Topology,
 }
 
-impl Reader {
-    fn take(&mut self, line: &str) -> Result<(), TraceFault> {
+impl TraceReader {
+    fn read_line(&mut self, line: &str) -> Result<(), FieldError> {
         if line.trim().is_empty() {
             return Ok(());
         }
         let value: serde_json::Value = match serde_json::from_str(line) {
             Ok(value) => value,
-            Err(error) => return refuse("", format!("no line of JSON: {error}")),
+            Err(error) => return invalid("", format!("invalid JSON: {error}")),
         };
         let Some(header) = value.get("header") else {
             return self.add(parse("", &value)?);
         };
         if value.as_object().is_some_and(|line| line.len() > 1) {
-            return refuse("header", "must stand in a line of its own");
+            return invalid("header", "must be on its own line");
         }
         self.begin(parse("header", header)?)
     }
 
-    fn begin(&mut self, header: Header) -> Result<(), TraceFault> {
-        self.check_last()?;
+    fn begin(&mut self, header: Header) -> Result<(), FieldError> {
+        self.require_start()?;
         let version = header.version;
         if version != VERSION {
             let problem =
-                format!("{version} is not known here; this zonewise reads version {VERSION}");
-            return refuse("header.version", problem);
+                format!("{version} is not supported; this zonewise reads version {VERSION}");
+            return invalid("header.version", problem);
         }
         let zones: BTreeSet<&String> = header.zones.iter().collect();
         if zones.is_empty() || zones.len() < header.zones.len() || zones.contains(&String::new()) {
-            let problem = "must name each zone once, and at least one";
-            return refuse("header.zones", problem);
+            let problem = "must list at least one zone, without duplicates or empty names";
+            return invalid("header.zones", problem);
         }
-        self.world = World::new(&header.zones);
+        self.topology = Topology::new(&header.zones);
         let events = Vec::new();
         self.traces.push(Trace { header, events });
         Ok(())
     }
 
-    fn add(&mut self, event: Event) -> Result<(), TraceFault> {
+    fn add(&mut self, event: Event) -> Result<(), FieldError> {
         let Some(trace) = self.traces.last_mut() else {
-            return refuse("", "a trace begins with a line {\"header\":…}");
+            return invalid("", "a trace begins with a line {\"header\":…}");
         };
         if trace.events.is_empty() != matches!(event, Event::Start { .. }) {
-            let problem = "is the one event behind the header, and no other is it";
-            return refuse("start", problem);
+            let problem = "must occur exactly once, directly after the header";
+            return invalid("start", problem);
         }
-        if let Err(fault) = self.world.apply(&event) {
-            return refuse(format!("{}.{}", event.word(), fault.field), fault.problem);
+        if let Err(error) = self.topology.apply(&event) {
+            return invalid(format!("{}.{}", event.kind(), error.field), error.problem);
         }
         trace.events.push(event);
         Ok(())
     }
 
-    fn check_last(&self) -> Result<(), TraceFault> {
+    fn require_start(&self) -> Result<(), FieldError> {
         match self.traces.last() {
             Some(trace) if trace.events.is_empty() => {
-                refuse("start", "is missing behind the header")
+                invalid("start", "is missing after the header")
             }
             _ => Ok(()),
         }
     }
 
-    fn finish(&mut self) -> Result<Vec<Trace>, TraceFault> {
-        self.check_last()?;
+    fn finish(&mut self) -> Result<Vec<Trace>, FieldError> {
+        self.require_start()?;
         if self.traces.is_empty() {
-            return refuse("header", "is missing: the file has no trace");
+            return invalid("header", "is missing: the file has no trace");
         }
         Ok(std::mem::take(&mut self.traces))
     }
 }
 
-/// Reads a value; an error names the field below `parent`.
-fn parse<T: DeserializeOwned>(parent: &str, value: &serde_json::Value) -> Result<T, TraceFault> {
+/// Deserializes `value`. The field path in an error starts with `parent`.
+fn parse<T: DeserializeOwned>(parent: &str, value: &serde_json::Value) -> Result<T, FieldError> {
     serde_path_to_error::deserialize(value).map_err(|error| {
         let path = error.path().to_string();
         let field = match (parent, path.as_str()) {
@@ -168,14 +167,10 @@ fn parse<T: DeserializeOwned>(parent: &str, value: &serde_json::Value) -> Result
             (parent, path) => format!("{parent}.{path}"),
         };
         let problem = error.into_inner().to_string();
-        TraceFault { field, problem }
+        FieldError { field, problem }
     })
 }
 
-/// Writes a trace as it is read.
-///
-/// # Errors
-/// When the lines can't be written.
 pub(crate) fn write(out: &mut (impl Write + ?Sized), trace: &Trace) -> io::Result<()> {
     let header = serde_json::to_string(&trace.header)?;
     writeln!(out, r#"{{"header":{header}}}"#)?;
@@ -198,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_again() {
+    fn a_trace_round_trips() {
         let text = format!("{HEADER}\n{START}\n{{\"podRemoved\":{{\"pod\":\"p1\"}}}}\n");
         let traces = read("a.jsonl", text.as_bytes()).unwrap();
         let mut written = Vec::new();
@@ -232,9 +227,9 @@ mod tests {
         );
         assert_eq!(
             problem(&[&HEADER.replace(":1", ":2")]),
-            "a.jsonl:1: header.version: 2 is not known here; this zonewise reads version 1"
+            "a.jsonl:1: header.version: 2 is not supported; this zonewise reads version 1"
         );
-        assert!(problem(&[HEADER, START, "{"]).starts_with("a.jsonl:3: no line of JSON: "));
+        assert!(problem(&[HEADER, START, "{"]).starts_with("a.jsonl:3: invalid JSON: "));
         assert!(
             problem(&[HEADER, START, r#"{"podRemoved":{}}"#])
                 .starts_with("a.jsonl:3: podRemoved: missing field `pod`")
@@ -245,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trace_has_a_header_and_one_start_behind_it() {
+    fn a_trace_needs_a_header_followed_by_one_start() {
         assert_eq!(
             problem(&[""]),
             "a.jsonl:1: header: is missing: the file has no trace"
@@ -256,7 +251,7 @@ mod tests {
         );
         assert_eq!(
             problem(&[HEADER]),
-            "a.jsonl:1: start: is missing behind the header"
+            "a.jsonl:1: start: is missing after the header"
         );
         assert!(problem(&[HEADER, START, START]).starts_with("a.jsonl:3: start: "));
         assert!(

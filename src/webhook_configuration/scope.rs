@@ -16,11 +16,8 @@ const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Scope {
-    /// What is written, and how.
     pub rules: Option<Vec<RuleWithOperations>>,
-    /// In which namespaces.
     pub namespace_selector: Option<LabelSelector>,
-    /// On which objects.
     pub object_selector: Option<LabelSelector>,
 }
 
@@ -43,10 +40,9 @@ impl LabelSet for SliceRecord {
     }
 }
 
-/// The labels of a namespace.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NamespaceLabels<'a> {
-    /// Its name, which is a label too.
+    /// The value of [`NAMESPACE_NAME`].
     pub name: &'a str,
     /// `None` if only the name is known.
     pub all: Option<&'a BTreeMap<String, String>>,
@@ -65,23 +61,23 @@ impl LabelSet for NamespaceLabels<'_> {
     }
 }
 
-/// Whether one of `all` is `wanted`, or everything.
-fn names(all: Option<&Vec<String>>, wanted: &[&str]) -> bool {
+/// Whether `all` contains `*` or one of `wanted`.
+fn includes(all: Option<&Vec<String>>, wanted: &[&str]) -> bool {
     let mut all = all.into_iter().flatten();
     all.any(|one| one == "*" || wanted.contains(&one.as_str()))
 }
 
 fn covers(rule: &RuleWithOperations, operation: &str) -> bool {
     let scope = rule.scope.as_deref().unwrap_or("*");
-    names(rule.api_groups.as_ref(), &["discovery.k8s.io"])
-        && names(rule.api_versions.as_ref(), &["v1"])
-        && names(rule.resources.as_ref(), &["endpointslices", "*/*"])
-        && names(rule.operations.as_ref(), &[operation])
+    includes(rule.api_groups.as_ref(), &["discovery.k8s.io"])
+        && includes(rule.api_versions.as_ref(), &["v1"])
+        && includes(rule.resources.as_ref(), &["endpointslices", "*/*"])
+        && includes(rule.operations.as_ref(), &[operation])
         && scope != "Cluster"
 }
 
-/// Whether a selector takes an object with these labels, as apimachinery reads selectors; nothing where that is not known.
-pub(crate) fn takes(selector: Option<&LabelSelector>, labels: &impl LabelSet) -> Option<bool> {
+/// Whether a selector matches the labels, with apimachinery's semantics. `None` if unknown.
+pub(crate) fn selects(selector: Option<&LabelSelector>, labels: &impl LabelSet) -> Option<bool> {
     let Some(selector) = selector else {
         return Some(true);
     };
@@ -125,11 +121,11 @@ impl Scope {
         !self.covers("UPDATE") || selectors.any(|selector| *selector != LabelSelector::default())
     }
 
-    /// Whether it is certain that the API server does not ask when a slice with these labels is updated.
-    pub(crate) fn leaves_out(&self, slice: &impl LabelSet, namespace: NamespaceLabels<'_>) -> bool {
+    /// Whether the API server certainly skips the webhook when this slice is updated.
+    pub(crate) fn excludes(&self, slice: &impl LabelSet, namespace: NamespaceLabels<'_>) -> bool {
         !self.covers("UPDATE")
-            || takes(self.object_selector.as_ref(), slice) == Some(false)
-            || takes(self.namespace_selector.as_ref(), &namespace) == Some(false)
+            || selects(self.object_selector.as_ref(), slice) == Some(false)
+            || selects(self.namespace_selector.as_ref(), &namespace) == Some(false)
     }
 }
 
@@ -142,7 +138,7 @@ pub(crate) fn are_narrow(scopes: &[Scope]) -> bool {
 /// Returns the names of the slices that all scopes certainly exclude. `service` is `namespace/name`. The cache has no
 /// Namespace labels, so a namespaceSelector is matched only against the name.
 #[must_use]
-pub(crate) fn left_out<'s>(
+pub(crate) fn excluded<'s>(
     scopes: &[Scope],
     service: &str,
     slices: &'s Slices,
@@ -158,7 +154,7 @@ pub(crate) fn left_out<'s>(
     };
     let out = slices
         .iter()
-        .filter(|slice| scopes.iter().all(|s| s.leaves_out(&***slice, namespace)));
+        .filter(|slice| scopes.iter().all(|s| s.excludes(&***slice, namespace)));
     out.map(|slice| &*slice.name).collect()
 }
 
@@ -175,9 +171,9 @@ mod tests {
         SliceRecord::read(&slice)
     }
 
-    fn taken(selector: &Value, labels: &impl LabelSet) -> Option<bool> {
+    fn check(selector: &Value, labels: &impl LabelSet) -> Option<bool> {
         let selector: LabelSelector = serde_json::from_value(selector.clone()).unwrap();
-        takes(Some(&selector), labels)
+        selects(Some(&selector), labels)
     }
 
     fn expression(key: &str, operator: &str, values: &[&str]) -> Value {
@@ -189,7 +185,7 @@ mod tests {
         let labels = json!({"team": "a", "tier": "web"});
         let map: BTreeMap<String, String> = serde_json::from_value(labels.clone()).unwrap();
         let record = slice(&labels);
-        for (selector, takes) in [
+        for (selector, expected) in [
             (json!({}), true),
             (json!({"matchLabels": {"team": "a"}}), true),
             (json!({"matchLabels": {"team": "b"}}), false),
@@ -201,28 +197,28 @@ mod tests {
             (expression("team", "Exists", &[]), true),
             (expression("team", "DoesNotExist", &[]), false),
         ] {
-            assert_eq!(taken(&selector, &map), Some(takes), "{selector}");
-            assert_eq!(taken(&selector, &record), Some(takes), "{selector}");
+            assert_eq!(check(&selector, &map), Some(expected), "{selector}");
+            assert_eq!(check(&selector, &record), Some(expected), "{selector}");
         }
     }
 
     #[test]
-    fn of_a_namespace_the_name_is_known_and_the_rest_may_not_be() {
+    fn a_namespace_matches_by_name_even_if_its_labels_are_unknown() {
         let shop = |all| NamespaceLabels { name: "shop", all };
         let named = |operator, name| expression(NAMESPACE_NAME, operator, &[name]);
-        assert_eq!(taken(&named("In", "shop"), &shop(None)), Some(true));
-        assert_eq!(taken(&named("NotIn", "shop"), &shop(None)), Some(false));
+        assert_eq!(check(&named("In", "shop"), &shop(None)), Some(true));
+        assert_eq!(check(&named("NotIn", "shop"), &shop(None)), Some(false));
         let team = json!({"matchLabels": {"team": "a"}});
-        assert_eq!(taken(&team, &shop(None)), None);
+        assert_eq!(check(&team, &shop(None)), None);
         let mut both = named("NotIn", "shop");
         both["matchLabels"] = team["matchLabels"].clone();
-        assert_eq!(taken(&both, &shop(None)), Some(false));
+        assert_eq!(check(&both, &shop(None)), Some(false));
         let known = BTreeMap::from([("team".to_owned(), "b".to_owned())]);
-        assert_eq!(taken(&team, &shop(Some(&known))), Some(false));
+        assert_eq!(check(&team, &shop(Some(&known))), Some(false));
     }
 
     #[test]
-    fn only_what_is_certain_is_left_out() {
+    fn a_slice_is_excluded_only_if_that_is_certain() {
         let scope = |changes: &Value| {
             let mut webhook = json!({"rules": [{"apiGroups": ["discovery.k8s.io"], "apiVersions": ["v1"],
                 "operations": ["CREATE", "UPDATE"], "resources": ["endpointslices"]}]});
@@ -234,14 +230,14 @@ mod tests {
             all: None,
         };
         let web = slice(&json!({"app": "web"}));
-        let leaves_out = |changes: &Value| scope(changes).leaves_out(&web, namespace);
-        assert!(!leaves_out(&json!({})));
-        let selects = |team: &str| json!({"matchLabels": {"app": team}});
-        assert!(!leaves_out(&json!({"objectSelector": selects("web")})));
-        assert!(leaves_out(&json!({"objectSelector": selects("db")})));
-        assert!(!leaves_out(&json!({"namespaceSelector": selects("db")})));
+        let excludes = |changes: &Value| scope(changes).excludes(&web, namespace);
+        assert!(!excludes(&json!({})));
+        let app = |team: &str| json!({"matchLabels": {"app": team}});
+        assert!(!excludes(&json!({"objectSelector": app("web")})));
+        assert!(excludes(&json!({"objectSelector": app("db")})));
+        assert!(!excludes(&json!({"namespaceSelector": app("db")})));
         let other = json!({"matchLabels": {NAMESPACE_NAME: "other"}});
-        assert!(leaves_out(&json!({"namespaceSelector": other})));
-        assert!(leaves_out(&json!({"rules": null})));
+        assert!(excludes(&json!({"namespaceSelector": other})));
+        assert!(excludes(&json!({"rules": null})));
     }
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::helm::{Helm, Release, said};
+use super::helm::{Helm, Release, output_of};
 use super::tools::{text_of, tool};
 use super::values::{certificates, merged};
 
@@ -40,7 +40,7 @@ pub fn promtool(arguments: &[&str], folder: &TempDir, rules: &Value) -> Result<S
     std::fs::write(folder.path().join("rules.json"), rules.to_string())
         .expect("rules can be written");
     let program = tool("ZONEWISE_PROMTOOL", "promtool", "v", "promtool");
-    said(
+    output_of(
         &Command::new(program)
             .args(arguments)
             .current_dir(folder.path())
@@ -60,8 +60,8 @@ pub fn metrics(expression: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// Asserts that the documents tell of each.
-pub fn are_documented(names: &BTreeSet<String>) {
+/// Asserts that the docs mention each metric.
+pub fn assert_documented(names: &BTreeSet<String>) {
     let documents = [
         "docs/serving.md",
         "docs/controller.md",
@@ -70,11 +70,11 @@ pub fn are_documented(names: &BTreeSet<String>) {
     .map(text_of)
     .concat();
     for name in names {
-        let told = [format!("`{name}`"), format!("`{name}{{")]
+        let documented = [format!("`{name}`"), format!("`{name}{{")]
             .iter()
             .any(|form| documents.contains(form));
         assert!(
-            told,
+            documented,
             "neither docs/serving.md, docs/controller.md nor docs/certificates.md has metric {name}"
         );
     }
@@ -82,7 +82,7 @@ pub fn are_documented(names: &BTreeSet<String>) {
 
 #[test]
 #[ignore = "needs promtool: make ci"]
-fn promtool_finds_no_fault() {
+fn rules_pass_promtool_lint() {
     let folder = TempDir::new().expect("a temporary folder can be made");
     for values in [
         json!({}),
@@ -94,16 +94,16 @@ fn promtool_finds_no_fault() {
             &folder,
             &groups(&values),
         );
-        checked.unwrap_or_else(|said| panic!("{values}: {said}"));
+        checked.unwrap_or_else(|output| panic!("{values}: {output}"));
     }
     let broken =
         json!({"groups": [{"name": "broken", "rules": [{"alert": "Broken", "expr": "sum(x"}]}]});
-    promtool(&["check", "rules", "rules.json"], &folder, &broken).expect_err("a fault is found");
+    promtool(&["check", "rules", "rules.json"], &folder, &broken).expect_err("the rule is invalid");
 }
 
 #[test]
 #[ignore = "needs promtool: make ci"]
-fn they_go_off_when_they_should_and_not_before() {
+fn alerts_fire_on_time() {
     let folder = TempDir::new().expect("a temporary folder can be made");
     let tests = text_of("tests/chart/rules_test.yaml");
     std::fs::write(folder.path().join("rules_test.yaml"), &tests).expect("a file can be written");
@@ -112,7 +112,7 @@ fn they_go_off_when_they_should_and_not_before() {
         &folder,
         &groups(&json!({})),
     );
-    tried.unwrap_or_else(|said| panic!("{said}"));
+    tried.unwrap_or_else(|output| panic!("{output}"));
     for name in names(&json!({})) {
         assert!(
             tests.contains(&format!("alertname: {name}\n")),
@@ -122,7 +122,7 @@ fn they_go_off_when_they_should_and_not_before() {
 }
 
 #[test]
-fn each_has_a_page_that_says_what_to_do() {
+fn each_alert_has_a_runbook() {
     let page = text_of("docs/alerts.md");
     for rule in rules(&json!({})) {
         let name = rule["alert"].as_str().expect("it has a name");
@@ -153,16 +153,16 @@ fn each_has_a_page_that_says_what_to_do() {
 }
 
 #[test]
-fn they_ask_for_metrics_that_there_are() {
+fn alerts_use_documented_metrics() {
     let expressions: Vec<Value> = rules(&json!({}))
         .into_iter()
         .map(|rule| rule["expr"].clone())
         .collect();
-    are_documented(&metrics(&json!(expressions).to_string()));
+    assert_documented(&metrics(&json!(expressions).to_string()));
 }
 
 #[test]
-fn what_is_off_has_no_alerts() {
+fn disabled_features_have_no_alerts() {
     let all = names(&json!({}));
     let without =
         |values: Value| -> Vec<String> { all.difference(&names(&values)).cloned().collect() };

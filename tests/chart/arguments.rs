@@ -12,7 +12,7 @@ use super::program::{folder, zonewise};
 use super::refusals::refused;
 use super::switches::switches;
 use super::tools::root;
-use super::values::{at, certificates, ways};
+use super::values::{at, certificates, variants};
 
 /// The files of a pod, and a kubeconfig for an unreachable cluster.
 struct Pod {
@@ -56,8 +56,8 @@ impl Pod {
         }
     }
 
-    /// What the program says first, in a line of its log or in a refusal of its arguments.
-    fn first_words(&self, arguments: &[&str]) -> String {
+    /// The first line on stderr: a log line or a usage error.
+    fn first_line(&self, arguments: &[&str]) -> String {
         let mut child = zonewise()
             .args(arguments.iter().map(|argument| self.outside(argument)))
             .arg("--kubeconfig")
@@ -71,7 +71,7 @@ impl Pod {
         let stderr = child.stderr.take().expect("standard error is piped");
         BufReader::new(stderr)
             .read_line(&mut line)
-            .expect("it says something");
+            .expect("it prints a line");
         let _ = child.kill();
         child.wait().expect("it ends");
         line
@@ -95,42 +95,42 @@ current-context: none
 ";
 
 /// Asserts that the program starts with the arguments that these values give.
-fn works(pod: &Pod, values: &Value) {
+fn assert_starts(pod: &Pod, values: &Value) {
     let objects = Helm::four().objects(&Release::usual(), values);
     let arguments = objects.arguments();
-    let line = pod.first_words(&arguments);
+    let line = pod.first_line(&arguments);
     let logged: Result<Value, _> = serde_json::from_str(&line);
     assert!(logged.is_ok(), "{arguments:?}: {line}");
 }
 
 #[test]
-fn the_program_takes_them_in_every_way() {
+fn the_program_starts_in_every_variant() {
     let pod = Pod::new();
-    for values in ways() {
-        works(&pod, &values);
+    for values in variants() {
+        assert_starts(&pod, &values);
     }
 }
 
 #[test]
-fn the_program_takes_what_each_value_makes_of_them() {
+fn the_program_starts_with_each_value_overridden() {
     let pod = Pod::new();
     let usual = Helm::four().objects(&Release::usual(), &json!({}));
     for switch in switches() {
         let [_, values] = switch.values();
         let objects = Helm::four().objects(&Release::usual(), &values);
         if objects.arguments() != usual.arguments() {
-            works(&pod, &values);
+            assert_starts(&pod, &values);
         }
     }
 }
 
 #[test]
-fn a_flag_that_there_is_not_is_noticed() {
+fn an_unknown_flag_is_detected() {
     let pod = Pod::new();
     let objects = Helm::four().objects(&Release::usual(), &certificates("provided"));
     let mut arguments = objects.arguments();
     arguments.push("--no-such-flag=1");
-    let line = pod.first_words(&arguments);
+    let line = pod.first_line(&arguments);
     assert!(line.contains("error: unexpected argument '--"), "{line}");
 }
 
@@ -216,13 +216,13 @@ fn each<T: Into<Value>>(path: &str, values: impl IntoIterator<Item = T>) -> Vec<
     values.map(|value| at(path, value.into())).collect()
 }
 
-/// What `zonewise serve` says to flags that come without a certificate, which it asks for once it has read them all.
-fn said_without_a_certificate(flags: &[&str]) -> String {
+/// The stderr of `zonewise serve`. It reports the missing certificate only if all flags parse.
+fn serve_without_certificate(flags: &[&str]) -> String {
     let output = zonewise().arg("serve").args(flags).output();
     String::from_utf8_lossy(&output.expect("zonewise runs").stderr).into_owned()
 }
 
-const ASKS_FOR_A_CERTIFICATE: &str = "no certificate: give ";
+const NO_CERTIFICATE: &str = "no certificate: pass ";
 
 fn is_a_certificate(argument: &str) -> bool {
     let flags = ["--certificate-secret=", "--tls-"];
@@ -230,16 +230,16 @@ fn is_a_certificate(argument: &str) -> bool {
 }
 
 #[test]
-fn what_the_chart_takes_at_its_edges_the_program_takes() {
+fn the_program_accepts_the_boundary_values_of_the_chart() {
     let pod = Pod::new();
     for values in edges() {
         let objects = Helm::four().objects(&Release::usual(), &values);
         let mut flags = objects.arguments().split_off(1);
         flags.retain(|flag| !is_a_certificate(flag));
-        let said = said_without_a_certificate(&flags);
-        assert!(said.contains(ASKS_FOR_A_CERTIFICATE), "{values}: {said}");
+        let output = serve_without_certificate(&flags);
+        assert!(output.contains(NO_CERTIFICATE), "{values}: {output}");
         if values.get("certificates").is_some() {
-            works(&pod, &values);
+            assert_starts(&pod, &values);
         }
     }
 }
@@ -320,18 +320,18 @@ fn the_chart_refuses_what_the_program_cannot_read(helm: &Helm) {
         ("mode", json!("Enforce"), "--mode=Enforce"),
         ("freezeNotReady", json!(1.1), "--freeze-not-ready=1.1"),
     ] {
-        let said = said_without_a_certificate(&[flag]);
-        assert!(!said.contains(ASKS_FOR_A_CERTIFICATE), "{flag}: {said}");
-        // Of choices the schema says which there are.
-        let words = match path {
+        let output = serve_without_certificate(&[flag]);
+        assert!(!output.contains(NO_CERTIFICATE), "{flag}: {output}");
+        // The schema checks enums and lists the choices.
+        let message = match path {
             "mode" | "listenAddress" => format!("at '/{path}': value must be one of"),
             _ if value.is_array() => format!("{path} has \""),
             _ => format!("{path} is \""),
         };
-        refused(helm, &at(path, value), &words);
+        refused(helm, &at(path, value), &message);
     }
-    let said = said_without_a_certificate(&[]);
-    assert!(said.contains(ASKS_FOR_A_CERTIFICATE), "{said}");
+    let output = serve_without_certificate(&[]);
+    assert!(output.contains(NO_CERTIFICATE), "{output}");
 }
 
 #[test]
@@ -357,7 +357,7 @@ fn the_chart_knows_every_flag() {
 }
 
 #[test]
-fn no_excluded_label_at_all_lets_nodes_of_the_control_plane_count() {
+fn control_plane_nodes_count_without_excluded_labels() {
     let counted = |values: &Value| {
         let objects = Helm::four().objects(&Release::usual(), values);
         let label = objects.flag("--excluded-node-labels");

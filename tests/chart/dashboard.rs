@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::alerts::{are_documented, metrics, promtool};
+use super::alerts::{assert_documented, metrics, promtool};
 use super::helm::{Helm, Release};
 
 fn dashboard() -> Value {
@@ -56,16 +56,16 @@ fn prometheus_understands_its_queries() {
     let folder = TempDir::new().expect("a temporary folder can be made");
     let rules = json!({"groups": [{"name": "queries", "rules": rules}]});
     promtool(&["check", "rules", "rules.json"], &folder, &rules)
-        .unwrap_or_else(|said| panic!("{said}"));
+        .unwrap_or_else(|output| panic!("{output}"));
 }
 
 #[test]
-fn it_asks_for_metrics_that_there_are() {
-    are_documented(&metrics(&queries(&dashboard()).join("\n")));
+fn queries_use_documented_metrics() {
+    assert_documented(&metrics(&queries(&dashboard()).join("\n")));
 }
 
 #[test]
-fn panels_have_titles_and_places_of_their_own() {
+fn panels_have_titles_and_do_not_overlap() {
     let dashboard = dashboard();
     let mut taken = BTreeSet::new();
     let mut ids = BTreeSet::new();
@@ -76,21 +76,21 @@ fn panels_have_titles_and_places_of_their_own() {
                 .is_some_and(|title| !title.is_empty())
         );
         assert!(ids.insert(panel["id"].to_string()), "{panel}");
-        let place = |field: &str| {
+        let grid = |field: &str| {
             panel["gridPos"][field]
                 .as_u64()
-                .expect("a panel has a place")
+                .expect("a panel has a position")
         };
-        assert!(place("x") + place("w") <= 24, "{panel}");
-        for x in place("x")..place("x") + place("w") {
-            for y in place("y")..place("y") + place("h") {
-                assert!(taken.insert((x, y)), "{} lies over another", panel["title"]);
+        assert!(grid("x") + grid("w") <= 24, "{panel}");
+        for x in grid("x")..grid("x") + grid("w") {
+            for y in grid("y")..grid("y") + grid("h") {
+                assert!(taken.insert((x, y)), "{} overlaps another", panel["title"]);
             }
         }
         if panel["type"] != "row" {
             assert!(
                 panel["description"].is_string(),
-                "{} says nothing of itself",
+                "{} has no description",
                 panel["title"]
             );
             assert_eq!(panel["datasource"]["uid"], "${datasource}");

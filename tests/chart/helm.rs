@@ -16,19 +16,14 @@ pub struct Helm {
     home: TempDir,
 }
 
-/// What is installed, and where.
 #[derive(Debug, Clone)]
 pub struct Release {
-    /// The chart's folder.
     pub chart: PathBuf,
-    /// The release's name.
     pub name: String,
-    /// The release's namespace.
     pub namespace: String,
 }
 
 impl Release {
-    /// The chart under a name in a namespace.
     pub fn new(name: &str, namespace: &str) -> Self {
         Self {
             chart: chart(),
@@ -44,12 +39,10 @@ impl Release {
 }
 
 impl Helm {
-    /// Of major version 4.
     pub fn four() -> Self {
         Self::at(tool("ZONEWISE_HELM", "helm", "v4.", "helm"))
     }
 
-    /// Of major version 3.
     pub fn three() -> Self {
         Self::at(tool("ZONEWISE_HELM_3", "helm", "v3.", "helm"))
     }
@@ -59,7 +52,6 @@ impl Helm {
         Self { program, home }
     }
 
-    /// A command of helm.
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
         // Helm runs too briefly to need its garbage collector, which takes a quarter of its CPU.
@@ -78,7 +70,7 @@ impl Helm {
 
     /// Returns helm's output, or its error message.
     pub fn run(&self, arguments: &[&str]) -> Result<String, String> {
-        said(&self.command(arguments).output().expect("helm runs"))
+        output_of(&self.command(arguments).output().expect("helm runs"))
     }
 
     /// `helm lint --strict`.
@@ -95,13 +87,13 @@ impl Helm {
         if release.chart != chart() {
             return run();
         }
-        let rendering = Rendering {
+        let key = CacheKey {
             program: self.program.clone(),
             release: [release.name.clone(), release.namespace.clone()],
             values: values.to_string(),
         };
         let mut renderings = RENDERINGS.lock().expect("no holder of the lock panics");
-        let shared = Arc::clone(renderings.entry(rendering).or_default());
+        let shared = Arc::clone(renderings.entry(key).or_default());
         drop(renderings);
         shared.get_or_init(run).clone()
     }
@@ -143,18 +135,18 @@ impl Helm {
 
 /// The cache key for `helm template`.
 #[derive(PartialEq, Eq, Hash)]
-struct Rendering {
+struct CacheKey {
     program: PathBuf,
     release: [String; 2],
     values: String,
 }
 
-static RENDERINGS: LazyLock<Mutex<HashMap<Rendering, Shared>>> = LazyLock::new(Mutex::default);
+static RENDERINGS: LazyLock<Mutex<HashMap<CacheKey, Shared>>> = LazyLock::new(Mutex::default);
 
 type Shared = Arc<OnceLock<Result<String, String>>>;
 
-/// What a command said: on standard output where it succeeded, or else all of it.
-pub fn said(output: &Output) -> Result<String, String> {
+/// Stdout on success; stdout and stderr on failure.
+pub fn output_of(output: &Output) -> Result<String, String> {
     let [out, err] =
         [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
     if output.status.success() {
@@ -194,7 +186,6 @@ impl Objects {
         own.filter(|object| object["kind"] == kind).collect()
     }
 
-    /// The hooks.
     pub fn hooks(&self) -> Vec<&Value> {
         self.0.iter().filter(|object| is_hook(object)).collect()
     }

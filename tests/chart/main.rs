@@ -1,7 +1,7 @@
 //! The Helm chart in `charts/zonewise`, rendered by helm. The cluster tests install it on a real API server.
 //!
 //! Needs helm 4 (`make chart-tools`). Tests that need helm 3, promtool or helm-docs are ignored; `make ci` runs them.
-#![allow(clippy::too_many_lines, reason = "a scene reads best in one piece")]
+#![allow(clippy::too_many_lines, reason = "a scenario reads best in one piece")]
 
 /// Makes each function a test with helm 4, and one with helm 3.
 macro_rules! each_helm {
@@ -25,6 +25,7 @@ macro_rules! each_helm {
 mod alerts;
 mod arguments;
 mod dashboard;
+mod effects;
 mod helm;
 mod names;
 mod notes;
@@ -34,7 +35,6 @@ mod program;
 mod readme;
 mod refusals;
 mod render;
-mod switched;
 mod switches;
 mod tools;
 mod umbrella;

@@ -52,7 +52,7 @@ fn is_a_service_name(name: &str) -> bool {
 }
 
 #[test]
-fn every_name_that_is_spoken_of_is_the_name_of_something() {
+fn references_name_existing_objects() {
     for (release, values) in unusual_names() {
         let objects = Helm::four().objects(&release, &values);
         let name_of = |kind: &str| text(&objects.the(kind)["metadata"]["name"]);
@@ -99,7 +99,7 @@ fn every_name_that_is_spoken_of_is_the_name_of_something() {
 }
 
 #[test]
-fn no_two_releases_share_what_belongs_to_the_cluster() {
+fn releases_share_no_cluster_scoped_name() {
     let helm = Helm::four();
     // Joined by a dash, the first two would be the same.
     let releases = [
@@ -123,11 +123,11 @@ fn no_two_releases_share_what_belongs_to_the_cluster() {
 }
 
 fn cluster_names(objects: &Objects) -> BTreeSet<String> {
-    let of_cluster = objects
+    let cluster_scoped = objects
         .0
         .iter()
         .filter(|object| object["metadata"]["namespace"].is_null());
-    of_cluster
+    cluster_scoped
         .map(|object| {
             format!(
                 "{} {}",

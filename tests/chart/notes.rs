@@ -59,47 +59,47 @@ fn helm_test_and_notes_check_with_the_flags_of_the_replicas(helm: &Helm) {
         "freezeNotReady": 0.7,
         "excludedNodeLabels": ["example.com/edge"],
         "ignoredSliceManagers": ["mesh.example.com", "mirror"],
-        "extraArgs": ["--drift-pace=5", "--keep-overload=0.2", "--keep-in-zone=0.01"],
+        "extraArgs": ["--drift-qps=5", "--keep-overload=0.2", "--keep-in-zone=0.01"],
     });
     let objects = helm.objects(&Release::usual(), &values);
     let known = flags_of("check");
     let flag = |argument: &str| argument.split('=').next().unwrap_or_default().to_owned();
-    let decided_by = objects
+    let serve_args = objects
         .arguments()
         .into_iter()
         .filter(|it| known.contains(&flag(it)));
-    let decided_by: BTreeSet<&str> = decided_by.collect();
-    assert!(decided_by.len() > 9, "{decided_by:?}");
-    assert!(decided_by.contains("--ignored-slice-managers=mesh.example.com,mirror"));
-    let checked_by = texts(&test_pod(&objects)["spec"]["containers"][0]["args"]);
-    let lacks: Vec<_> = decided_by
+    let serve_args: BTreeSet<&str> = serve_args.collect();
+    assert!(serve_args.len() > 9, "{serve_args:?}");
+    assert!(serve_args.contains("--ignored-slice-managers=mesh.example.com,mirror"));
+    let check_args = texts(&test_pod(&objects)["spec"]["containers"][0]["args"]);
+    let missing: Vec<_> = serve_args
         .iter()
-        .filter(|it| !checked_by.contains(*it))
+        .filter(|it| !check_args.contains(*it))
         .collect();
-    assert_eq!(lacks, Vec::<&&str>::new());
+    assert_eq!(missing, Vec::<&&str>::new());
     let without_test = merged(&values, &json!({"helmTest": {"enabled": false}}));
     let notes = notes(helm, &without_test);
     let line = notes
         .lines()
         .find_map(|line| line.strip_prefix("  zonewise "));
     let words: Vec<&str> = line.expect("NOTES has the line").split(' ').collect();
-    assert_eq!(words, checked_by);
+    assert_eq!(words, check_args);
 }
 
 #[test]
-fn notes_explain_by_the_flags_of_the_replicas_as_a_shell_reads_them() {
+fn notes_show_explain_with_the_shell_quoted_flags_of_the_replicas() {
     let values = json!({
         "overloadThreshold": 0.35,
         "capacityNodeSelector": "pool in (web,api)",
-        "extraArgs": ["--drift-pace=5", "--keep-overload=0.2"],
+        "extraArgs": ["--drift-qps=5", "--keep-overload=0.2"],
     });
     let known = flags_of("explain");
     let objects = Helm::four().objects(&Release::usual(), &values);
-    let decided_by = objects.arguments().into_iter().filter(|argument| {
+    let serve_args = objects.arguments().into_iter().filter(|argument| {
         let flag = argument.split('=').next().unwrap_or_default();
         known.contains(flag)
     });
-    let quoted = decided_by.map(|argument| {
+    let quoted = serve_args.map(|argument| {
         if argument.contains(' ') {
             format!("'{argument}'")
         } else {
@@ -108,8 +108,8 @@ fn notes_explain_by_the_flags_of_the_replicas_as_a_shell_reads_them() {
     });
     let line = ["zonewise explain -A".to_owned()].into_iter().chain(quoted);
     let line = line.collect::<Vec<_>>().join(" ");
-    let said = notes(&Helm::four(), &values);
-    assert!(said.contains(&line), "{said:?} has no {line:?}");
+    let output = notes(&Helm::four(), &values);
+    assert!(output.contains(&line), "{output:?} has no {line:?}");
 }
 
 fn texts(values: &Value) -> Vec<&str> {
@@ -118,15 +118,15 @@ fn texts(values: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn notes_name_the_check_where_helm_can_not_test() {
+fn notes_suggest_check_if_there_is_no_helm_test() {
     let helm = Helm::four();
     let test = "helm -n zonewise test zonewise";
     assert!(notes(&helm, &json!({})).contains(test));
     let without_roles = json!({"rbac": {"create": false}});
-    let said = notes(&helm, &without_roles);
+    let output = notes(&helm, &without_roles);
     assert!(
-        !said.contains(test) && said.contains("  zonewise check --namespace=zonewise "),
-        "{said}"
+        !output.contains(test) && output.contains("  zonewise check --namespace=zonewise "),
+        "{output}"
     );
     let given = json!({"helmTest": {"serviceAccountName": "checker"}});
     assert!(notes(&helm, &merged(&without_roles, &given)).contains(test));
@@ -134,16 +134,18 @@ fn notes_name_the_check_where_helm_can_not_test() {
 
 #[test]
 fn notes_say_that_nothing_is_opted_in_and_how_to_see_what_would_gain() {
-    let said = |values: Value| notes(&Helm::four(), &values);
+    let render = |values: Value| notes(&Helm::four(), &values);
     let nothing = "No value opts Services in";
-    let by_default = said(json!({}));
-    let (_, gain) = by_default.split_once(nothing).expect("it is said");
+    let by_default = render(json!({}));
+    let (_, gain) = by_default
+        .split_once(nothing)
+        .expect("NOTES has the sentence");
     let gain: Vec<&str> = gain.lines().collect();
     assert!(gain[1].ends_with("To see which Services would gain:"));
     assert!(gain[2].starts_with("  zonewise explain -A "), "{gain:?}");
     for opted_in in ["trafficDistribution", "defaultMode"] {
-        let said = said(json!({opted_in: "Overlap"}));
-        assert!(!said.contains(nothing) && said.contains("  zonewise explain -A "));
+        let output = render(json!({opted_in: "Overlap"}));
+        assert!(!output.contains(nothing) && output.contains("  zonewise explain -A "));
     }
 }
 
@@ -154,12 +156,12 @@ fn values_of_an_older_chart_are_ignored_and_notes_say_what_replaces_them() {
     let older = json!({"honorTrafficDistribution": true, "defaultHeuristic": "Auto"});
     let objects = helm.objects(&Release::usual(), &older);
     assert_eq!(objects.flag(flag), Some("None"));
-    let said = notes(&helm, &older);
+    let output = notes(&helm, &older);
     for part in [
         "Ignored: honorTrafficDistribution and defaultHeuristic. trafficDistribution replaces both and is None.",
         "--reuse-values --set trafficDistribution=Auto",
     ] {
-        assert!(said.contains(part), "{part:?} in {said}");
+        assert!(output.contains(part), "{part:?} in {output}");
     }
     let off = notes(&helm, &json!({"honorTrafficDistribution": false}));
     assert!(

@@ -69,7 +69,7 @@ fn roles(objects: &Objects) -> BTreeSet<String> {
 }
 
 #[test]
-fn the_default_installation_has_what_docs_security_says() {
+fn default_roles_match_the_security_docs() {
     let documented = block("docs/security.md", "## Permissions");
     let objects = rendered(&json!({}));
     for kind in ["ClusterRole", "Role"] {
@@ -82,7 +82,7 @@ fn the_default_installation_has_what_docs_security_says() {
 }
 
 #[test]
-fn helm_test_has_what_docs_security_says() {
+fn helm_test_roles_match_the_security_docs() {
     let documented = block("docs/security.md", "### The helm test");
     let objects = rendered(&json!({}));
     for kind in ["ClusterRole", "Role"] {
@@ -93,7 +93,7 @@ fn helm_test_has_what_docs_security_says() {
 }
 
 #[test]
-fn with_certificates_from_elsewhere_it_is_what_docs_controller_says_and_the_owner() {
+fn roles_with_external_certificates_match_the_controller_docs() {
     let documented = block("docs/controller.md", "## Permissions");
     let mut documented = granted([documented.the("ClusterRole"), documented.the("Role")]);
     documented.insert("apps/deployments/zonewise: get".to_owned());
@@ -105,7 +105,7 @@ fn with_certificates_from_elsewhere_it_is_what_docs_controller_says_and_the_owne
 }
 
 #[test]
-fn what_is_off_takes_its_permissions_with_it() {
+fn disabled_features_have_no_permissions() {
     let all = roles(&rendered(&json!({})));
     let without = |values: Value| -> BTreeSet<String> {
         let left = roles(&rendered(&values));
@@ -140,8 +140,8 @@ fn what_is_off_takes_its_permissions_with_it() {
     let provided = set(&[secrets[0], secrets[1], secrets[2], &bundles[0], &bundles[1]]);
     assert_eq!(without(certificates("provided")), provided);
     let off = json!({"controller": {"enabled": false}});
-    let answering = merged(&certificates("provided"), &off);
-    let objects = rendered(&answering);
+    let no_leader = merged(&certificates("provided"), &off);
+    let objects = rendered(&no_leader);
     assert!(objects.all("Role").is_empty() && objects.all("RoleBinding").is_empty());
     let documented = block("docs/serving.md", "**Permissions.**");
     let documented = granted([documented.the("ClusterRole")]);
@@ -175,7 +175,7 @@ fn without_rbac_there_are_no_roles_and_no_helm_test() {
 }
 
 #[test]
-fn the_helm_test_runs_as_a_service_account_that_is_there_already() {
+fn the_helm_test_can_use_an_existing_service_account() {
     for create in [true, false] {
         let objects = rendered(
             &json!({"rbac": {"create": create}, "helmTest": {"serviceAccountName": "checker"}}),

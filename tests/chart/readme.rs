@@ -40,7 +40,7 @@ fn the_readme_is_up_to_date() {
 }
 
 #[test]
-fn every_value_has_a_line_that_says_what_it_is() {
+fn every_value_is_documented() {
     let readme = text_of("charts/zonewise/README.md");
     for path in paths() {
         let row = readme

@@ -5,30 +5,33 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::helm::{Helm, Release};
-use super::values::{CA, at, certificates, merged, ways};
+use super::values::{CA, at, certificates, merged, variants};
 
-/// Asserts that helm refuses the values with these words.
-pub fn refused(helm: &Helm, values: &Value, words: &str) {
-    let said = helm.template(&Release::usual(), values);
-    let said = said.expect_err(&format!("{values} is refused"));
-    assert!(said.contains(words), "{values}: {said:?} has no {words:?}");
+/// Asserts that helm fails with an error that contains `message`.
+pub fn refused(helm: &Helm, values: &Value, message: &str) {
+    let output = helm.template(&Release::usual(), values);
+    let output = output.expect_err(&format!("{values} is refused"));
+    assert!(
+        output.contains(message),
+        "{values}: {output:?} has no {message:?}"
+    );
 }
 
 each_helm!(
     unknown_names,
     wrong_types,
-    invalid_words,
+    malformed_values,
     removed_groups,
     a_webhook_that_fails_closed,
     ports_that_clash,
     certificates_without_a_source_or_with_two,
-    lifetimes_that_outlive_each_other,
+    inconsistent_lifetimes,
     flags_and_variables_that_other_values_set,
     a_ca_bundle_without_an_injector_or_with_two,
     pods_that_cannot_run,
     monitoring_that_raises_false_alarms,
-    certificates_of_hours_need_no_alert_that_raises_false_alarms,
-    all_faults_are_reported_at_once,
+    short_lifetimes_need_the_expiry_alert_disabled,
+    all_errors_are_reported_at_once,
 );
 
 fn unknown_names(helm: &Helm) {
@@ -82,7 +85,7 @@ fn wrong_types(helm: &Helm) {
     );
     refused(
         helm,
-        &json!({"extraArgs": "--drift-pace=5"}),
+        &json!({"extraArgs": "--drift-qps=5"}),
         "at '/extraArgs': got string, want array",
     );
     refused(
@@ -92,7 +95,7 @@ fn wrong_types(helm: &Helm) {
     );
 }
 
-fn invalid_words(helm: &Helm) {
+fn malformed_values(helm: &Helm) {
     let modes = "at '/mode': value must be one of 'Active', 'Observe', 'Off', false";
     refused(helm, &json!({"mode": "active"}), modes);
     refused(helm, &json!({"mode": true}), modes);
@@ -120,8 +123,8 @@ fn invalid_words(helm: &Helm) {
     );
     refused(
         helm,
-        &json!({"extraArgs": ["drift-pace=5"]}),
-        "extraArgs has \"drift-pace=5\": write it as --flag=value",
+        &json!({"extraArgs": ["drift-qps=5"]}),
+        "extraArgs has \"drift-qps=5\": write it as --flag=value",
     );
     refused(
         helm,
@@ -136,7 +139,7 @@ fn invalid_words(helm: &Helm) {
     refused(
         helm,
         &json!({"podDisruptionBudget": {"maxUnavailable": "0%"}}),
-        "podDisruptionBudget.maxUnavailable is \"0%\": set it to a number from 1 on or to a percentage",
+        "podDisruptionBudget.maxUnavailable is \"0%\": set it to a positive number or to a percentage",
     );
     refused(
         helm,
@@ -170,12 +173,12 @@ fn ports_that_clash(helm: &Helm) {
     refused(
         helm,
         &at("ports.metrics", json!(8443)),
-        "ports.webhook and ports.metrics are both 8443: give each its own.",
+        "ports.webhook and ports.metrics are both 8443: use different ports.",
     );
     refused(
         helm,
         &at("service.metricsPort", json!(443)),
-        "service.port and service.metricsPort are both 443: give each its own.",
+        "service.port and service.metricsPort are both 443: use different ports.",
     );
     refused(
         helm,
@@ -203,7 +206,7 @@ fn certificates_without_a_source_or_with_two(helm: &Helm) {
     refused(
         helm,
         &at("controller.enabled", json!(false)),
-        "controller.enabled is false, but certificates.mode is self-managed: the replica that leads makes",
+        "controller.enabled is false, but certificates.mode is self-managed: the controller issues",
     );
     refused(
         helm,
@@ -231,7 +234,7 @@ fn certificates_without_a_source_or_with_two(helm: &Helm) {
     );
 }
 
-fn lifetimes_that_outlive_each_other(helm: &Helm) {
+fn inconsistent_lifetimes(helm: &Helm) {
     refused(
         helm,
         &at("certificates.selfManaged.caLifetime", json!("4000h")),
@@ -277,18 +280,18 @@ fn flags_and_variables_that_other_values_set(helm: &Helm) {
     }
     refused(
         helm,
-        &json!({"extraArgs": ["--drift-pace=1", "--drift-pace=2"]}),
-        "extraArgs has --drift-pace twice: leave one of them out.",
+        &json!({"extraArgs": ["--drift-qps=1", "--drift-qps=2"]}),
+        "extraArgs has --drift-qps twice: remove one of them.",
     );
     refused(
         helm,
         &json!({"extraArgs": ["--foo=1"]}),
-        "extraArgs has --foo, which is no flag of this version",
+        "extraArgs has --foo, which is not a flag of this version",
     );
     refused(
         helm,
         &json!({"extraArgs": ["--node-grace=1s"]}),
-        "extraArgs has --node-grace, which the chart sets: set nodeGrace in its place.",
+        "extraArgs has --node-grace, which the chart sets: set nodeGrace instead.",
     );
     for name in ["ZONEWISE_KEEP_OVERLOAD", "ZONEWISE_KEEP_IN_ZONE"] {
         let flag = name
@@ -323,8 +326,8 @@ fn flags_and_variables_that_other_values_set(helm: &Helm) {
 #[test]
 fn every_flag_that_the_chart_ever_sets() {
     let client = json!({"clientAuthentication": {"caConfigMap": "ca", "subjectNames": ["a"]}});
-    let rendered = ways().into_iter().flat_map(|way| {
-        let objects = Helm::four().objects(&Release::usual(), &merged(&way, &client));
+    let rendered = variants().into_iter().flat_map(|variant| {
+        let objects = Helm::four().objects(&Release::usual(), &merged(&variant, &client));
         let flags = objects.arguments().split_off(1);
         let names = flags.into_iter().filter_map(|flag| flag.split('=').next());
         names.map(str::to_owned).collect::<Vec<_>>()
@@ -340,11 +343,11 @@ fn every_flag_that_the_chart_ever_sets() {
     let arguments: Vec<String> = flags.iter().map(|flag| format!("{flag}=x")).collect();
     for values in [json!({}), certificates("provided")] {
         let values = merged(&values, &json!({"extraArgs": arguments}));
-        let said = Helm::four().template(&Release::usual(), &values);
-        let said = said.expect_err("it is refused");
+        let output = Helm::four().template(&Release::usual(), &values);
+        let output = output.expect_err("it is refused");
         for flag in &flags {
-            let words = format!("extraArgs has {flag}, which the chart sets");
-            assert!(said.contains(&words), "{said:?} has no {words:?}");
+            let message = format!("extraArgs has {flag}, which the chart sets");
+            assert!(output.contains(&message), "{output:?} has no {message:?}");
         }
     }
 }
@@ -391,7 +394,7 @@ fn a_ca_bundle_without_an_injector_or_with_two(helm: &Helm) {
             helm,
             &annotated(key, certificates("cert-manager")),
             &format!(
-                "webhook.annotations has {key}, but certificates.mode is cert-manager, which has its own CA injected"
+                "webhook.annotations has {key}, but certificates.mode is cert-manager, which injects its own CA"
             ),
         );
     }
@@ -414,11 +417,11 @@ fn pods_that_cannot_run(helm: &Helm) {
         &json!({"global": {"imagePullSecrets": "mine"}}),
         "global.imagePullSecrets is \"mine\": set it to a list of names",
     );
-    for much in ["00%", "200%"] {
+    for percent in ["00%", "200%"] {
         refused(
             helm,
-            &at("strategy.rollingUpdate.maxUnavailable", json!(much)),
-            &format!("strategy.rollingUpdate.maxUnavailable is \"{much}\""),
+            &at("strategy.rollingUpdate.maxUnavailable", json!(percent)),
+            &format!("strategy.rollingUpdate.maxUnavailable is \"{percent}\""),
         );
     }
     refused(
@@ -429,7 +432,7 @@ fn pods_that_cannot_run(helm: &Helm) {
     refused(
         helm,
         &at("shutdownDelaySeconds", json!(20)),
-        "terminationGracePeriodSeconds (30) is not more than shutdownDelaySeconds (20) and the 10 seconds",
+        "terminationGracePeriodSeconds (30) is not more than shutdownDelaySeconds (20) plus the 10 seconds",
     );
     refused(
         helm,
@@ -467,7 +470,7 @@ fn monitoring_that_raises_false_alarms(helm: &Helm) {
     refused(
         helm,
         &json!({"prometheusRule": {"enabled": true, "disabled": ["ZonewiseGone"]}}),
-        "prometheusRule.disabled has ZonewiseGone, which is no alert of this chart: there are ZonewiseDown,",
+        "prometheusRule.disabled has ZonewiseGone, which is not an alert of this chart: choose from ZonewiseDown,",
     );
     refused(
         helm,
@@ -484,7 +487,7 @@ fn monitoring_that_raises_false_alarms(helm: &Helm) {
     );
 }
 
-fn certificates_of_hours_need_no_alert_that_raises_false_alarms(helm: &Helm) {
+fn short_lifetimes_need_the_expiry_alert_disabled(helm: &Helm) {
     let short = json!({"prometheusRule": {"enabled": true}, "certificates": {"selfManaged": {"certificateLifetime": "3h"}}});
     let earliest = merged(
         &short,
@@ -509,7 +512,7 @@ fn certificates_of_hours_need_no_alert_that_raises_false_alarms(helm: &Helm) {
     }
 }
 
-fn all_faults_are_reported_at_once(helm: &Helm) {
+fn all_errors_are_reported_at_once(helm: &Helm) {
     let values = json!({"ports": {"metrics": 8443}, "serviceAccount": {"create": false}});
     refused(
         helm,

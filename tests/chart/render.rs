@@ -4,24 +4,24 @@ use serde_json::{Value, json};
 
 use super::helm::{Helm, Objects, Release};
 use super::tools::{root, text_of};
-use super::values::{CA, base64, certificates, everything, merged, ways};
+use super::values::{CA, base64, certificates, everything, merged, variants};
 
 each_helm!(
     it_passes_lint,
     two_renders_are_the_same_to_the_byte,
-    whole_numbers_stay_whole_from_a_million_on,
+    large_integers_render_without_an_exponent,
 );
 
 fn it_passes_lint(helm: &Helm) {
     for values in [json!({}), everything()] {
         helm.lint(&values)
-            .unwrap_or_else(|said| panic!("{values}: {said}"));
+            .unwrap_or_else(|output| panic!("{values}: {output}"));
     }
 }
 
 fn two_renders_are_the_same_to_the_byte(helm: &Helm) {
     let release = Release::usual();
-    for values in ways() {
+    for values in variants() {
         let one = helm.template(&release, &values).expect("it renders");
         let another = helm.template_file(&release, &helm.values_file(&values));
         assert_eq!(Ok(one), another, "{values}");
@@ -32,7 +32,7 @@ fn two_renders_are_the_same_to_the_byte(helm: &Helm) {
 #[ignore = "needs helm 3: make ci"]
 fn helm_3_and_4_render_the_same_objects() {
     let helms = [Helm::four(), Helm::three()];
-    for values in ways() {
+    for values in variants() {
         let rendered = helms
             .each_ref()
             .map(|helm| helm.objects(&Release::usual(), &values));
@@ -41,7 +41,7 @@ fn helm_3_and_4_render_the_same_objects() {
 }
 
 #[test]
-fn templates_ask_no_cluster_no_clock_and_no_dice() {
+fn templates_use_no_lookup_clock_or_randomness() {
     let forbidden = [
         "lookup ",
         "rand",
@@ -89,7 +89,7 @@ fn rendered(values: &Value) -> Objects {
 }
 
 #[test]
-fn the_ca_bundle_is_left_to_whoever_makes_the_certificate() {
+fn the_ca_bundle_is_rendered_only_if_provided() {
     let client_config = |mode: &str| {
         let objects = rendered(&certificates(mode));
         objects.the("MutatingWebhookConfiguration")["webhooks"][0]["clientConfig"].clone()
@@ -105,7 +105,7 @@ fn the_ca_bundle_is_left_to_whoever_makes_the_certificate() {
 }
 
 #[test]
-fn cert_manager_is_told_whose_ca_to_inject() {
+fn cert_manager_gets_the_injection_annotation_and_the_issuer() {
     let objects = rendered(&certificates("cert-manager"));
     let annotations = &objects.the("MutatingWebhookConfiguration")["metadata"]["annotations"];
     assert_eq!(
@@ -125,7 +125,7 @@ fn cert_manager_is_told_whose_ca_to_inject() {
 }
 
 #[test]
-fn the_ca_that_cert_manager_renews_keeps_its_key_and_the_server_gets_another() {
+fn cert_manager_rotates_the_server_key_but_not_the_ca_key() {
     let objects = rendered(&certificates("cert-manager"));
     let certificates = objects.all("Certificate");
     let policy = |is_ca: bool| {
@@ -140,7 +140,7 @@ fn the_ca_that_cert_manager_renews_keeps_its_key_and_the_server_gets_another() {
 }
 
 #[test]
-fn pods_stay_on_linux_unless_told_otherwise() {
+fn pods_select_linux_by_default() {
     let pods = |values: &Value| {
         let objects = rendered(values);
         let deployment = objects.the("Deployment")["spec"]["template"]["spec"].clone();
@@ -155,7 +155,7 @@ fn pods_stay_on_linux_unless_told_otherwise() {
     assert_eq!(pods(&anywhere), [Value::Null, Value::Null]);
 }
 
-fn whole_numbers_stay_whole_from_a_million_on(helm: &Helm) {
+fn large_integers_render_without_an_exponent(helm: &Helm) {
     const MANY: i64 = 10_000_000;
     let values = json!({
         "replicaCount": MANY,
@@ -221,7 +221,7 @@ fn off_has_no_webhook_configuration_no_pod_and_no_permission() {
 }
 
 #[test]
-fn the_webhook_fails_open_and_asks_for_slices_alone() {
+fn the_webhook_fails_open_and_matches_only_slices() {
     let objects = rendered(&json!({}));
     let webhook = &objects.the("MutatingWebhookConfiguration")["webhooks"][0];
     assert_eq!(webhook["name"], "endpointslices.zonewise.dev");
@@ -246,7 +246,7 @@ fn the_webhook_fails_open_and_asks_for_slices_alone() {
 }
 
 #[test]
-fn a_port_below_1024_asks_for_the_pods_own_setting_and_not_for_a_capability() {
+fn a_port_below_1024_uses_a_sysctl_and_no_capability() {
     let objects = rendered(&json!({"ports": {"webhook": 443}}));
     let pod = &objects.the("Deployment")["spec"]["template"]["spec"];
     let sysctls = json!([{"name": "net.ipv4.ip_unprivileged_port_start", "value": "443"}]);
@@ -280,7 +280,7 @@ fn on_the_hosts_network_no_two_replicas_share_a_node() {
 }
 
 #[test]
-fn the_new_pod_comes_first_but_on_the_hosts_network_unless_told_otherwise() {
+fn rollouts_surge_by_default_except_with_host_network() {
     let rolling = |values: &Value| {
         let objects = rendered(values);
         let rolling = &objects.the("Deployment")["spec"]["strategy"]["rollingUpdate"];
@@ -300,7 +300,7 @@ fn the_new_pod_comes_first_but_on_the_hosts_network_unless_told_otherwise() {
 }
 
 #[test]
-fn ports_are_the_same_wherever_they_stand() {
+fn ports_agree_across_objects() {
     let values = merged(
         &everything(),
         &json!({"ports": {"webhook": 10250, "metrics": 9090}, "service": {"port": 8443}}),
@@ -341,7 +341,7 @@ fn ports_are_the_same_wherever_they_stand() {
 }
 
 #[test]
-fn common_labels_never_change_what_selects_pods() {
+fn common_labels_never_change_selectors() {
     let values = json!({"commonLabels": {"app.kubernetes.io/name": "x", "app.kubernetes.io/instance": "y", "team": "net"}, "podLabels": {"app.kubernetes.io/name": "z"}});
     let objects = rendered(&values);
     let selector =
@@ -363,7 +363,7 @@ pub fn test_pod(objects: &Objects) -> &Value {
 }
 
 #[test]
-fn the_pod_of_helm_test_is_no_replica() {
+fn the_service_does_not_select_the_test_pod() {
     let objects = rendered(&json!({}));
     let pod = test_pod(&objects);
     let selector = objects.the("Service")["spec"]["selector"]
@@ -377,7 +377,7 @@ fn the_pod_of_helm_test_is_no_replica() {
 }
 
 #[test]
-fn the_chart_is_of_the_programs_version() {
+fn app_version_matches_the_program() {
     let chart: Value =
         serde_saphyr::from_str(&text_of("charts/zonewise/Chart.yaml")).expect("Chart.yaml is YAML");
     assert_eq!(chart["appVersion"], env!("CARGO_PKG_VERSION"));

@@ -16,9 +16,9 @@ tests:
       - {series: 'zonewise_certificate_reload_errors_total{namespace="zonewise",job="zonewise",pod="a"}', values: '2x120'}
       - {series: 'zonewise_bypassed_writes_total{namespace="zonewise",job="zonewise",pod="a"}', values: '7x120'}
       - {series: 'apiserver_admission_webhook_fail_open_count{name="endpointslices.zonewise.dev",type="admit"}', values: '3x120'}
-      - {series: 'apiserver_admission_webhook_fail_open_count{name="somebody.else",type="admit"}', values: '0+9x120'}
+      - {series: 'apiserver_admission_webhook_fail_open_count{name="other.example",type="admit"}', values: '0+9x120'}
       - {series: 'apiserver_admission_webhook_rejection_count{name="endpointslices.zonewise.dev",rejection_code="422"}', values: '2x120'}
-      - {series: 'apiserver_admission_webhook_rejection_count{name="somebody.else",rejection_code="422"}', values: '0+9x120'}
+      - {series: 'apiserver_admission_webhook_rejection_count{name="other.example",rejection_code="422"}', values: '0+9x120'}
       - {series: 'zonewise_nodes{namespace="zonewise",job="zonewise",pod="a",state="Insufficient"}', values: '0x120'}
       - {series: 'zonewise_nodes{namespace="zonewise",job="zonewise",pod="a",state="Counted"}', values: '9x120'}
       - {series: 'zonewise_frozen{namespace="zonewise",job="zonewise",pod="a"}', values: '0x120'}
@@ -54,11 +54,11 @@ tests:
       - eval_time: 100m
         alertname: ZonewiseSlicesParked
       - eval_time: 100m
-        alertname: ZonewiseTurnsAway
+        alertname: ZonewiseShedsLoad
       - eval_time: 100m
         alertname: ZonewiseSlow
 
-  - name: nothing to read
+  - name: no metrics
     interval: 1m
     input_series:
       - {series: 'zonewise_build_info{namespace="other",job="zonewise",pod="a"}', values: '1x60'}
@@ -73,8 +73,8 @@ tests:
               job: 'zonewise'
               severity: 'critical'
             exp_annotations:
-              summary: 'No replica of zonewise can be read.'
-              description: 'Prometheus has no metrics of zonewise. If no replica runs, writes of EndpointSlices go by without hints, and traffic leaves its zone.'
+              summary: 'Prometheus scrapes no replica of zonewise.'
+              description: 'Prometheus has no metrics of zonewise. If no replica runs, EndpointSlices are written without hints, and traffic leaves its zone.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisedown'
 
   - name: nodes can't be listed
@@ -94,7 +94,7 @@ tests:
               resource: 'nodes'
               severity: 'warning'
             exp_annotations:
-              summary: 'a has not read all nodes yet.'
+              summary: 'a has not listed all nodes yet.'
               description: 'a is not ready, since it could not list nodes for five minutes: a permission is missing, or the API server does not answer.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisenotsynced'
 
@@ -115,11 +115,11 @@ tests:
               resource: 'services'
               severity: 'warning'
             exp_annotations:
-              summary: 'a has heard nothing of services for 19m 59s.'
-              description: 'Even where nothing changes the API server sends a bookmark each minute. a decides by what it knew of services then.'
+              summary: 'a has received no watch event about services for 19m 59s.'
+              description: 'The API server sends a bookmark every minute, even if nothing changes. a uses stale data about services.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisewatchstale'
 
-  - name: nobody leads
+  - name: no leader
     interval: 1m
     input_series:
       - {series: 'zonewise_leader{namespace="zonewise",job="zonewise",pod="a"}', values: '0x60'}
@@ -133,11 +133,11 @@ tests:
           - exp_labels:
               severity: 'warning'
             exp_annotations:
-              summary: 'No replica of zonewise leads.'
-              description: 'Nobody holds the Lease, so slices that nobody writes keep the hints that they have, and no events are posted. Where zonewise makes its certificates, nobody renews them.'
+              summary: 'zonewise has no leader.'
+              description: 'No replica holds the Lease. Drifted slices are not resubmitted, events are not posted, and self-managed certificates are not renewed.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisenoleader'
 
-  - name: one replica serves what is not trusted
+  - name: one replica serves an untrusted certificate
     interval: 1m
     input_series:
       - {series: 'zonewise_certificate_trusted{namespace="zonewise",job="zonewise",pod="a"}', values: '0x60'}
@@ -154,7 +154,7 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'The API server does not trust the certificate of a.'
-              description: 'The CA bundle in the webhook configuration does not lead to the certificate that a serves, so the API server''s calls fail and slices are written without hints.'
+              description: 'The CA bundle in the webhook configuration does not verify the certificate that a serves, so the API server''s calls fail and slices are written without hints.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisecertificatenottrusted'
 
   - name: a certificate that is not renewed
@@ -174,8 +174,8 @@ tests:
               usage: 'serving'
               severity: 'warning'
             exp_annotations:
-              summary: 'A certificate of a (serving) ends in 6d 23h 0m 0s.'
-              description: 'It should have been renewed before. When it ends, the API server''s calls fail and slices are written without hints.'
+              summary: 'A certificate of a (serving) expires in 6d 23h 0m 0s.'
+              description: 'Its renewal is overdue. When it expires, the API server''s calls fail and slices are written without hints.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisecertificateexpiressoon'
 
   - name: a certificate is refused again and again
@@ -193,8 +193,8 @@ tests:
               pod: 'a'
               severity: 'warning'
             exp_annotations:
-              summary: 'a can''t take a new certificate.'
-              description: 'A certificate that changed was refused or could not be read; the one before is served as long as it is valid. The log says why.'
+              summary: 'a can''t load a new certificate.'
+              description: 'The new certificate is invalid or unreadable; the log says why. The replica serves the previous certificate while it is valid.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisecertificateunreadable'
 
   - name: API servers get no answer
@@ -212,7 +212,7 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'The API server writes EndpointSlices without zonewise''s answer.'
-              description: '20 writes in ten minutes went by because the call to the webhook failed or took longer than its timeout: the API server can''t reach zonewise, does not trust it, or zonewise is too slow.'
+              description: '20 writes in ten minutes bypassed the webhook because the call failed or timed out: the API server can''t reach zonewise, does not trust it, or zonewise is too slow.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisefailopen'
 
   - name: a patch is refused
@@ -230,10 +230,10 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'The API server refuses writes of EndpointSlices because of zonewise (status 422).'
-              description: 'zonewise allows every write, so this is a fault of its patch. Switch it off, and report it with the slice.'
+              description: 'zonewise allows every write, so its patch must be invalid. Switch zonewise off, and report the bug with the slice.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiserejectswrites'
 
-  - name: the first patch ever is refused, and brings its series
+  - name: the first patch ever is refused, which creates the series
     interval: 1m
     input_series:
       - {series: 'apiserver_admission_webhook_rejection_count{name="endpointslices.zonewise.dev",rejection_code="500",instance="one"}', values: '_x25 1x35'}
@@ -249,12 +249,12 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'The API server refuses writes of EndpointSlices because of zonewise (status 500).'
-              description: 'zonewise allows every write, so this is a fault of its patch. Switch it off, and report it with the slice.'
+              description: 'zonewise allows every write, so its patch must be invalid. Switch zonewise off, and report the bug with the slice.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiserejectswrites'
       - eval_time: 40m
         alertname: ZonewiseRejectsWrites
 
-  - name: a patch was refused before API servers could not be read for a while
+  - name: a patch was refused before a gap in the scrapes
     interval: 1m
     input_series:
       - {series: 'apiserver_admission_webhook_rejection_count{name="endpointslices.zonewise.dev",rejection_code="422"}', values: '1x30 _x25 1x35'}
@@ -264,7 +264,7 @@ tests:
       - eval_time: 80m
         alertname: ZonewiseRejectsWrites
 
-  - name: slices go past the webhook
+  - name: slices bypass the webhook
     interval: 1m
     input_series:
       - {series: 'zonewise_bypassed_writes_total{namespace="zonewise",job="zonewise",pod="a"}', values: '0+1x60'}
@@ -278,7 +278,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'Slices are stored without the hints that zonewise would have given.'
-              description: '15 slices in fifteen minutes were written past the webhook. The leader resubmits them, but until then traffic leaves its zone.'
+              description: '15 slices in fifteen minutes bypassed the webhook. The leader resubmits them, but until then traffic leaves its zone.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisewritesbypassed'
 
   - name: nodes without a zone
@@ -297,10 +297,10 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: '2 nodes lack a zone or CPU, so no Service gets hints.'
-              description: 'zonewise can''t know the zones'' shares while a node that counts has no topology.kubernetes.io/zone label or no allocatable CPU. All hints go as slices are written.'
+              description: 'zonewise can''t know the zones'' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All hints are removed as slices are written.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisenodesinsufficient'
 
-  - name: a storm that does not end
+  - name: a long freeze
     interval: 1m
     input_series:
       - {series: 'zonewise_frozen{namespace="zonewise",job="zonewise",pod="a"}', values: '1x60'}
@@ -314,11 +314,11 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: 'Capacity is held as it was, since most nodes are NotReady.'
-              description: 'For half an hour more nodes than freezeNotReady have been NotReady. Hints follow what was known before.'
+              summary: 'Capacity is frozen because most nodes are NotReady.'
+              description: 'The fraction of NotReady nodes has exceeded freezeNotReady for 30 minutes. Hints follow the capacity from before the freeze.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewisefrozen'
 
-  - name: slices that somebody undoes
+  - name: another writer reverts hints
     interval: 1m
     input_series:
       - {series: 'zonewise_slices_parked{namespace="zonewise",job="zonewise",pod="a"}', values: '3x60'}
@@ -333,20 +333,20 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: '3 EndpointSlices don''t become what zonewise decides.'
-              description: 'The leader had them written anew and they came back unchanged, or the write failed. Another webhook or controller undoes the hints, or the API server does not ask zonewise about them.'
+              summary: '3 EndpointSlices don''t reach their expected hints.'
+              description: 'The leader resubmitted them, but they did not change or the write failed. Another webhook or controller undoes the hints, or the API server does not call zonewise for them.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiseslicesparked'
 
-  - name: requests over a limit; those for metrics don't count
+  - name: requests over a limit; the metrics port does not count
     interval: 1m
     input_series:
       - {series: 'zonewise_rejected_requests_total{namespace="zonewise",job="zonewise",pod="a",limit="in_flight_bytes"}', values: '0+2x60'}
       - {series: 'zonewise_rejected_connections_total{namespace="zonewise",job="zonewise",pod="a",server="metrics",limit="connections"}', values: '0+2x60'}
     alert_rule_test:
       - eval_time: 8m
-        alertname: ZonewiseTurnsAway
+        alertname: ZonewiseShedsLoad
       - eval_time: 40m
-        alertname: ZonewiseTurnsAway
+        alertname: ZonewiseShedsLoad
         exp_alerts:
           - exp_labels:
               namespace: 'zonewise'
@@ -354,9 +354,9 @@ tests:
               limit: 'in_flight_bytes'
               severity: 'warning'
             exp_annotations:
-              summary: 'a turns requests away (in_flight_bytes).'
-              description: '20 requests or connections in ten minutes went over a limit, and the slices were written without hints.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiseturnsaway'
+              summary: 'a rejects requests (in_flight_bytes).'
+              description: '20 requests or connections in ten minutes exceeded a limit, and the slices were written without hints.'
+              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiseshedsload'
 
   - name: slow answers
     interval: 1m
@@ -374,6 +374,6 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: 'One of a hundred answers takes 409.6ms or more.'
-              description: 'An answer usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or slices are enormous.'
+              summary: '1% of responses take 409.6ms or more.'
+              description: 'A response usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or slices are enormous.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiseslow'

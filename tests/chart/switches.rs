@@ -104,7 +104,7 @@ fn decisions() -> Vec<Switch> {
         switch("log.format", json!("text")),
         switch(
             "extraArgs",
-            json!(["--drift-pace=5", "--max-in-flight-bytes=128Mi"]),
+            json!(["--drift-qps=5", "--max-in-flight-bytes=128Mi"]),
         ),
     ]
 }

@@ -8,7 +8,6 @@ pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The chart.
 pub fn chart() -> PathBuf {
     root().join("charts/zonewise")
 }

@@ -60,9 +60,9 @@ fn any_alias_that_helm_accepts_gives_names_that_kubernetes_accepts(helm: &Helm) 
         for object in &objects.0 {
             for (key, value) in object["metadata"]["labels"].as_object().expect("labels") {
                 let value = value.as_str().expect("a label is text");
-                let is_odd = |c: char| !c.is_ascii_alphanumeric();
+                let is_symbol = |c: char| !c.is_ascii_alphanumeric();
                 assert!(
-                    !value.starts_with(is_odd) && !value.ends_with(is_odd),
+                    !value.starts_with(is_symbol) && !value.ends_with(is_symbol),
                     "{key}: {value}"
                 );
             }

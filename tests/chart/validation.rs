@@ -84,7 +84,7 @@ fn on_has_a_webhook_each_for_services_namespaces_and_slices() {
 }
 
 #[test]
-fn slices_are_judged_where_the_mutating_webhook_is_asked_about_them() {
+fn validating_and_mutating_webhooks_select_the_same_slices() {
     let objects = rendered(
         "warn",
         &json!({"webhook": {
@@ -92,14 +92,14 @@ fn slices_are_judged_where_the_mutating_webhook_is_asked_about_them() {
             "objectSelector": {"matchLabels": {"c": "d"}},
         }}),
     );
-    let of = |kind: &str, place: usize| objects.the(kind)["webhooks"][place].clone();
-    let (mutating, judging) = (of("MutatingWebhookConfiguration", 0), of(KIND, SLICES));
+    let of = |kind: &str, index: usize| objects.the(kind)["webhooks"][index].clone();
+    let (mutating, validating) = (of("MutatingWebhookConfiguration", 0), of(KIND, SLICES));
     for selector in ["namespaceSelector", "objectSelector"] {
-        assert_eq!(mutating[selector], judging[selector], "{selector}");
+        assert_eq!(mutating[selector], validating[selector], "{selector}");
         assert!(mutating[selector].is_object());
     }
-    let (mutating, judging) = (conditions(&mutating), conditions(&judging));
-    assert_eq!(judging[3..], mutating[..]);
+    let (mutating, validating) = (conditions(&mutating), conditions(&validating));
+    assert_eq!(validating[3..], mutating[..]);
     let namespaces = of(KIND, NAMESPACES);
     assert_eq!(
         namespaces["namespaceSelector"],
@@ -115,9 +115,9 @@ fn slices_are_judged_where_the_mutating_webhook_is_asked_about_them() {
 #[test]
 fn conditions_send_annotated_objects_and_hinted_slices_that_people_write() {
     let objects = rendered("warn", &json!({}));
-    let of = |place: usize| conditions(&objects.the(KIND)["webhooks"][place]);
+    let of = |index: usize| conditions(&objects.the(KIND)["webhooks"][index]);
     let condition = |name: &str, expression: &str| json!({"name": name, "expression": expression});
-    let of_all = [
+    let common = [
         condition(
             "is-by-a-person",
             "!request.userInfo.username.startsWith('system:') || request.userInfo.username == 'system:admin'",
@@ -132,7 +132,7 @@ fn conditions_send_annotated_objects_and_hinted_slices_that_people_write() {
         "object.metadata.?annotations.orValue({}).exists(key, key.startsWith('zonewise.dev/') || \
          key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints'])",
     );
-    let annotated = [&of_all[..], &[annotated]].concat();
+    let annotated = [&common[..], &[annotated]].concat();
     assert_eq!(of(SERVICES), annotated);
     assert_eq!(of(NAMESPACES), annotated);
     let hinted = condition(
@@ -140,18 +140,18 @@ fn conditions_send_annotated_objects_and_hinted_slices_that_people_write() {
         "[object, oldObject].exists(slice, slice != null && slice.?endpoints.orValue(null) != null && \
          slice.endpoints.exists(endpoint, has(endpoint.hints)))",
     );
-    assert_eq!(of(SLICES)[..3], [&of_all[..], &[hinted]].concat());
+    assert_eq!(of(SLICES)[..3], [&common[..], &[hinted]].concat());
 }
 
 #[test]
-fn its_ca_bundle_comes_from_where_the_mutating_ones_does() {
+fn the_ca_bundle_follows_the_certificate_mode() {
     let own = rendered("warn", &json!({}));
     let verbs = |objects: &Objects| rule(objects).map(|rule| rule["verbs"].clone());
     assert_eq!(verbs(&own), Some(json!(["get", "patch"])));
     let provided = rendered("warn", &certificates("provided"));
     assert_eq!(verbs(&provided), Some(json!(["get"])));
-    for place in [SERVICES, NAMESPACES, SLICES] {
-        let client = &provided.the(KIND)["webhooks"][place]["clientConfig"];
+    for index in [SERVICES, NAMESPACES, SLICES] {
+        let client = &provided.the(KIND)["webhooks"][index]["clientConfig"];
         assert_eq!(client["caBundle"], json!(base64(CA)));
     }
     let manager = rendered("warn", &certificates("cert-manager"));
@@ -160,8 +160,8 @@ fn its_ca_bundle_comes_from_where_the_mutating_ones_does() {
         annotations["cert-manager.io/inject-ca-from"],
         "zonewise/zonewise-cert-manager"
     );
-    let answering = json!({"controller": {"enabled": false}});
-    let answering = rendered("warn", &merged(&certificates("provided"), &answering));
-    assert_eq!(rule(&answering), None);
-    assert_eq!(answering.flag("--validating-webhook-configuration"), None);
+    let no_leader = json!({"controller": {"enabled": false}});
+    let no_leader = rendered("warn", &merged(&certificates("provided"), &no_leader));
+    assert_eq!(rule(&no_leader), None);
+    assert_eq!(no_leader.flag("--validating-webhook-configuration"), None);
 }

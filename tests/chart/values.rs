@@ -31,8 +31,8 @@ pub fn defaults() -> Value {
     serde_saphyr::from_str(&text_of("charts/zonewise/values.yaml")).expect("values.yaml is YAML")
 }
 
-/// Values that are maps and yet one thing.
-const WHOLE: [&str; 9] = [
+/// Maps that count as a single value.
+const LEAF_MAPS: [&str; 9] = [
     "strategy",
     "resources",
     "startupProbe",
@@ -54,7 +54,7 @@ pub fn paths() -> Vec<String> {
 
 fn collect(path: &str, value: &Value, paths: &mut Vec<String>) {
     match value {
-        Value::Object(map) if !map.is_empty() && !WHOLE.contains(&path) => {
+        Value::Object(map) if !map.is_empty() && !LEAF_MAPS.contains(&path) => {
             for (key, value) in map {
                 let path = if path.is_empty() {
                     key.clone()
@@ -91,28 +91,27 @@ pub fn certificates(mode: &str) -> Value {
 /// A placeholder CA: the API server only checks the PEM framing.
 pub const CA: &str = "-----BEGIN CERTIFICATE-----\nMIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEA\n-----END CERTIFICATE-----\n";
 
-/// Every way in which certificates, mode and controller go together, with everything else on. Who makes certificates of
-/// its own leads.
-pub fn ways() -> Vec<Value> {
-    let mut ways = Vec::new();
+/// Every valid combination of certificate mode, mode and controller, with all optional objects. Self-managed
+/// certificates need the controller.
+pub fn variants() -> Vec<Value> {
+    let mut variants = Vec::new();
     for certificate in ["self-managed", "cert-manager", "provided"] {
         for mode in ["Active", "Observe", "Off"] {
             for controller in [true, false] {
                 if !controller && certificate == "self-managed" {
                     continue;
                 }
-                let way = json!({"mode": mode, "controller": {"enabled": controller}});
-                ways.push(merged(
+                let variant = json!({"mode": mode, "controller": {"enabled": controller}});
+                variants.push(merged(
                     &merged(&everything(), &certificates(certificate)),
-                    &way,
+                    &variant,
                 ));
             }
         }
     }
-    ways
+    variants
 }
 
-/// As the API has bytes.
 pub fn base64(text: &str) -> String {
     use ::base64::Engine as _;
     ::base64::engine::general_purpose::STANDARD.encode(text)

@@ -12,8 +12,8 @@ use std::panic::AssertUnwindSafe;
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 
-use crate::support::scene::Scene;
-use crate::support::world::{World, say};
+use crate::support::env::{TestEnv, say};
+use crate::support::namespace::TestNamespace;
 
 /// CPUs per zone before a test adds nodes.
 const EQUAL: [u32; 3] = [4, 4, 4];
@@ -21,9 +21,9 @@ const EQUAL: [u32; 3] = [4, 4, 4];
 /// Nine pods, split 4/4/1. With three equal zones, each zone must get 3.
 const UNEVEN_PODS: [(&str, usize); 3] = [("node-a", 4), ("node-b", 4), ("node-c", 1)];
 
-type Play = for<'a> fn(&'a Scene<'a>) -> LocalBoxFuture<'a, ()>;
+type TestFn = for<'a> fn(&'a TestNamespace<'a>) -> LocalBoxFuture<'a, ()>;
 
-scenes![beside_others:
+tests![shared_env:
     capacity::equal_zones,
     capacity::fewer_endpoints_than_zones,
     endpoints::three_slices,
@@ -32,14 +32,14 @@ scenes![beside_others:
     endpoints::unready_endpoints,
     endpoints::different_ports,
     endpoints::one_ip_twice,
-    endpoints::odd_zone,
+    endpoints::free_form_zone_name,
     endpoints::mirrored,
     endpoints::being_deleted,
     heuristics::overlap,
     heuristics::more_zones_than_endpoints,
     heuristics::rolling_update,
     heuristics::own_zones,
-    heuristics::namespace_asks,
+    heuristics::namespace_opts_in,
     opt_in::prefer_same_zone,
     opt_in::disabled,
     opt_in::other_vendor,
@@ -49,7 +49,7 @@ scenes![beside_others:
     writes::dry_runs,
 ];
 
-scenes![alone:
+tests![own_env:
     capacity::uneven_zones,
     capacity::node_without_zone,
     capacity::nodes_left_out,
@@ -57,20 +57,20 @@ scenes![alone:
     writes::idle_syncs,
 ];
 
-/// Plays a scene in the world that scenes share.
-fn beside_others(name: &str, play: Play) {
+/// Runs a test in the shared environment.
+fn shared_env(name: &str, test: TestFn) {
     crate::run(async {
-        let world = World::shared().await;
-        play_scene(&world, name, play).await;
+        let env = TestEnv::shared().await;
+        run_test(&env, name, test).await;
     });
 }
 
-/// Plays a scene that changes nodes or replicas.
-fn alone(name: &str, play: Play) {
+/// Runs a test that changes nodes or replicas in its own environment.
+fn own_env(name: &str, test: TestFn) {
     crate::run(async {
-        let world = World::start().await;
-        play_scene(&world, name, play).await;
-        let status = world.replica.stop().await;
+        let env = TestEnv::start().await;
+        run_test(&env, name, test).await;
+        let status = env.replica.stop().await;
         assert!(
             status.success(),
             "after SIGTERM zonewise ended with {status}"
@@ -78,13 +78,13 @@ fn alone(name: &str, play: Play) {
     });
 }
 
-/// Plays a scene. It must go well in the eyes of the API server too.
-async fn play_scene(world: &World, name: &str, play: Play) {
-    let scene = Scene::begin(world, &crate::namespace_of(name)).await;
-    let played = AssertUnwindSafe(play(&scene)).catch_unwind().await;
-    let faults = world.audit().faults(Some(&scene.namespace));
+/// Runs a test, then checks the audit log for failed writes.
+async fn run_test(env: &TestEnv, name: &str, test: TestFn) {
+    let ns = TestNamespace::begin(env, &crate::namespace_of(name)).await;
+    let played = AssertUnwindSafe(test(&ns)).catch_unwind().await;
+    let faults = env.audit().faults(Some(&ns.namespace));
     if played.is_err() || !faults.is_empty() {
-        say(&format!("{name}: {}", scene.report().await));
+        say(&format!("{name}: {}", ns.report().await));
     }
     if let Err(panic) = played {
         std::panic::resume_unwind(panic);

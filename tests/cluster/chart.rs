@@ -4,12 +4,12 @@
 //! Needs helm 4 (`make chart-tools`). Tests that need helm 3 or CRDs are ignored; `make ci` runs them.
 
 mod api_server;
-mod chosen;
 #[path = "../chart/helm.rs"]
 #[allow(dead_code, reason = "the tests of the chart alone use the rest")]
 pub mod helm;
 mod releases;
 pub mod remains;
+mod scope;
 #[path = "../chart/switches.rs"]
 #[allow(dead_code, reason = "the tests of the chart alone use the rest")]
 mod switches;
@@ -111,6 +111,6 @@ pub async fn dry_run(client: &Client, object: &Value) -> Result<(), String> {
     let params = PatchParams::apply("zonewise-tests")
         .dry_run()
         .validation_strict();
-    let judged = api.patch(name, &params, &Patch::Apply(object)).await;
-    judged.map(|_| ()).map_err(|error| error.to_string())
+    let result = api.patch(name, &params, &Patch::Apply(object)).await;
+    result.map(|_| ()).map_err(|error| error.to_string())
 }

@@ -1,25 +1,25 @@
 //! The controller: the leader resubmits drifted slices, records Events, and writes nothing when idle. Each test has its
 //! own control plane, because metrics and Events cover the whole cluster.
 
+mod env;
 mod ledger;
 mod left_to_kubernetes;
+mod link;
 mod nodes;
 mod opt_out;
 mod replicas;
 mod rollout;
 mod scale;
-mod stage;
 mod two_leaders;
-mod way;
 mod webhook_gone;
 
-scenes![
+tests![
     scale::nodes_join_one_zone(),
     nodes::a_node_loses_its_zone(),
     nodes::new_nodes_and_a_freeze(),
     replicas::leaders_come_and_go(),
     two_leaders::two_leaders_do_no_harm(),
-    two_leaders::a_leader_that_goes_with_its_zone_is_reported(),
+    two_leaders::a_zone_outage_that_kills_the_leader_is_reported(),
     webhook_gone::the_webhook_comes_back(),
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),

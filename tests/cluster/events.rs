@@ -127,13 +127,13 @@ impl Cluster {
     }
 }
 
-scenes![play:
+tests![run_test:
     stored::describe_shows_transitions,
     stored::a_second_replica_finds_events_that_exist,
     stored::the_longest_names_and_notes_are_stored,
-    stored::namespaces_that_go_are_left_out,
+    stored::deleted_namespaces_are_skipped,
 ];
 
-fn play(name: &str, scene: for<'a> fn(&'a Cluster) -> LocalBoxFuture<'a, ()>) {
-    crate::run(async { scene(&Cluster::start(&crate::namespace_of(name)).await).await });
+fn run_test(name: &str, test: for<'a> fn(&'a Cluster) -> LocalBoxFuture<'a, ()>) {
+    crate::run(async { test(&Cluster::start(&crate::namespace_of(name)).await).await });
 }

@@ -6,51 +6,51 @@
 //!
 //! Needs helm 4 (`make chart-tools`).
 
+mod env;
 mod hangs;
 mod helm_test;
 mod hints;
 mod installation;
-mod life;
+mod lifecycle;
 mod permissions;
 mod pods;
-mod site;
 
 use std::time::Instant;
 
-use crate::support::world::say;
+use crate::support::env::say;
+use env::InstallEnv;
 use permissions::Account;
-use site::Site;
 
 #[test]
-fn an_installation_lives_and_leaves_nothing() {
-    crate::run(lives_and_leaves_nothing());
+fn an_installation_works_from_install_to_uninstall() {
+    crate::run(run_lifecycle());
 }
 
-async fn lives_and_leaves_nothing() {
+async fn run_lifecycle() {
     let mut last = Instant::now();
     let mut done = |what: &str| {
         say(&format!("{what}: {:.1?}", last.elapsed()));
         last = Instant::now();
     };
-    let mut site = Site::start().await;
+    let mut env = InstallEnv::start().await;
     done("the control plane is there");
-    installation::installs(&mut site).await;
+    installation::installs(&mut env).await;
     done("installed, and hints appear");
-    let checker = helm_test::passes(&site).await;
+    let checker = helm_test::passes(&env).await;
     done("helm test passes");
-    hangs::processes_stop_dead(&site).await;
-    done("processes that were stopped dead cost no write, and all is mended");
-    hangs::the_port_is_a_black_hole(&site).await;
+    hangs::processes_hang(&env).await;
+    done("processes that were stopped dead cost no write, and all is repaired");
+    hangs::the_port_is_a_black_hole(&env).await;
     done("nor does a port that is a black hole");
-    life::upgrades_and_rolls_back(&mut site).await;
+    lifecycle::upgrades_and_rolls_back(&mut env).await;
     done("upgraded twice and rolled back");
-    let zonewise = Account::read(&site, "zonewise").await;
-    permissions::are_used_and_suffice(&site, &zonewise, &[], &[]);
-    let (refusals, unused) = (&helm_test::NOT_LOOKED_AT, &helm_test::NO_CILIUM);
-    permissions::are_used_and_suffice(&site, &checker, refusals, unused);
+    let zonewise = Account::read(&env, "zonewise").await;
+    permissions::are_used_and_suffice(&env, &zonewise, &[], &[]);
+    let (refusals, unused) = (&helm_test::FORBIDDEN, &helm_test::NO_CILIUM);
+    permissions::are_used_and_suffice(&env, &checker, refusals, unused);
     done("permissions are used and suffice");
-    life::is_off_and_on_again(&mut site).await;
+    lifecycle::is_off_and_on_again(&mut env).await;
     done("off, stripped and on again");
-    life::is_uninstalled(&mut site).await;
+    lifecycle::is_uninstalled(&mut env).await;
     done("uninstalled");
 }

@@ -14,11 +14,11 @@ use proptest::test_runner::TestCaseResult;
 use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::report::{ServiceReport, ZoneReport};
 
+use crate::support::env::say;
 use crate::support::for_all::{for_all, is_often, scaled};
-use crate::support::kube_proxy::{KubeProxy, Node, Use};
-use crate::support::world::say;
+use crate::support::kube_proxy::{KubeProxy, Node, Selection};
 use cases::{Case, PortName};
-use ours::{Ours, Seen};
+use ours::{Model, PortEndpoint};
 
 const CASES: u32 = 10_000;
 
@@ -58,14 +58,14 @@ fn the_model_of_kube_proxy_uses_the_endpoints_that_kube_proxy_itself_uses() {
 
 /// Checks that both pick the same endpoints for each node and port, and that `explain` agrees for each zone.
 fn check(case: &Case, kube_proxy: &mut KubeProxy, tally: &mut Tally) -> TestCaseResult {
-    let ours = Ours::new(case);
-    let mut ports: BTreeMap<PortName, Behind> = BTreeMap::new();
+    let ours = Model::new(case);
+    let mut ports: BTreeMap<PortName, PortEndpoints> = BTreeMap::new();
     for theirs in kube_proxy.uses(&case.nodes, &case.slices_json()) {
         let port = (theirs.port.clone(), theirs.protocol.clone());
-        let behind = ports.entry(port).or_insert_with_key(|port| Behind {
+        let behind = ports.entry(port).or_insert_with_key(|port| PortEndpoints {
             seen: ours.behind(port),
             merged: case
-                .mergings(port)
+                .merge_variants(port)
                 .iter()
                 .map(|case| ours.with_slices_of(case).behind(port))
                 .collect(),
@@ -76,20 +76,25 @@ fn check(case: &Case, kube_proxy: &mut KubeProxy, tally: &mut Tally) -> TestCase
 }
 
 /// The ready endpoints behind a port.
-struct Behind {
+struct PortEndpoints {
     /// As zonewise merges them.
-    seen: Vec<Seen>,
+    seen: Vec<PortEndpoint>,
     /// As kube-proxy may merge them.
-    merged: Vec<Vec<Seen>>,
+    merged: Vec<Vec<PortEndpoint>>,
 }
 
-fn node<'a>(case: &'a Case, theirs: &Use) -> &'a Node {
+fn node<'a>(case: &'a Case, theirs: &Selection) -> &'a Node {
     let mut nodes = case.nodes.iter().filter(|node| node.name == theirs.node);
     nodes.next().expect("only nodes of the case are spoken of")
 }
 
-fn check_use(theirs: &Use, node: &Node, behind: &Behind, tally: &mut Tally) -> TestCaseResult {
-    let used = |seen: &Vec<Seen>| ours::used(seen, node, ours::mode(seen, node));
+fn check_use(
+    theirs: &Selection,
+    node: &Node,
+    behind: &PortEndpoints,
+    tally: &mut Tally,
+) -> TestCaseResult {
+    let used = |seen: &Vec<PortEndpoint>| ours::used(seen, node, ours::mode(seen, node));
     let possible: BTreeSet<Vec<(String, i64)>> = behind.merged.iter().map(used).collect();
     let used_by_them = ready(theirs);
     prop_assert!(
@@ -109,14 +114,14 @@ fn check_use(theirs: &Use, node: &Node, behind: &Behind, tally: &mut Tally) -> T
     );
     let mode = ours::mode(&behind.seen, node);
     let ends = used_by_them.is_empty() && theirs.cluster.iter().flatten().count() > 0;
-    count(tally, mode.because().unwrap_or(mode.word()), true);
+    count(tally, mode.because().unwrap_or(mode.as_str()), true);
     count(tally, "endpoints that end are used", ends);
     count(tally, "one of several mergings", possible.len() > 1);
     Ok(())
 }
 
 /// The ready endpoints that kube-proxy uses, in order.
-fn ready(theirs: &Use) -> Vec<(String, i64)> {
+fn ready(theirs: &Selection) -> Vec<(String, i64)> {
     let used = theirs.cluster.iter().flatten().filter(|used| used.ready);
     let mut used: Vec<_> = used.map(|used| (used.address.clone(), used.port)).collect();
     used.sort();
@@ -127,10 +132,10 @@ fn ready(theirs: &Use) -> Vec<(String, i64)> {
 fn check_report<'a>(
     case: &Case,
     report: &ServiceReport,
-    ports: impl Iterator<Item = (&'a PortName, &'a Behind)>,
+    ports: impl Iterator<Item = (&'a PortName, &'a PortEndpoints)>,
     tally: &mut Tally,
 ) -> TestCaseResult {
-    let is_clear = |behind: &Behind| behind.merged.len() == 1 && !behind.seen.is_empty();
+    let is_clear = |behind: &PortEndpoints| behind.merged.len() == 1 && !behind.seen.is_empty();
     for (port, behind) in ports.filter(|(_, behind)| is_clear(behind)) {
         let (ready, zones) = figures(report, port);
         prop_assert_eq!(ready, behind.seen.len(), "behind {:?}", port);

@@ -58,8 +58,8 @@ async fn a_leader(replicas: &[&Replica]) -> usize {
     eventually("one leads", async || {
         let leader = replicas
             .iter()
-            .position(|replica| replica.leadership.holds());
-        leader.ok_or_else(|| "nobody does".to_owned())
+            .position(|replica| replica.leadership.is_leader());
+        leader.ok_or_else(|| "no leader".to_owned())
     })
     .await
 }
@@ -99,7 +99,7 @@ async fn one_leader_at_a_time() {
         .await
         .expect("it is patched");
     eventually("it stops", async || {
-        (!second.leadership.holds())
+        (!second.leadership.is_leader())
             .then_some(())
             .ok_or_else(|| "it leads".to_owned())
     })

@@ -257,12 +257,12 @@ func (p *processes) waitReady(ctx context.Context, name string, client *http.Cli
 }
 
 func tail(path string) string {
-	const most = 2000
+	const maxBytes = 2000
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err.Error()
 	}
-	return string(text[max(0, len(text)-most):])
+	return string(text[max(0, len(text)-maxBytes):])
 }
 
 func freePorts(n int) ([]int, error) {

@@ -22,7 +22,7 @@ pub fn run<S: AsRef<OsStr>>(arguments: &[S]) -> Output {
     zonewise().args(arguments).output().expect("zonewise runs")
 }
 
-/// The same with a text on standard input.
+/// Like [`run`], with standard input.
 pub fn run_with_input<S: AsRef<OsStr>>(arguments: &[S], input: &str) -> Output {
     let mut command = zonewise();
     command
@@ -39,12 +39,10 @@ pub fn run_with_input<S: AsRef<OsStr>>(arguments: &[S], input: &str) -> Output {
     child.wait_with_output().expect("zonewise runs")
 }
 
-/// What a command wrote to standard output.
 pub fn stdout(output: &Output) -> &str {
     std::str::from_utf8(&output.stdout).expect("text")
 }
 
-/// What a command wrote to standard error.
 pub fn stderr(output: &Output) -> &str {
     std::str::from_utf8(&output.stderr).expect("text")
 }
@@ -242,8 +240,8 @@ impl Setup {
 
 /// The result of a slice write.
 #[derive(Debug)]
-pub struct Written {
-    /// The operations of the patch, where there is one.
+pub struct WriteResult {
+    /// The patch operations, if any.
     pub patch: Option<Vec<Value>>,
     /// The slice with the patch applied.
     pub stored: Value,
@@ -294,18 +292,18 @@ impl Serve {
     }
 
     /// Sends a review over a new connection.
-    pub fn ask(&self, review: &Value) -> Answer {
+    pub fn admit(&self, review: &Value) -> Answer {
         self.connect()
             .post("/mutate?timeout=1s", review.to_string().as_bytes())
     }
 
     /// Creates a slice.
-    pub fn create(&self, slice: &Value) -> Written {
+    pub fn create(&self, slice: &Value) -> WriteResult {
         write(&mut self.connect(), "CREATE", slice, None)
     }
 
     /// Updates a slice.
-    pub fn update(&self, slice: &Value, old: &Value) -> Written {
+    pub fn update(&self, slice: &Value, old: &Value) -> WriteResult {
         write(&mut self.connect(), "UPDATE", slice, Some(old))
     }
 
@@ -315,13 +313,12 @@ impl Serve {
             .expect("the plain server takes a connection")
     }
 
-    /// The same where it may not listen yet.
+    /// Like [`Self::get`], for a server that may not be listening yet.
     pub fn try_get(&self, path: &str) -> Result<Answer, String> {
         let connection = Connection::plain(self.metrics).map_err(|error| error.to_string());
         Ok(connection?.get(path))
     }
 
-    /// Its metrics.
     pub fn metrics(&self) -> Exposition {
         Exposition::parse(self.get("/metrics").text())
     }
@@ -351,11 +348,11 @@ impl Serve {
     /// Its log lines, each of which must be JSON.
     pub fn log(&self) -> Vec<Value> {
         let text = std::fs::read_to_string(&self.log).unwrap();
-        // What is still being written has no end yet.
-        let whole = text.rfind('\n').map_or("", |end| &text[..end]);
+        // The last line may be incomplete.
+        let complete = text.rfind('\n').map_or("", |end| &text[..end]);
         let parse =
             |line| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
-        whole.lines().map(parse).collect()
+        complete.lines().map(parse).collect()
     }
 
     /// The log lines about decisions.
@@ -368,7 +365,7 @@ impl Serve {
 
     /// Waits for a log line.
     pub fn wait_for_log(&self, what: &str, is_it: impl Fn(&Value) -> bool) -> Value {
-        eventually(&format!("the log tells {what}"), || {
+        eventually(&format!("log line: {what}"), || {
             self.log()
                 .into_iter()
                 .find(|line| is_it(line))
@@ -384,11 +381,11 @@ impl Serve {
     /// Sends it a signal, such as `TERM`.
     pub fn signal(&self, name: &str) {
         let id = self.child.id().to_string();
-        let told = Command::new("kill")
+        let sent = Command::new("kill")
             .args([&format!("-{name}"), &id])
             .status();
         assert!(
-            told.is_ok_and(|status| status.success()),
+            sent.is_ok_and(|status| status.success()),
             "kill -{name} fails"
         );
     }
@@ -444,15 +441,15 @@ pub fn write(
     operation: &str,
     slice: &Value,
     old: Option<&Value>,
-) -> Written {
+) -> WriteResult {
     let review = cluster::review(operation, slice, old).to_string();
     let answer = connection.post("/mutate?timeout=1s", review.as_bytes());
     assert_eq!(answer.status, 200, "{}", answer.text());
     apply(&answer, slice)
 }
 
-/// Checks that an answer allows what was asked, and applies its patch.
-pub fn apply(answer: &Answer, slice: &Value) -> Written {
+/// Checks that a response allows the write, and applies its patch.
+pub fn apply(answer: &Answer, slice: &Value) -> WriteResult {
     use base64::Engine as _;
     assert_eq!(answer.status, 200, "{}", answer.text());
     assert_eq!(answer.header("content-type"), Some("application/json"));
@@ -466,7 +463,7 @@ pub fn apply(answer: &Answer, slice: &Value) -> Written {
     );
     let Some(encoded) = response.get("patch") else {
         assert_eq!(response.len(), 2, "no patch, so no patchType: {response:?}");
-        return Written {
+        return WriteResult {
             patch: None,
             stored: slice.clone(),
         };
@@ -478,7 +475,7 @@ pub fn apply(answer: &Answer, slice: &Value) -> Written {
     let patch: json_patch::Patch = serde_json::from_slice(&bytes).unwrap();
     let mut stored = slice.clone();
     json_patch::patch(&mut stored, &patch).expect("the patch fits the slice");
-    Written {
+    WriteResult {
         patch: Some(serde_json::from_slice(&bytes).unwrap()),
         stored,
     }

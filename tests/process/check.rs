@@ -70,7 +70,7 @@ async fn a_config_map_that_may_not_be_read_is_named() {
         (
             Some("warning"),
             Some(
-                "Cilium serves ClusterIPs: not looked at: needs permission to get the ConfigMap cilium-config in namespace \
+                "Cilium serves ClusterIPs: not checked: needs permission to get the ConfigMap cilium-config in namespace \
                  kube-system"
             )
         )

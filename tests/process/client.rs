@@ -15,15 +15,13 @@ use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use serde_json::Value;
 
-use crate::wait::LONG_ENOUGH;
+use crate::wait::MAX_WAIT;
 
 /// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
-    /// Its status code.
     pub status: u16,
     headers: Vec<(String, String)>,
-    /// Its body.
     pub body: Vec<u8>,
 }
 
@@ -76,7 +74,7 @@ impl Tls {
         Self::with_versions(ca, rustls::ALL_VERSIONS)
     }
 
-    /// The same with these versions alone.
+    /// Like [`Self::trusting`], with only these TLS versions.
     pub fn with_versions(ca: &Path, versions: &[&'static SupportedProtocolVersion]) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add(certificate_in(ca)).expect("a CA certificate");
@@ -92,8 +90,8 @@ impl Tls {
         }
     }
 
-    /// Shows this certificate, and proves that it holds the key: a leaf and a key, PEM.
-    pub fn showing(mut self, certificate: &str, key: &str) -> Self {
+    /// Presents a client certificate. Both arguments are PEM.
+    pub fn with_identity(mut self, certificate: &str, key: &str) -> Self {
         let chain = vec![CertificateDer::from_pem_slice(certificate.as_bytes()).unwrap()];
         let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap();
         let provider = self.config.crypto_provider();
@@ -138,8 +136,8 @@ pub fn certificate_in(file: &Path) -> CertificateDer<'static> {
 
 fn tcp(address: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(LONG_ENOUGH))?;
-    stream.set_write_timeout(Some(LONG_ENOUGH))?;
+    stream.set_read_timeout(Some(MAX_WAIT))?;
+    stream.set_write_timeout(Some(MAX_WAIT))?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }
@@ -185,8 +183,8 @@ impl Connection {
         }
     }
 
-    /// Takes little from the server before it is read.
-    pub fn receive_little(&self) {
+    /// Shrinks the receive buffer.
+    pub fn shrink_buffer(&self) {
         socket2::SockRef::from(self.socket())
             .set_recv_buffer_size(4096)
             .unwrap();
@@ -204,7 +202,6 @@ impl Connection {
         self.answer()
     }
 
-    /// Sends bytes.
     pub fn send(&mut self, bytes: &[u8]) {
         self.try_send(bytes)
             .expect("the connection takes what is sent");
@@ -282,15 +279,15 @@ impl Connection {
     /// Sends one byte at a time. Returns false if the connection closes first.
     pub fn trickle(&mut self, bytes: &[u8], pause: Duration) -> bool {
         for byte in bytes {
-            if self.has_news(pause) || self.try_send(&[*byte]).is_err() {
+            if self.is_readable(pause) || self.try_send(&[*byte]).is_err() {
                 return false;
             }
         }
         true
     }
 
-    /// Whether bytes or the end come within a time.
-    pub fn has_news(&mut self, within: Duration) -> bool {
+    /// Whether data arrives or the connection closes in time.
+    pub fn is_readable(&mut self, within: Duration) -> bool {
         self.socket().set_read_timeout(Some(within)).unwrap();
         let news = match self.try_read() {
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
@@ -298,7 +295,7 @@ impl Connection {
             }
             Ok(_) | Err(_) => true,
         };
-        self.socket().set_read_timeout(Some(LONG_ENOUGH)).unwrap();
+        self.socket().set_read_timeout(Some(MAX_WAIT)).unwrap();
         news
     }
 
@@ -352,7 +349,7 @@ pub fn request(path: &str, body: &[u8]) -> Vec<u8> {
     [head(path, body.len()).as_bytes(), body].concat()
 }
 
-/// The head of such a request.
+/// The request line and headers of [`request`].
 pub fn head(path: &str, length: usize) -> String {
     format!(
         "POST {path} HTTP/1.1\r\nHost: zonewise.zonewise.svc\r\nUser-Agent: kube-apiserver-admission\r\n\

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use zonewise::controller::events::State;
+use zonewise::controller::events::EventState;
 use zonewise_core::planner::capacity::{InsufficientNode, Missing};
 
 use crate::api_server::Fault;
@@ -11,12 +11,12 @@ use crate::leader::{Leader, disabled, service};
 use crate::wait::eventually;
 
 #[tokio::test]
-async fn what_fails_is_posted_later_under_the_same_name() {
+async fn a_failed_event_is_retried_under_the_same_name() {
     let server = EventServer::default();
     server.fail([Fault::status(429, ""), Fault::AnswersLost]);
     let leader = Leader::begin(server.client(), Duration::ZERO);
-    leader.sees(&service("shop", "web", "u"), &State::Enabled, "x");
-    // The answer that is lost takes the whole time limit, and the Event exists afterwards.
+    leader.sees(&service("shop", "web", "u"), &EventState::Enabled, "x");
+    // The call with the lost response times out, but it does create the Event.
     leader.counted([0, 1, 0, 2]).await;
     let names = server.creates();
     assert_eq!(names.len(), 3);
@@ -25,7 +25,7 @@ async fn what_fails_is_posted_later_under_the_same_name() {
 }
 
 #[tokio::test]
-async fn what_is_refused_is_left_out_and_what_is_forbidden_is_posted_later() {
+async fn rejected_events_are_dropped_and_forbidden_ones_are_retried() {
     let server = EventServer::default();
     server.fail([
         Fault::status(400, ""),
@@ -35,7 +35,7 @@ async fn what_is_refused_is_left_out_and_what_is_forbidden_is_posted_later() {
     ]);
     let leader = Leader::begin(server.client(), Duration::ZERO);
     for name in ["a", "b", "c", "d", "e"] {
-        leader.sees(&service("shop", name, name), &State::Enabled, "x");
+        leader.sees(&service("shop", name, name), &EventState::Enabled, "x");
     }
     leader.counted([2, 0, 3, 1]).await;
     let mut stored = server.stored();

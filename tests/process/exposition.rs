@@ -2,14 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One sample.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sample {
     /// Its name, suffix included.
     pub name: String,
-    /// Its labels.
     pub labels: BTreeMap<String, String>,
-    /// Its value.
     pub value: f64,
 }
 
@@ -47,7 +44,7 @@ impl Exposition {
                 "TYPE" => assert_eq!(
                     self.types.insert(family.into(), text.into()),
                     None,
-                    "{family} stands twice"
+                    "{family} appears twice"
                 ),
                 "HELP" => assert!(
                     self.helps.insert(family.into()),
@@ -67,7 +64,7 @@ impl Exposition {
             .samples
             .iter()
             .any(|other| other.name == sample.name && other.labels == sample.labels);
-        assert!(!twice, "a sample stands twice: {line:?}");
+        assert!(!twice, "a sample appears twice: {line:?}");
         self.samples.push(sample);
         Some(())
     }

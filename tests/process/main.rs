@@ -2,7 +2,7 @@
 //!
 //! Each test has processes, ports and servers of its own. Tests mostly wait, so run more of them at once than there are
 //! cores: `cargo test --test process -- --test-threads 12`.
-#![allow(clippy::too_many_lines, reason = "a scene reads best in one piece")]
+#![allow(clippy::too_many_lines, reason = "a test reads best in one piece")]
 
 mod api_server;
 mod binary;

@@ -99,7 +99,7 @@ fn a_trace_that_is_written_and_read_again_measures_the_same() {
 }
 
 #[test]
-fn people_get_a_table() {
+fn the_default_output_is_a_table() {
     let table = succeeded(&["--trace", &example()]);
     let has = |line: &str| {
         table
@@ -108,7 +108,7 @@ fn people_get_a_table() {
     };
     for line in [
         "1 trace, 5 events",
-        "changed hints of endpoints that stay 10",
+        "hint changes on existing endpoints 10",
         "from one zone to another 0",
         "hints turned on or off 3",
         "violations of the guarantee 0",
@@ -126,7 +126,7 @@ fn people_get_a_table() {
 }
 
 #[test]
-fn a_chart_is_of_one_trace() {
+fn a_chart_shows_one_trace() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("chart.svg").display().to_string();
     succeeded(&["--trace", &example(), "--svg", &path]);
@@ -135,12 +135,12 @@ fn a_chart_is_of_one_trace() {
     assert!(chart.contains("<title id=\"title\">5 events of a trace</title>"));
     assert_eq!(
         refused(&["--seeds", "2", "--events", "1", "--svg", &path]),
-        "error: --svg draws one trace, and these are 2; play one\n"
+        "error: --svg draws one trace, but there are 2\n"
     );
     for flag in ["--svg", "--write-trace"] {
         assert_eq!(
             refused(&[flag, "-"]),
-            format!("error: {flag} needs the name of a file: the measures go to standard output\n")
+            format!("error: {flag} needs a file name: the results go to standard output\n")
         );
     }
 }
@@ -161,21 +161,21 @@ fn the_chart_in_the_docs_is_what_its_command_draws() {
         .map(|path| std::fs::read_to_string(path).unwrap());
     assert!(
         drawn == shown,
-        "draw docs/heuristics.svg anew with the command of docs/heuristics.md"
+        "redraw docs/heuristics.svg with the command of docs/heuristics.md"
     );
 }
 
 #[test]
-fn what_never_ends_a_line_is_refused_and_nothing_in_a_trace_reaches_the_terminal_raw() {
+fn endless_lines_are_refused_and_trace_text_is_escaped() {
     let refusal = refused(&["--trace", "/dev/zero"]);
     assert_eq!(refusal, "error: /dev/zero:1: is longer than 256 MiB\n");
     let folder = TempDir::new().unwrap();
-    let path = folder.path().join("odd.jsonl").display().to_string();
-    let odd = [
+    let path = folder.path().join("bad.jsonl").display().to_string();
+    let bad = [
         json!({"header": {"version": 1, "zones": ["a"]}}),
         json!({"start": {"nodes": [{"node": "n\nerror: x", "zone": "\u{1b}[31m", "milliCpu": 1}], "pods": []}}),
     ];
-    std::fs::write(&path, odd.map(|line| line.to_string()).join("\n")).unwrap();
+    std::fs::write(&path, bad.map(|line| line.to_string()).join("\n")).unwrap();
     let refusal = refused(&["--trace", &path]);
     assert_eq!(refusal.lines().count(), 1, "{refusal}");
     assert!(!refusal.contains('\u{1b}'), "{refusal}");
@@ -184,7 +184,7 @@ fn what_never_ends_a_line_is_refused_and_nothing_in_a_trace_reaches_the_terminal
 }
 
 #[test]
-fn a_trace_that_can_not_be_is_told_by_file_line_and_field() {
+fn an_invalid_trace_is_reported_with_file_line_and_field() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("bad.jsonl").display().to_string();
     let good = std::fs::read_to_string(example()).unwrap();
@@ -198,7 +198,7 @@ fn a_trace_that_can_not_be_is_told_by_file_line_and_field() {
     .unwrap();
     assert_eq!(
         refused(&["--trace", &path]),
-        format!("error: {path}:5: podAdded.pod: a pod web-1 was there before\n")
+        format!("error: {path}:5: podAdded.pod: the name web-1 was already used\n")
     );
     assert!(
         refused(&["--trace", "nowhere.jsonl"]).starts_with("error: can't read nowhere.jsonl: ")
@@ -206,6 +206,6 @@ fn a_trace_that_can_not_be_is_told_by_file_line_and_field() {
     assert!(refused(&["--trace", &path, "--seed", "1"]).contains("cannot be used with"));
     assert!(
         refused(&["--heuristic", "Best"])
-            .contains("\"Best\" is no heuristic; there are Auto, Overlap, PreferZone")
+            .contains("\"Best\" is not a heuristic; use one of Auto, Overlap, PreferZone")
     );
 }

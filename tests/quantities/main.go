@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	wantHeld    = 2500
-	wantRefused = 2500
+	wantAccepted = 2500
+	wantRefused  = 2500
 )
 
 // vector is one line of the output.
@@ -55,17 +55,17 @@ func run() error {
 // collect takes all edge cases, then adds random strings until enough are accepted and refused.
 func collect(r *rand.Rand) ([]vector, error) {
 	var vectors []vector
-	held, refused := 0, 0
+	accepted, refused := 0, 0
 	seen := map[string]bool{}
 	add := func(text string) error {
 		if seen[text] {
 			return nil
 		}
-		milliCPU, err := judge(text)
+		milliCPU, err := decode(text)
 		if err != nil {
 			return err
 		}
-		count, limit := &held, wantHeld
+		count, limit := &accepted, wantAccepted
 		if milliCPU == nil {
 			count, limit = &refused, wantRefused
 		}
@@ -76,12 +76,12 @@ func collect(r *rand.Rand) ([]vector, error) {
 		}
 		return nil
 	}
-	for _, text := range odd() {
+	for _, text := range edgeCases() {
 		if err := add(text); err != nil {
 			return nil, err
 		}
 	}
-	for held < wantHeld || refused < wantRefused {
+	for accepted < wantAccepted || refused < wantRefused {
 		text := quantity(r)
 		if r.IntN(4) > 0 {
 			text = mutate(r, text)
@@ -95,11 +95,10 @@ func collect(r *rand.Rand) ([]vector, error) {
 
 // decode returns the millicores of a Node whose allocatable CPU is text, or nil if Kubernetes refuses the text.
 //
-// The entry point is Quantity.UnmarshalJSON, which such a Node goes through, and which differs from ParseQuantity of the
-// text in two ways. It trims Unicode white space from both ends. And it reads the raw JSON between the quotes, without
-// undoing escapes: a text with a control character, a quote or a backslash is refused wherever that stands, since JSON
-// must escape those and no quantity has a backslash. ("1\n" is refused, though " 1" and even a no-break space pass.)
-func judge(text string) (*string, error) {
+// Nodes are decoded by Quantity.UnmarshalJSON, which differs from ParseQuantity in two ways. It trims Unicode white
+// space, even a no-break space. It also does not unescape the JSON string, so it refuses any text with a control
+// character (such as a trailing newline), a quote or a backslash.
+func decode(text string) (*string, error) {
 	raw, err := json.Marshal(text)
 	if err != nil {
 		return nil, err

@@ -10,10 +10,10 @@ use proptest::test_runner::{RngSeed, TestCaseResult, TestRunner};
 
 const VARIABLE: &str = "CASES";
 const DEFAULT: f64 = 0.25;
-const MOST: f64 = 1000.0;
+const MAX_FACTOR: f64 = 1000.0;
 
-/// Below this, chance decides how often something comes up.
-const CHANCE: u32 = 5;
+/// Expected counts below this are too noisy to assert.
+const MIN_SAMPLE: u32 = 5;
 
 /// Checks `cases` values of a strategy, scaled by `CASES`. A failure prints the smallest failing value and the command
 /// to rerun the test.
@@ -28,7 +28,7 @@ pub fn for_all<S: Strategy>(cases: u32, strategy: S, check: impl Fn(S::Value) ->
         ..ProptestConfig::default()
     };
     if let Err(failure) = TestRunner::new(config).run(&strategy, check) {
-        panic!("{failure}\n{Alone}");
+        panic!("{failure}\n{RerunHint}");
     }
 }
 
@@ -60,7 +60,7 @@ impl Iterator for Cases {
 impl Drop for Cases {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("case {} of {} failed\n{Alone}", self.next, self.end);
+            eprintln!("case {} of {} failed\n{RerunHint}", self.next, self.end);
         }
     }
 }
@@ -70,10 +70,10 @@ pub fn scaled(cases: u32) -> u32 {
     part_of(cases).max(1)
 }
 
-/// Whether something came up more than so many times, scaled by `CASES`. A number below [`CHANCE`] demands nothing.
+/// Whether `times` exceeds `more_than`, scaled by `CASES`. Always true if the scaled bound is below [`MIN_SAMPLE`].
 pub fn is_often(times: impl TryInto<u64>, more_than: u32) -> bool {
-    let least = part_of(more_than);
-    least < CHANCE || times.try_into().is_ok_and(|times| times > u64::from(least))
+    let min = part_of(more_than);
+    min < MIN_SAMPLE || times.try_into().is_ok_and(|times| times > u64::from(min))
 }
 
 #[expect(
@@ -91,16 +91,16 @@ fn factor() -> f64 {
     };
     let value = value.to_string_lossy();
     let factor = value.parse().ok();
-    let factor = factor.filter(|&factor: &f64| factor > 0.0 && factor <= MOST);
+    let factor = factor.filter(|&factor: &f64| factor > 0.0 && factor <= MAX_FACTOR);
     factor.unwrap_or_else(|| {
-        panic!("{VARIABLE}={value:?} must be a number above 0 and up to {MOST}, such as 0.25 or 1")
+        panic!("{VARIABLE}={value:?} must be a number above 0 and up to {MAX_FACTOR}, such as 0.25 or 1")
     })
 }
 
-/// The command that runs the current test alone, with as many cases.
-struct Alone;
+/// The command that reruns the current test with the same `CASES`.
+struct RerunHint;
 
-impl fmt::Display for Alone {
+impl fmt::Display for RerunHint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (factor, package) = (factor(), env!("CARGO_PKG_NAME"));
         let program = match env!("CARGO_CRATE_NAME") {

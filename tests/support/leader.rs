@@ -7,7 +7,7 @@ use super::wait::eventually;
 use kube::Client;
 use prometheus_client::registry::Registry;
 use tokio::task::JoinHandle;
-use zonewise::controller::events::{Events, Posted, State, Subject};
+use zonewise::controller::events::{EventState, Events, PostResult, Subject};
 use zonewise_core::cluster::slice::AddressType;
 
 /// A replica that leads until the end of the test.
@@ -26,7 +26,7 @@ impl Leader {
         Self { events, running }
     }
 
-    pub fn sees(&self, service: &Subject, state: &State, sentence: &str) {
+    pub fn sees(&self, service: &Subject, state: &EventState, sentence: &str) {
         let sentence = || sentence.to_owned();
         self.events
             .observe(service.clone(), state.clone(), false, sentence);
@@ -35,7 +35,7 @@ impl Leader {
     /// Waits until the call counts equal `wanted`: posted, already existed, refused, failed.
     pub async fn counted(&self, wanted: [u64; 4]) {
         eventually("the calls are counted", async || {
-            let counts = Posted::ALL.map(|result| self.events.count(result));
+            let counts = PostResult::ALL.map(|result| self.events.count(result));
             if counts == wanted {
                 Ok(())
             } else {
@@ -61,6 +61,6 @@ pub fn service(namespace: &str, name: &str, uid: &str) -> Subject {
     }
 }
 
-pub fn disabled(word: &'static str) -> State {
-    State::Disabled(word.into())
+pub fn disabled(reason: &'static str) -> EventState {
+    EventState::Disabled(reason.into())
 }

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use socket2::{Domain, Socket, Type};
 use tokio::net::TcpListener;
 
-/// Longer than a copy of a listener lives: see [`Port::listen`].
-const LONG_ENOUGH: Duration = Duration::from_secs(10);
+/// Longer than an inherited listener stays open: see [`Port::listen`].
+const MAX_WAIT: Duration = Duration::from_secs(10);
 
 /// A port on 127.0.0.1. It refuses connections while it has no listener.
 #[derive(Debug)]
@@ -31,7 +31,6 @@ impl Port {
         }
     }
 
-    /// Its number.
     pub fn number(&self) -> u16 {
         self.number
     }
@@ -45,7 +44,7 @@ impl Port {
         let socket = loop {
             match bind(self.number) {
                 Err(error)
-                    if error.kind() == ErrorKind::AddrInUse && started.elapsed() < LONG_ENOUGH =>
+                    if error.kind() == ErrorKind::AddrInUse && started.elapsed() < MAX_WAIT =>
                 {
                     std::thread::sleep(Duration::from_millis(1));
                 }
@@ -53,7 +52,7 @@ impl Port {
             }
         };
         socket.set_nonblocking(true).expect("a socket option");
-        socket.listen(1024).expect("nobody else listens there");
+        socket.listen(1024).expect("the port has no other listener");
         TcpListener::from_std(socket.into()).expect("a listener within a runtime")
     }
 }

@@ -10,7 +10,7 @@ use zonewise::controller::lease::Leadership;
 /// The terms of all replicas at a moment.
 type Terms = Vec<Option<u64>>;
 
-/// A thread that reads terms until it is asked what it saw.
+/// A thread that samples terms until [`Observer::terms`] is called.
 pub struct Observer {
     ended: Arc<AtomicBool>,
     thread: Option<JoinHandle<Log>>,
@@ -48,7 +48,7 @@ impl Observer {
     /// # Panics
     /// When two replicas led at one moment.
     pub fn terms(mut self) -> usize {
-        let log = self.end().expect("it was not asked before");
+        let log = self.end().expect("the observer still runs");
         assert!(log.overlaps.is_empty(), "two leaders: {log:#?}");
         let mut terms: Vec<_> = log
             .changes

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-/// How long a test waits for anything unless it says otherwise: long enough for a machine that is busy with other tests.
-pub const LONG_ENOUGH: Duration = Duration::from_mins(1);
+/// The default timeout, with slack for a machine that is busy with other tests.
+pub const MAX_WAIT: Duration = Duration::from_mins(1);
 
 /// The poll interval.
 pub const PAUSE: Duration = Duration::from_millis(40);
@@ -11,12 +11,12 @@ pub const PAUSE: Duration = Duration::from_millis(40);
 /// Polls until `probe` returns `Ok`. An `Err` describes what is still missing.
 ///
 /// # Panics
-/// After [`LONG_ENOUGH`], with the last answer.
+/// After [`MAX_WAIT`], with the last error.
 pub async fn eventually<T>(what: &str, probe: impl AsyncFnMut() -> Result<T, String>) -> T {
-    within(LONG_ENOUGH, what, probe).await
+    within(MAX_WAIT, what, probe).await
 }
 
-/// The same with a time limit.
+/// Like [`eventually`], with a custom timeout.
 ///
 /// # Panics
 /// After `limit`, with the last error.
@@ -25,23 +25,23 @@ pub async fn within<T>(
     what: &str,
     mut probe: impl AsyncFnMut() -> Result<T, String>,
 ) -> T {
-    let patience = Patience::of(limit);
+    let deadline = Deadline::of(limit);
     loop {
         match probe().await {
             Ok(value) => return value,
-            Err(missing) => patience.lasts(what, &missing),
+            Err(missing) => deadline.check(what, &missing),
         }
         tokio::time::sleep(PAUSE).await;
     }
 }
 
-/// A time limit that is running.
-struct Patience {
+/// A running timeout.
+struct Deadline {
     limit: Duration,
     started: Instant,
 }
 
-impl Patience {
+impl Deadline {
     fn of(limit: Duration) -> Self {
         Self {
             limit,
@@ -49,7 +49,7 @@ impl Patience {
         }
     }
 
-    fn lasts(&self, what: &str, missing: &str) {
+    fn check(&self, what: &str, missing: &str) {
         let limit = self.limit;
         assert!(
             self.started.elapsed() <= limit,
@@ -64,18 +64,18 @@ impl Patience {
     reason = "only the process program has tests without a runtime"
 )]
 pub mod blocking {
-    use super::{LONG_ENOUGH, PAUSE, Patience};
+    use super::{Deadline, MAX_WAIT, PAUSE};
 
     /// Polls until `probe` returns `Ok`.
     ///
     /// # Panics
-    /// After [`LONG_ENOUGH`], with the last complaint.
+    /// After [`MAX_WAIT`], with the last error.
     pub fn eventually<T>(what: &str, mut probe: impl FnMut() -> Result<T, String>) -> T {
-        let patience = Patience::of(LONG_ENOUGH);
+        let deadline = Deadline::of(MAX_WAIT);
         loop {
             match probe() {
                 Ok(value) => return value,
-                Err(missing) => patience.lasts(what, &missing),
+                Err(missing) => deadline.check(what, &missing),
             }
             std::thread::sleep(PAUSE);
         }
@@ -84,7 +84,7 @@ pub mod blocking {
     /// Waits until a condition holds.
     ///
     /// # Panics
-    /// After [`LONG_ENOUGH`].
+    /// After [`MAX_WAIT`].
     pub fn until(what: &str, mut holds: impl FnMut() -> bool) {
         eventually(what, || {
             holds()

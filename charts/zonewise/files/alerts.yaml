@@ -1,21 +1,21 @@
-# Alerts of the PrometheusRule; docs/alerts.md says what to do about each. SELECTOR stands for the labels of zonewise's metrics and
-# EXPIRY_SECONDS and TOLERANCE for the values certificateExpiryHours and nodeInfoTolerance. `controller: true` marks those that are left
-# out without the controller.
+# Alerts of the PrometheusRule; docs/alerts.md has the runbooks. The template replaces SELECTOR with label matchers,
+# EXPIRY_SECONDS with certificateExpiryHours in seconds, and TOLERANCE with nodeInfoTolerance. It omits alerts with
+# `controller: true` if the controller is disabled.
 - alert: ZonewiseDown
   expr: absent(zonewise_build_info{SELECTOR})
   for: 5m
   labels: {severity: critical}
   annotations:
-    summary: No replica of zonewise can be read.
+    summary: Prometheus scrapes no replica of zonewise.
     description: >-
-      Prometheus has no metrics of zonewise. If no replica runs, writes of EndpointSlices go by without hints, and traffic leaves its
+      Prometheus has no metrics of zonewise. If no replica runs, EndpointSlices are written without hints, and traffic leaves its
       zone.
 - alert: ZonewiseNotSynced
   expr: min by (namespace, pod, resource) (zonewise_cache_synced{SELECTOR}) == 0
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.pod }} has not read all {{ $labels.resource }} yet."
+    summary: "{{ $labels.pod }} has not listed all {{ $labels.resource }} yet."
     description: >-
       {{ $labels.pod }} is not ready, since it could not list {{ $labels.resource }} for five minutes: a permission is missing, or the API
       server does not answer.
@@ -25,20 +25,19 @@
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.pod }} has heard nothing of {{ $labels.resource }} for {{ $value | humanizeDuration }}."
+    summary: "{{ $labels.pod }} has received no watch event about {{ $labels.resource }} for {{ $value | humanizeDuration }}."
     description: >-
-      Even where nothing changes the API server sends a bookmark each minute. {{ $labels.pod }} decides by what it knew of
-      {{ $labels.resource }} then.
+      The API server sends a bookmark every minute, even if nothing changes. {{ $labels.pod }} uses stale data about
+      {{ $labels.resource }}.
 - alert: ZonewiseNoLeader
   controller: true
   expr: sum(zonewise_leader{SELECTOR}) == 0
   for: 5m
   labels: {severity: warning}
   annotations:
-    summary: No replica of zonewise leads.
+    summary: zonewise has no leader.
     description: >-
-      Nobody holds the Lease, so slices that nobody writes keep the hints that they have, and no events are posted. Where zonewise makes
-      its certificates, nobody renews them.
+      No replica holds the Lease. Drifted slices are not resubmitted, events are not posted, and self-managed certificates are not renewed.
 - alert: ZonewiseCertificateNotTrusted
   controller: true
   expr: min by (namespace, pod) (zonewise_certificate_trusted{SELECTOR}) == 0
@@ -47,7 +46,7 @@
   annotations:
     summary: The API server does not trust the certificate of {{ $labels.pod }}.
     description: >-
-      The CA bundle in the webhook configuration does not lead to the certificate that {{ $labels.pod }} serves, so the API server's calls
+      The CA bundle in the webhook configuration does not verify the certificate that {{ $labels.pod }} serves, so the API server's calls
       fail and slices are written without hints.
 - alert: ZonewiseCertificateExpiresSoon
   expr: >-
@@ -55,17 +54,17 @@
   for: 15m
   labels: {severity: warning}
   annotations:
-    summary: A certificate of {{ $labels.pod }} ({{ $labels.usage }}) ends in {{ $value | humanizeDuration }}.
+    summary: A certificate of {{ $labels.pod }} ({{ $labels.usage }}) expires in {{ $value | humanizeDuration }}.
     description: >-
-      It should have been renewed before. When it ends, the API server's calls fail and slices are written without hints.
+      Its renewal is overdue. When it expires, the API server's calls fail and slices are written without hints.
 - alert: ZonewiseCertificateUnreadable
   expr: sum by (namespace, pod) (increase(zonewise_certificate_reload_errors_total{SELECTOR}[1h])) > 0
   for: 0m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.pod }} can't take a new certificate."
+    summary: "{{ $labels.pod }} can't load a new certificate."
     description: >-
-      A certificate that changed was refused or could not be read; the one before is served as long as it is valid. The log says why.
+      The new certificate is invalid or unreadable; the log says why. The replica serves the previous certificate while it is valid.
 - alert: ZonewiseFailOpen
   expr: >-
     sum(increase(apiserver_admission_webhook_fail_open_count{name="endpointslices.zonewise.dev"}[10m])) > 0
@@ -74,10 +73,10 @@
   annotations:
     summary: The API server writes EndpointSlices without zonewise's answer.
     description: >-
-      {{ $value | humanize }} writes in ten minutes went by because the call to the webhook failed or took longer than its timeout: the
+      {{ $value | humanize }} writes in ten minutes bypassed the webhook because the call failed or timed out: the
       API server can't reach zonewise, does not trust it, or zonewise is too slow.
 - alert: ZonewiseRejectsWrites
-  # The API server has no such series before its first rejection, and increase() begins to count after that.
+  # The series appears only with the first rejection, so increase() alone would miss that rejection.
   expr: >-
     sum by (rejection_code) (
       (apiserver_admission_webhook_rejection_count{name="endpointslices.zonewise.dev"}
@@ -89,7 +88,7 @@
   annotations:
     summary: The API server refuses writes of EndpointSlices because of zonewise (status {{ $labels.rejection_code }}).
     description: >-
-      zonewise allows every write, so this is a fault of its patch. Switch it off, and report it with the slice.
+      zonewise allows every write, so its patch must be invalid. Switch zonewise off, and report the bug with the slice.
 - alert: ZonewiseWritesBypassed
   controller: true
   expr: sum(increase(zonewise_bypassed_writes_total{SELECTOR}[15m])) > 0
@@ -98,7 +97,7 @@
   annotations:
     summary: Slices are stored without the hints that zonewise would have given.
     description: >-
-      {{ $value | humanize }} slices in fifteen minutes were written past the webhook. The leader resubmits them, but until then traffic
+      {{ $value | humanize }} slices in fifteen minutes bypassed the webhook. The leader resubmits them, but until then traffic
       leaves its zone.
 - alert: ZonewiseNodesInsufficient
   expr: >-
@@ -109,43 +108,43 @@
   annotations:
     summary: "{{ $value }} nodes lack a zone or CPU, so no Service gets hints."
     description: >-
-      zonewise can't know the zones' shares while a node that counts has no topology.kubernetes.io/zone label or no allocatable CPU. All
-      hints go as slices are written.
+      zonewise can't know the zones' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All
+      hints are removed as slices are written.
 - alert: ZonewiseFrozen
   expr: max by (namespace) (zonewise_frozen{SELECTOR}) == 1
   for: 30m
   labels: {severity: warning}
   annotations:
-    summary: Capacity is held as it was, since most nodes are NotReady.
+    summary: Capacity is frozen because most nodes are NotReady.
     description: >-
-      For half an hour more nodes than freezeNotReady have been NotReady. Hints follow what was known before.
+      The fraction of NotReady nodes has exceeded freezeNotReady for 30 minutes. Hints follow the capacity from before the freeze.
 - alert: ZonewiseSlicesParked
   controller: true
   expr: max by (namespace) (zonewise_slices_parked{SELECTOR}) > 0
   for: 30m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $value }} EndpointSlices don't become what zonewise decides."
+    summary: "{{ $value }} EndpointSlices don't reach their expected hints."
     description: >-
-      The leader had them written anew and they came back unchanged, or the write failed. Another webhook or controller undoes the
-      hints, or the API server does not ask zonewise about them.
-- alert: ZonewiseTurnsAway
+      The leader resubmitted them, but they did not change or the write failed. Another webhook or controller undoes the
+      hints, or the API server does not call zonewise for them.
+- alert: ZonewiseShedsLoad
   expr: >-
     sum by (namespace, pod, limit) (increase(zonewise_rejected_requests_total{SELECTOR}[10m])
     or increase(zonewise_rejected_connections_total{SELECTOR,server="webhook"}[10m])) > 0
   for: 10m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $labels.pod }} turns requests away ({{ $labels.limit }})."
+    summary: "{{ $labels.pod }} rejects requests ({{ $labels.limit }})."
     description: >-
-      {{ $value | humanize }} requests or connections in ten minutes went over a limit, and the slices were written without hints.
+      {{ $value | humanize }} requests or connections in ten minutes exceeded a limit, and the slices were written without hints.
 - alert: ZonewiseSlow
   expr: >-
     histogram_quantile(0.99, sum by (namespace, le) (rate(zonewise_admission_duration_seconds_bucket{SELECTOR}[10m]))) > 0.1
   for: 10m
   labels: {severity: warning}
   annotations:
-    summary: One of a hundred answers takes {{ $value | humanizeDuration }} or more.
+    summary: 1% of responses take {{ $value | humanizeDuration }} or more.
     description: >-
-      An answer usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or slices are
+      A response usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or slices are
       enormous.

@@ -10,14 +10,13 @@
 - --context
 - --controller
 - --default-mode
-- --drift-gather
-- --drift-pace
-- --drift-quiet
+- --drift-debounce
+- --drift-qps
+- --drift-quiet-period
 - --excluded-node-labels
 - --first-request-timeout
 - --freeze-not-ready
 - --from-files
-- --full-look-interval
 - --idle-timeout
 - --ignored-slice-managers
 - --keep-in-zone
@@ -40,6 +39,7 @@
 - --owner-deployment
 - --replica-name
 - --request-timeout
+- --resync-period
 - --shutdown-delay-duration
 - --tls-cert-file
 - --tls-private-key-file

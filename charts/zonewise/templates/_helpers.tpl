@@ -1,5 +1,5 @@
 {{/*
-The chart's name, or the alias that an umbrella chart has for it, which may hold capitals and underscores: names of objects can't.
+The chart's name, or its alias in an umbrella chart. An alias may contain capitals and underscores; object names may not.
 */}}
 {{- define "zonewise.chartName" -}}
 {{- .Chart.Name | lower | replace "_" "-" | trimAll "-" | default "zonewise" -}}
@@ -10,7 +10,7 @@ The chart's name, or the alias that an umbrella chart has for it, which may hold
 {{- end -}}
 
 {{/*
-The name of everything. A Service's name has at most 63 characters, begins with a letter and has no dots; a release's may.
+The base name of all objects. It must be a valid Service name: at most 63 characters, a letter first, no dots.
 */}}
 {{- define "zonewise.fullname" -}}
 {{- if .Values.fullnameOverride -}}
@@ -28,9 +28,9 @@ The name of everything. A Service's name has at most 63 characters, begins with 
 {{- end -}}
 
 {{/*
-The name of what belongs to no namespace. Neither part can hold a dot, so no two releases share one.
+The name of cluster-scoped objects. Neither part can contain a dot, so the name is unique to a release.
 */}}
-{{- define "zonewise.clusterName" -}}
+{{- define "zonewise.clusterScopedName" -}}
 {{- $namespace := include "zonewise.namespace" . -}}
 {{- $fullname := include "zonewise.fullname" . -}}
 {{- eq $namespace $fullname | ternary $fullname (printf "%s.%s" $namespace $fullname) -}}
@@ -61,9 +61,8 @@ helm.sh/chart: {{ printf "%s-%s" (include "zonewise.chartName" .) .Chart.Version
 {{- end -}}
 
 {{/*
-Metadata of an object. Takes a dictionary: context, name, namespace (none for what belongs to the cluster), labels, annotations and, in
-place of the chart's, appName.
-Labels of selectors are the chart's; of the rest, those of the object win over common ones.
+Metadata of an object. Takes a dictionary: context, name, namespace (unless cluster-scoped), labels, annotations and an optional
+appName. Selector labels take precedence, then the object's labels, then commonLabels.
 */}}
 {{- define "zonewise.metadata" -}}
 {{- $own := include "zonewise.selectorLabels" .context | fromYaml -}}
@@ -84,7 +83,7 @@ annotations:
 {{- end -}}
 
 {{/*
-The same for the helm test, whose pod must not be taken for a replica.
+Metadata for the helm test. Its app name differs, so that the selector of the replicas does not match its pod.
 */}}
 {{- define "zonewise.hookMetadata" -}}
 {{- $name := printf "%s-check" (include "zonewise.name" .context | trunc 57 | trimAll "-") -}}
@@ -103,10 +102,10 @@ Off and off are false in YAML unless they are quoted.
 {{- end -}}
 
 {{/*
-Whether API servers are to have what people write judged.
+Whether to register the validating webhooks.
 */}}
 {{- define "zonewise.validates" -}}
-{{- if and (include "zonewise.isCalled" .) (ne (include "zonewise.validation" .) "off") }}true{{ end -}}
+{{- if and (include "zonewise.isOn" .) (ne (include "zonewise.validation" .) "off") }}true{{ end -}}
 {{- end -}}
 
 {{- define "zonewise.image" -}}
@@ -127,7 +126,7 @@ Whether API servers are to have what people write judged.
 {{- end -}}
 
 {{/*
-With a dot, which no fullname has: else a release of that name would lose its ServiceAccount to another's test.
+No fullname contains a dot, so the test can't delete the ServiceAccount of another release.
 */}}
 {{- define "zonewise.checkName" -}}
 {{- printf "%s.check" (include "zonewise.fullname" .) -}}
@@ -138,7 +137,7 @@ With a dot, which no fullname has: else a release of that name would lose its Se
 {{- end -}}
 
 {{/*
-The Secret with the server certificate. Each mode has its own, so that none finds another's in its way.
+The Secret with the server certificate. Each mode has its own Secret, so a change of mode causes no conflict.
 */}}
 {{- define "zonewise.certificateSecret" -}}
 {{- $fullname := include "zonewise.fullname" . -}}
@@ -155,28 +154,28 @@ The Secret with the server certificate. Each mode has its own, so that none find
 {{- end -}}
 
 {{/*
-Whether API servers are to call it. If not, no pod runs and nothing is permitted; the Deployment stays, since it owns the certificates.
+Empty with mode Off, which removes pods and permissions. The Deployment stays, because it owns the certificates.
 */}}
-{{- define "zonewise.isCalled" -}}
+{{- define "zonewise.isOn" -}}
 {{- if ne (include "zonewise.mode" .) "Off" }}true{{ end -}}
 {{- end -}}
 
 {{/*
-A number with all of its digits: templates would write small ones as 1e-06.
+A number in decimal notation: templates would print a small number as 1e-06.
 */}}
 {{- define "zonewise.decimal" -}}
 {{- kindIs "float64" . | ternary (toJson .) (toString .) -}}
 {{- end -}}
 
 {{/*
-With --reuse-values an older chart's values come without it.
+The value is missing after an upgrade from an older chart with --reuse-values.
 */}}
 {{- define "zonewise.trafficDistribution" -}}
 {{- .Values.trafficDistribution | default "None" -}}
 {{- end -}}
 
 {{/*
-What decisions follow, for those who decide and those who check. A flag without labels means none; without the flag the program's own count.
+Flags that affect decisions. --excluded-node-labels is passed even if empty, because the program's default would apply otherwise.
 */}}
 {{- define "zonewise.decisionArgs" -}}
 - --mode={{ include "zonewise.mode" . }}
@@ -198,7 +197,7 @@ What decisions follow, for those who decide and those who check. A flag without 
 {{- end }}
 
 {{/*
-The same for those who look on, with what extraArgs adds: flags of `zonewise explain`, and of `zonewise check`, too.
+Flags for `zonewise explain` and `zonewise check`: decisionArgs and the --keep-* flags of extraArgs.
 */}}
 {{- define "zonewise.explainArgs" -}}
 {{ include "zonewise.decisionArgs" . }}
@@ -214,13 +213,13 @@ The arguments of `zonewise check`, for the helm test and for NOTES.
 */}}
 {{- define "zonewise.checkArgs" -}}
 - --namespace={{ include "zonewise.namespace" . }}
-- --webhook-configuration={{ include "zonewise.clusterName" . }}
+- --webhook-configuration={{ include "zonewise.clusterScopedName" . }}
 - --lease-name={{ include "zonewise.fullname" . }}
 {{ include "zonewise.explainArgs" . }}
 {{- end }}
 
 {{/*
-A YAML list of arguments as words of a shell.
+Quotes a YAML list of arguments for a shell.
 */}}
 {{- define "zonewise.shell" -}}
 {{- $words := list -}}
@@ -232,11 +231,11 @@ A YAML list of arguments as words of a shell.
 {{- end }}
 
 {{/*
-Whether helm can test: the test needs permissions, which must be the chart's to give or somebody's who gave them before.
+Whether to render the helm test. It needs permissions, from the chart or from an existing ServiceAccount.
 */}}
 {{- define "zonewise.hasTest" -}}
-{{- $may := or .Values.rbac.create .Values.helmTest.serviceAccountName -}}
-{{- if and .Values.helmTest.enabled $may (include "zonewise.isCalled" .) }}true{{ end -}}
+{{- $permitted := or .Values.rbac.create .Values.helmTest.serviceAccountName -}}
+{{- if and .Values.helmTest.enabled $permitted (include "zonewise.isOn" .) }}true{{ end -}}
 {{- end -}}
 
 {{- define "zonewise.args" -}}
@@ -245,14 +244,14 @@ Whether helm can test: the test needs permissions, which must be the chart's to 
 {{ include "zonewise.decisionArgs" . }}
 - --validation={{ include "zonewise.validation" . }}
 {{- if and (include "zonewise.validates" .) .Values.controller.enabled }}
-- --validating-webhook-configuration={{ include "zonewise.clusterName" . }}
+- --validating-webhook-configuration={{ include "zonewise.clusterScopedName" . }}
 {{- end }}
 - --controller={{ .Values.controller.enabled }}
 {{- if .Values.controller.enabled }}
 - --lease-namespace={{ $namespace }}
 - --lease-name={{ $fullname }}
 - --owner-deployment={{ $fullname }}
-- --webhook-configuration={{ include "zonewise.clusterName" . }}
+- --webhook-configuration={{ include "zonewise.clusterScopedName" . }}
 {{- end }}
 {{- if include "zonewise.isSelfManaged" . }}
 - --certificate-secret={{ include "zonewise.certificateSecret" . }}
@@ -319,7 +318,7 @@ podAntiAffinity:
 {{- end -}}
 
 {{/*
-How many pods may be away and too many during a rollout. With hostNetwork the old pod goes first: its node has no ports for a second one.
+maxUnavailable and maxSurge. With hostNetwork, the old pod must release its ports before the new pod starts.
 */}}
 {{- define "zonewise.rollingUpdate" -}}
 {{- $rollingUpdate := dict "maxUnavailable" (.Values.hostNetwork | ternary 1 0) "maxSurge" (.Values.hostNetwork | ternary 0 1) -}}

@@ -1,18 +1,18 @@
 {{/*
-What values.schema.json can't put in a sentence. Each check is a template that prints its sentences, one a line, or nothing. Forms come
-first: the other checks compare what has the right one.
+Checks that values.schema.json can't express with a useful message. Each check is a template that prints one error per line.
+Formats are checked first, because the other checks assume well-formed values.
 */}}
 {{- define "zonewise.validate" -}}
-{{- include "zonewise.refuse" (list "These values can't be read" (include "zonewise.validate.forms" .)) -}}
-{{- $said := "" -}}
+{{- include "zonewise.refuse" (list "These values are malformed" (include "zonewise.validate.formats" .)) -}}
+{{- $messages := "" -}}
 {{- range list "failurePolicy" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" -}}
-{{- $said = printf "%s\n%s" $said (include (printf "zonewise.validate.%s" .) $) -}}
+{{- $messages = printf "%s\n%s" $messages (include (printf "zonewise.validate.%s" .) $) -}}
 {{- end -}}
-{{- include "zonewise.refuse" (list "These values don't go together" $said) -}}
+{{- include "zonewise.refuse" (list "These values conflict" $messages) -}}
 {{- end -}}
 
 {{/*
-Fails if there are sentences. Takes a heading and the sentences, one a line.
+Fails if there are errors. Takes a heading and the errors, one per line.
 */}}
 {{- define "zonewise.refuse" -}}
 {{- $problems := list -}}
@@ -26,9 +26,9 @@ Fails if there are sentences. Takes a heading and the sentences, one a line.
 {{- end -}}
 {{- end -}}
 
-{{- define "zonewise.validate.forms" -}}
-{{- range .Files.Get "files/forms.yaml" | fromYamlArray -}}
-{{- $form := . -}}
+{{- define "zonewise.validate.formats" -}}
+{{- range .Files.Get "files/formats.yaml" | fromYamlArray -}}
+{{- $format := . -}}
 {{- range $name := .values -}}
 {{- $found := $.Values -}}
 {{- range splitList "." $name -}}
@@ -36,10 +36,10 @@ Fails if there are sentences. Takes a heading and the sentences, one a line.
 {{- end -}}
 {{- $isList := kindIs "slice" $found -}}
 {{- range $isList | ternary $found (list $found) -}}
-{{- $left := and $form.numbers (not (kindIs "string" .)) -}}
+{{- $skip := and $format.numbers (not (kindIs "string" .)) -}}
 {{- $text := include "zonewise.decimal" . -}}
-{{- if not (or $left (regexMatch $form.form $text)) }}
-{{ $name }} {{ $isList | ternary "has" "is" }} {{ $text | trunc 60 | printf "%q" }}: {{ $form.do }}
+{{- if not (or $skip (regexMatch $format.pattern $text)) }}
+{{ $name }} {{ $isList | ternary "has" "is" }} {{ $text | trunc 60 | printf "%q" }}: {{ $format.remedy }}
 {{- end }}
 {{- end -}}
 {{- end -}}
@@ -48,32 +48,32 @@ Fails if there are sentences. Takes a heading and the sentences, one a line.
 
 {{- define "zonewise.validate.failurePolicy" -}}
 {{- if ne .Values.webhook.failurePolicy "Ignore" }}
-webhook.failurePolicy is {{ .Values.webhook.failurePolicy }}: it must be Ignore, or no EndpointSlice of the cluster could be written while zonewise is away, not even the API server's own.
+webhook.failurePolicy is {{ .Values.webhook.failurePolicy }}: it must be Ignore, or no EndpointSlice of the cluster could be written while zonewise is unavailable.
 {{- end }}
 {{- end -}}
 
 {{- define "zonewise.validate.ports" -}}
 {{- with .Values.ports }}
 {{- if eq (int .webhook) (int .metrics) }}
-ports.webhook and ports.metrics are both {{ .webhook }}: give each its own.
+ports.webhook and ports.metrics are both {{ .webhook }}: use different ports.
 {{- end }}
 {{- if and $.Values.hostNetwork (lt (int (min .webhook .metrics)) 1024) }}
-ports.webhook or ports.metrics is below 1024 with hostNetwork: only root may open it on a node; set both to ports from 1024 on.
+ports.webhook or ports.metrics is below 1024 with hostNetwork: only root may open it on a node; set both to 1024 or higher.
 {{- end }}
 {{- end }}
 {{- with .Values.service }}
 {{- if eq (int .port) (int .metricsPort) }}
-service.port and service.metricsPort are both {{ .port }}: give each its own.
+service.port and service.metricsPort are both {{ .port }}: use different ports.
 {{- end }}
 {{- end }}
 {{- end -}}
 
 {{/*
-Which values have annotations for the webhook configuration by which somebody injects a CA, cert-manager.io/inject-ca-from and the like
-or OpenShift's service.beta.openshift.io/inject-cabundle, in words.
+Describes the annotations that request CA injection into the webhook configuration, such as cert-manager.io/inject-ca-from or
+OpenShift's service.beta.openshift.io/inject-cabundle.
 */}}
 {{- define "zonewise.injectors" -}}
-{{- $said := list -}}
+{{- $messages := list -}}
 {{- range $name, $annotations := dict "webhook.annotations" .Values.webhook.annotations "commonAnnotations" .Values.commonAnnotations -}}
 {{- $injectors := list -}}
 {{- range $key, $_ := $annotations -}}
@@ -82,10 +82,10 @@ or OpenShift's service.beta.openshift.io/inject-cabundle, in words.
 {{- end -}}
 {{- end -}}
 {{- if $injectors -}}
-{{- $said = append $said (printf "%s has %s" $name (join ", " $injectors)) -}}
+{{- $messages = append $messages (printf "%s has %s" $name (join ", " $injectors)) -}}
 {{- end -}}
 {{- end -}}
-{{- join " and " $said -}}
+{{- join " and " $messages -}}
 {{- end -}}
 
 {{- define "zonewise.validate.certificates" -}}
@@ -96,30 +96,30 @@ or OpenShift's service.beta.openshift.io/inject-cabundle, in words.
 {{- if not $provided.secretName }}
 certificates.mode is provided, but certificates.provided.secretName is empty: name the Secret with tls.crt and tls.key.
 {{- end }}
-{{- if and (not $provided.caBundle) (not $injectors) (include "zonewise.isCalled" .) }}
+{{- if and (not $provided.caBundle) (not $injectors) (include "zonewise.isOn" .) }}
 certificates.mode is provided, but certificates.provided.caBundle is empty and webhook.annotations has nothing that would inject it, such as cert-manager.io/inject-ca-from-secret: the API server would trust no certificate. Use --set-file certificates.provided.caBundle=ca.crt.
 {{- end }}
 {{- if and $provided.caBundle $injectors }}
-certificates.provided.caBundle is set, and {{ $injectors }}, which would inject another: leave one of them out.
+certificates.provided.caBundle is set, and {{ $injectors }}, which would inject another: remove one of them.
 {{- end }}
 {{- else if or $provided.secretName $provided.caBundle }}
 certificates.provided is set, but certificates.mode is {{ $mode }}: set certificates.mode=provided, or leave certificates.provided empty.
 {{- end }}
 {{- if and (eq $mode "self-managed") $injectors }}
-{{ $injectors }}, but certificates.mode is self-managed: zonewise and the injector would put in their CA bundles by turns. Take the annotation away, or set certificates.mode=provided.
+{{ $injectors }}, but certificates.mode is self-managed: zonewise and the injector would overwrite each other's CA bundle. Remove the annotation, or set certificates.mode=provided.
 {{- end }}
 {{- if and (eq $mode "cert-manager") $injectors }}
-{{ $injectors }}, but certificates.mode is cert-manager, which has its own CA injected: take the annotation away, or set certificates.mode=provided.
+{{ $injectors }}, but certificates.mode is cert-manager, which injects its own CA: remove the annotation, or set certificates.mode=provided.
 {{- end }}
 {{- if and (eq $mode "self-managed") (not .Values.controller.enabled) }}
-controller.enabled is false, but certificates.mode is self-managed: the replica that leads makes the certificates. Set controller.enabled=true, or certificates.mode to cert-manager or provided.
+controller.enabled is false, but certificates.mode is self-managed: the controller issues the certificates. Set controller.enabled=true, or certificates.mode to cert-manager or provided.
 {{- end }}
 {{- with .Values.certificates.certManager.issuerRef }}
 {{- if ne $mode "cert-manager" }}
 certificates.certManager.issuerRef is set, but certificates.mode is {{ $mode }}: set certificates.mode=cert-manager, or leave certificates.certManager.issuerRef empty.
 {{- end }}
 {{- if not .name }}
-certificates.certManager.issuerRef has no name: set certificates.certManager.issuerRef.name to that of your Issuer or ClusterIssuer.
+certificates.certManager.issuerRef has no name: set certificates.certManager.issuerRef.name to the name of your Issuer or ClusterIssuer.
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -127,7 +127,7 @@ certificates.certManager.issuerRef has no name: set certificates.certManager.iss
 {{- define "zonewise.validate.clientAuthentication" -}}
 {{- with .Values.clientAuthentication }}
 {{- if and .subjectNames (not .caConfigMap) }}
-clientAuthentication.subjectNames is set without clientAuthentication.caConfigMap: names mean nothing without a CA that vouches for them. Name the ConfigMap with that CA, or leave clientAuthentication.subjectNames empty.
+clientAuthentication.subjectNames is set without clientAuthentication.caConfigMap: only a CA can verify the names. Name the ConfigMap with that CA, or leave clientAuthentication.subjectNames empty.
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -137,9 +137,10 @@ clientAuthentication.subjectNames is set without clientAuthentication.caConfigMa
 {{- end -}}
 
 {{/*
-What to do about a CA's lifetime that is less than twice the other. Takes both names and the other's value; the longest there is are 100 years.
+The remedy if a CA's lifetime is less than twice the certificate's. Takes the names of both values and the certificate's lifetime.
+The maximum lifetime is 100 years.
 */}}
-{{- define "zonewise.makeTwice" -}}
+{{- define "zonewise.lifetimeRemedy" -}}
 {{- $twice := include "zonewise.hours" (index . 2) | int | mul 2 -}}
 {{- if gt (int $twice) 876000 -}}
 Set {{ index . 1 }} to 438000h or less.
@@ -151,15 +152,15 @@ Set {{ index . 0 }} to {{ $twice }}h or more.
 {{- define "zonewise.validate.lifetimes" -}}
 {{- with .Values.certificates.selfManaged }}
 {{- if lt (include "zonewise.hours" .caLifetime | int) (include "zonewise.hours" .certificateLifetime | int | mul 2 | int) }}
-certificates.selfManaged.caLifetime ({{ .caLifetime }}) is less than twice certificates.selfManaged.certificateLifetime ({{ .certificateLifetime }}): a server certificate never outlives its CA. {{ include "zonewise.makeTwice" (list "certificates.selfManaged.caLifetime" "certificates.selfManaged.certificateLifetime" .certificateLifetime) }}
+certificates.selfManaged.caLifetime ({{ .caLifetime }}) is less than twice certificates.selfManaged.certificateLifetime ({{ .certificateLifetime }}): a server certificate never outlives its CA. {{ include "zonewise.lifetimeRemedy" (list "certificates.selfManaged.caLifetime" "certificates.selfManaged.certificateLifetime" .certificateLifetime) }}
 {{- end }}
 {{- end }}
 {{- with .Values.certificates.certManager }}
 {{- if ge (include "zonewise.hours" .renewBefore | int) (include "zonewise.hours" .duration | int) }}
-certificates.certManager.renewBefore ({{ .renewBefore }}) is not less than certificates.certManager.duration ({{ .duration }}). Set it to less, such as a third of that.
+certificates.certManager.renewBefore ({{ .renewBefore }}) is not less than certificates.certManager.duration ({{ .duration }}). Set it to less, such as a third of the duration.
 {{- end }}
 {{- if lt (include "zonewise.hours" .caDuration | int) (include "zonewise.hours" .duration | int | mul 2 | int) }}
-certificates.certManager.caDuration ({{ .caDuration }}) is less than twice certificates.certManager.duration ({{ .duration }}). {{ include "zonewise.makeTwice" (list "certificates.certManager.caDuration" "certificates.certManager.duration" .duration) }}
+certificates.certManager.caDuration ({{ .caDuration }}) is less than twice certificates.certManager.duration ({{ .duration }}). {{ include "zonewise.lifetimeRemedy" (list "certificates.certManager.caDuration" "certificates.certManager.duration" .duration) }}
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -173,18 +174,18 @@ certificates.certManager.caDuration ({{ .caDuration }}) is less than twice certi
 {{- end -}}
 
 {{/*
-What to do about a flag that the chart sets.
+The remedy for a reserved flag.
 */}}
-{{- define "zonewise.inPlaceOf" -}}
+{{- define "zonewise.flagRemedy" -}}
 {{- $flag := trimPrefix "--" . -}}
 {{- $values := dict "validation" "validation.mode" "controller" "controller.enabled" "certificate-lifetime" "certificates.selfManaged.certificateLifetime" "ca-lifetime" "certificates.selfManaged.caLifetime" "certificate-secret" "certificates.mode" "tls-cert-file" "certificates.mode and certificates.provided" "tls-private-key-file" "certificates.mode and certificates.provided" "certificate-names" "fullnameOverride" "client-ca-file" "clientAuthentication.caConfigMap" "client-subject-names" "clientAuthentication.subjectNames" "webhook-bind-address" "listenAddress and ports.webhook" "metrics-bind-address" "listenAddress and ports.metrics" "shutdown-delay-duration" "shutdownDelaySeconds" "log-level" "log.level" "log-format" "log.format" "honor-traffic-distribution" "trafficDistribution" "default-heuristic" "trafficDistribution" -}}
 {{- range list "mode" "traffic-distribution" "default-mode" "overload-threshold" "node-grace" "freeze-not-ready" "excluded-node-labels" "ignored-slice-managers" "capacity" "capacity-node-selector" "node-info-tolerance" -}}
 {{- $_ := set $values . (camelcase . | untitle) -}}
 {{- end -}}
 {{- with get $values $flag -}}
-which the chart sets: set {{ . }} in its place.
+which the chart sets: set {{ . }} instead.
 {{- else -}}
-which the chart sets or which has no place in a pod: take it out.
+which the chart sets or which does not apply in a pod: remove it.
 {{- end -}}
 {{- end -}}
 
@@ -195,13 +196,13 @@ which the chart sets or which has no place in a pod: take it out.
 {{- range .Values.extraArgs }}
 {{- $flag := splitList "=" . | first }}
 {{- if not (or (has $flag $known) (has $flag $reserved)) }}
-extraArgs has {{ $flag }}, which is no flag of this version: take it out, or see docs/serving.md for how it is written.
+extraArgs has {{ $flag }}, which is not a flag of this version: remove it, or look up its name in docs/serving.md. docs/upgrading.md lists renamed flags.
 {{- end }}
 {{- if has $flag $reserved }}
-extraArgs has {{ $flag }}, {{ include "zonewise.inPlaceOf" $flag }}
+extraArgs has {{ $flag }}, {{ include "zonewise.flagRemedy" $flag }}
 {{- end }}
 {{- if has $flag $seen }}
-extraArgs has {{ $flag }} twice: leave one of them out.
+extraArgs has {{ $flag }} twice: remove one of them.
 {{- end }}
 {{- $seen = append $seen $flag }}
 {{- end }}
@@ -215,10 +216,10 @@ extraEnv has {{ printf "%q" .name }}: give each variable a name without spaces.
 {{- end }}
 {{- $flag := printf "--%s" (.name | trimPrefix "ZONEWISE_" | lower | replace "_" "-") }}
 {{- if and (hasPrefix "ZONEWISE_" .name) (has $flag $reserved) }}
-extraEnv has {{ .name }}, {{ include "zonewise.inPlaceOf" $flag }}
+extraEnv has {{ .name }}, {{ include "zonewise.flagRemedy" $flag }}
 {{- end }}
 {{- if hasPrefix "ZONEWISE_KEEP_" .name }}
-extraEnv has {{ .name }}: give {{ $flag }} in extraArgs, by which the helm test goes, too.
+extraEnv has {{ .name }}: give {{ $flag }} in extraArgs, so that the helm test gets it too.
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -240,9 +241,9 @@ extraVolumes has {{ .name }}, a name that the chart uses: choose another.
 {{- end -}}
 
 {{- define "zonewise.validate.shutdown" -}}
-{{- $least := add (int .Values.shutdownDelaySeconds) 11 -}}
-{{- if lt (int .Values.terminationGracePeriodSeconds) (int $least) }}
-terminationGracePeriodSeconds ({{ .Values.terminationGracePeriodSeconds }}) is not more than shutdownDelaySeconds ({{ .Values.shutdownDelaySeconds }}) and the 10 seconds that a request may take: the pod would be killed while it answers. Set terminationGracePeriodSeconds to {{ $least }} or more.
+{{- $minimum := add (int .Values.shutdownDelaySeconds) 11 -}}
+{{- if lt (int .Values.terminationGracePeriodSeconds) (int $minimum) }}
+terminationGracePeriodSeconds ({{ .Values.terminationGracePeriodSeconds }}) is not more than shutdownDelaySeconds ({{ .Values.shutdownDelaySeconds }}) plus the 10 seconds that a request may take: the pod would be killed during a request. Set terminationGracePeriodSeconds to {{ $minimum }} or more.
 {{- end }}
 {{- end -}}
 
@@ -310,18 +311,18 @@ dnsPolicy is None, but dnsConfig.nameservers is empty: name the servers, or choo
 {{- end -}}
 {{- range .Values.prometheusRule.disabled }}
 {{- if not (has . $names) }}
-prometheusRule.disabled has {{ . }}, which is no alert of this chart: there are {{ join ", " $names }}.
+prometheusRule.disabled has {{ . }}, which is not an alert of this chart: choose from {{ join ", " $names }}.
 {{- end }}
 {{- end }}
 {{- if not (has "ZonewiseCertificateExpiresSoon" .Values.prometheusRule.disabled) }}
 {{- $hours := int .Values.prometheusRule.certificateExpiryHours -}}
 {{- $lifetime := .Values.certificates.selfManaged.certificateLifetime -}}
 {{- if and (include "zonewise.isSelfManaged" .) (ge (mul 3 $hours) (include "zonewise.hours" $lifetime | int64)) }}
-prometheusRule.certificateExpiryHours ({{ $hours }}) is not less than a third of certificates.selfManaged.certificateLifetime ({{ $lifetime }}): the alert would go off before each renewal. Set it to less, or add ZonewiseCertificateExpiresSoon to prometheusRule.disabled.
+prometheusRule.certificateExpiryHours ({{ $hours }}) is not less than a third of certificates.selfManaged.certificateLifetime ({{ $lifetime }}): the alert would fire before each renewal. Set it to less, or add ZonewiseCertificateExpiresSoon to prometheusRule.disabled.
 {{- end }}
 {{- $certManager := .Values.certificates.certManager -}}
 {{- if and (eq .Values.certificates.mode "cert-manager") (ge $hours (include "zonewise.hours" $certManager.renewBefore | int)) }}
-prometheusRule.certificateExpiryHours ({{ $hours }}) is not less than certificates.certManager.renewBefore ({{ $certManager.renewBefore }}): the alert would go off before each renewal. Set it to less, or add ZonewiseCertificateExpiresSoon to prometheusRule.disabled.
+prometheusRule.certificateExpiryHours ({{ $hours }}) is not less than certificates.certManager.renewBefore ({{ $certManager.renewBefore }}): the alert would fire before each renewal. Set it to less, or add ZonewiseCertificateExpiresSoon to prometheusRule.disabled.
 {{- end }}
 {{- end }}
 {{- end }}

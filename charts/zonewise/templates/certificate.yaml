@@ -24,7 +24,7 @@ spec:
   privateKey:
     algorithm: ECDSA
     size: 256
-    # The same key again: so what either CA signed is trusted by the other, and no call fails while the bundle changes.
+    # Reuse the key: the old and the new CA then verify the same certificates, so no call fails during renewal.
     rotationPolicy: Never
   issuerRef:
     group: cert-manager.io

@@ -3,7 +3,7 @@ kind: Deployment
 metadata:
   {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.fullname" .) "namespace" (include "zonewise.namespace" .) "annotations" .Values.deploymentAnnotations) | nindent 2 }}
 spec:
-  replicas: {{ include "zonewise.isCalled" . | empty | ternary 0 (int64 .Values.replicaCount) }}
+  replicas: {{ include "zonewise.isOn" . | empty | ternary 0 (int64 .Values.replicaCount) }}
   revisionHistoryLimit: {{ int64 .Values.revisionHistoryLimit }}
   strategy:
     type: {{ .Values.strategy.type }}
@@ -60,7 +60,7 @@ spec:
             - {{ . | quote }}
             {{- end }}
           env:
-            # With hostNetwork the host's name is the node's.
+            # With hostNetwork, the hostname is the node's name, not the pod's.
             - name: ZONEWISE_REPLICA_NAME
               valueFrom:
                 fieldRef:

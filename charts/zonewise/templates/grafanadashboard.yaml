@@ -5,7 +5,7 @@ kind: ConfigMap
 metadata:
   {{- include "zonewise.metadata" (dict "context" $ "name" (printf "%s-dashboard" (include "zonewise.fullname" $)) "namespace" (.namespace | default (include "zonewise.namespace" $)) "labels" .labels "annotations" .annotations) | nindent 2 }}
 data:
-  {{ include "zonewise.clusterName" $ }}.json: |-
+  {{ include "zonewise.clusterScopedName" $ }}.json: |-
     {{- $.Files.Get "files/dashboard.json" | trim | nindent 4 }}
 {{- end }}
 {{- end }}

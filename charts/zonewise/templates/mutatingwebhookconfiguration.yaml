@@ -1,4 +1,4 @@
-{{- if include "zonewise.isCalled" . }}
+{{- if include "zonewise.isOn" . }}
 {{- $namespace := include "zonewise.namespace" . }}
 {{- $fullname := include "zonewise.fullname" . }}
 {{- $injected := dict }}
@@ -8,9 +8,10 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
-  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterName" .) "labels" .Values.webhook.labels "annotations" (merge $injected .Values.webhook.annotations)) | nindent 2 }}
+  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterScopedName" .) "labels" .Values.webhook.labels "annotations" (merge $injected .Values.webhook.annotations)) | nindent 2 }}
 webhooks:
-  # Never another: zonewise's field manager owns an item of this name, which would stay without the rest and be refused.
+  # Never rename this webhook. zonewise's field manager owns its caBundle, so the old entry would remain, incomplete,
+  # and the API server would reject the upgrade.
   - name: endpointslices.zonewise.dev
     admissionReviewVersions: [v1]
     sideEffects: None
@@ -19,7 +20,7 @@ webhooks:
     reinvocationPolicy: {{ .Values.webhook.reinvocationPolicy }}
     timeoutSeconds: {{ int64 .Values.webhook.timeoutSeconds }}
     clientConfig:
-      # Unless it is given here, caBundle belongs to whoever makes the certificate, and no upgrade touches it.
+      # If omitted here, zonewise or an injector sets caBundle, and upgrades preserve it.
       {{- with .Values.certificates.provided.caBundle }}
       caBundle: {{ b64enc . }}
       {{- end }}
@@ -51,10 +52,10 @@ webhooks:
 - name: has-a-service
   expression: "'kubernetes.io/service-name' in object.metadata.?labels.orValue({})"
 - name: is-not-the-api-servers-own
-  expression: {{ include "zonewise.isNotOf" (list "default" "kubernetes") | quote }}
+  expression: {{ include "zonewise.excludeService" (list "default" "kubernetes") | quote }}
 - name: is-not-zonewises-own
-  expression: {{ include "zonewise.isNotOf" (list (include "zonewise.namespace" .) (include "zonewise.fullname" .)) | quote }}
+  expression: {{ include "zonewise.excludeService" (list (include "zonewise.namespace" .) (include "zonewise.fullname" .)) | quote }}
 {{- end }}
-{{- define "zonewise.isNotOf" -}}
+{{- define "zonewise.excludeService" -}}
 !(request.namespace == '{{ index . 0 }}' && object.metadata.?labels.orValue({})[?'kubernetes.io/service-name'].orValue('') == '{{ index . 1 }}')
 {{- end }}

@@ -13,7 +13,7 @@ spec:
     - Egress
     {{- end }}
   ingress:
-    # From everywhere: API servers and kubelets come from addresses that no policy can name.
+    # Any source: a policy can't select API servers or kubelets.
     - ports:
         - port: {{ int64 .Values.ports.webhook }}
           protocol: TCP

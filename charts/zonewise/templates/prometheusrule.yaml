@@ -1,5 +1,5 @@
 {{- with .Values.prometheusRule }}
-{{- if and .enabled (include "zonewise.isCalled" $) }}
+{{- if and .enabled (include "zonewise.isOn" $) }}
 {{- $rules := list }}
 {{- $seconds := mul .certificateExpiryHours 3600 | toString }}
 {{- range $.Files.Get "files/alerts.yaml" | fromYamlArray }}
@@ -18,7 +18,7 @@ metadata:
   {{- include "zonewise.metadata" (dict "context" $ "name" (include "zonewise.fullname" $) "namespace" (.namespace | default (include "zonewise.namespace" $)) "labels" .labels "annotations" .annotations) | nindent 2 }}
 spec:
   groups:
-    - name: {{ include "zonewise.clusterName" $ | quote }}
+    - name: {{ include "zonewise.clusterScopedName" $ | quote }}
       rules:
         {{- toYaml $rules | nindent 8 }}
 {{- end }}

@@ -1,10 +1,10 @@
-{{- if and .Values.rbac.create .Values.controller.enabled (include "zonewise.isCalled" .) }}
+{{- if and .Values.rbac.create .Values.controller.enabled (include "zonewise.isOn" .) }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.fullname" .) "namespace" (include "zonewise.namespace" .)) | nindent 2 }}
 rules:
-  # Which replica leads. RBAC can't name what is created.
+  # Leader election. RBAC can't restrict create by name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
@@ -12,13 +12,13 @@ rules:
     resources: [leases]
     resourceNames: [{{ include "zonewise.fullname" . | quote }}]
     verbs: [get, update]
-  # The Deployment owns the Lease and the Secret, so that they go with it.
+  # For owner references: the Lease and the Secret are deleted with the Deployment.
   - apiGroups: [apps]
     resources: [deployments]
     resourceNames: [{{ include "zonewise.fullname" . | quote }}]
     verbs: [get]
   {{- if include "zonewise.isSelfManaged" . }}
-  # The certificates that zonewise makes.
+  # Self-managed certificates.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]

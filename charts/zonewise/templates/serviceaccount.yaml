@@ -3,6 +3,6 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.serviceAccountName" .) "namespace" (include "zonewise.namespace" .) "labels" .Values.serviceAccount.labels "annotations" .Values.serviceAccount.annotations) | nindent 2 }}
-# Pods of zonewise ask for the token themselves.
+# zonewise's pods override this in their spec.
 automountServiceAccountToken: false
 {{- end }}

@@ -13,7 +13,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
-  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterName" .) "labels" .Values.webhook.labels "annotations" (merge $injected .Values.webhook.annotations)) | nindent 2 }}
+  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterScopedName" .) "labels" .Values.webhook.labels "annotations" (merge $injected .Values.webhook.annotations)) | nindent 2 }}
 webhooks:
   {{- range list $services $namespaces $slices }}
   - name: {{ .name }}
@@ -23,7 +23,7 @@ webhooks:
     matchPolicy: Equivalent
     timeoutSeconds: {{ int64 $context.Values.webhook.timeoutSeconds }}
     clientConfig:
-      # Unless it is given here, caBundle belongs to whoever makes the certificate, and no upgrade touches it.
+      # If omitted here, zonewise or an injector sets caBundle, and upgrades preserve it.
       {{- with $context.Values.certificates.provided.caBundle }}
       caBundle: {{ b64enc . }}
       {{- end }}
@@ -42,13 +42,13 @@ webhooks:
     namespaceSelector:
       {{- toYaml . | nindent 6 }}
     {{- end }}
-    {{- /* Labels of Services are handed down to slices. A Namespace is selected by its labels above. */}}
+    {{- /* Slices inherit the labels of their Service. Namespaces only use the namespaceSelector. */}}
     {{- with ne .resource "namespaces" | ternary $context.Values.webhook.objectSelector dict }}
     objectSelector:
       {{- toYaml . | nindent 6 }}
     {{- end }}
     matchConditions:
-      # Writes of programs are not validated, so they are not sent.
+      # Writes by programs are not validated, so they are not sent.
       - name: is-by-a-person
         expression: "!request.userInfo.username.startsWith('system:') || request.userInfo.username == 'system:admin'"
       - name: is-not-being-deleted

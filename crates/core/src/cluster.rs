@@ -1,8 +1,8 @@
 //! The cached state of the cluster.
 //!
-//! Objects come as lean [`wire`] types, from the API server or from [`files`], are read for their meaning
-//! ([`node`], [`namespace`], [`service`], [`annotations`], [`mod@slice`]) and end as compact records in the one [`store`], which requests read without a
-//! lock.
+//! Objects arrive as lean [`wire`] types, from the API server or from [`files`]. The modules [`node`], [`namespace`],
+//! [`service`], [`annotations`] and [`mod@slice`] convert them to compact records. The [`store`] holds the records, and
+//! requests read it without a lock.
 //!
 //! ```text
 //! API server ──watch──┐
@@ -14,8 +14,8 @@ pub mod annotations;
 pub mod changes;
 pub mod files;
 pub mod freeze;
-pub mod key;
 pub mod loose;
+pub mod name_hash;
 pub mod namespace;
 pub mod node;
 pub mod selector;

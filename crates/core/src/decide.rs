@@ -1,39 +1,39 @@
 //! Decides which hints a slice gets. The webhook, the controller and the CLI all use this module.
 //!
-//! [`decide`] looks at a slice as it is about to be written, the other slices of its Service as the cache knows them,
-//! and the capacity of the zones; it answers with a [`Decision`]. It writes nothing and asks nobody.
+//! [`decide`] takes the slice in a request, its cached siblings and the zone capacity, and returns a [`Decision`]. It
+//! does no I/O.
 
 mod decision;
 pub mod endpoint_set;
 mod hints;
-pub mod judged;
 mod kept;
 pub mod policy;
 pub mod ports;
 pub mod remedy;
 pub mod removal;
+pub mod service;
 pub mod stored;
 pub mod summary;
 pub mod traffic;
 pub mod trial;
-pub mod whole;
+pub mod validation;
 mod zoneless;
 pub mod zones;
 
 use std::sync::Arc;
 
 pub use self::decision::{Action, Decision, Verdict};
-use self::endpoint_set::{EndpointSet, Stand};
+use self::endpoint_set::{EndpointSet, EndpointZone};
 use self::hints::PlanRules;
 pub use self::hints::{Overloaded, ShortZone};
 pub use self::kept::EndpointHints;
-use self::kept::Kept;
-use self::policy::{Asked, OptInSource, Policy};
+use self::kept::KeptHints;
+use self::policy::{OptInSource, PlanParams, Policy};
 use self::stored::StoredHints;
 use self::zones::Zones;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
-use crate::cluster::slice::{AddressType, EndpointRecord, Place, SliceRecord};
+use crate::cluster::slice::{AddressType, EndpointRecord, Location, SliceRecord};
 use crate::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
@@ -105,28 +105,28 @@ impl<'a> Snapshot<'a> {
         &self.capacity
     }
 
-    /// Where an endpoint stands: in its own zone, or that of its node.
-    pub fn stand(&self, record: &EndpointRecord) -> Stand {
-        let zone = match record.place {
-            Place::Zone(zone) => Some(zone),
-            Place::Node(node) => self.cluster.zone_of_node(node),
-            Place::Nowhere => None,
+    /// Resolves the zone of an endpoint from its `zone` field, or else from its node.
+    pub fn zone_of(&self, record: &EndpointRecord) -> EndpointZone {
+        let zone = match record.location {
+            Location::Zone(zone) => Some(zone),
+            Location::Node(node) => self.cluster.zone_of_node(node),
+            Location::Unknown => None,
         };
         let number = |zone| self.capacity.zone_number(zone);
-        zone.map_or(Stand::Unknown, |zone| {
-            number(zone).map_or(Stand::Homeless, Stand::Zone)
+        zone.map_or(EndpointZone::Unknown, |zone| {
+            number(zone).map_or(EndpointZone::NoCapacity, EndpointZone::Counted)
         })
     }
 }
 
 /// The verdict and reason for a slice that gets no plan.
 #[derive(Debug)]
-struct Refusal {
+struct NoPlan {
     verdict: Verdict,
     reason: Reason,
 }
 
-impl Refusal {
+impl NoPlan {
     fn strips(&self) -> bool {
         self.verdict == Verdict::Strip
     }
@@ -159,23 +159,23 @@ pub fn decide(
 ) -> Decision {
     let policy = Policy::of(snapshot, service.unwrap_or_default(), settings);
     let mode = policy.mode;
-    let mut asked = None;
+    let mut params = None;
     let planned =
-        may_hint(snapshot, service, sent, settings, policy).and_then(|(state, request)| {
-            let request = asked.insert(request);
-            plan_slice(snapshot, state, &stored.on(sent), request, settings)
+        may_hint(snapshot, service, sent, settings, policy).and_then(|(state, resolved)| {
+            let resolved = params.insert(resolved);
+            plan_slice(snapshot, state, &stored.apply_to(sent), resolved, settings)
         });
     let (action, reason) = match planned {
         Ok(hints) => (Action::Hint(hints), None),
-        Err(Refusal { verdict, reason }) => {
+        Err(NoPlan { verdict, reason }) => {
             let action = match verdict {
                 Verdict::Hints | Verdict::Strip => Action::Strip,
                 Verdict::Kept => {
                     let capacity = &snapshot.capacity;
-                    let zones = asked.as_ref().map(|asked| asked.zones(capacity));
+                    let zones = params.as_ref().map(|params| params.zones(capacity));
                     let zones = zones.unwrap_or_else(|| Zones::of(capacity, None));
-                    let stand = |record: &EndpointRecord| snapshot.stand(record);
-                    Action::Keep(Kept::of(sent, stored, &zones, stand))
+                    let zone_of = |record: &EndpointRecord| snapshot.zone_of(record);
+                    Action::Keep(KeptHints::of(sent, stored, &zones, zone_of))
                 }
                 Verdict::Untouched => Action::Leave,
             };
@@ -185,7 +185,7 @@ pub fn decide(
     Decision {
         action,
         reason,
-        asked,
+        params,
         mode,
         capacity: snapshot.capacity.clone(),
     }
@@ -198,37 +198,37 @@ fn may_hint<'a>(
     slice: &SliceRecord,
     settings: &Settings,
     policy: Policy,
-) -> Result<(&'a ServiceState, Asked), Refusal> {
+) -> Result<(&'a ServiceState, PlanParams), NoPlan> {
     if policy.mode == Mode::Off {
-        return Err(Refusal::untouched(Reason::ModeOff));
+        return Err(NoPlan::untouched(Reason::ModeOff));
     }
     if slice.address_type == AddressType::Other {
-        return Err(Refusal::untouched(Reason::UnsupportedAddressType));
+        return Err(NoPlan::untouched(Reason::UnsupportedAddressType));
     }
-    let unknown = |has_label| Refusal::untouched(Reason::UnknownService { has_label });
+    let unknown = |has_label| NoPlan::untouched(Reason::UnknownService { has_label });
     if service.is_none() {
         return Err(unknown(false));
     }
     if is_ignored(slice, settings) {
         let manager = slice.manager.as_str().unwrap_or_default().into();
-        return Err(Refusal::untouched(Reason::IgnoredManager { manager }));
+        return Err(NoPlan::untouched(Reason::IgnoredManager { manager }));
     }
     if policy.is_reserved {
-        return Err(Refusal::untouched(Reason::ReservedService));
+        return Err(NoPlan::untouched(Reason::ReservedService));
     }
     if !snapshot.synced {
-        return Err(Refusal::kept(Reason::NotSynced));
+        return Err(NoPlan::kept(Reason::NotSynced));
     }
     let state = snapshot.service.as_deref();
     let known = state.filter(|state| state.service.is_some());
     let state = known.ok_or_else(|| unknown(true))?;
-    policy.asked.map(|asked| (state, asked))
+    policy.params.map(|params| (state, params))
 }
 
-/// What decisions on the Service `name` (`namespace/name`) follow, where there is a plan.
-pub fn asked_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Asked> {
+/// The plan parameters of the Service `name` (`namespace/name`); `None` if it is unknown or its policy allows no plan.
+pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<PlanParams> {
     snapshot.service()?.service.as_ref()?;
-    Policy::of(snapshot, name, settings).asked()
+    Policy::of(snapshot, name, settings).params()
 }
 
 /// Plans the hints of each endpoint of `slice` around its stored siblings.
@@ -236,40 +236,39 @@ fn plan_slice(
     snapshot: &Snapshot<'_>,
     state: &ServiceState,
     slice: &SliceRecord,
-    asked: &Asked,
+    params: &PlanParams,
     settings: &Settings,
-) -> Result<Vec<ZoneSet>, Refusal> {
-    let slices = slices_of_set(state, slice, settings);
-    let is_odd = |slice: &&&SliceRecord| slice.odd_field.is_some();
-    if let Some(odd) = slices.iter().find(is_odd) {
-        let (name, field) = (odd.name.clone(), odd.odd_field.unwrap_or_default());
+) -> Result<Vec<ZoneSet>, NoPlan> {
+    let slices = with_siblings(state, slice, settings);
+    let is_malformed = |slice: &&&SliceRecord| slice.malformed_field.is_some();
+    if let Some(malformed) = slices.iter().find(is_malformed) {
+        let (name, field) = (
+            malformed.name.clone(),
+            malformed.malformed_field.unwrap_or_default(),
+        );
         let kind = "EndpointSlice";
-        return Err(Refusal::kept(Reason::UnreadableObject {
-            kind,
-            name,
-            field,
-        }));
+        return Err(NoPlan::kept(Reason::UnreadableObject { kind, name, field }));
     }
     if let Some(reason) = snapshot.capacity.capacity.obstacle() {
-        return Err(Refusal::strip(reason));
+        return Err(NoPlan::strip(reason));
     }
-    let zones = asked.zones(&snapshot.capacity);
+    let zones = params.zones(&snapshot.capacity);
     if zones.weights.iter().all(|weight| *weight == 0) {
-        return Err(Refusal::strip(Reason::WeighedZonesWithoutCapacity));
+        return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
     }
     let set = EndpointSet::gather(&slices, snapshot);
-    let rules = plan_rules(asked, settings);
-    let hints = zoneless::check(snapshot, &slices, &set, asked.heuristic)
+    let rules = plan_rules(params, settings);
+    let hints = zoneless::check(snapshot, &slices, &set, params.heuristic)
         .and_then(|()| hints::plan(snapshot, &zones, &slices, &set, rules));
     match hints {
         Ok(hints) => Ok(hints),
         // The hints that Kubernetes wrote are at least as good.
         Err(reason @ Reason::NoBetterThanNone { .. })
-            if asked.source == OptInSource::TrafficDistribution =>
+            if params.source == OptInSource::TrafficDistribution =>
         {
-            Err(Refusal::untouched(reason))
+            Err(NoPlan::untouched(reason))
         }
-        Err(reason) => Err(Refusal::strip(reason)),
+        Err(reason) => Err(NoPlan::strip(reason)),
     }
 }
 
@@ -280,27 +279,27 @@ pub fn is_ignored(slice: &SliceRecord, settings: &Settings) -> bool {
     manager.is_some_and(|manager| ignored.iter().any(|ignored| ignored == manager))
 }
 
-/// The slices of a Service that make one endpoint set with `slice`, which comes first.
-fn slices_of_set<'a>(
+/// Returns `slice`, followed by its siblings.
+fn with_siblings<'a>(
     state: &'a ServiceState,
     slice: &'a SliceRecord,
     settings: &Settings,
 ) -> Vec<&'a SliceRecord> {
     let siblings = state.slices.iter().map(|sibling| &**sibling);
-    // One whose address type can't be read may be of this one.
-    let may_be_ours = |s: &SliceRecord| {
+    // A slice with a malformed address type may be a sibling.
+    let may_be_sibling = |s: &SliceRecord| {
         s.address_type == slice.address_type
-            || (s.address_type == AddressType::Other && s.odd_field.is_some())
+            || (s.address_type == AddressType::Other && s.malformed_field.is_some())
     };
-    let siblings = siblings.filter(|s| s.name != slice.name && may_be_ours(s));
+    let siblings = siblings.filter(|s| s.name != slice.name && may_be_sibling(s));
     let siblings = siblings.filter(|s| !is_ignored(s, settings));
     std::iter::once(slice).chain(siblings).collect()
 }
 
-fn plan_rules(asked: &Asked, settings: &Settings) -> PlanRules {
+fn plan_rules(params: &PlanParams, settings: &Settings) -> PlanRules {
     PlanRules {
-        heuristic: asked.heuristic,
-        threshold: asked.threshold,
+        heuristic: params.heuristic,
+        threshold: params.threshold,
         keep: settings.keep,
     }
 }

@@ -1,9 +1,9 @@
-//! The rules of zonewise: from nodes, a Service and its EndpointSlices to topology hints. Nothing in here calls anything; it only
-//! reads files when it is asked to.
+//! The rules of zonewise: computes topology hints from nodes, a Service and its EndpointSlices. The crate's only I/O is
+//! reading files.
 //!
 //! | rule | file |
 //! |---|---|
-//! | capacity: which nodes count, and what each zone weighs | [`planner::capacity`] |
+//! | capacity: which nodes count, and each zone's weight | [`planner::capacity`] |
 //! | freeze: capacity is held while many nodes are NotReady | [`cluster::freeze`] |
 //! | opt-in and policy: annotations, `trafficDistribution`, Namespace, settings | [`decide::policy`] |
 //! | ports: which slices are planned together | [`decide::ports`] |
@@ -11,15 +11,15 @@
 //! | Auto | [`planner::auto`] |
 //! | Overlap | [`planner::overlap`] |
 //! | PreferZone | [`planner::prefer_zone`] |
-//! | endpoints of no known zone | `decide/zoneless.rs` |
+//! | endpoints without a known zone | `decide/zoneless.rs` |
 //! | endpoints that are not ready | `decide/hints/not_ready.rs` |
-//! | keep or change: when hints give way to better ones | [`planner::keep`] |
-//! | siblings: hints beside those of other slices | `decide/hints.rs` |
+//! | keep or change: when a fresh plan replaces the current hints | [`planner::keep`] |
+//! | siblings: planning around the hints of other slices | `decide/hints.rs` |
 //! | evaluation: load, in-zone share and the guarantee | [`planner::evaluation`] |
-//! | Kept: where no decision is possible | `decide/kept.rs` |
+//! | Kept: hints stay if no decision is possible | `decide/kept.rs` |
 //! | removal: hints that outlive an opt-in, and `strip` | [`decide::removal`] |
-//! | remedies: what would help, found by deciding | [`decide::remedy`] |
-//! | patch: a decision in JSON | [`mod@patch`] |
+//! | remedies: changes that would give a Service hints | [`decide::remedy`] |
+//! | patch: a decision as a JSON patch | [`mod@patch`] |
 //! | trigger time: a write that changes nothing is not stored | [`webhook::trigger_time`] |
 //!
 //! # Example

@@ -22,14 +22,14 @@ pub fn patch<T: WireText>(
         return patch;
     }
     for (index, endpoint) in sent.endpoints.items().iter().enumerate() {
-        let wanted = Wanted::of(decision, index, sent, stored);
+        let desired = DesiredHints::of(decision, index, sent, stored);
         if let Some(endpoint) = endpoint.get()
-            && !wanted.is_met_by(endpoint)
+            && !desired.is_met_by(endpoint)
         {
             if let (Some(version), true) = (guard, patch.text.is_empty()) {
                 patch.test_version(version);
             }
-            patch.set_hints(index, endpoint, &wanted);
+            patch.set_hints(index, endpoint, &desired);
         }
     }
     patch
@@ -45,21 +45,21 @@ pub fn is_stored<T: WireText>(
     let has_hints = |index: usize| {
         let before = endpoints.1[index].get();
         let before = before.filter(|_| endpoints.0[index].get().is_some());
-        before
-            .is_some_and(|before| Wanted::of(decision, index, sent, Some(stored)).is_met_by(before))
+        before.is_some_and(|before| {
+            DesiredHints::of(decision, index, sent, Some(stored)).is_met_by(before)
+        })
     };
     endpoints.0.len() == endpoints.1.len() && (0..endpoints.0.len()).all(has_hints)
 }
 
-/// The hints that an endpoint is to have.
-enum Wanted<'a, T: WireText> {
-    Nothing,
-    /// These zones of those that are known, and no node; at least one.
+enum DesiredHints<'a, T: WireText> {
+    Empty,
+    /// At least one zone, as indexes into the zone list, and no node hints.
     Zones(ZoneSet, &'a [Zone]),
     Exactly(&'a Hints<T>),
 }
 
-impl<'a, T: WireText> Wanted<'a, T> {
+impl<'a, T: WireText> DesiredHints<'a, T> {
     fn of(
         decision: &'a Decision,
         index: usize,
@@ -67,7 +67,7 @@ impl<'a, T: WireText> Wanted<'a, T> {
         stored: Option<&'a EndpointSlice<T>>,
     ) -> Self {
         let (slice, index) = match decision.endpoint(index) {
-            EndpointHints::Bare => return Self::Nothing,
+            EndpointHints::Empty => return Self::Empty,
             EndpointHints::Zones(zones) => {
                 return Self::Zones(zones, &decision.capacity.capacity.zones);
             }
@@ -76,23 +76,23 @@ impl<'a, T: WireText> Wanted<'a, T> {
         };
         let endpoint = slice.and_then(|slice| slice.endpoints.items().get(index)?.get());
         let hints = endpoint.and_then(|endpoint| endpoint.hints.get());
-        hints.map_or(Self::Nothing, Self::Exactly)
+        hints.map_or(Self::Empty, Self::Exactly)
     }
 
     fn is_met_by(&self, endpoint: &Endpoint<T>) -> bool {
         match self {
-            Self::Nothing => endpoint.zone_hints().next().is_none() && !endpoint.has_node_hints(),
+            Self::Empty => endpoint.zone_hints().next().is_none() && !endpoint.has_node_hints(),
             Self::Zones(zones, known) => {
                 endpoint.zone_hints().eq(names(*zones, known)) && !endpoint.has_node_hints()
             }
-            Self::Exactly(wanted) => endpoint.hints.get() == Some(wanted),
+            Self::Exactly(desired) => endpoint.hints.get() == Some(desired),
         }
     }
 }
 
 fn names(zones: ZoneSet, known: &[Zone]) -> impl Iterator<Item = &str> {
     let count = zones.zones().len();
-    (0..count).map(move |place| &*known[usize::from(zones.zones()[place])].name)
+    (0..count).map(move |index| &*known[usize::from(zones.zones()[index])].name)
 }
 
 /// A JSON patch, built as text. serde would add 20 µs for 100 endpoints, a fifth of the request time.
@@ -140,7 +140,7 @@ impl Patch {
     }
 
     fn string(&mut self, text: &str) {
-        serde_json::to_writer(&mut self.text, text).expect("memory takes all writes");
+        serde_json::to_writer(&mut self.text, text).expect("writing to a Vec succeeds");
     }
 
     fn begin(&mut self, op: &str) {
@@ -152,29 +152,34 @@ impl Patch {
 
     fn hints_operation(&mut self, op: &str, index: usize) {
         self.begin(op);
-        write!(self.text, "/endpoints/{index}/hints\"").expect("memory takes all writes");
+        write!(self.text, "/endpoints/{index}/hints\"").expect("writing to a Vec succeeds");
     }
 
     fn end(&mut self) {
         self.text.push(b'}');
     }
 
-    fn set_hints<T: WireText>(&mut self, index: usize, sent: &Endpoint<T>, wanted: &Wanted<'_, T>) {
+    fn set_hints<T: WireText>(
+        &mut self,
+        index: usize,
+        sent: &Endpoint<T>,
+        desired: &DesiredHints<'_, T>,
+    ) {
         self.changed += 1;
-        let op = match wanted {
-            Wanted::Nothing => "remove",
+        let op = match desired {
+            DesiredHints::Empty => "remove",
             _ if matches!(sent.hints, Loose::Absent) => "add",
             _ => "replace",
         };
         self.hints_operation(op, index);
-        match wanted {
-            Wanted::Nothing => {}
-            Wanted::Zones(zones, known) => {
+        match desired {
+            DesiredHints::Empty => {}
+            DesiredHints::Zones(zones, known) => {
                 self.write(r#","value":{"forZones":["#);
                 self.names(names(*zones, known));
                 self.write("]}");
             }
-            Wanted::Exactly(stored) => {
+            DesiredHints::Exactly(stored) => {
                 self.write(r#","value":{"forZones":["#);
                 self.names(stored.zones());
                 if !stored.for_nodes.items().is_empty() {
@@ -188,8 +193,8 @@ impl Patch {
     }
 
     fn names<'n>(&mut self, names: impl Iterator<Item = &'n str>) {
-        for (place, hint) in names.enumerate() {
-            self.write(if place == 0 {
+        for (index, hint) in names.enumerate() {
+            self.write(if index == 0 {
                 r#"{"name":"#
             } else {
                 r#",{"name":"#
@@ -236,7 +241,7 @@ mod tests {
         Decision {
             action: Action::Hint(vec![hint]),
             reason: None,
-            asked: None,
+            params: None,
             mode: Mode::Active,
             capacity: Arc::new(MeasuredCapacity::new(capacity, false)),
         }
@@ -249,16 +254,16 @@ mod tests {
             .unwrap_or_default()
     }
 
-    const BARE: &str = r#"{"endpoints":[{"addresses":["10.0.0.1"]}]}"#;
+    const UNHINTED: &str = r#"{"endpoints":[{"addresses":["10.0.0.1"]}]}"#;
     const HINTED: &str =
         r#"{"endpoints":[{"addresses":["10.0.0.1"],"hints":{"forZones":[{"name":"a"}]}}]}"#;
     const EMPTY: &str = r#"{"endpoints":[{"addresses":["10.0.0.1"],"hints":{}}]}"#;
 
     #[test]
-    fn a_hint_for_several_zones_is_written_in_their_order_and_known_again() {
+    fn multi_zone_hints_are_sorted_and_not_patched_twice() {
         let zones = hint(&["c", "a"]);
         assert_eq!(
-            patched(&zones, BARE, None),
+            patched(&zones, UNHINTED, None),
             r#"[{"op":"add","path":"/endpoints/0/hints","value":{"forZones":[{"name":"a"},{"name":"c"}]}}]"#
         );
         let hinted = HINTED.replace(r#"{"name":"a"}"#, r#"{"name":"a"},{"name":"c"}"#);
@@ -266,9 +271,9 @@ mod tests {
     }
 
     #[test]
-    fn only_what_differs_is_patched() {
+    fn only_changed_hints_are_patched() {
         assert_eq!(
-            patched(&hint(&["a"]), BARE, None),
+            patched(&hint(&["a"]), UNHINTED, None),
             r#"[{"op":"add","path":"/endpoints/0/hints","value":{"forZones":[{"name":"a"}]}}]"#
         );
         for object in [HINTED, EMPTY] {
@@ -281,9 +286,9 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_hint_is_none_for_patches_and_for_records() {
+    fn an_empty_hints_object_counts_as_no_hint() {
         let strip = Decision::bare(Reason::OptedOut);
-        for object in [BARE, EMPTY] {
+        for object in [UNHINTED, EMPTY] {
             assert_eq!(patched(&strip, object, Some("7")), "");
             assert!(!strip.differs(&SliceRecord::read(&slice(object))));
         }
@@ -298,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_guard_comes_before_what_it_guards() {
+    fn the_version_test_comes_first() {
         assert_eq!(
             patched(&Decision::bare(Reason::OptedOut), HINTED, Some("7")),
             r#"[{"op":"test","path":"/metadata/resourceVersion","value":"7"},{"op":"remove","path":"/endpoints/0/hints"}]"#
@@ -306,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn node_hints_do_not_stay_beside_a_zone_hint() {
+    fn a_zone_hint_replaces_node_hints() {
         let both = HINTED.replace("]}}", r#"],"forNodes":[{"name":"n"}]}}"#);
         assert_eq!(
             patched(&hint(&["a"]), &both, None),

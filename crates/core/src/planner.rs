@@ -4,23 +4,23 @@
 //!
 //! | file | rule |
 //! |---|---|
-//! | [`quantity`] | how much CPU a text such as `3920m` is |
-//! | [`capacity`] | each zone's share of CPU, and which nodes keep it from being known |
+//! | [`quantity`] | parses CPU quantities such as `3920m` |
+//! | [`capacity`] | each zone's capacity, and the nodes that lack a zone or CPU |
 //! | [`allocation`] | how many endpoints a zone needs under the overload threshold |
-//! | [`auto`] | heuristic Auto: which zone gives endpoints to which |
-//! | [`plan`] | from endpoints with zones to endpoints with hints |
-//! | [`heuristic`] | which ways to plan there are |
-//! | [`keep`] | plans that keep hints, and when they give way to fresh ones |
-//! | [`evaluation`] | what hints do to traffic, and whether the guarantee holds |
-//! | [`counts`] | counts by zone, fractions |
-//! | [`overlap`] | heuristic Overlap: endpoints that serve several zones |
-//! | [`prefer_zone`] | heuristic PreferZone: own zones alone |
-//! | [`kube_proxy`] | what kube-proxy in a zone does with the hints |
-//! | [`reason`] | why there are no hints, in a word and in a sentence |
-//! | [`zoneless`] | ready endpoints of no known zone, why, and what to do |
+//! | [`auto`] | the Auto heuristic: how many endpoints serve each zone |
+//! | [`plan`] | assigns one zone hint to each endpoint |
+//! | [`heuristic`] | the list of heuristics |
+//! | [`keep`] | when a fresh plan replaces the current hints |
+//! | [`evaluation`] | loads, the in-zone share, and whether the guarantee holds |
+//! | [`counts`] | per-zone counts and ratios |
+//! | [`overlap`] | the Overlap heuristic: endpoints may serve several zones |
+//! | [`prefer_zone`] | the PreferZone heuristic: endpoints serve their own zone |
+//! | [`kube_proxy`] | how kube-proxy uses hints |
+//! | [`reason`] | why a slice gets no hints |
+//! | [`zoneless`] | messages about ready endpoints without a known zone |
 //! | [`zone_set`] | the zones that one endpoint is hinted for |
-//! | [`zone_weights`] | weights that a person gives zones |
-//! | [`decimal`] | decimals as whole millionths |
+//! | [`zone_weights`] | user-defined zone weights |
+//! | [`decimal`] | parses decimals into millionths |
 //!
 //! Zones are indexed in name order, so breaking a tie by index breaks it by name.
 

@@ -2,9 +2,9 @@
 //!
 //! The JSON keys are stable: keys may be added, but not renamed.
 
+mod dry_run;
+mod figures;
 mod notes;
-mod outcome;
-mod played;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde_json::Value;
 
-use self::outcome::Outcome;
-use self::played::Played;
+use self::dry_run::DryRun;
+use self::figures::ServiceFigures;
 use crate::cluster::files::{Objects, typed_slice};
 use crate::cluster::slice::{self, AddressType, SliceRecord};
 use crate::cluster::store::{Cluster, MeasuredCapacity};
@@ -21,9 +21,9 @@ use crate::cluster::wire::Endpoint;
 use crate::decide::Snapshot;
 use crate::decide::policy::Policy;
 use crate::decide::remedy::{self, TradeOff};
-pub use crate::decide::summary::{behind, load};
+pub use crate::decide::summary::{load, port_list};
 use crate::decide::trial::Trial;
-use crate::planner::capacity::{Ignored, InsufficientNode, Measure, Missing, Zone};
+use crate::planner::capacity::{Exclusion, InsufficientNode, Measure, Missing, Zone};
 use crate::planner::keep::Quality;
 use crate::planner::kube_proxy::TrafficMode;
 use crate::planner::reason::Reason;
@@ -157,7 +157,7 @@ pub struct ServiceReport {
     pub slices: Vec<SliceReport>,
     /// The index of each slice in the input.
     #[serde(skip)]
-    pub places: Vec<usize>,
+    pub input_indexes: Vec<usize>,
     /// The slices as they would be stored, for YAML and for tests.
     #[serde(skip)]
     pub stored: Vec<Value>,
@@ -319,7 +319,7 @@ pub struct Filter {
 }
 
 impl Filter {
-    fn takes(&self, service: &str) -> bool {
+    fn matches(&self, service: &str) -> bool {
         let (namespace, name) = split(service);
         let is = |wanted: &Option<String>, value: &str| wanted.as_ref().is_none_or(|w| w == value);
         is(&self.namespace, namespace) && is(&self.name, name)
@@ -341,14 +341,14 @@ impl Report {
             with_trade_offs: filter.name.is_some(),
         };
         let services = group(cluster, &objects.slices).into_iter();
-        let services = services.filter(|((service, _), _)| filter.takes(service));
+        let services = services.filter(|((service, _), _)| filter.matches(service));
         let reports = services.map(|((service, address_type), slices)| {
             context.service(&service, address_type, slices)
         });
         Self {
             schema_version: 1,
             capacity: CapacityReport {
-                notes: notes::of_nodes(&objects.nodes, &capacity),
+                notes: notes::for_nodes(&objects.nodes, &capacity),
                 ..CapacityReport::new(&capacity)
             },
             opted_in_services: opted_in(cluster, settings),
@@ -368,20 +368,20 @@ fn opted_in(cluster: &Cluster, settings: &Settings) -> usize {
     names.iter().filter_map(|name| source(name)).count()
 }
 
-/// A slice and its place among all.
-type Placed<'a> = (usize, &'a Value);
+/// A slice and its index in the input.
+type IndexedSlice<'a> = (usize, &'a Value);
 
 /// Slices by Service and address type, in order; a Service without slices has an empty entry.
 fn group<'a>(
     cluster: &Cluster,
     slices: &'a [Value],
-) -> BTreeMap<(String, AddressType), Vec<Placed<'a>>> {
-    let mut groups: BTreeMap<(String, AddressType), Vec<Placed<'_>>> = BTreeMap::new();
-    for (place, value) in slices.iter().enumerate() {
+) -> BTreeMap<(String, AddressType), Vec<IndexedSlice<'a>>> {
+    let mut groups: BTreeMap<(String, AddressType), Vec<IndexedSlice<'_>>> = BTreeMap::new();
+    for (index, value) in slices.iter().enumerate() {
         if let Some(wire) = typed_slice(value) {
             let service = slice::service_of(&wire).unwrap_or_default();
             let key = (service, SliceRecord::read(&wire).address_type);
-            groups.entry(key).or_default().push((place, value));
+            groups.entry(key).or_default().push((index, value));
         }
     }
     for service in cluster.service_names() {
@@ -405,15 +405,15 @@ impl CapacityReport {
         };
         let insufficient = |node: &InsufficientNode| InsufficientNodeReport {
             name: node.name.clone(),
-            missing: node.missing.iter().map(Missing::word).collect(),
+            missing: node.missing.iter().map(Missing::as_str).collect(),
         };
-        let ignored = |(name, because): &(Box<str>, Ignored)| IgnoredNodeReport {
+        let ignored = |(name, because): &(Box<str>, Exclusion)| IgnoredNodeReport {
             name: name.clone(),
-            because: because.word(),
+            because: because.as_str(),
         };
         Self {
             usable: obstacle.is_none(),
-            reason: obstacle.as_ref().map(Reason::word),
+            reason: obstacle.as_ref().map(Reason::as_str),
             message: obstacle.as_ref().map(Reason::message),
             frozen: measured.frozen,
             measure: capacity.rules.measure,
@@ -425,7 +425,6 @@ impl CapacityReport {
     }
 }
 
-/// What Services are reported from.
 struct Context<'a> {
     cluster: &'a Cluster,
     settings: &'a Settings,
@@ -438,33 +437,33 @@ impl Context<'_> {
         &self,
         service: &str,
         address_type: AddressType,
-        mut slices: Vec<Placed<'_>>,
+        mut slices: Vec<IndexedSlice<'_>>,
     ) -> ServiceReport {
         let key = (!service.is_empty()).then_some(service);
         slices.sort_by(|(_, a), (_, b)| slice_name(a).cmp(slice_name(b)));
         let snapshot = Snapshot::take(self.cluster, key);
-        let played = Played::new(&snapshot, self.settings, key, address_type, &slices);
-        let deciding = &played.deciding;
-        let asked = deciding.asked.as_ref();
-        let threshold = asked.map_or(self.settings.threshold, |asked| asked.threshold);
-        let chooses = kube_proxy_chooses(&snapshot) && !snapshot.capacity().weights.is_empty();
-        let (now, outcome) =
-            Outcome::before_and_after(self.cluster, &snapshot, &played, self.settings);
-        let quality = outcome.quality().filter(|_| chooses);
-        let read: Vec<&SliceRecord> = played.before.iter().map(|record| &**record).collect();
+        let run = DryRun::new(&snapshot, self.settings, key, address_type, &slices);
+        let overall = &run.overall;
+        let params = overall.params.as_ref();
+        let threshold = params.map_or(self.settings.threshold, |params| params.threshold);
+        let proxied = kube_proxy_chooses(&snapshot) && !snapshot.capacity().weights.is_empty();
+        let (now, figures) =
+            ServiceFigures::before_and_after(self.cluster, &snapshot, &run, self.settings);
+        let quality = figures.quality().filter(|_| proxied);
+        let read: Vec<&SliceRecord> = run.before.iter().map(|record| &**record).collect();
         let trial = Trial::new(&snapshot, service, &read, self.settings);
-        let trial = trial.filter(|_| chooses && outcome.ready > 0);
+        let trial = trial.filter(|_| proxied && figures.ready > 0);
         let remedies = trial
             .iter()
-            .flat_map(|trial| outcome.remedies(trial, deciding));
-        let reason = deciding.reason.as_ref();
+            .flat_map(|trial| figures.remedies(trial, overall));
+        let reason = overall.reason.as_ref();
         let current = quality.filter(|_| self.with_trade_offs && reason.is_none());
         let current = current.map(|quality| TradeOff::of(quality, threshold));
         let trade_offs = trial.as_ref().zip(current).map(|(trial, current)| {
-            outcome::trade_offs(remedy::trade_offs(trial, current, threshold), current)
+            figures::trade_offs(remedy::trade_offs(trial, current, threshold), current)
         });
         let (namespace, name) = split(service);
-        let (zones, ports) = match outcome.ports(chooses) {
+        let (zones, ports) = match figures.ports(proxied) {
             all if all.len() == 1 => (
                 all.into_iter().flat_map(|all| all.zones).collect(),
                 Vec::new(),
@@ -474,28 +473,28 @@ impl Context<'_> {
         ServiceReport {
             namespace: namespace.to_owned(),
             name: name.to_owned(),
-            address_type: address_type.word(),
-            opt_in: asked.map(|asked| asked.source.word()),
-            heuristic: asked.map(|asked| asked.heuristic.word()),
+            address_type: address_type.as_str(),
+            opt_in: params.map(|params| params.source.as_str()),
+            heuristic: params.map(|params| params.heuristic.as_str()),
             threshold: threshold.as_fraction(),
-            decision: deciding.verdict().word(),
-            reason: reason.map(Reason::word),
-            message: reason.map_or_else(|| outcome.message(), Reason::message),
-            ready_endpoints: outcome.ready,
-            ports_differ: outcome.ports_differ(),
+            decision: overall.verdict().as_str(),
+            reason: reason.map(Reason::as_str),
+            message: reason.map_or_else(|| figures.message(), Reason::message),
+            ready_endpoints: figures.ready,
+            ports_differ: figures.ports_differ(),
             worst_overload: quality.map(|quality| quality.worst_overload),
             in_zone_share: quality.map(|quality| quality.in_zone),
-            now: now.quality().filter(|_| chooses).into(),
-            least_threshold: outcome.least_threshold(),
+            now: now.quality().filter(|_| proxied).into(),
+            least_threshold: figures.least_threshold(),
             remedies: remedies.collect(),
             trade_offs: trade_offs.unwrap_or_default(),
-            notes: notes::of_service(self.cluster, self.objects, service, &played, self.settings),
+            notes: notes::for_service(self.cluster, self.objects, service, &run, self.settings),
             zones,
             ports,
-            kube_proxy_chooses: chooses,
-            slices: played.reports,
-            places: slices.into_iter().map(|(place, _)| place).collect(),
-            stored: played.stored,
+            kube_proxy_chooses: proxied,
+            slices: run.reports,
+            input_indexes: slices.into_iter().map(|(index, _)| index).collect(),
+            stored: run.stored,
         }
     }
 }

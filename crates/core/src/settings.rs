@@ -25,8 +25,8 @@ impl Mode {
     /// All modes.
     pub const ALL: [Self; 3] = [Self::Active, Self::Observe, Self::Off];
 
-    /// Its word, in flags, annotations and for people.
-    pub fn word(self) -> &'static str {
+    /// The name used in flags, annotations and messages.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
@@ -65,7 +65,7 @@ pub struct Settings {
     pub own_service: Option<String>,
     /// This replica's name, reported to `zonewise check`.
     pub replica: String,
-    /// A Service, as `namespace/name`, at which [`Self::panic_where_asked`] panics.
+    /// The Service, as `namespace/name`, that triggers [`Self::inject_panic`].
     pub panic_on_service: Option<String>,
 }
 
@@ -73,10 +73,10 @@ impl Settings {
     /// Injects a panic, to test that a release build survives one.
     ///
     /// # Panics
-    /// There.
-    pub fn panic_where_asked(&self, service: &str) {
-        let is_asked = self.panic_on_service.as_deref() == Some(service);
-        assert!(!is_asked, "asked to by --panic-on-service");
+    /// If `--panic-on-service` names `service`.
+    pub fn inject_panic(&self, service: &str) {
+        let matches = self.panic_on_service.as_deref() == Some(service);
+        assert!(!matches, "requested by --panic-on-service");
     }
 
     /// Whether `service` (`namespace/name`) belongs to the API server or to zonewise. zonewise never changes their

@@ -1,12 +1,12 @@
 //! The admission webhooks, from request body to response body.
 
 pub mod answer;
-pub mod asked;
-pub mod decided;
+pub mod decision_log;
 pub mod json;
 pub mod managers;
 pub mod mutate;
 pub mod person;
+pub mod probe;
 pub mod review;
 pub mod sent;
 pub mod trigger_time;

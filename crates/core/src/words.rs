@@ -2,8 +2,8 @@
 
 use std::error::Error;
 
-/// How many nodes, endpoints or namespaces a sentence names.
-pub const NAMED: usize = 3;
+/// How many nodes, endpoints or namespaces a message lists.
+pub const MAX_LISTED: usize = 3;
 
 /// A number with its noun: `1 node`, `2 nodes`.
 pub fn count(number: usize, noun: &str) -> String {
@@ -11,20 +11,20 @@ pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{plural}")
 }
 
-/// The first [`NAMED`] of these, and how many more there are: `a, b, c, +2 more`.
+/// Lists the first [`MAX_LISTED`] items and counts the rest: `a, b, c, +2 more`.
 pub fn first<S: AsRef<str>>(all: &[S]) -> String {
-    let named: Vec<&str> = all.iter().take(NAMED).map(AsRef::as_ref).collect();
+    let named: Vec<&str> = all.iter().take(MAX_LISTED).map(AsRef::as_ref).collect();
     named.join(", ") + &and_more(all.len() - named.len())
 }
 
 /// The item closest to `text`, if `text` is plausibly a typo of it.
 pub fn nearest<'a>(text: &str, all: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    const ALIKE: f64 = 0.8;
+    const MIN_SIMILARITY: f64 = 0.8;
     let text = text.trim().to_lowercase();
-    let alike = |other: &str| strsim::damerau_levenshtein(&text, &other.to_lowercase());
-    let nearest = all.into_iter().min_by_key(|other| alike(other))?;
-    let is_alike = strsim::normalized_damerau_levenshtein(&text, &nearest.to_lowercase());
-    (is_alike >= ALIKE || alike(nearest) <= text.len() / 3).then_some(nearest)
+    let distance = |other: &str| strsim::damerau_levenshtein(&text, &other.to_lowercase());
+    let nearest = all.into_iter().min_by_key(|other| distance(other))?;
+    let similarity = strsim::normalized_damerau_levenshtein(&text, &nearest.to_lowercase());
+    (similarity >= MIN_SIMILARITY || distance(nearest) <= text.len() / 3).then_some(nearest)
 }
 
 /// The suffix of a truncated list: `, +2 more`.
@@ -49,32 +49,31 @@ pub fn printable(text: &str) -> String {
     printable
 }
 
-/// As much of a text that somebody else wrote as fits a log line: some proxies answer with whole pages.
-pub fn for_a_line(text: &str) -> String {
-    const MOST: usize = 300;
-    let mut cut: String = text.chars().take(MOST).collect();
+/// Truncates untrusted text to fit a log line. Some proxies respond with entire pages.
+pub fn for_log(text: &str) -> String {
+    const MAX_CHARS: usize = 300;
+    let mut cut: String = text.chars().take(MAX_CHARS).collect();
     if cut.len() < text.len() {
         cut.push('…');
     }
     cut
 }
 
-/// A text cut to at most so many characters, three dots being the last of one that is longer; between words where that costs
-/// little.
-pub fn at_most(text: &str, most: usize) -> String {
+/// Truncates `text` to `max` characters, including a final `...`. Cuts at a word boundary if one is near.
+pub fn truncate(text: &str, max: usize) -> String {
     const DOTS: &str = "...";
-    if text.chars().count() <= most {
+    if text.chars().count() <= max {
         return text.to_owned();
     }
-    let room = most.saturating_sub(DOTS.len());
+    let limit = max.saturating_sub(DOTS.len());
     let end = text
         .char_indices()
-        .nth(room)
+        .nth(limit)
         .map_or(text.len(), |(at, _)| at);
     let kept = &text[..end];
     let between_words = kept
         .rfind(' ')
-        .filter(|space| kept.len() - space <= most / 8);
+        .filter(|space| kept.len() - space <= max / 8);
     kept[..between_words.unwrap_or(end)]
         .trim_end_matches([' ', ',', ';', ':'])
         .to_owned()
@@ -86,22 +85,22 @@ pub fn with_causes(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();
     while let Some(cause) = source {
-        let told = cause.to_string();
-        if !says(&text, &told) {
-            text = text + ": " + &told;
+        let message = cause.to_string();
+        if !has_cause(&text, &message) {
+            text = text + ": " + &message;
         }
         source = cause.source();
     }
     text
 }
 
-/// Whether `cause` stands in `text` as a whole, between colons or its ends, as causes are written.
-fn says(text: &str, cause: &str) -> bool {
+/// Whether `text` contains `cause` as a complete, colon-separated segment.
+fn has_cause(text: &str, cause: &str) -> bool {
     let mut found = text.match_indices(cause);
     found.any(|(start, _)| {
-        let (before, behind) = (&text[..start], &text[start + cause.len()..]);
+        let (before, after) = (&text[..start], &text[start + cause.len()..]);
         (before.is_empty() || before.ends_with(": "))
-            && (behind.is_empty() || behind.starts_with(": "))
+            && (after.is_empty() || after.starts_with(": "))
     })
 }
 
@@ -110,39 +109,39 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_may_have_been_meant_is_near() {
-        let meant = |text| nearest(text, ["Auto", "Disabled"]);
+    fn suggests_the_nearest_item_for_a_typo() {
+        let suggest = |text| nearest(text, ["Auto", "Disabled"]);
         for text in ["Atuo", "AUTO", "auto ", "aut"] {
-            assert_eq!(meant(text), Some("Auto"), "{text:?}");
+            assert_eq!(suggest(text), Some("Auto"), "{text:?}");
         }
-        assert_eq!(meant("disable"), Some("Disabled"));
-        assert_eq!(["", "cilium", "PreferZone"].map(meant), [None; 3]);
+        assert_eq!(suggest("disable"), Some("Disabled"));
+        assert_eq!(["", "cilium", "PreferZone"].map(suggest), [None; 3]);
         assert_eq!(nearest("wbe", ["api", "web"]), Some("web"));
     }
 
     #[test]
     fn a_long_text_is_cut_between_words_or_else_within_one() {
-        assert_eq!(at_most("as it is", 8), "as it is");
-        assert_eq!(at_most("ä".repeat(8).as_str(), 8), "ä".repeat(8));
+        assert_eq!(truncate("as it is", 8), "as it is");
+        assert_eq!(truncate("ä".repeat(8).as_str(), 8), "ä".repeat(8));
         let words = "one two three four five six seven eight nine ten";
-        assert_eq!(at_most(words, 40), "one two three four five six seven...");
-        assert_eq!(at_most(&"x".repeat(50), 40), "x".repeat(37) + "...");
+        assert_eq!(truncate(words, 40), "one two three four five six seven...");
+        assert_eq!(truncate(&"x".repeat(50), 40), "x".repeat(37) + "...");
     }
 
     #[derive(Debug, thiserror::Error)]
-    #[error("{told}")]
-    struct Caused {
-        told: &'static str,
-        source: Option<Box<Caused>>,
+    #[error("{text}")]
+    struct Chain {
+        text: &'static str,
+        source: Option<Box<Chain>>,
     }
 
     #[test]
-    fn each_cause_is_told_once() {
-        let with_causes = |told: [&'static str; 3]| {
-            let causes = told
+    fn each_cause_appears_once() {
+        let with_causes = |messages: [&'static str; 3]| {
+            let causes = messages
                 .into_iter()
                 .rev()
-                .fold(None, |source, told| Some(Box::new(Caused { told, source })));
+                .fold(None, |source, text| Some(Box::new(Chain { text, source })));
             with_causes(&*causes.unwrap())
         };
         assert_eq!(
@@ -153,7 +152,7 @@ mod tests {
         assert_eq!(
             with_causes(["can't connect", "no", "not a name"]),
             "can't connect: no: not a name",
-            "what stands in a word is not told yet"
+            "a match inside a word does not count"
         );
         assert_eq!(
             with_causes(["reading failed", "ed", "fail"]),
@@ -162,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn nouns_follow_their_numbers() {
+    fn nouns_are_pluralized() {
         assert_eq!(
             [0, 1, 2].map(|number| count(number, "endpoint")),
             ["0 endpoints", "1 endpoint", "2 endpoints"]

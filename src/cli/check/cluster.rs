@@ -1,4 +1,4 @@
-//! What the cluster offers: nodes with zones and CPU, Services that ask for hints, slices that have drifted.
+//! Checks of the cluster's state: zones and CPU of nodes, opted-in Services, and drifted slices.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -9,9 +9,9 @@ use kube::api::{ApiResource, DynamicObject, ListParams};
 use kube::{Api, Client};
 use serde_json::{Value, json};
 
-use super::line::{Finding, not_looked_at, ok, warning};
+use super::report::{Finding, not_checked, ok, warning};
 use super::versions::Version;
-use crate::api::{ApiError, Watched, for_each, objects};
+use crate::api::{ApiError, WireObject, for_each, objects};
 use crate::cli::decisions::DecisionArgs;
 use crate::controller::evaluation::{AddressTypeDecision, ServiceEvaluation, evaluate};
 use crate::webhook_configuration::scope::{self, Scope};
@@ -25,26 +25,26 @@ use zonewise_core::report::CapacityReport;
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
 
-/// What could be read.
+/// The listed objects, and the errors of any lists that failed.
 pub(super) struct ClusterState {
     cluster: Arc<Cluster>,
     settings: Settings,
     nodes: Result<(), ApiError>,
-    /// Whether namespaces, Services and slices could be read.
+    /// The result of listing namespaces, Services and slices.
     others: Result<(), ApiError>,
-    /// Versions of kubelets; kube-proxy is as old as they are.
+    /// Kubelet versions. The check assumes that kube-proxy has the same versions.
     pub kubelets: BTreeSet<Version>,
-    /// Services that are opted in without an annotation of their own.
+    /// The number of opted-in Services that have no topology-mode annotation.
     pub without_annotation: usize,
     /// Services that name the heuristic of another implementation.
     foreign: Vec<String>,
 }
 
-/// A Service by its full name.
-type Evaluated = (Box<str>, ServiceEvaluation);
+/// A Service's `namespace/name` and its evaluation.
+type NamedEvaluation = (Box<str>, ServiceEvaluation);
 
 impl ClusterState {
-    /// Reads all of it, as far as that is allowed.
+    /// Lists nodes, namespaces, Services and slices. A failed list does not stop the others.
     pub(super) async fn read(client: &Client, decisions: &DecisionArgs) -> Self {
         let now = Timestamp::now();
         let settings = decisions.settings();
@@ -59,7 +59,7 @@ impl ClusterState {
         let nodes = Api::<DynamicObject>::all_with(client.clone(), &resource);
         let nodes = for_each(&nodes, all(), |node| {
             kubelets.extend(kubelet(&node.data));
-            // A wire type takes any JSON object.
+            // Any JSON object deserializes into a wire type.
             if let Ok(node) = serde_json::from_value::<Node<Box<str>>>(json!(node)) {
                 writer.apply_node(&node, now);
             }
@@ -72,7 +72,7 @@ impl ClusterState {
         let namespaces = namespaces.await;
         let cluster = writer.cluster();
         let services = objects::<Service<Box<str>>>(client, None);
-        let services = for_each(&services, all(), |Watched { wire: service, .. }| {
+        let services = for_each(&services, all(), |WireObject { wire: service, .. }| {
             let record = ServiceRecord::read(&service);
             let name = service.full_name();
             let namespace = name.split_once('/').and_then(|(n, _)| cluster.namespace(n));
@@ -102,10 +102,10 @@ impl ClusterState {
         }
     }
 
-    /// Checks what nodes lack.
+    /// Checks that the nodes provide a usable capacity.
     pub(super) fn nodes(&self) -> Finding {
         if let Err(error) = &self.nodes {
-            return not_looked_at(error, "list nodes");
+            return not_checked(error, "list nodes");
         }
         let measured = self.cluster.capacity();
         let capacity = CapacityReport::new(&measured);
@@ -119,19 +119,19 @@ impl ClusterState {
                     "no Service gets hints, since nodes lack zone or CPU: {}",
                     words::first(&lacking)
                 ),
-                "label each node with topology.kubernetes.io/zone, and see why its kubelet reports no CPU; or leave nodes out \
-                 with --excluded-node-labels",
+                "label each node with topology.kubernetes.io/zone, and check that its kubelet reports CPU; or exclude \
+                 nodes with --excluded-node-labels",
             );
         }
         if capacity.frozen {
             return warning(
-                "so many nodes are NotReady at once that zonewise leaves hints as they are",
-                "see why the nodes are NotReady; --freeze-not-ready is the limit",
+                "capacity is frozen because too many nodes are NotReady",
+                "find out why the nodes are NotReady; --freeze-not-ready sets the limit",
             );
         }
         if let Some(message) = capacity.message {
             let message = format!("no Service gets hints: {message}");
-            return warning(message, "nothing, until nodes of two zones are Ready");
+            return warning(message, "wait until two zones have Ready nodes");
         }
         let zones = capacity.zones.iter().map(|zone| {
             let nodes = words::count(zone.nodes as usize, "node");
@@ -142,7 +142,7 @@ impl ClusterState {
         let mut parts = vec![format!("{count}: {}", words::first(&zones))];
         if !capacity.ignored_nodes.is_empty() {
             let ignored = words::count(capacity.ignored_nodes.len(), "node");
-            parts.push(format!("{ignored} left out"));
+            parts.push(format!("{ignored} ignored"));
         }
         if !lacking.is_empty() {
             let lacking = words::first(&lacking);
@@ -151,20 +151,20 @@ impl ClusterState {
         ok(parts.join("; "))
     }
 
-    /// Checks what opted-in Services get, and which slices differ from a fresh decision.
+    /// Checks which opted-in Services get hints, and which slices have drifted.
     pub(super) fn services_and_drift(&self, scope: Option<&Scope>) -> [Finding; 2] {
         let both = |finding: Finding| [finding.clone(), finding];
         if let Err(error) = self.nodes.as_ref().and(self.others.as_ref()) {
             let needs = "list nodes, namespaces, services and endpointslices in the whole cluster";
-            return both(not_looked_at(error, needs));
+            return both(not_checked(error, needs));
         }
-        let (active, passive): (Vec<Evaluated>, Vec<Evaluated>) = self
+        let (active, passive): (Vec<NamedEvaluation>, Vec<NamedEvaluation>) = self
             .evaluations()
             .partition(|(_, evaluation)| evaluation.is_active());
         if active.is_empty() && self.settings.mode != Mode::Active {
             let mode = self.settings.mode;
             return both(ok(format!(
-                "not looked at: no Service gets hints with --mode {mode:?}"
+                "not checked: no Service gets hints with --mode {mode:?}"
             )));
         }
         let passive = passive.iter().filter(|(_, one)| one.is_opted_in()).count();
@@ -174,8 +174,8 @@ impl ClusterState {
         ]
     }
 
-    /// Evaluates every Service but for those on which deciding panics.
-    fn evaluations(&self) -> impl Iterator<Item = Evaluated> {
+    /// Evaluates every Service, and skips a Service if its evaluation panics.
+    fn evaluations(&self) -> impl Iterator<Item = NamedEvaluation> {
         let names = self.cluster.service_names().into_iter();
         names.filter_map(|name| {
             let evaluation = evaluate(&self.cluster, &self.settings, &name, &HashSet::new());
@@ -183,15 +183,20 @@ impl ClusterState {
         })
     }
 
-    /// `passive` Services are opted in too, but not in mode Active.
-    fn services(&self, active: &[Evaluated], passive: usize, scope: Option<&Scope>) -> Finding {
-        let (mut opted_in, mut unasked, mut without) = (0, Vec::new(), Vec::new());
+    /// `passive` is the number of opted-in Services that are not in mode Active.
+    fn services(
+        &self,
+        active: &[NamedEvaluation],
+        passive: usize,
+        scope: Option<&Scope>,
+    ) -> Finding {
+        let (mut opted_in, mut excluded, mut without) = (0, Vec::new(), Vec::new());
         for (name, evaluation) in active.iter().filter(|(_, one)| one.is_opted_in()) {
             opted_in += 1;
-            if !self.left_out(name, scope).is_empty() {
-                unasked.push(name);
+            if !self.excluded(name, scope).is_empty() {
+                excluded.push(name);
             }
-            if let Some(why) = why_without(evaluation) {
+            if let Some(why) = no_hints_reason(evaluation) {
                 without.push(format!("{name} ({why})"));
             }
         }
@@ -210,41 +215,41 @@ impl ClusterState {
             let names = words::first(&self.foreign);
             parts.push(format!("left to another implementation: {names}"));
         }
-        if !unasked.is_empty() {
-            let names = words::first(&unasked);
+        if !excluded.is_empty() {
+            let names = words::first(&excluded);
             parts.push(format!(
-                "slices that the webhook's selectors leave out get no hints: {names}"
+                "slices that the webhook's selectors exclude get no hints: {names}"
             ));
-            let advice = "label the Services as the selectors ask (webhook-scope); their slices get the same labels";
+            let advice = "label the Services to match the selectors (see webhook-scope); slices inherit the labels";
             return warning(parts.join("; "), advice);
         }
         if scope.is_none() && opted_in > 0 {
-            parts.push("no webhook is known that would give them hints".to_owned());
+            parts.push("found no webhook that sets their hints".to_owned());
             return warning(parts.join("; "), "see webhook-configuration");
         }
         ok(parts.join("; "))
     }
 
-    /// The slices of a Service that the API server does not ask about.
-    fn left_out(&self, service: &str, scope: Option<&Scope>) -> HashSet<Box<str>> {
+    /// Returns the Service's slices that the webhook's rules or selectors exclude.
+    fn excluded(&self, service: &str, scope: Option<&Scope>) -> HashSet<Box<str>> {
         let (Some(scope), Some(state)) = (scope, self.cluster.service(service)) else {
             return HashSet::new();
         };
-        let left_out = scope::left_out(std::slice::from_ref(scope), service, &state.slices);
-        left_out.into_iter().map(Box::from).collect()
+        let excluded = scope::excluded(std::slice::from_ref(scope), service, &state.slices);
+        excluded.into_iter().map(Box::from).collect()
     }
 
-    /// Slices that the API server does not ask about stay as they are, and do not count.
-    fn drift(&self, active: &[Evaluated], scope: Option<&Scope>) -> Finding {
+    /// Ignores excluded slices, because the webhook can't update them.
+    fn drift(&self, active: &[NamedEvaluation], scope: Option<&Scope>) -> Finding {
         if self.cluster.capacity().frozen {
-            return ok("not looked at: hints stay as they are while so many nodes are NotReady");
+            return ok("not checked: capacity is frozen because too many nodes are NotReady");
         }
         let (mut slices, mut services) = (0, Vec::new());
         for (name, evaluation) in active {
-            let left_out = self.left_out(name, scope);
+            let excluded = self.excluded(name, scope);
             let drifted = evaluation.drifted.iter();
             let drifted = drifted
-                .filter(|slice| !left_out.contains(&slice.name))
+                .filter(|slice| !excluded.contains(&slice.name))
                 .count();
             if drifted > 0 {
                 slices += drifted;
@@ -252,30 +257,30 @@ impl ClusterState {
             }
         }
         if services.is_empty() {
-            return ok("every slice is as a fresh decision has it");
+            return ok("no slice has drifted");
         }
         let (slices, names) = (words::count(slices, "slice"), words::first(&services));
         warning(
             format!("outdated hints in {slices} of {names}"),
-            "run the check again in a minute: the leader corrects them; if they stay, see that one leads (lease), that the \
-             webhook is reached (probe), and that the flags of the check are those of zonewise serve",
+            "run the check again in a minute: the leader corrects them. If they remain, see the lease and probe checks, \
+             and pass the same flags as to zonewise serve",
         )
     }
 }
 
-/// Why an opted-in Service has no hints, for each address type that goes without.
-fn why_without(evaluation: &ServiceEvaluation) -> Option<String> {
+/// Returns the reason for each address type that gets no hints, or one reason if it applies to all.
+fn no_hints_reason(evaluation: &ServiceEvaluation) -> Option<String> {
     let types = evaluation.address_types.iter();
     let refused = types.filter(|state| state.decision.verdict() != Verdict::Hints);
     let refused: Vec<&AddressTypeDecision> = refused.collect();
-    let first = refused.first()?.decision.reason_word();
-    let is_same = |state: &&AddressTypeDecision| state.decision.reason_word() == first;
+    let first = refused.first()?.decision.reason_str();
+    let is_same = |state: &&AddressTypeDecision| state.decision.reason_str() == first;
     if refused.len() == evaluation.address_types.len() && refused.iter().all(is_same) {
         return Some(first.to_owned());
     }
     let each = refused.iter().map(|state| {
-        let reason = state.decision.reason_word();
-        format!("{}: {reason}", state.address_type.word())
+        let reason = state.decision.reason_str();
+        format!("{}: {reason}", state.address_type.as_str())
     });
     Some(each.collect::<Vec<_>>().join(", "))
 }
@@ -308,7 +313,7 @@ mod tests {
             "spec": {"clusterIP": "10.96.0.1", "ports": [{"port": 80}]}})
     }
 
-    /// A slice with an endpoint in each of the first zones, without hints.
+    /// A slice without hints, with one endpoint in each of the first `endpoints` zones.
     fn slice(service: &str, address_type: &str, endpoints: usize) -> Value {
         let network = if address_type == "IPv6" {
             "fd00::"
@@ -336,7 +341,7 @@ mod tests {
         }
     }
 
-    fn seen_of(objects: &Objects, rules: StoreRules, settings: Settings) -> ClusterState {
+    fn state_with(objects: &Objects, rules: StoreRules, settings: Settings) -> ClusterState {
         ClusterState {
             cluster: objects.load(rules, Timestamp::now()).cluster(),
             settings,
@@ -348,8 +353,8 @@ mod tests {
         }
     }
 
-    fn seen(services: &[Value], slices: &[Value]) -> ClusterState {
-        seen_of(
+    fn state(services: &[Value], slices: &[Value]) -> ClusterState {
+        state_with(
             &objects(services, slices),
             StoreRules::default(),
             Settings::default(),
@@ -362,47 +367,47 @@ mod tests {
         serde_json::from_value(json!({"rules": [rule]})).unwrap()
     }
 
-    fn told(services: &[Value], slices: &[Value]) -> String {
-        let [services, _] = seen(services, slices).services_and_drift(Some(&everything()));
+    fn check(services: &[Value], slices: &[Value]) -> String {
+        let [services, _] = state(services, slices).services_and_drift(Some(&everything()));
         services.message
     }
 
     #[test]
-    fn services_are_told_in_words_that_fit_their_number() {
+    fn service_counts_use_singular_and_plural() {
         let (web, api) = (service("web", "Auto"), service("api", "Auto"));
         let (good, few) = (slice("web", "IPv4", 2), slice("api", "IPv4", 1));
         let other = service("other", "Disabled");
-        assert_eq!(told(from_ref(&other), &[]), "0 of 1 Service opted in");
+        assert_eq!(check(from_ref(&other), &[]), "0 of 1 Service opted in");
         assert_eq!(
-            told(from_ref(&web), from_ref(&good)),
+            check(from_ref(&web), from_ref(&good)),
             "1 of 1 Service opted in"
         );
         assert_eq!(
-            told(
+            check(
                 &[web.clone(), service("more", "Auto"), other],
                 &[good.clone(), slice("more", "IPv4", 2)]
             ),
             "2 of 3 Services opted in",
         );
         assert_eq!(
-            told(from_ref(&api), from_ref(&few)),
+            check(from_ref(&api), from_ref(&few)),
             "1 of 1 Service opted in; 1 without hints, see zonewise explain: shop/api (InsufficientNumberOfEndpoints)"
         );
-        assert!(told(&[web, api], &[good, few]).starts_with(
+        assert!(check(&[web, api], &[good, few]).starts_with(
             "2 of 2 Services opted in; 1 without hints, see zonewise explain: shop/api (InsufficientNumberOfEndpoints)"
         ));
     }
 
     #[test]
-    fn of_two_address_families_each_that_goes_without_is_told() {
+    fn each_address_type_without_hints_is_reported() {
         let service = [service("web", "Auto")];
         let without = |v4, v6| {
-            let message = told(
+            let message = check(
                 &service,
                 &[slice("web", "IPv4", v4), slice("web", "IPv6", v6)],
             );
-            let (_, told) = message.split_once("explain: ").unwrap();
-            told.to_owned()
+            let (_, reasons) = message.split_once("explain: ").unwrap();
+            reasons.to_owned()
         };
         let few = "InsufficientNumberOfEndpoints";
         assert_eq!(without(1, 1), format!("shop/web ({few})"));
@@ -410,30 +415,30 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_are_tolerated_keep_no_service_from_hints() {
+    fn tolerated_nodes_do_not_block_hints() {
         let mut objects = objects(&[], &[]);
         let mut bare = node(&"zone-a");
         bare["metadata"] = json!({"name": "bare"});
         objects.nodes.push(bare);
-        let told = |tolerance| {
+        let check = |tolerance| {
             let mut rules = StoreRules::default();
             rules.nodes.capacity.tolerance = tolerance;
-            seen_of(&objects, rules, Settings::default())
+            state_with(&objects, rules, Settings::default())
                 .nodes()
                 .message
         };
         assert_eq!(
-            told(0),
+            check(0),
             "no Service gets hints, since nodes lack zone or CPU: bare (no zone)"
         );
         assert_eq!(
-            told(500_000),
+            check(500_000),
             "2 zones: zone-a (1 node, 50%), zone-b (1 node, 50%); within --node-info-tolerance: bare (no zone)"
         );
     }
 
     #[test]
-    fn what_a_namespace_says_of_the_mode_counts_for_its_services() {
+    fn a_namespace_mode_applies_to_its_services() {
         let of = |namespace: &str, mut object: Value| {
             object["metadata"]["namespace"] = namespace.into();
             object
@@ -443,8 +448,8 @@ mod tests {
             &both(service("web", "Auto")),
             &both(slice("web", "IPv4", 2)),
         );
-        let told = |namespace: &str, says: &str, mode| {
-            let annotations = json!({"zonewise.dev/mode": says});
+        let check = |namespace: &str, annotation: &str, mode| {
+            let annotations = json!({"zonewise.dev/mode": annotation});
             let mut objects = objects.clone();
             objects.namespaces = vec![
                 serde_json::from_value(
@@ -456,32 +461,33 @@ mod tests {
                 mode,
                 ..Settings::default()
             };
-            let seen = seen_of(&objects, StoreRules::default(), settings);
-            seen.services_and_drift(Some(&everything()))
+            let state = state_with(&objects, StoreRules::default(), settings);
+            state
+                .services_and_drift(Some(&everything()))
                 .map(|line| line.message)
         };
-        let of_one = "1 of 1 Service opted in; 1 more opted in, but not in mode Active";
-        let [services, drift] = told("lab", "Observe", Mode::Active);
-        assert_eq!(services, of_one);
+        let with_chain = "1 of 1 Service opted in; 1 more opted in, but not in mode Active";
+        let [services, drift] = check("lab", "Observe", Mode::Active);
+        assert_eq!(services, with_chain);
         assert_eq!(drift, "outdated hints in 1 slice of shop/web");
-        let [services, drift] = told("lab", "Active", Mode::Observe);
-        assert_eq!(services, of_one);
+        let [services, drift] = check("lab", "Active", Mode::Observe);
+        assert_eq!(services, with_chain);
         assert_eq!(drift, "outdated hints in 1 slice of lab/web");
-        let [services, _] = told("lab", "Active", Mode::Off);
+        let [services, _] = check("lab", "Active", Mode::Off);
         assert_eq!(
             services,
-            "not looked at: no Service gets hints with --mode Off"
+            "not checked: no Service gets hints with --mode Off"
         );
     }
 
     #[test]
-    fn what_the_webhook_is_not_asked_about_has_not_drifted() {
-        let seen = seen(&[service("web", "Auto")], &[slice("web", "IPv4", 2)]);
+    fn excluded_slices_do_not_count_as_drifted() {
+        let state = state(&[service("web", "Auto")], &[slice("web", "IPv4", 2)]);
         let drift = |selector: Value| {
             let rules = json!([{"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*"]}]);
             let scope = json!({"rules": rules, "objectSelector": {"matchLabels": selector}});
             let scope = serde_json::from_value(scope).unwrap();
-            seen.services_and_drift(Some(&scope))[1].message.clone()
+            state.services_and_drift(Some(&scope))[1].message.clone()
         };
         let others = json!({"hints": "please"});
         let scope: Scope = serde_json::from_value(json!({
@@ -489,23 +495,21 @@ mod tests {
             "objectSelector": {"matchLabels": others},
         }))
         .unwrap();
-        let [services, _] = seen.services_and_drift(Some(&scope));
+        let [services, _] = state.services_and_drift(Some(&scope));
         assert!(
-            services
-                .message
-                .ends_with("leave out get no hints: shop/web"),
+            services.message.ends_with("exclude get no hints: shop/web"),
             "{}",
             services.message
         );
-        let [services, _] = seen.services_and_drift(None);
+        let [services, _] = state.services_and_drift(None);
         assert!(
             services
                 .message
-                .ends_with("no webhook is known that would give them hints")
+                .ends_with("found no webhook that sets their hints")
         );
         let named = json!({"kubernetes.io/service-name": "web"});
         assert!(drift(named).starts_with("outdated hints in 1 slice"));
         let others = json!({"hints": "please"});
-        assert_eq!(drift(others), "every slice is as a fresh decision has it");
+        assert_eq!(drift(others), "no slice has drifted");
     }
 }

@@ -1,4 +1,4 @@
-//! Webhook configurations, and what is asked of ours.
+//! Checks of zonewise's webhook configurations, and of other webhooks that can interfere.
 
 use k8s_openapi::api::admissionregistration::v1::RuleWithOperations;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -7,45 +7,45 @@ use kube::api::ListParams;
 use kube::core::Selector;
 use time::OffsetDateTime;
 
-use super::line::{Finding, failure, not_looked_at, ok, warning};
-use super::served::{Handshakes, Served};
+use super::report::{Finding, failure, not_checked, ok, warning};
+use super::served::{Handshakes, TlsCheck};
 use super::trust::CaBundle;
 use crate::api::{ApiError, call, for_each};
 use crate::webhook_configuration::{self, DOMAIN, Kind, Webhook, WebhookConfiguration};
 use zonewise_core::webhook::VALIDATE_PATH;
 use zonewise_core::words;
 
-pub(super) const APPLY_AGAIN: &str =
-    "apply the webhook configuration of the chart or of docs/serving.md again";
+pub(super) const REAPPLY_ADVICE: &str =
+    "reapply the webhook configuration from the chart or docs/serving.md";
 
 /// zonewise's mutating webhook.
-pub(super) struct Ours {
+pub(super) struct OwnWebhook {
     configuration: WebhookConfiguration,
     /// Index of the webhook in the configuration.
-    place: usize,
+    index: usize,
 }
 
-impl Ours {
-    /// The webhook of a configuration that is most likely zonewise's.
+impl OwnWebhook {
+    /// Selects the webhook that most likely belongs to zonewise.
     fn of(configuration: WebhookConfiguration) -> Result<Self, Finding> {
         let webhooks = configuration.webhooks.iter();
-        let likelihood = |w: &Webhook| (is_about_slices(w), w.name.ends_with(DOMAIN));
+        let likelihood = |w: &Webhook| (covers_slices(w), w.name.ends_with(DOMAIN));
         let likeliest = webhooks
             .enumerate()
             .rev()
             .max_by_key(|(_, w)| likelihood(w));
-        let Some((place, _)) = likeliest else {
-            let message = format!("{} has no webhook at all", configuration.name());
-            return Err(failure(message, APPLY_AGAIN));
+        let Some((index, _)) = likeliest else {
+            let message = format!("{} has no webhooks", configuration.name());
+            return Err(failure(message, REAPPLY_ADVICE));
         };
         Ok(Self {
             configuration,
-            place,
+            index,
         })
     }
 
     pub(super) fn webhook(&self) -> &Webhook {
-        &self.configuration.webhooks[self.place]
+        &self.configuration.webhooks[self.index]
     }
 
     pub(super) fn finding(&self) -> Finding {
@@ -66,12 +66,13 @@ pub(super) async fn list(
     Ok(all)
 }
 
-/// Finds zonewise's webhook in the configuration of this name, or by its own name, and lists all configurations.
+/// Finds zonewise's webhook: in the configuration `name` if given, otherwise by the webhook's name. Also returns all
+/// mutating configurations.
 pub(super) async fn find(
     client: &Client,
     name: Option<&str>,
 ) -> (
-    Result<Ours, Finding>,
+    Result<OwnWebhook, Finding>,
     Result<Vec<WebhookConfiguration>, ApiError>,
 ) {
     let kind = Kind::Mutating;
@@ -79,54 +80,54 @@ pub(super) async fn find(
     let found = if let Ok(all) = &all {
         pick(all, name)
     } else {
-        // Some users may read this one alone.
+        // A user who can't list configurations may still have permission to get this one.
         let name = name.unwrap_or("zonewise");
         let one = call(webhook_configuration::api(client, kind).get(name)).await;
         one.map_err(|error| match error {
             ApiError::NotFound(_) => missing(name, &[]),
             error => {
                 let needs = format!("list {}, or to get the one named {name}", kind.plural());
-                not_looked_at(&error, &needs)
+                not_checked(&error, &needs)
             }
         })
     };
-    (found.and_then(Ours::of), all)
+    (found.and_then(OwnWebhook::of), all)
 }
 
 fn pick(all: &[WebhookConfiguration], name: Option<&str>) -> Result<WebhookConfiguration, Finding> {
-    let is_zonewises =
+    let is_candidate =
         |one: &&WebhookConfiguration| one.webhooks.iter().any(|w| w.name.ends_with(DOMAIN));
-    let zonewises: Vec<&WebhookConfiguration> = all.iter().filter(is_zonewises).collect();
-    let names: Vec<&str> = zonewises.iter().map(|one| one.name()).collect();
+    let candidates: Vec<&WebhookConfiguration> = all.iter().filter(is_candidate).collect();
+    let names: Vec<&str> = candidates.iter().map(|one| one.name()).collect();
     if let Some(name) = name {
         let found = all.iter().find(|one| one.name() == name);
         return found.cloned().ok_or_else(|| missing(name, &names));
     }
-    match zonewises[..] {
+    match candidates[..] {
         [one] => Ok(one.clone()),
-        [] => Err(missing("with a webhook called ….zonewise.dev", &names)),
+        [] => Err(missing("with a webhook named *.zonewise.dev", &names)),
         _ => Err(failure(
-            format!("there are several: {}", words::first(&names)),
-            "give --webhook-configuration NAME to check one; if two installations hint the same slices, remove one or \
+            format!("several configurations match: {}", words::first(&names)),
+            "pass --webhook-configuration NAME to check one; if two installations hint the same slices, remove one or \
              separate them with namespace selectors",
         )),
     }
 }
 
 fn missing(name: &str, others: &[&str]) -> Finding {
-    let there_is = if others.is_empty() {
-        "so the API server never asks zonewise, and no slice gets hints".to_owned()
+    let detail = if others.is_empty() {
+        "so the API server never calls zonewise, and no slice gets hints".to_owned()
     } else {
         format!("though there is {}", words::first(others))
     };
     failure(
-        format!("there is no MutatingWebhookConfiguration {name}, {there_is}"),
-        "install the chart in another mode than Off, apply the configuration of docs/serving.md, or give \
+        format!("there is no MutatingWebhookConfiguration {name}, {detail}"),
+        "install the chart in a mode other than Off, apply the configuration from docs/serving.md, or pass \
          --webhook-configuration NAME",
     )
 }
 
-/// Whether the rule is about more than creating and updating slices.
+/// Whether the rule covers more than CREATE and UPDATE of slices.
 fn covers_more(rule: &RuleWithOperations) -> bool {
     let allowed: [(_, &[&str]); 3] = [
         (&rule.api_groups, &["discovery.k8s.io"]),
@@ -139,17 +140,17 @@ fn covers_more(rule: &RuleWithOperations) -> bool {
     })
 }
 
-fn is_about_slices(webhook: &Webhook) -> bool {
+fn covers_slices(webhook: &Webhook) -> bool {
     webhook.scope.covers("CREATE") || webhook.scope.covers("UPDATE")
 }
 
-/// The names of its match conditions.
+/// Returns the names of the webhook's match conditions.
 pub(super) fn conditions(webhook: &Webhook) -> Vec<&str> {
     let conditions = webhook.match_conditions.iter().flatten();
     conditions.map(|one| one.name.as_str()).collect()
 }
 
-/// Its selectors as kubectl writes them, without those that select everything.
+/// Formats the webhook's non-empty selectors in kubectl syntax.
 pub(super) fn selectors(webhook: &Webhook) -> Vec<String> {
     let scope = &webhook.scope;
     let selectors = [
@@ -167,27 +168,27 @@ pub(super) fn selectors(webhook: &Webhook) -> Vec<String> {
     narrow.collect()
 }
 
-/// Checks that the API server asks about writes of slices, and nothing else.
+/// Checks that the rules cover writes of slices, and nothing else.
 pub(super) fn rules(webhook: &Webhook) -> Finding {
     let mut missing = vec!["CREATE", "UPDATE"];
     missing.retain(|operation| !webhook.scope.covers(operation));
     if !missing.is_empty() {
         let missing = missing.join(" and ");
         let message = format!("no rule covers {missing} of endpointslices in discovery.k8s.io/v1");
-        return failure(message, APPLY_AGAIN);
+        return failure(message, REAPPLY_ADVICE);
     }
     if !webhook.admission_review_versions.iter().any(|v| v == "v1") {
         let message = "admissionReviewVersions lacks v1, the only version that zonewise supports";
-        return failure(message, APPLY_AGAIN);
+        return failure(message, REAPPLY_ADVICE);
     }
     if webhook.scope.rules.iter().flatten().any(covers_more) {
         let message = "the rules cover more than CREATE and UPDATE of endpointslices, which only slows other writes";
-        return warning(message, APPLY_AGAIN);
+        return warning(message, REAPPLY_ADVICE);
     }
     ok("CREATE and UPDATE of endpointslices")
 }
 
-/// Checks what a dead or slow webhook costs.
+/// Checks that an unavailable or slow webhook can't block writes.
 pub(super) fn failure_policy(webhook: &Webhook) -> Finding {
     let name = &webhook.name;
     let policy = webhook.failure_policy.as_deref().unwrap_or("Fail");
@@ -196,7 +197,7 @@ pub(super) fn failure_policy(webhook: &Webhook) -> Finding {
             format!(
                 "failurePolicy of {name} is {policy}: while zonewise is down no slice can be written"
             ),
-            "set failurePolicy: Ignore; a dead webhook must cost hints, never a write",
+            "set failurePolicy: Ignore; an unavailable webhook must not block writes",
         );
     }
     let side_effects = webhook.side_effects.as_deref().unwrap_or("Unknown");
@@ -218,39 +219,39 @@ pub(super) fn failure_policy(webhook: &Webhook) -> Finding {
     ok("failurePolicy Ignore, timeoutSeconds 1")
 }
 
-/// Reports what selectors and match conditions leave out.
+/// Reports what selectors and match conditions exclude.
 pub(super) fn scope(webhook: &Webhook) -> Finding {
     let mut conditions = webhook.match_conditions.iter().flatten();
     if !conditions.any(|one| one.expression.contains("kubernetes.io/service-name")) {
         return warning(
-            "no match condition is about kubernetes.io/service-name, so writes of slices without a Service and of \
-             default/kubernetes wait for zonewise, which leaves them alone",
-            "add the matchConditions of the chart or of docs/serving.md",
+            "no match condition tests kubernetes.io/service-name, so the API server needlessly calls zonewise for slices \
+             without a Service and for default/kubernetes",
+            "add the matchConditions from the chart or docs/serving.md",
         );
     }
     let selectors = selectors(webhook).join(", and ");
     let conditions = words::count(self::conditions(webhook).len(), "match condition");
     ok(if selectors.is_empty() {
-        format!("all namespaces and slices but for {conditions}")
+        format!("all namespaces and slices, with {conditions}")
     } else {
-        format!("only {selectors}, with {conditions}; all else gets no hints")
+        format!("only {selectors}, with {conditions}; other slices get no hints")
     })
 }
 
 /// Checks whether other mutating webhooks could change hints after zonewise.
-pub(super) fn others(all: &[WebhookConfiguration], ours: &Ours) -> Finding {
-    let mine = (ours.configuration.name(), ours.place);
+pub(super) fn others(all: &[WebhookConfiguration], ours: &OwnWebhook) -> Finding {
+    let mine = (ours.configuration.name(), ours.index);
     let is_reinvoked =
         |webhook: &Webhook| webhook.reinvocation_policy.as_deref() == Some("IfNeeded");
     let (mut before, mut after) = (Vec::new(), Vec::new());
     for configuration in all {
         let name = configuration.name();
-        for (place, webhook) in configuration.webhooks.iter().enumerate() {
-            if (name, place) == mine || !is_about_slices(webhook) {
+        for (index, webhook) in configuration.webhooks.iter().enumerate() {
+            if (name, index) == mine || !covers_slices(webhook) {
                 continue;
             }
             // The API server calls webhooks in the order of their configurations' names.
-            let is_after = (name, place) > mine || is_reinvoked(webhook);
+            let is_after = (name, index) > mine || is_reinvoked(webhook);
             let list = if is_after { &mut after } else { &mut before };
             list.push(format!("{} of {name}", webhook.name));
         }
@@ -258,21 +259,18 @@ pub(super) fn others(all: &[WebhookConfiguration], ours: &Ours) -> Finding {
     if !after.is_empty() && !is_reinvoked(ours.webhook()) {
         return warning(
             format!(
-                "these can change hints after zonewise: {}",
+                "these webhooks can change hints after zonewise: {}",
                 words::first(&after)
             ),
-            "keep them away from EndpointSlices by their rules or selectors, or set reinvocationPolicy: IfNeeded on \
+            "exclude EndpointSlices in their rules or selectors, or set reinvocationPolicy: IfNeeded on \
              zonewise's webhook",
         );
     }
     before.append(&mut after);
     if before.is_empty() {
-        return ok("no other is asked about EndpointSlices");
+        return ok("no other webhook mutates EndpointSlices");
     }
-    ok(format!(
-        "zonewise has the last word after {}",
-        words::first(&before)
-    ))
+    ok(format!("zonewise runs after {}", words::first(&before)))
 }
 
 /// Checks zonewise's validating webhooks, and reports the worst finding.
@@ -283,25 +281,25 @@ pub(super) async fn validating(
 ) -> Finding {
     let all = match all {
         Ok(all) => all,
-        Err(error) => return not_looked_at(error, "list validatingwebhookconfigurations"),
+        Err(error) => return not_checked(error, "list validatingwebhookconfigurations"),
     };
     let webhooks = all.iter().flat_map(|one| &one.webhooks);
     let mut findings = Vec::new();
     for webhook in webhooks.filter(|w| w.name.ends_with(DOMAIN)) {
         let bundle = CaBundle::of(webhook, now);
-        let served = Served::look(handshakes, &bundle, webhook, now).await;
-        let mut of_webhook = vec![served.finding(false), bundle.finding];
+        let served = TlsCheck::check(handshakes, &bundle, webhook, now).await;
+        let mut results = vec![served.finding(false), bundle.finding];
         if let Some(path) = webhook.path().filter(|path| path != VALIDATE_PATH) {
-            let message = format!("the path {path} is called, where nobody answers its reviews");
-            of_webhook.push(failure(
+            let message = format!("the path {path} does not validate reviews");
+            results.push(failure(
                 message,
                 "set the path of its clientConfig to /validate",
             ));
         }
-        findings.extend(of_webhook.into_iter().map(|one| one.about(&webhook.name)));
+        findings.extend(results.into_iter().map(|one| one.about(&webhook.name)));
         findings.push(failure_policy(webhook));
     }
-    // Of those that are as bad the last, which tells most where all is well.
+    // On a tie, `max_by_key` returns the last finding, which is the most informative if all are ok.
     let worst = findings.into_iter().max_by_key(|finding| finding.status);
     worst.unwrap_or_else(|| ok("none: validation is off"))
 }
@@ -313,7 +311,7 @@ mod tests {
 
     use super::*;
     use crate::certs::{self, Signer, Validity, read};
-    use crate::cli::check::line::Status;
+    use crate::cli::check::report::Status;
 
     fn configuration(name: &str, webhooks: &[Value]) -> WebhookConfiguration {
         let json = json!({"metadata": {"name": name}, "webhooks": webhooks});
@@ -369,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_webhook_must_cost_no_write_and_a_slow_one_little() {
+    fn settings_that_block_or_delay_writes_are_reported() {
         let line = |changes: &Value| failure_policy(&changed(changes));
         assert_eq!(line(&json!({})).status, Status::Ok);
         assert_eq!(
@@ -386,50 +384,50 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_told() {
+    fn selectors_and_match_conditions_are_reported() {
         assert_eq!(
             scope(&changed(&json!({}))).message,
-            "all namespaces and slices but for 1 match condition"
+            "all namespaces and slices, with 1 match condition"
         );
         let narrow =
             json!({"objectSelector": {"matchLabels": {"team": "a"}}, "namespaceSelector": {}});
         assert_eq!(
             scope(&changed(&narrow)).message,
-            "only slices with team=a, with 1 match condition; all else gets no hints"
+            "only slices with team=a, with 1 match condition; other slices get no hints"
         );
         let all = scope(&changed(&json!({"matchConditions": null})));
         assert_eq!(all.status, Status::Warning);
     }
 
     #[test]
-    fn who_is_asked_later_could_change_hints() {
+    fn a_later_webhook_is_a_warning() {
         let ours = configuration("m", &[webhook("endpointslices.zonewise.dev", &json!({}))]);
         let other = |name: &str, changes: &Value| configuration(name, &[webhook("x.y", changes)]);
-        let told = |other: WebhookConfiguration, ours: WebhookConfiguration| {
+        let check = |other: WebhookConfiguration, ours: WebhookConfiguration| {
             let all = [other, ours.clone()];
-            others(&all, &Ours::of(ours).unwrap())
+            others(&all, &OwnWebhook::of(ours).unwrap())
         };
         let none = others(
             std::slice::from_ref(&ours),
-            &Ours::of(ours.clone()).unwrap(),
+            &OwnWebhook::of(ours.clone()).unwrap(),
         );
-        assert_eq!(none.message, "no other is asked about EndpointSlices");
+        assert_eq!(none.message, "no other webhook mutates EndpointSlices");
         assert_eq!(
-            told(other("a", &json!({})), ours.clone()).status,
+            check(other("a", &json!({})), ours.clone()).status,
             Status::Ok
         );
-        let after = told(other("z", &json!({})), ours.clone());
+        let after = check(other("z", &json!({})), ours.clone());
         assert_eq!(after.status, Status::Warning);
         assert!(after.message.ends_with("x.y of z"), "{}", after.message);
         let again = json!({"reinvocationPolicy": "IfNeeded"});
         assert_eq!(
-            told(other("a", &again), ours.clone()).status,
+            check(other("a", &again), ours.clone()).status,
             Status::Warning
         );
         let pods = rule(&json!({"apiGroups": [""], "resources": ["pods"]}));
-        assert_eq!(told(other("z", &pods), ours).message, none.message);
-        let asked_again = configuration("m", &[webhook("endpointslices.zonewise.dev", &again)]);
-        assert_eq!(told(other("z", &json!({})), asked_again).status, Status::Ok);
+        assert_eq!(check(other("z", &pods), ours).message, none.message);
+        let reinvoked = configuration("m", &[webhook("endpointslices.zonewise.dev", &again)]);
+        assert_eq!(check(other("z", &json!({})), reinvoked).status, Status::Ok);
     }
 
     #[test]
@@ -441,11 +439,13 @@ mod tests {
         assert_eq!(found(&[other.clone(), ours("a")]).unwrap().name(), "a");
         let several = found(&[ours("a"), ours("b")]).unwrap_err();
         assert!(
-            several.message.ends_with("several: a, b"),
+            several
+                .message
+                .ends_with("several configurations match: a, b"),
             "{}",
             several.message
         );
-        assert!(found(&[other]).unwrap_err().message.contains("never asks"));
+        assert!(found(&[other]).unwrap_err().message.contains("never calls"));
         let by_name = pick(&[ours("a")], Some("zonewise")).unwrap_err();
         assert!(
             by_name.message.ends_with("though there is a"),
@@ -455,17 +455,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn validation_that_is_off_is_no_fault() {
-        let told = async |webhook: Value| {
+    async fn disabled_validation_is_ok() {
+        let check = async |webhook: Value| {
             let all = Ok(vec![configuration("v", &[webhook])]);
             validating(&all, &mut Handshakes::default(), now())
                 .await
                 .status
         };
         let fails = json!({"failurePolicy": "Fail"});
-        assert_eq!(told(webhook("x.y", &fails)).await, Status::Ok);
+        assert_eq!(check(webhook("x.y", &fails)).await, Status::Ok);
         let ours = webhook("validate.zonewise.dev", &fails);
-        assert_eq!(told(ours).await, Status::Failure);
+        assert_eq!(check(ours).await, Status::Failure);
     }
 
     fn now() -> OffsetDateTime {
@@ -473,20 +473,20 @@ mod tests {
     }
 
     fn ca() -> (Signer, String) {
-        let made = certs::make_ca(Validity::beginning(now(), time::Duration::days(365)));
+        let made = certs::make_ca(Validity::issued_at(now(), time::Duration::days(365)));
         let made = made.unwrap();
         let signer = Signer::new(&made.certificate, &made.key).unwrap();
         (signer, made.certificate)
     }
 
     #[tokio::test]
-    async fn the_way_to_a_validating_webhook_is_judged_as_that_to_the_mutating_one() {
+    async fn bundle_certificate_and_path_of_validating_webhooks_are_checked() {
         let (signer, good) = ca();
         let names = ["zonewise.z.svc".to_owned()];
-        let month = Validity::beginning(now(), time::Duration::days(30));
+        let month = Validity::issued_at(now(), time::Duration::days(30));
         let server = certs::sign_server(&signer, &names, month).unwrap();
         let server = read::certificates(server.certificate.as_bytes()).0;
-        let mut looks = Handshakes::of_one(
+        let mut handshakes = Handshakes::with_chain(
             ("zonewise.z.svc".to_owned(), 443),
             vec![server[0].der.clone()],
         );
@@ -496,32 +496,32 @@ mod tests {
             let client = json!({"url": null, "service": service, "caBundle": pem});
             webhook(name, &json!({"clientConfig": client}))
         };
-        // The worst of all counts, wherever it stands.
-        let mut told = async |bundle: &str, path: &str| {
+        // The worst finding is reported, even if it is not the last.
+        let mut check = async |bundle: &str, path: &str| {
             let both = [
                 webhook("hints.zonewise.dev", bundle, path),
                 webhook("services.zonewise.dev", &good, "/validate"),
             ];
             let all = Ok(vec![configuration("v", &both)]);
-            let line = validating(&all, &mut looks, now()).await;
+            let line = validating(&all, &mut handshakes, now()).await;
             (line.status, line.message)
         };
-        let (status, message) = told(&good, "/validate").await;
+        let (status, message) = check(&good, "/validate").await;
         assert_eq!(status, Status::Ok, "{message}");
-        let over = Validity {
+        let past = Validity {
             from: now() - time::Duration::days(9),
             until: now() - time::Duration::days(3),
         };
-        let expired = certs::make_ca(over).unwrap().certificate;
+        let expired = certs::make_ca(past).unwrap().certificate;
         let foreign = ca().1;
         for (bundle, path, wanted) in [
             ("", "/validate", "caBundle is empty"),
-            ("no PEM", "/validate", "caBundle is no list of"),
+            ("no PEM", "/validate", "caBundle has no PEM certificates"),
             (&expired, "/validate", "the CA in caBundle expired 3 days"),
             (&foreign, "/validate", "the CA in caBundle does not trust"),
-            (&good, "/mutate", "the path /mutate is called, where nobody"),
+            (&good, "/mutate", "the path /mutate does not validate"),
         ] {
-            let (status, message) = told(bundle, path).await;
+            let (status, message) = check(bundle, path).await;
             assert_eq!(status, Status::Failure, "{message}");
             let wanted = format!("hints.zonewise.dev: {wanted}");
             assert!(message.starts_with(&wanted), "{message}");

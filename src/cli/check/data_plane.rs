@@ -1,11 +1,11 @@
-//! Whether the cluster's data plane follows zone hints: docs/data-planes.md has the rules and their sources.
+//! Checks whether the cluster's data plane follows zone hints. docs/data-planes.md has the rules and their sources.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ListParams, ObjectMeta};
 use kube::{Api, Client};
 
-use super::line::{Finding, not_looked_at, ok, warning};
+use super::report::{Finding, not_checked, ok, warning};
 use crate::api::{ApiError, call, for_each};
 use zonewise_core::words;
 
@@ -30,7 +30,7 @@ pub(super) async fn check(client: &Client, ignored_managers: &[String]) -> Findi
                 "the API server has the group cilium.io, so Cilium may serve ClusterIPs; DaemonSets can't be listed",
                 "grant list on daemonsets.apps and run the check again (docs/check.md#permissions)",
             ),
-            _ => not_looked_at(&error, "list daemonsets.apps"),
+            _ => not_checked(&error, "list daemonsets.apps"),
         },
     }
 }
@@ -44,7 +44,7 @@ async fn by_daemon_sets(
         let mut all = daemon_sets.iter();
         all.find(|one| one.name.as_deref() == Some(name))
     };
-    // Also kube-proxy-ds and kube-proxy-windows.
+    // The prefix also matches kube-proxy-ds and kube-proxy-windows.
     let mut all = daemon_sets.iter().filter_map(|one| one.name.as_deref());
     let has_kube_proxy = all.any(|name| name.starts_with("kube-proxy"));
     let mut others = vec!["kube-router", "antrea-agent", "ovnkube-node", "calico-node"];
@@ -93,10 +93,10 @@ async fn cilium(client: &Client, namespace: &str, has_kube_proxy: bool) -> Findi
         Err(ApiError::NotFound(_)) => {
             return warning(
                 format!("{served}; there is no {config}, so it may ignore zone hints"),
-                format!("see that the agents run with --{SERVICE_TOPOLOGY}"),
+                format!("check that the agents run with --{SERVICE_TOPOLOGY}"),
             );
         }
-        Err(error) => return not_looked_at(&error, &format!("get the {config}")).about(served),
+        Err(error) => return not_checked(&error, &format!("get the {config}")).about(served),
     };
     let found = match data.get(SERVICE_TOPOLOGY).map(String::as_str) {
         Some("true") => {
@@ -115,14 +115,14 @@ async fn cilium(client: &Client, namespace: &str, has_kube_proxy: bool) -> Findi
     )
 }
 
-/// kube-proxy reads the slices of every manager, so one that zonewise ignores has endpoints without hints.
+/// kube-proxy reads the slices of every manager, including the ignored slices, which have no hints.
 fn ignored_slices(managers: &[String]) -> Option<Finding> {
     let names = words::first(managers);
     (!managers.is_empty()).then(|| {
         warning(
             format!(
-                "kube-proxy also reads the slices that zonewise ignores (managed by {names}): it follows no hint of a Service \
-                 that has ready endpoints in one"
+                "kube-proxy also reads the slices that zonewise ignores (managed by {names}): it ignores all hints of a \
+                 Service with ready endpoints in such a slice"
             ),
             "remove --ignored-slice-managers, unless kube-proxy serves no Service with such slices",
         )
@@ -141,7 +141,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::cli::check::line::Status;
+    use crate::cli::check::report::Status;
 
     const DAEMON_SETS: &str = "/apis/apps/v1/daemonsets";
     const CONFIG: &str = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
@@ -173,7 +173,7 @@ mod tests {
         (200, json!({"metadata": {}, "items": items}))
     }
 
-    /// Checks an API server that answers these paths, and any other with 404.
+    /// Runs the check against a fake API server that serves these paths and returns 404 for all others.
     async fn check_server<const N: usize>(
         answers: [(&'static str, (u16, Value)); N],
         ignored_managers: &[&str],
@@ -287,13 +287,13 @@ mod tests {
         assert_eq!(
             with_config(&["cilium", "kube-proxy"], forbidden()).await,
             warning(
-                "Cilium runs beside kube-proxy and serves ClusterIPs for pods: not looked at: needs permission to get the \
+                "Cilium runs beside kube-proxy and serves ClusterIPs for pods: not checked: needs permission to get the \
                  ConfigMap cilium-config in namespace kube-system"
             )
         );
         assert_eq!(
             with_config(&["cilium"], status(500, "InternalError")).await,
-            warning("Cilium serves ClusterIPs: not looked at: scripted: InternalError (500)")
+            warning("Cilium serves ClusterIPs: not checked: scripted: InternalError (500)")
         );
     }
 
@@ -337,8 +337,8 @@ mod tests {
                 (
                     Status::Warning,
                     "kube-proxy also reads the slices that zonewise ignores (managed by \
-                     endpointslice-mesh-controller.cilium.io): it follows no hint of a Service that has ready endpoints in \
-                     one"
+                     endpointslice-mesh-controller.cilium.io): it ignores all hints of a Service with ready endpoints in \
+                     such a slice"
                 ),
                 "{names:?}"
             );
@@ -379,7 +379,7 @@ mod tests {
         let line = check_groups(json!([{"name": "apps", "versions": []}])).await;
         assert_eq!(
             line.message,
-            "not looked at: needs permission to list daemonsets.apps"
+            "not checked: needs permission to list daemonsets.apps"
         );
     }
 }

@@ -1,4 +1,5 @@
-//! The probe: a write that stores nothing, and that zonewise answers with a mark if the API server asks it.
+//! The probe: a dry run that creates a slice. If the API server calls zonewise, the response has a warning with the
+//! probe's nonce.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -14,84 +15,80 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::configuration;
-use super::line::{self, Finding, failure, ok, warning};
-use super::served::{Served, TRUST};
-use super::target::{PODS, Readyz};
+use super::report::{self, Finding, failure, ok, warning};
+use super::served::{TRUST_ADVICE, TlsCheck};
+use super::target::{PODS_ADVICE, Readyz};
 use crate::api::{ApiError, call_within};
 use crate::webhook_configuration::Webhook;
-use crate::webhook_configuration::scope::{NamespaceLabels, takes};
+use crate::webhook_configuration::scope::{NamespaceLabels, selects};
 use zonewise_core::VERSION;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::webhook::asked::{self, Answered};
+use zonewise_core::webhook::probe::{self, Responder};
 
-/// How long one write may take.
-const WRITE_TIME: Duration = Duration::from_secs(10);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How often the probe is sent: a webhook that was just registered, or whose replica just ended, is not asked yet.
-const TRIES: u32 = 3;
-const PAUSE: Duration = Duration::from_secs(1);
+/// Calls can fail briefly after a webhook is registered or a replica stops, so the probe is retried.
+const MAX_ATTEMPTS: u32 = 3;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The Service that the slice of the probe names; there need be none.
+/// The Service name in the probe's slice. The Service does not have to exist.
 const SERVICE: &str = "zonewise-check";
 
-/// What came of it.
 pub(super) enum ProbeOutcome {
-    /// zonewise answered at this try, after so long.
-    Answered(Answered, u32, Duration),
-    /// The write went through without zonewise.
+    /// zonewise's reply, the number of the attempt (from 1), and the attempt's duration.
+    Answered(Responder, u32, Duration),
+    /// The dry run succeeded but bypassed zonewise.
     Unanswered,
     /// The user lacks the permission.
     Forbidden,
     NoNamespace,
-    /// The API server refused the write for another reason.
+    /// The API server rejected the dry run for another reason.
     Refused(String),
 }
 
-/// Sends the probe into a namespace.
 pub(super) async fn send(client: &Client, namespace: &str, webhook: &Webhook) -> ProbeOutcome {
     let nonce = nonce();
     let slice = slice(&nonce, &labels(&nonce, webhook));
-    for number in 1..=TRIES {
+    for attempt in 1..=MAX_ATTEMPTS {
         let started = Instant::now();
         let warnings = match write(client, namespace, &slice).await {
             Ok(warnings) => warnings,
-            // An admission plug-in that refuses the write says so with the same status.
+            // Admission plugins also reject with 403, so check the message.
             Err(ApiError::Forbidden(why)) if why.contains("cannot create resource") => {
                 return ProbeOutcome::Forbidden;
             }
             Err(ApiError::NotFound(_)) => return ProbeOutcome::NoNamespace,
             Err(refused) => return ProbeOutcome::Refused(refused.to_string()),
         };
-        if let Some(answered) = warnings.iter().find_map(|w| asked::read(w, &nonce)) {
-            return ProbeOutcome::Answered(answered, number, started.elapsed());
+        if let Some(answered) = warnings.iter().find_map(|w| probe::read(w, &nonce)) {
+            return ProbeOutcome::Answered(answered, attempt, started.elapsed());
         }
-        if number < TRIES {
-            sleep(PAUSE).await;
+        if attempt < MAX_ATTEMPTS {
+            sleep(RETRY_DELAY).await;
         }
     }
     ProbeOutcome::Unanswered
 }
 
-/// A word that no other check uses.
 fn nonce() -> String {
     use std::hash::BuildHasher as _;
-    // Each RandomState has keys of its own, which is randomness enough.
+    // Each RandomState has its own keys, which is random enough.
     let random = std::hash::RandomState::new().hash_one(0);
     format!("{random:016x}")
 }
 
-/// The labels of the probe, with those that the webhook's selector asks for.
+/// Returns the probe's labels, including any that the webhook's objectSelector requires.
 fn labels(nonce: &str, webhook: &Webhook) -> BTreeMap<String, String> {
     let mut labels = BTreeMap::new();
     if let Some(selector) = &webhook.scope.object_selector {
-        add_wanted(&mut labels, selector);
+        add_required(&mut labels, selector);
     }
     labels.insert(SERVICE_NAME_LABEL.to_owned(), SERVICE.to_owned());
-    labels.insert(asked::LABEL.to_owned(), nonce.to_owned());
+    labels.insert(probe::LABEL.to_owned(), nonce.to_owned());
     labels
 }
 
-fn add_wanted(labels: &mut BTreeMap<String, String>, selector: &LabelSelector) {
+fn add_required(labels: &mut BTreeMap<String, String>, selector: &LabelSelector) {
     let equal = selector.match_labels.iter().flatten();
     labels.extend(equal.map(|(key, value)| (key.clone(), value.clone())));
     for requirement in selector.match_expressions.iter().flatten() {
@@ -118,7 +115,7 @@ fn slice(nonce: &str, labels: &BTreeMap<String, String>) -> Value {
     })
 }
 
-/// The warnings that come back with the write.
+/// Sends the dry run and returns the response's warnings.
 async fn write(client: &Client, namespace: &str, slice: &Value) -> Result<Vec<String>, ApiError> {
     let dry_run = PostParams {
         dry_run: true,
@@ -131,9 +128,9 @@ async fn write(client: &Client, namespace: &str, slice: &Value) -> Result<Vec<St
         let (head, body) = client.send(request.map(Body::from)).await?.into_parts();
         Ok((head, body.collect().await?.to_bytes()))
     };
-    let (head, body) = call_within(WRITE_TIME, sent).await?;
+    let (head, body) = call_within(WRITE_TIMEOUT, sent).await?;
     if head.status.is_success() {
-        // Somebody else's warning may have letters that `to_str` refuses.
+        // Other warnings may contain non-ASCII characters, which `to_str` rejects.
         let warnings = head.headers.get_all(hyper::header::WARNING).iter();
         let text = |value: &hyper::header::HeaderValue| {
             String::from_utf8_lossy(value.as_bytes()).into_owned()
@@ -145,17 +142,16 @@ async fn write(client: &Client, namespace: &str, slice: &Value) -> Result<Vec<St
     Err(ApiError::of_status(code, &status.reason, &status.message))
 }
 
-/// What else is known that may tell why the probe was not answered.
+/// Results of other checks that may explain an unanswered probe.
 pub(super) struct Clues<'a> {
     pub webhook: &'a Webhook,
-    /// The namespace's labels, where they are known.
+    /// `None` if the namespace can't be read.
     pub namespace_labels: Option<BTreeMap<String, String>>,
-    /// Whether the Service has endpoints that are ready, where there is a Service and they may be seen.
+    /// Whether the webhook's Service has ready endpoints. `None` for a URL, or if unknown.
     pub has_endpoints: Option<bool>,
-    pub trusts_nothing: bool,
-    /// What was seen from here.
-    pub served: &'a Served,
-    /// What the API server says that `/readyz` says, where the webhook is behind a Service.
+    pub bundle_is_broken: bool,
+    pub served: &'a TlsCheck,
+    /// The result of `/readyz` through the API server's proxy. Only for a webhook behind a Service.
     pub readyz: Option<Readyz>,
 }
 
@@ -166,83 +162,82 @@ impl ProbeOutcome {
 
     pub(super) fn finding(&self, namespace: &str, clues: &Clues<'_>) -> Finding {
         match self {
-            Self::Answered(Answered { version, replica }, 1, took) => {
+            Self::Answered(Responder { version, replica }, 1, took) => {
                 let took = took.as_millis();
                 let other = if version == VERSION {
                     ""
                 } else {
-                    " (not this program's)"
+                    " (differs from this client)"
                 };
                 ok(format!(
                     "a dry run in {namespace} was answered by {replica}, version {version}{other}, in {took} ms"
                 ))
             }
-            Self::Answered(Answered { replica, .. }, number, _) => warning(
-                format!("only dry run {number} was answered, by {replica}"),
-                "run the check again; if that stays so, some writes go by without hints: see \
+            Self::Answered(Responder { replica, .. }, attempt, _) => warning(
+                format!("only dry run {attempt} was answered, by {replica}"),
+                "run the check again; if this persists, some writes bypass zonewise: see \
                  apiserver_admission_webhook_fail_open_count",
             ),
-            Self::Unanswered => left_out(namespace, clues).unwrap_or_else(|| {
+            Self::Unanswered => exclusion(namespace, clues).unwrap_or_else(|| {
                 let (why, advice) = why_unanswered(clues);
                 failure(
-                    format!("a dry run in {namespace} went by without zonewise: {why}"),
+                    format!("a dry run in {namespace} bypassed zonewise: {why}"),
                     advice,
                 )
             }),
             Self::Forbidden => warning(
                 format!(
-                    "not looked at: needs permission to create endpointslices in namespace {namespace}"
+                    "not checked: needs permission to create endpointslices in namespace {namespace}"
                 ),
-                "grant it (docs/check.md#permissions); nothing is ever stored",
+                "grant it (docs/check.md#permissions); the dry run stores nothing",
             ),
             Self::NoNamespace => failure(
                 format!("there is no namespace {namespace} to send a dry run to"),
-                "give the namespace of zonewise with --namespace",
+                "pass the namespace of zonewise with --namespace",
             ),
             Self::Refused(why) => failure(
                 format!("the API server refused a dry run in {namespace}: {why}"),
-                "if it names zonewise's webhook, set failurePolicy: Ignore first; otherwise another admission rule refuses \
-                 EndpointSlices there, so give another --namespace",
+                "if the error names zonewise's webhook, set failurePolicy: Ignore first; otherwise another admission rule \
+                 rejects EndpointSlices there, so pass another --namespace",
             ),
         }
     }
 }
 
-/// The webhook's selectors may leave the probe out, which is no failure.
-fn left_out(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
+/// Returns a warning, not a failure, if the webhook's selectors may exclude the probe.
+fn exclusion(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
     let (webhook, scope) = (clues.webhook, &clues.webhook.scope);
     let labels = NamespaceLabels {
         name: namespace,
         all: clues.namespace_labels.as_ref(),
     };
-    let in_namespace = takes(scope.namespace_selector.as_ref(), &labels);
+    let in_namespace = selects(scope.namespace_selector.as_ref(), &labels);
     let own_labels = self::labels("nonce", webhook);
-    let (leaves, advice) = if in_namespace != Some(true) {
-        let advice =
-            "give --namespace with one that it takes, in which you may create endpointslices";
-        let may = in_namespace.map_or("may leave", |_| "leaves");
+    let (excludes, advice) = if in_namespace != Some(true) {
+        let advice = "pass a --namespace that matches the selector and in which you can create endpointslices";
+        let may = in_namespace.map_or("may exclude", |_| "excludes");
         (format!("namespaceSelector {may}"), advice)
-    } else if takes(scope.object_selector.as_ref(), &own_labels) != Some(true) {
+    } else if selects(scope.object_selector.as_ref(), &own_labels) != Some(true) {
         let advice = "write a slice of an opted-in Service and see whether it gets hints";
-        ("objectSelector leaves".to_owned(), advice)
+        ("objectSelector excludes".to_owned(), advice)
     } else {
         return None;
     };
     let only = configuration::selectors(webhook).join(", and ");
     let message = format!(
-        "not looked at: the webhook's {leaves} out a dry run in {namespace} (it takes only {only})"
+        "not checked: the webhook's {excludes} a dry run in {namespace} (it matches only {only})"
     );
     Some(warning(message, advice))
 }
 
-const FIREWALL: &str = "open the way from the control plane to the pods' webhook port (firewall, NetworkPolicy, security \
+const FIREWALL_ADVICE: &str = "allow traffic from the control plane to the pods' webhook port (firewall, NetworkPolicy, security \
                         group; hostNetwork where the control plane can't reach pods): docs/installation.md";
 
-const TRUST_OR_CLUSTER_IP: &str = "put the CA of the certificate that is served into caBundle, and see that the control \
-                                   plane reaches cluster IPs (kube-proxy runs there, or --enable-aggregator-routing is \
-                                   set); the API server's log says which (failed calling webhook)";
+const TRUST_OR_CLUSTER_IP: &str = "put the serving certificate's CA into caBundle, and check that the control plane \
+                                   reaches cluster IPs (it runs kube-proxy, or --enable-aggregator-routing is set); the \
+                                   API server's log has the cause (failed calling webhook)";
 
-/// The likeliest reason why the probe was not answered, and what to do: the first row of what was seen counts.
+/// Returns the most likely cause of an unanswered probe, and advice. The order of the match arms sets the priority.
 fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
     let row = |why: &str, advice: &str| (why.to_owned(), advice.to_owned());
     let guess = |why: &str| (why.to_owned(), guesses(clues));
@@ -253,21 +248,21 @@ fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
                 ..
             },
             ..,
-        ) => row("its Service has no ready endpoint", PODS),
+        ) => row("its Service has no ready endpoint", PODS_ADVICE),
         (
             Clues {
-                trusts_nothing: true,
+                bundle_is_broken: true,
                 ..
             },
             ..,
         ) => row(
-            "the API server trusts nothing that zonewise could show, see ca-bundle",
-            TRUST,
+            "the API server can't trust any certificate, see ca-bundle",
+            TRUST_ADVICE,
         ),
         (
             ..,
-            Served::Seen(Finding {
-                status: line::Status::Failure,
+            TlsCheck::Checked(Finding {
+                status: report::Status::Failure,
                 message,
                 advice,
             }),
@@ -276,15 +271,17 @@ fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
             "the API server reaches a pod's /readyz, so most likely it does not trust the certificate",
             TRUST_OR_CLUSTER_IP,
         ),
-        (_, Some(Readyz::NotReady(why)), _) => row(&format!("no replica is ready ({why})"), PODS),
+        (_, Some(Readyz::NotReady(why)), _) => {
+            row(&format!("no replica is ready ({why})"), PODS_ADVICE)
+        }
         (_, Some(Readyz::NotReached(why)), _) => row(
             &format!("the API server does not reach its /readyz either ({why})"),
-            FIREWALL,
+            FIREWALL_ADVICE,
         ),
         (_, Some(Readyz::Forbidden), _) => {
-            guess("with permission to get services/proxy the check would look further")
+            guess("further diagnosis needs permission to get services/proxy")
         }
-        (_, None, Served::Unreachable(why)) => {
+        (_, None, TlsCheck::Unreachable(why)) => {
             guess(&format!("it can't be reached from here either ({why})"))
         }
         _ => guess("the API server does not say why"),
@@ -293,25 +290,25 @@ fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
 
 fn guesses(clues: &Clues<'_>) -> String {
     let mut guesses = vec![
-        "nothing listens there".to_owned(),
+        "no server at that address".to_owned(),
         "a firewall between control plane and pods".to_owned(),
-        "a caBundle of another CA".to_owned(),
+        "the wrong CA in caBundle".to_owned(),
     ];
     let conditions = configuration::conditions(clues.webhook).join(", ");
     if !conditions.is_empty() {
         guesses.push(format!(
-            "a match condition that leaves the probe out ({conditions})"
+            "a match condition that excludes the probe ({conditions})"
         ));
     }
     let guesses = guesses.join("; ");
     format!(
-        "likely, in this order: {guesses}. The API server's log says which (failed calling webhook)"
+        "likely causes, in order: {guesses}. The API server's log has the cause (failed calling webhook)"
     )
 }
 
 #[cfg(test)]
 mod tests {
-    use super::line::Status;
+    use super::report::Status;
     use super::*;
 
     fn webhook(selectors: Value) -> Webhook {
@@ -322,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn the_probe_has_the_labels_that_the_selector_asks_for() {
+    fn the_probe_has_the_labels_that_the_selector_requires() {
         let selector = json!({"objectSelector": {
             "matchLabels": {"team": "a"},
             "matchExpressions": [
@@ -334,19 +331,19 @@ mod tests {
         let webhook = webhook(selector);
         let labels = labels("n", &webhook);
         assert_eq!(
-            takes(webhook.scope.object_selector.as_ref(), &labels),
+            selects(webhook.scope.object_selector.as_ref(), &labels),
             Some(true)
         );
-        assert_eq!((&*labels["tier"], &*labels[asked::LABEL]), ("web", "n"));
+        assert_eq!((&*labels["tier"], &*labels[probe::LABEL]), ("web", "n"));
     }
 
-    fn told<'a>(webhook: &'a Webhook, clues: impl FnOnce(&mut Clues<'a>)) -> Finding {
+    fn diagnose<'a>(webhook: &'a Webhook, clues: impl FnOnce(&mut Clues<'a>)) -> Finding {
         let mut all = Clues {
             webhook,
             namespace_labels: None,
             has_endpoints: Some(true),
-            trusts_nothing: false,
-            served: &Served::NotLooked,
+            bundle_is_broken: false,
+            served: &TlsCheck::Skipped,
             readyz: None,
         };
         clues(&mut all);
@@ -354,45 +351,48 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_no_failure() {
+    fn an_excluded_probe_is_only_a_warning() {
         let by_object = webhook(
-            json!({"objectSelector": {"matchExpressions": [{"key": asked::LABEL, "operator": "DoesNotExist"}]}}),
+            json!({"objectSelector": {"matchExpressions": [{"key": probe::LABEL, "operator": "DoesNotExist"}]}}),
         );
-        let line = told(&by_object, |_| {});
+        let line = diagnose(&by_object, |_| {});
         assert_eq!(line.status, Status::Warning);
         assert!(
-            line.message.contains("objectSelector leaves out"),
+            line.message.contains("objectSelector excludes"),
             "{}",
             line.message
         );
         let by_namespace = webhook(json!({"namespaceSelector": {"matchLabels": {"zones": "yes"}}}));
-        let line = told(&by_namespace, |_| {});
-        assert!(line.message.contains("may leave out"), "{}", line.message);
+        let line = diagnose(&by_namespace, |_| {});
+        assert!(line.message.contains("may exclude"), "{}", line.message);
         let labels = |value: &str| Some([("zones".to_owned(), value.to_owned())].into());
-        let line = told(&by_namespace, |clues| clues.namespace_labels = labels("no"));
-        assert!(line.message.contains("leaves out"), "{}", line.message);
-        let line = told(&by_namespace, |clues| {
+        let line = diagnose(&by_namespace, |clues| clues.namespace_labels = labels("no"));
+        assert!(line.message.contains("excludes"), "{}", line.message);
+        let line = diagnose(&by_namespace, |clues| {
             clues.namespace_labels = labels("yes");
         });
         assert_eq!(line.status, Status::Failure);
     }
 
     #[test]
-    fn the_likeliest_cause_is_told() {
+    fn the_most_likely_cause_is_reported() {
         let all = webhook(json!({}));
-        let because = |clues: fn(&mut Clues<'_>)| told(&all, clues).message;
+        let because = |clues: fn(&mut Clues<'_>)| diagnose(&all, clues).message;
         assert!(because(|c| c.has_endpoints = Some(false)).ends_with("no ready endpoint"));
-        assert!(because(|c| c.trusts_nothing = true).contains("see ca-bundle"));
-        let expired = Served::Seen(failure("the certificate expired", "renew it"));
-        let line = told(&all, |clues| clues.served = &expired);
+        assert!(because(|c| c.bundle_is_broken = true).contains("see ca-bundle"));
+        let expired = TlsCheck::Checked(failure("the certificate expired", "renew it"));
+        let line = diagnose(&all, |clues| clues.served = &expired);
         assert!(
             line.message
-                .ends_with("without zonewise: the certificate expired")
+                .ends_with("bypassed zonewise: the certificate expired")
         );
         assert_eq!(line.advice.as_deref(), Some("renew it"));
         assert!(because(|c| c.readyz = Some(Readyz::Ready)).contains("does not trust"));
-        assert!(because(|c| c.readyz = Some(Readyz::of("i/o timeout"))).ends_with("(i/o timeout)"));
-        let waits = because(|c| c.readyz = Some(Readyz::of("waiting for the first list of nodes")));
+        assert!(
+            because(|c| c.readyz = Some(Readyz::parse("i/o timeout"))).ends_with("(i/o timeout)")
+        );
+        let waits =
+            because(|c| c.readyz = Some(Readyz::parse("waiting for the first list of nodes")));
         assert!(waits.contains("no replica is ready (waiting"), "{waits}");
         assert!(because(|c| c.readyz = Some(Readyz::Forbidden)).contains("services/proxy"));
         assert!(because(|_| {}).contains("does not say why"));

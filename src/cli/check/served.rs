@@ -1,4 +1,4 @@
-//! The certificate that is shown to the API server, where it can be seen from here.
+//! Checks the webhook's serving certificate, if the server is reachable from this machine.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,102 +12,103 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
-use super::line::{Finding, Status, failure, ok, warning};
-use super::trust::{CaBundle, ends_soon, in_words, not_valid};
+use super::report::{Finding, Status, failure, ok, warning};
+use super::trust::{CaBundle, describe_expiry, expires_soon, validity_failure};
 use crate::certs::read::Certificate;
 use crate::certs::{self, signatures};
 use crate::webhook_configuration::Webhook;
 use zonewise_core::words::with_causes;
 
-/// How long the look at the served certificate may take.
-const LOOK_TIME: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// What is known of the certificate that a server shows.
-pub(super) enum Served {
-    /// Whether an API server would accept it.
-    Seen(Finding),
-    /// Why the server can't be reached from here.
+/// The result of checking a server's certificate.
+pub(super) enum TlsCheck {
+    /// The finding states whether an API server would accept the certificate.
+    Checked(Finding),
+    /// The server is unreachable from this machine.
     Unreachable(String),
-    /// There is no CA to judge it by.
-    NotLooked,
+    /// The bundle has no valid CA to verify the certificate with.
+    Skipped,
 }
 
-/// What servers showed, by host and port: each is looked at once.
+/// Caches handshake results by host and port, so that each server is contacted once.
 #[derive(Default)]
-pub(super) struct Handshakes(BTreeMap<(String, u16), Shown>);
+pub(super) struct Handshakes(BTreeMap<(String, u16), ChainResult>);
 
-/// A chain, leaf first, or that none was seen.
-type Shown = Result<Vec<CertificateDer<'static>>, Unseen>;
+/// The server's certificate chain, leaf first.
+type ChainResult = Result<Vec<CertificateDer<'static>>, ConnectError>;
 
-enum Unseen {
+enum ConnectError {
     Unreachable(String),
-    NoHandshake(String),
+    Tls(String),
 }
 
 impl Handshakes {
-    async fn look(&mut self, address: &(String, u16)) -> &Shown {
+    async fn get(&mut self, address: &(String, u16)) -> &ChainResult {
         if !self.0.contains_key(address) {
             let (host, port) = address;
-            let shown = timeout(LOOK_TIME, shake_hands(host, *port)).await;
-            let silence = || Unseen::Unreachable(format!("no answer within {LOOK_TIME:.0?}"));
-            let shown = shown.unwrap_or_else(|_| Err(silence()));
-            self.0.insert(address.clone(), shown);
+            let chain = timeout(TIMEOUT, fetch_chain(host, *port)).await;
+            let timed_out = || ConnectError::Unreachable(format!("no answer within {TIMEOUT:.0?}"));
+            let chain = chain.unwrap_or_else(|_| Err(timed_out()));
+            self.0.insert(address.clone(), chain);
         }
         &self.0[address]
     }
 
-    /// As if this had been seen there.
     #[cfg(test)]
-    pub(super) fn of_one(address: (String, u16), chain: Vec<CertificateDer<'static>>) -> Self {
+    pub(super) fn with_chain(address: (String, u16), chain: Vec<CertificateDer<'static>>) -> Self {
         Self([(address, Ok(chain))].into())
     }
 }
 
-impl Served {
-    /// Looks at what the server shows, and judges it as the API server would: by this bundle and the name that it calls.
-    pub(super) async fn look(
+impl TlsCheck {
+    /// Fetches the server's certificate and verifies it as the API server does: against the CA bundle and the host
+    /// name.
+    pub(super) async fn check(
         handshakes: &mut Handshakes,
         bundle: &CaBundle,
         webhook: &Webhook,
         now: OffsetDateTime,
     ) -> Self {
-        let Some(address) = webhook.address().filter(|_| bundle.has_current(now)) else {
-            return Self::NotLooked;
+        let Some(address) = webhook.address().filter(|_| bundle.has_valid_ca(now)) else {
+            return Self::Skipped;
         };
-        match handshakes.look(&address).await {
-            Ok(chain) => Self::Seen(judge(chain, bundle, &address, now)),
-            Err(Unseen::Unreachable(why)) => Self::Unreachable(why.clone()),
-            Err(Unseen::NoHandshake(why)) => Self::Seen(failure(
+        match handshakes.get(&address).await {
+            Ok(chain) => Self::Checked(verify(chain, bundle, &address, now)),
+            Err(ConnectError::Unreachable(why)) => Self::Unreachable(why.clone()),
+            Err(ConnectError::Tls(why)) => Self::Checked(failure(
                 format!(
                     "the TLS handshake with {}:{} fails: {why}",
                     address.0, address.1
                 ),
-                "see that zonewise listens there, and the log of the replicas: without a certificate they refuse handshakes",
+                "check that zonewise listens there, and see the replicas' logs: handshakes fail without a certificate",
             )),
         }
     }
 
-    /// An answered probe says nothing of new connections.
+    /// An answered probe may have used an open connection, so it only lowers a failure to a warning.
     pub(super) fn finding(&self, was_answered: bool) -> Finding {
         match self {
-            Self::Seen(finding) if was_answered && finding.status == Status::Failure => Finding {
-                status: Status::Warning,
-                message: format!(
-                    "{}. The probe was answered over an open connection; new ones will fail",
-                    finding.message
-                ),
-                ..finding.clone()
-            },
-            Self::Seen(finding) => finding.clone(),
+            Self::Checked(finding) if was_answered && finding.status == Status::Failure => {
+                Finding {
+                    status: Status::Warning,
+                    message: format!(
+                        "{}. The probe was answered over an open connection; new ones will fail",
+                        finding.message
+                    ),
+                    ..finding.clone()
+                }
+            }
+            Self::Checked(finding) => finding.clone(),
             Self::Unreachable(why) => ok(format!(
-                "not looked at: the server can't be reached from here, which it need not be ({why})"
+                "not checked: the server can't be reached from here, which is normal ({why})"
             )),
-            Self::NotLooked => ok("not looked at: caBundle has no valid CA to judge it by"),
+            Self::Skipped => ok("not checked: caBundle has no valid CA to verify it with"),
         }
     }
 }
 
-fn judge(
+fn verify(
     chain: &[CertificateDer<'static>],
     bundle: &CaBundle,
     (host, port): &(String, u16),
@@ -118,42 +119,42 @@ fn judge(
     let trusted = bundle.check(chain, host, now);
     match (trusted, valid) {
         (Ok(()), Some(valid)) => {
-            let until = in_words(valid, now);
+            let until = describe_expiry(valid, now);
             let message = format!("the certificate of {host}:{port} is trusted, valid {until}");
-            if ends_soon(valid, now) {
-                return warning(message, RENEW);
+            if expires_soon(valid, now) {
+                return warning(message, RENEW_ADVICE);
             }
             ok(message)
         }
         (Ok(()), None) => ok(format!("the certificate of {host}:{port} is trusted")),
         (Err(why), valid) => {
-            let shown = format!("the certificate that {host}:{port} shows");
-            let invalid = valid.and_then(|valid| not_valid(&shown, valid, now, RENEW));
-            let distrusted =
-                format!("the CA in caBundle does not trust what {host}:{port} shows: {why}");
-            invalid.unwrap_or_else(|| failure(distrusted, TRUST))
+            let subject = format!("the certificate of {host}:{port}");
+            let invalid =
+                valid.and_then(|valid| validity_failure(&subject, valid, now, RENEW_ADVICE));
+            let distrusted = format!("the CA in caBundle does not trust {host}:{port}: {why}");
+            invalid.unwrap_or_else(|| failure(distrusted, TRUST_ADVICE))
         }
     }
 }
 
-const RENEW: &str = "self-managed: see that a replica leads, and that it may write the Secret, which must not be immutable; \
-                     cert-manager: see its Certificate; otherwise put a new one into the Secret that is mounted";
+const RENEW_ADVICE: &str = "self-managed: check that a replica leads, and that it may write the Secret (not immutable); \
+                            cert-manager: see its Certificate; otherwise put a new certificate into the mounted Secret";
 
-pub(super) const TRUST: &str = "put the CA of the certificate that the replicas serve into caBundle; the certificate needs the \
-                                name that the API server calls. The API server's log says more (failed calling webhook)";
+pub(super) const TRUST_ADVICE: &str = "put the serving certificate's CA into caBundle; the certificate needs the \
+                                name that the API server calls. The API server's log has details (failed calling webhook)";
 
-/// Sees what a server shows, whatever it is.
-async fn shake_hands(host: &str, port: u16) -> Shown {
+/// Returns the server's certificate chain without verifying it.
+async fn fetch_chain(host: &str, port: u16) -> ChainResult {
     let stream = TcpStream::connect((host, port)).await;
-    let stream = stream.map_err(|error| Unseen::Unreachable(error.to_string()))?;
+    let stream = stream.map_err(|error| ConnectError::Unreachable(error.to_string()))?;
     let config = ClientConfig::builder_with_provider(certs::provider())
         .with_safe_default_protocol_versions()
-        .map_err(|error| Unseen::NoHandshake(error.to_string()))?
+        .map_err(|error| ConnectError::Tls(error.to_string()))?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Any))
+        .with_custom_certificate_verifier(Arc::new(AcceptAny))
         .with_no_client_auth();
     let name = ServerName::try_from(host.to_owned());
-    let name = name.map_err(|error| Unseen::Unreachable(error.to_string()))?;
+    let name = name.map_err(|error| ConnectError::Unreachable(error.to_string()))?;
     let connected = TlsConnector::from(Arc::new(config)).connect(name, stream);
     match connected.await {
         Ok(stream) => {
@@ -161,24 +162,24 @@ async fn shake_hands(host: &str, port: u16) -> Shown {
             Ok(chain.unwrap_or_default().to_vec())
         }
         Err(error) => {
-            let of_tls = error
+            let tls_error = error
                 .get_ref()
                 .and_then(|e| e.downcast_ref::<rustls::Error>());
-            let told = with_causes(&error);
-            Err(if of_tls.is_some() {
-                Unseen::NoHandshake(told)
+            let message = with_causes(&error);
+            Err(if tls_error.is_some() {
+                ConnectError::Tls(message)
             } else {
-                Unseen::Unreachable(told)
+                ConnectError::Unreachable(message)
             })
         }
     }
 }
 
-/// Takes any certificate, so that it can be judged afterwards: nothing is ever sent over that connection.
+/// Accepts any certificate, so that the caller can verify it afterwards. No data is sent over the connection.
 #[derive(Debug)]
-struct Any;
+struct AcceptAny;
 
-impl ServerCertVerifier for Any {
+impl ServerCertVerifier for AcceptAny {
     fn verify_server_cert(
         &self,
         _: &CertificateDer<'_>,
@@ -225,50 +226,50 @@ mod tests {
         OffsetDateTime::from_unix_timestamp(NOW).unwrap()
     }
 
-    /// How a leaf that begins and ends then is judged, by its own CA or by another.
-    fn served(from: i64, until: i64, is_of_another: bool) -> Served {
+    /// Verifies a leaf against its own CA or another. `from` and `until` are seconds from now.
+    fn served(from: i64, until: i64, wrong_ca: bool) -> TlsCheck {
         let at = |seconds| OffsetDateTime::from_unix_timestamp(NOW + seconds).unwrap();
         let [ca, another] = [(); 2].map(|()| {
-            let year = Validity::beginning(now(), time::Duration::days(365));
+            let year = Validity::issued_at(now(), time::Duration::days(365));
             certs::make_ca(year).unwrap()
         });
         let signer = certs::Signer::new(&ca.certificate, &ca.key).unwrap();
         let (from, until) = (at(from), at(until));
         let leaf = certs::sign_server(&signer, &["a.b.svc".to_owned()], Validity { from, until });
         let chain = read::certificates(leaf.unwrap().certificate.as_bytes()).0;
-        let ca = if is_of_another { another } else { ca };
+        let ca = if wrong_ca { another } else { ca };
         let bundle = CaBundle::read(ca.certificate.as_bytes(), true, now());
         let address = ("a.b.svc".to_owned(), 443);
-        Served::Seen(judge(&[chain[0].der.clone()], &bundle, &address, now()))
+        TlsCheck::Checked(verify(&[chain[0].der.clone()], &bundle, &address, now()))
     }
 
     #[test]
-    fn a_certificate_that_is_refused_is_told_with_its_cause_and_what_helps() {
-        let told = |served: &Served| {
+    fn a_rejected_certificate_is_reported_with_cause_and_advice() {
+        let finding = |served: &TlsCheck| {
             let line = served.finding(false);
             (line.status, line.message, line.advice.unwrap_or_default())
         };
-        let (status, message, advice) = told(&served(-9 * DAY, -3 * DAY, false));
+        let (status, message, advice) = finding(&served(-9 * DAY, -3 * DAY, false));
         assert_eq!(status, Status::Failure);
         assert_eq!(
             message,
-            "the certificate that a.b.svc:443 shows expired 3 days ago, at 2027-01-12T08:00:00Z"
+            "the certificate of a.b.svc:443 expired 3 days ago, at 2027-01-12T08:00:00Z"
         );
-        assert!(advice.starts_with("self-managed: see that a replica leads, "));
-        let (_, message, _) = told(&served(2 * 3600, DAY, false));
+        assert!(advice.starts_with("self-managed: check that a replica leads, "));
+        let (_, message, _) = finding(&served(2 * 3600, DAY, false));
         assert_eq!(
             message,
-            "the certificate that a.b.svc:443 shows is not valid before 2027-01-15T10:00:00Z, in 2 hours"
+            "the certificate of a.b.svc:443 is not valid before 2027-01-15T10:00:00Z, in 2 hours"
         );
-        let (status, message, advice) = told(&served(-DAY, DAY, true));
+        let (status, message, advice) = finding(&served(-DAY, DAY, true));
         assert_eq!(status, Status::Failure);
-        assert!(message.starts_with("the CA in caBundle does not trust what a.b.svc:443 shows: "));
-        assert!(advice.starts_with("put the CA of the certificate"));
-        assert_eq!(told(&served(-DAY, 90 * DAY, false)).0, Status::Ok);
+        assert!(message.starts_with("the CA in caBundle does not trust a.b.svc:443: "));
+        assert!(advice.starts_with("put the serving certificate's CA"));
+        assert_eq!(finding(&served(-DAY, 90 * DAY, false)).0, Status::Ok);
     }
 
     #[test]
-    fn an_answered_probe_does_not_make_good_what_new_connections_will_refuse() {
+    fn an_untrusted_certificate_is_a_warning_if_the_probe_was_answered() {
         let line = served(-DAY, DAY, true).finding(true);
         assert_eq!(line.status, Status::Warning);
         assert!(

@@ -1,4 +1,4 @@
-//! Where the API server calls: a Service with its endpoints, or a URL.
+//! Checks the target of a webhook's clientConfig: a Service with its endpoints, or a URL.
 
 use std::collections::HashSet;
 
@@ -7,8 +7,8 @@ use k8s_openapi::api::core::v1::Service;
 use kube::api::ListParams;
 use kube::{Api, Client, Resource as _};
 
-use super::configuration::APPLY_AGAIN;
-use super::line::{Finding, failure, not_looked_at, ok};
+use super::configuration::REAPPLY_ADVICE;
+use super::report::{Finding, failure, not_checked, ok};
 use crate::api::{ApiError, call, for_each, objects};
 use crate::webhook_configuration::{DEFAULT_PORT, Webhook};
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
@@ -16,51 +16,50 @@ use zonewise_core::cluster::wire::EndpointSlice;
 use zonewise_core::webhook::MUTATE_PATH;
 use zonewise_core::words;
 
-pub(super) const PODS: &str = "see why the pods are not there or not ready: kubectl -n NAMESPACE get pods, and their log; /readyz says \
-                               what they wait for";
+pub(super) const PODS_ADVICE: &str = "find out why the pods are missing or not ready: run kubectl -n NAMESPACE get pods and read \
+                               their logs; /readyz reports what they wait for";
 
 /// The server that a webhook's configuration names.
 pub(super) struct Target<'a>(pub &'a Webhook);
 
-/// What came of asking the webhook's `/readyz` by way of the API server.
+/// The result of requesting the webhook's `/readyz` through the API server's proxy.
 pub(super) enum Readyz {
-    /// The API server reached it, and it is ready.
     Ready,
-    /// It was reached and is not ready, or nothing there is, and this is what came back.
+    /// The replica is not ready, or the Service has no ready endpoint. Holds the error message.
     NotReady(String),
-    /// It was not reached, and why.
+    /// The API server can't reach the replica. Holds the error message.
     NotReached(String),
-    /// Who asks may not look.
+    /// The user may not get `services/proxy`.
     Forbidden,
 }
 
 impl Readyz {
-    /// Tells by the text of a refusal who refused: the replica, the API server for want of endpoints, or the way there.
-    pub(super) fn of(refusal: &str) -> Self {
+    /// Classifies an error by its message, which can come from the replica, the API server or the network.
+    pub(super) fn parse(message: &str) -> Self {
         let not_ready = ["waiting for", "shutting down", "no endpoints available"];
-        if not_ready.iter().any(|text| refusal.contains(text)) {
-            Self::NotReady(refusal.to_owned())
+        if not_ready.iter().any(|text| message.contains(text)) {
+            Self::NotReady(message.to_owned())
         } else {
-            Self::NotReached(refusal.to_owned())
+            Self::NotReached(message.to_owned())
         }
     }
 }
 
 impl Target<'_> {
-    /// Checks the server, and reports whether it has ready endpoints, where that can be known.
-    pub(super) async fn look(&self, client: &Client) -> (Finding, Option<bool>) {
+    /// Checks the target. Also returns whether it has ready endpoints, if that is known.
+    pub(super) async fn check(&self, client: &Client) -> (Finding, Option<bool>) {
         let config = &self.0.client_config;
         match (&config.service, &config.url) {
-            (Some(service), _) => look_at_service(client, service).await,
+            (Some(service), _) => check_service(client, service).await,
             (None, Some(url)) => (ok(format!("{url}, which only the probe tests")), None),
             (None, None) => {
                 let problem = "clientConfig has neither a service nor a url";
-                (failure(problem, APPLY_AGAIN), None)
+                (failure(problem, REAPPLY_ADVICE), None)
             }
         }
     }
 
-    /// Asks `/readyz` by way of the API server, which looks at no certificate then.
+    /// Requests `/readyz` through the API server's proxy, which does not verify the certificate.
     pub(super) async fn readyz(&self, client: &Client) -> Option<Readyz> {
         let service = self.0.client_config.service.as_ref()?;
         let (name, namespace) = (&service.name, &service.namespace);
@@ -71,26 +70,26 @@ impl Target<'_> {
         Some(match call(client.request_text(request)).await {
             Ok(_) => Readyz::Ready,
             Err(ApiError::Forbidden(_)) => Readyz::Forbidden,
-            Err(error) => Readyz::of(&error.to_string()),
+            Err(error) => Readyz::parse(&error.to_string()),
         })
     }
 }
 
-async fn look_at_service(client: &Client, reference: &ServiceReference) -> (Finding, Option<bool>) {
+async fn check_service(client: &Client, reference: &ServiceReference) -> (Finding, Option<bool>) {
     let (name, namespace) = (&reference.name, &reference.namespace);
     let services: Api<Service> = Api::namespaced(client.clone(), namespace);
     let service = match call(services.get(name)).await {
         Ok(service) => service,
         Err(ApiError::NotFound(_)) => {
             let missing = failure(
-                format!("the Service {namespace}/{name} is not there"),
+                format!("the Service {namespace}/{name} does not exist"),
                 "install the chart again, or correct clientConfig.service of the webhook configuration",
             );
             return (missing, Some(false));
         }
         Err(error) => {
             let needs = format!("get the Service {name} in namespace {namespace}");
-            return (not_looked_at(&error, &needs), None);
+            return (not_checked(&error, &needs), None);
         }
     };
     if let Some(misdirected) = misdirected(reference, &service) {
@@ -99,7 +98,7 @@ async fn look_at_service(client: &Client, reference: &ServiceReference) -> (Find
     match ready_endpoints(client, reference).await {
         Ok(0) => {
             let message = format!("the Service {namespace}/{name} has no ready endpoint");
-            (failure(message, PODS), Some(false))
+            (failure(message, PODS_ADVICE), Some(false))
         }
         Ok(ready) => {
             let ready = words::count(ready, "ready endpoint");
@@ -108,12 +107,12 @@ async fn look_at_service(client: &Client, reference: &ServiceReference) -> (Find
         }
         Err(error) => {
             let needs = format!("list endpointslices in namespace {namespace}");
-            (not_looked_at(&error, &needs), None)
+            (not_checked(&error, &needs), None)
         }
     }
 }
 
-/// What is wrong with the port or path that is called.
+/// Returns a failure if clientConfig has the wrong port or path.
 fn misdirected(reference: &ServiceReference, service: &Service) -> Option<Finding> {
     let wanted = reference.port.unwrap_or(DEFAULT_PORT.into());
     let spec = service.spec.iter();
@@ -122,13 +121,13 @@ fn misdirected(reference: &ServiceReference, service: &Service) -> Option<Findin
     if !ports.contains(&wanted) {
         return Some(failure(
             format!("clientConfig calls port {wanted} of a Service that has {ports:?}"),
-            "give clientConfig.service.port the Service's port that leads to the webhook port",
+            "set clientConfig.service.port to the Service port that targets the webhook port",
         ));
     }
     let path = reference.path.as_deref().unwrap_or("/");
     (path != MUTATE_PATH).then(|| {
         failure(
-            format!("clientConfig calls the path {path}, where nobody answers"),
+            format!("clientConfig calls the path {path} instead of /mutate"),
             "set clientConfig.service.path: /mutate",
         )
     })
@@ -138,18 +137,18 @@ async fn ready_endpoints(client: &Client, service: &ServiceReference) -> Result<
     let slices = objects::<EndpointSlice<Box<str>>>(client, Some(&service.namespace));
     let labels = format!("{SERVICE_NAME_LABEL}={}", service.name);
     let labelled = ListParams::default().labels(&labels);
-    // A pod of two address families stands in two slices.
-    let mut behind: HashSet<String> = HashSet::new();
+    // A dual-stack pod appears in two slices.
+    let mut pods: HashSet<String> = HashSet::new();
     for_each(&slices, labelled, |slice| {
         let endpoints = slice.wire.endpoints.items().iter().filter_map(|e| e.get());
         let ready = endpoints.filter(|endpoint| endpoint.is_ready());
-        behind.extend(ready.filter_map(|endpoint| {
+        pods.extend(ready.filter_map(|endpoint| {
             let uid = endpoint.target_ref.get().and_then(|t| t.uid.text());
             uid.or_else(|| endpoint.address()).map(str::to_owned)
         }));
     })
     .await?;
-    Ok(behind.len())
+    Ok(pods.len())
 }
 
 #[cfg(test)]
@@ -157,26 +156,26 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::check::line::Status;
+    use crate::cli::check::report::Status;
 
     #[test]
-    fn a_wrong_port_or_path_is_told() {
+    fn a_wrong_port_or_path_is_reported() {
         let service: Service =
             serde_json::from_value(json!({"spec": {"ports": [{"port": 443}]}})).unwrap();
-        let told = |reference| {
+        let check = |reference| {
             let reference = serde_json::from_value(reference).unwrap();
             misdirected(&reference, &service).map(|line| (line.status, line.message))
         };
         let good = json!({"name": "zonewise", "namespace": "z", "path": "/mutate"});
-        assert_eq!(told(good), None);
+        assert_eq!(check(good), None);
         let (status, message) =
-            told(json!({"name": "zonewise", "namespace": "z", "port": 8443})).unwrap();
+            check(json!({"name": "zonewise", "namespace": "z", "port": 8443})).unwrap();
         assert_eq!(status, Status::Failure);
         assert!(
             message.contains("calls port 8443") && message.ends_with("has [443]"),
             "{message}"
         );
-        let (_, message) = told(json!({"name": "zonewise", "namespace": "z"})).unwrap();
+        let (_, message) = check(json!({"name": "zonewise", "namespace": "z"})).unwrap();
         assert!(message.contains("calls the path /"), "{message}");
     }
 }

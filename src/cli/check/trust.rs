@@ -1,60 +1,57 @@
-//! Whom the API server trusts: the CA bundle.
+//! Checks a webhook's CA bundle.
 
 use jiff::{SignedDuration, Timestamp};
 use rustls_pki_types::CertificateDer;
 use time::OffsetDateTime;
 
-use super::line::{Finding, Status, failure, ok, warning};
+use super::report::{Finding, Status, failure, ok, warning};
 use crate::certs::read::{self, Certificate};
 use crate::certs::{CertificateError, Validity, trust};
 use crate::webhook_configuration::Webhook;
 use zonewise_core::words;
 
-/// Less than this is soon, unless a third of the lifetime is still less: then whoever renews has had time to.
-const SOON: time::Duration = time::Duration::days(14);
+/// The check warns this long before expiry, but only in the last third of a lifetime, when renewal is due.
+const EXPIRY_WARNING: time::Duration = time::Duration::days(14);
 
-/// Whether its end is near, and a renewal late.
-pub(super) fn ends_soon(valid: Validity, now: OffsetDateTime) -> bool {
+pub(super) fn expires_soon(valid: Validity, now: OffsetDateTime) -> bool {
     let third: time::Duration = valid.lifetime() / 3;
-    valid.until - now < third.min(SOON)
+    valid.until - now < third.min(EXPIRY_WARNING)
 }
 
-/// Until when it is valid.
-pub(super) fn in_words(valid: Validity, now: OffsetDateTime) -> String {
-    let until = moment(valid.until).strftime("%Y-%m-%d %H:%M UTC");
-    format!("until {until}, for {}", length(valid.until - now))
+pub(super) fn describe_expiry(valid: Validity, now: OffsetDateTime) -> String {
+    let until = timestamp(valid.until).strftime("%Y-%m-%d %H:%M UTC");
+    format!("until {until}, for {}", humanize(valid.until - now))
 }
 
-/// The problem of a certificate that is not valid now.
-pub(super) fn not_valid(
+/// Returns a failure if the certificate has expired or is not valid yet.
+pub(super) fn validity_failure(
     certificate: &str,
     valid: Validity,
     now: OffsetDateTime,
     renew: &str,
 ) -> Option<Finding> {
     if valid.from > now {
-        let (from, wait) = (moment(valid.from), length(valid.from - now));
+        let (from, wait) = (timestamp(valid.from), humanize(valid.from - now));
         return Some(failure(
             format!("{certificate} is not valid before {from}, in {wait}"),
-            "compare the clocks of this machine, of the API server and of the machine that made the certificate",
+            "compare the clocks of this machine, of the API server and of the machine that issued the certificate",
         ));
     }
-    let (until, ago) = (moment(valid.until), length(now - valid.until));
+    let (until, ago) = (timestamp(valid.until), humanize(now - valid.until));
     let message = format!("{certificate} expired {ago} ago, at {until}");
-    (!valid.holds(now)).then(|| failure(message, renew))
+    (!valid.contains(now)).then(|| failure(message, renew))
 }
 
-fn moment(time: OffsetDateTime) -> Timestamp {
+fn timestamp(time: OffsetDateTime) -> Timestamp {
     Timestamp::from_second(time.unix_timestamp()).unwrap_or_default()
 }
 
-/// A length of time in words.
-fn length(duration: time::Duration) -> String {
-    span(SignedDuration::from_secs(duration.whole_seconds()))
+fn humanize(duration: time::Duration) -> String {
+    format_duration(SignedDuration::from_secs(duration.whole_seconds()))
 }
 
-/// A length of time in its largest unit that tells something.
-pub(super) fn span(duration: SignedDuration) -> String {
+/// Formats a duration in the largest unit that gives a count of at least two.
+pub(super) fn format_duration(duration: SignedDuration) -> String {
     let seconds = usize::try_from(duration.as_secs()).unwrap_or(0);
     let units = [("day", 86_400), ("hour", 3600), ("minute", 60)];
     let fits = units.into_iter().find(|(_, unit)| seconds >= 2 * unit);
@@ -70,8 +67,8 @@ pub(super) struct CaBundle {
     cas: Vec<Certificate>,
 }
 
-const RENEW: &str = "self-managed: see that a replica leads and may patch the webhook configuration; cert-manager: see its \
-                     Certificate; otherwise put a new CA into caBundle before the old one ends";
+const RENEW_ADVICE: &str = "self-managed: check that a replica leads and may patch the webhook configuration; \
+                            cert-manager: see its Certificate; otherwise put a new CA into caBundle before the old one expires";
 
 impl CaBundle {
     pub(super) fn of(webhook: &Webhook, now: OffsetDateTime) -> Self {
@@ -79,71 +76,71 @@ impl CaBundle {
         Self::read(webhook.ca_bundle(), has_service, now)
     }
 
-    /// Reads the PEM of a webhook configuration. Without any, the API server trusts what its machine does.
+    /// Parses and checks a caBundle. If it is empty, the API server uses its host's CAs.
     pub(super) fn read(pem: &[u8], has_service: bool, now: OffsetDateTime) -> Self {
         let (cas, all_read) = read::certificates(pem);
         let finding = if pem.is_empty() && has_service {
             failure(
-                "caBundle is empty, so the API server trusts no certificate that zonewise could have",
-                "self-managed: the leader fills it within a minute, see the log of the replicas; cert-manager: see the \
-                 annotation cert-manager.io/inject-ca-from and the log of its cainjector; otherwise put the CA in",
+                "caBundle is empty, so the API server can't trust zonewise's certificate",
+                "self-managed: the leader fills it within a minute, see the replicas' logs; cert-manager: see the \
+                 annotation cert-manager.io/inject-ca-from and the log of its cainjector; otherwise add the CA",
             )
         } else if pem.is_empty() {
             warning(
-                "caBundle is empty, so the API server trusts the CAs of the machine that it runs on",
-                "put the CA of zonewise's certificate in, unless it is a public one",
+                "caBundle is empty, so the API server trusts its host's CAs",
+                "add the CA of zonewise's certificate, unless it is a public CA",
             )
         } else if cas.is_empty() {
             failure(
-                "caBundle is no list of certificates in PEM",
-                "put the CA certificate in, as base64 -w0 of the PEM file writes it",
+                "caBundle has no PEM certificates",
+                "set caBundle to the output of base64 -w0 for the CA's PEM file",
             )
         } else {
-            judge(&cas, all_read, now)
+            check_cas(&cas, all_read, now)
         };
         Self { finding, cas }
     }
 
-    /// Whether this alone keeps the API server from trusting anything.
+    /// Whether the API server can't trust any certificate with this bundle.
     pub(super) fn is_broken(&self) -> bool {
         self.finding.status == Status::Failure
     }
 
-    /// Whether a client that goes by it would take this chain, leaf first, for that of this host.
+    /// Verifies a chain, leaf first, for `host`.
     pub(super) fn check(
         &self,
         chain: &[CertificateDer<'_>],
         host: &str,
         now: OffsetDateTime,
     ) -> Result<(), CertificateError> {
-        trust::check_by(chain, &self.cas, host, now)
+        trust::verify_chain(chain, &self.cas, host, now)
     }
 
-    /// Whether there is anything in it by which to judge.
-    pub(super) fn has_current(&self, now: OffsetDateTime) -> bool {
-        self.cas.iter().any(|ca| ca.validity.holds(now))
+    pub(super) fn has_valid_ca(&self, now: OffsetDateTime) -> bool {
+        self.cas.iter().any(|ca| ca.validity.contains(now))
     }
 }
 
-/// A bundle is as good as the best in it: while CAs change there is an old one beside the new one.
-fn judge(cas: &[Certificate], all_read: bool, now: OffsetDateTime) -> Finding {
-    let current: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.holds(now)).collect();
+/// The best CA determines the result: during a rotation, the bundle holds both the old and the new CA.
+fn check_cas(cas: &[Certificate], all_read: bool, now: OffsetDateTime) -> Finding {
+    let current: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.contains(now)).collect();
     let Some(first) = current.first() else {
         let last = cas.iter().map(|ca| ca.validity).max_by_key(|v| v.until);
-        let problem = last.and_then(|last| not_valid("the CA in caBundle", last, now, RENEW));
+        let problem =
+            last.and_then(|last| validity_failure("the CA in caBundle", last, now, RENEW_ADVICE));
         return problem.expect("there is a CA, and none is valid now");
     };
-    let issuers = current.iter().filter(|ca| ca.objection.is_none());
+    let issuers = current.iter().filter(|ca| ca.issuer_error.is_none());
     let Some(best) = issuers.map(|ca| ca.validity).max_by_key(|v| v.until) else {
-        let objection = first.objection.unwrap_or_default();
+        let objection = first.issuer_error.unwrap_or_default();
         let no_issuer = failure(
             format!(
-                "what is in caBundle vouches for no server's certificate but itself: {objection}"
+                "the certificate in caBundle can't issue server certificates and verifies only itself: {objection}"
             ),
-            "put in the CA of the certificate that the replicas serve: one with basicConstraints CA, and with keyCertSign and \
-             serverAuth where it has usages; self-managed: see the log of the replicas",
+            "add the serving certificate's CA; it needs basicConstraints CA, and keyCertSign and serverAuth if it lists \
+             usages; self-managed: see the replicas' logs",
         );
-        // One that has names may be what is served.
+        // A certificate with subject alternative names may be the serving certificate itself.
         let has_names = current.iter().any(|ca| !ca.names.is_empty());
         let status = if has_names {
             Status::Warning
@@ -156,12 +153,12 @@ fn judge(cas: &[Certificate], all_read: bool, now: OffsetDateTime) -> Finding {
         };
     };
     let certificates = words::count(cas.len(), "certificate");
-    let message = format!("{certificates}, valid {}", in_words(best, now));
-    if ends_soon(best, now) {
-        warning(message, RENEW)
+    let message = format!("{certificates}, valid {}", describe_expiry(best, now));
+    if expires_soon(best, now) {
+        warning(message, RENEW_ADVICE)
     } else if !all_read {
         warning(
-            format!("{message}; the API server ignores a block that is no certificate"),
+            format!("{message}; the API server ignores a block that is not a certificate"),
             "correct that block of caBundle, or remove it",
         )
     } else {
@@ -198,7 +195,7 @@ mod tests {
         OffsetDateTime::from_unix_timestamp(NOW).unwrap()
     }
 
-    fn told(pem: &str) -> (Status, String) {
+    fn check(pem: &str) -> (Status, String) {
         let line = CaBundle::read(pem.as_bytes(), true, now()).finding;
         (line.status, line.message)
     }
@@ -206,13 +203,13 @@ mod tests {
     #[test]
     fn a_bundle_that_trusts_nothing_is_a_failure() {
         let failure = |pem: &str, wanted: &str| {
-            let (status, message) = told(pem);
+            let (status, message) = check(pem);
             assert_eq!(status, Status::Failure, "{message}");
             assert!(message.contains(wanted), "{message}");
         };
         failure("", "is empty");
-        failure("garbage", "no list of certificates");
-        failure(BROKEN, "no list of certificates");
+        failure("garbage", "has no PEM certificates");
+        failure(BROKEN, "has no PEM certificates");
         failure(&certificate(-9 * DAY, -3 * DAY), "expired 3 days ago");
         failure(&certificate(2 * 3600, DAY), "not valid before");
     }
@@ -220,61 +217,62 @@ mod tests {
     const BROKEN: &str = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 
     #[test]
-    fn a_block_that_is_no_certificate_leaves_the_others_as_they_are() {
+    fn a_malformed_block_does_not_invalidate_the_bundle() {
         let good = certificate(-DAY, 90 * DAY);
         for pem in [good.clone() + BROKEN, BROKEN.to_owned() + &good] {
-            let (status, message) = told(&pem);
+            let (status, message) = check(&pem);
             assert_eq!(status, Status::Warning, "{message}");
             assert!(
                 message.starts_with("1 certificate, valid until ")
-                    && message.ends_with("a block that is no certificate"),
+                    && message.ends_with("a block that is not a certificate"),
                 "{message}"
             );
         }
     }
 
     #[test]
-    fn what_is_no_issuer_vouches_at_most_for_itself() {
-        let (status, message) = told(&changed(-DAY, DAY, |ca| {
+    fn a_non_issuer_verifies_only_itself() {
+        let (status, message) = check(&changed(-DAY, DAY, |ca| {
             ca.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         }));
         assert_eq!(status, Status::Failure);
         assert_eq!(
             message,
-            "what is in caBundle vouches for no server's certificate but itself: its extended key usage lacks serverAuth"
+            "the certificate in caBundle can't issue server certificates and verifies only itself: its extended key usage \
+             lacks serverAuth"
         );
         let leaf = changed(-DAY, DAY, |leaf| {
             leaf.is_ca = IsCa::NoCa;
             leaf.subject_alt_names = vec![SanType::DnsName("a.b.svc".try_into().unwrap())];
         });
-        assert_eq!(told(&leaf).0, Status::Warning, "it may be what is served");
+        assert_eq!(check(&leaf).0, Status::Warning, "it may be the leaf");
         let beside_a_ca = leaf + &certificate(-100 * DAY, 90 * DAY);
-        assert_eq!(told(&beside_a_ca).0, Status::Ok);
+        assert_eq!(check(&beside_a_ca).0, Status::Ok);
     }
 
     #[test]
-    fn there_is_nothing_to_judge_by_once_all_cas_have_expired() {
-        let judges = |pem: String| CaBundle::read(pem.as_bytes(), true, now()).has_current(now());
+    fn a_bundle_of_expired_cas_has_no_valid_ca() {
+        let usable = |pem: String| CaBundle::read(pem.as_bytes(), true, now()).has_valid_ca(now());
         let expired = certificate(-9 * DAY, -DAY);
-        assert!(!judges(expired.clone()));
-        assert!(judges(expired + &certificate(-DAY, DAY)));
+        assert!(!usable(expired.clone()));
+        assert!(usable(expired + &certificate(-DAY, DAY)));
     }
 
     #[test]
-    fn an_end_that_is_near_is_a_warning() {
-        let status = |from, until| told(&certificate(from, until)).0;
+    fn a_ca_that_expires_soon_is_a_warning() {
+        let status = |from, until| check(&certificate(from, until)).0;
         assert_eq!(status(-100 * DAY, 15 * DAY), Status::Ok);
         assert_eq!(status(-100 * DAY, 13 * DAY), Status::Warning);
-        // An hour's certificate, which begins an hour before it is made, is renewed after two thirds of it.
+        // A one-hour certificate is backdated by an hour, and renewed after 40 minutes.
         let made_ago = |seconds: i64| status(-seconds - 3600, 3600 - seconds);
         assert_eq!(made_ago(2300), Status::Ok);
         assert_eq!(made_ago(2500), Status::Warning);
     }
 
     #[test]
-    fn the_best_of_a_bundle_counts() {
+    fn the_best_ca_determines_the_result() {
         let both = certificate(-100 * DAY, -DAY) + &certificate(-DAY, 90 * DAY);
-        let (status, message) = told(&both);
+        let (status, message) = check(&both);
         assert_eq!(status, Status::Ok, "{message}");
         assert!(
             message.starts_with("2 certificates, valid until "),
@@ -284,14 +282,15 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_bundle_before_a_url_may_be_meant() {
+    fn an_empty_bundle_for_a_url_is_only_a_warning() {
         let line = CaBundle::read(b"", false, now()).finding;
         assert_eq!(line.status, Status::Warning);
     }
 
     #[test]
-    fn times_are_told_in_a_unit_that_tells_something() {
-        let told = [1, 119, 120, 7199, 7200, 2 * DAY].map(|s| span(SignedDuration::from_secs(s)));
+    fn durations_use_the_largest_unit_that_fits_twice() {
+        let texts = [1, 119, 120, 7199, 7200, 2 * DAY]
+            .map(|s| format_duration(SignedDuration::from_secs(s)));
         let wanted = [
             "1 second",
             "119 seconds",
@@ -300,6 +299,6 @@ mod tests {
             "2 hours",
             "2 days",
         ];
-        assert_eq!(told, wanted);
+        assert_eq!(texts, wanted);
     }
 }

@@ -1,23 +1,23 @@
-//! Versions that matter to hints: of the API server, which must know fields, and of kube-proxies, which must use them.
+//! Checks that the versions of the API server and of kube-proxy support the features that zonewise needs.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::line::{Finding, failure, ok, warning};
+use super::report::{Finding, failure, ok, warning};
 use zonewise_core::words;
 
-/// Major and minor version of a part of Kubernetes.
+/// Major and minor version of a Kubernetes component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Version(u32, u32);
 
-/// The first with match conditions for all.
+/// The version in which match conditions became generally available.
 const MATCH_CONDITIONS: Version = Version(1, 30);
 
-/// The first whose API server keeps `spec.trafficDistribution`, and whose kube-proxy follows hints for such Services.
+/// From this version, the API server keeps `spec.trafficDistribution` and kube-proxy follows hints for such Services.
 const TRAFFIC_DISTRIBUTION: Version = Version(1, 31);
 
 impl Version {
-    /// Reads a version such as `v1.37.2` or `1.30+`. What was built without one calls itself 0.0.
+    /// Parses a version such as `v1.37.2` or `1.30+`. Returns `None` for 0.0, which unversioned builds report.
     pub(super) fn read(text: &str) -> Option<Self> {
         let mut parts = text.trim_start_matches('v').split('.');
         let mut number = || {
@@ -36,20 +36,19 @@ impl fmt::Display for Version {
     }
 }
 
-/// Checks the version of an API server that answers.
 pub(super) fn api_server(git_version: &str, server: impl fmt::Display) -> Finding {
     let message = format!("{git_version} at {server}");
     match Version::read(git_version) {
         Some(version) if version < MATCH_CONDITIONS => failure(
             format!("{message}, which is too old: match conditions need {MATCH_CONDITIONS}"),
-            "upgrade the cluster: without match conditions the API server asks zonewise about its own slices too",
+            "upgrade the cluster: without match conditions the API server calls zonewise for its own slices too",
         ),
         _ => ok(message),
     }
 }
 
-/// Checks whether API server and kube-proxies support hints for the Services that are opted in without an annotation of
-/// their own, of which there are `without_annotation`.
+/// Checks whether the API server and kube-proxy support hints for Services without a topology-mode annotation.
+/// `without_annotation` is the number of such Services that are opted in.
 pub(super) fn skew(
     server: Option<Version>,
     kubelets: &BTreeSet<Version>,
@@ -58,7 +57,7 @@ pub(super) fn skew(
     const ANNOTATE: &str =
         "annotate Services with service.kubernetes.io/topology-mode: Auto or zonewise.dev/Overlap";
     let Some(server) = server else {
-        return ok("the API server does not say its version in a known form");
+        return ok("the API server reports its version in an unknown format");
     };
     if server < TRAFFIC_DISTRIBUTION {
         let message = "drops spec.trafficDistribution unless a feature gate is on";
@@ -81,7 +80,7 @@ pub(super) fn skew(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::check::line::Status;
+    use crate::cli::check::report::Status;
 
     fn version(text: &str) -> Version {
         Version::read(text).unwrap()
@@ -106,13 +105,13 @@ mod tests {
     }
 
     #[test]
-    fn old_kube_proxies_matter_where_services_ask_without_an_annotation() {
-        let told = |server: &str, node: &str, asking| {
-            skew(Some(version(server)), &[version(node)].into(), asking).status
+    fn old_kube_proxies_matter_if_services_opt_in_without_an_annotation() {
+        let status = |server: &str, node: &str, opted_in| {
+            skew(Some(version(server)), &[version(node)].into(), opted_in).status
         };
-        assert_eq!(told("1.33", "1.30", 0), Status::Ok);
-        assert_eq!(told("1.33", "1.30", 1), Status::Warning);
-        assert_eq!(told("1.33", "1.31", 1), Status::Ok);
-        assert_eq!(told("1.30", "1.30", 0), Status::Warning);
+        assert_eq!(status("1.33", "1.30", 0), Status::Ok);
+        assert_eq!(status("1.33", "1.30", 1), Status::Warning);
+        assert_eq!(status("1.33", "1.31", 1), Status::Ok);
+        assert_eq!(status("1.30", "1.30", 0), Status::Warning);
     }
 }

@@ -1,4 +1,4 @@
-//! One Service: its figures by zone, what would help, and what each threshold keeps.
+//! Prints one Service: its numbers by zone, remedies, and threshold trade-offs.
 
 use std::io::{self, Write};
 
@@ -8,12 +8,12 @@ use super::{
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::report::{
-    PortsReport, RemedyReport, ServiceReport, TradeOffReport, ZoneReport, behind, load,
+    PortsReport, RemedyReport, ServiceReport, TradeOffReport, ZoneReport, load, port_list,
 };
 use zonewise_core::words;
 
-/// The figures of endpoints that all have the same ports.
-struct Figures<'a> {
+/// Statistics for a group of endpoints with the same ports.
+struct GroupStats<'a> {
     service: &'a ServiceReport,
     zones: &'a [ZoneReport],
     ready: usize,
@@ -21,7 +21,7 @@ struct Figures<'a> {
     worst_overload: Option<f64>,
 }
 
-impl<'a> Figures<'a> {
+impl<'a> GroupStats<'a> {
     fn of_all(service: &'a ServiceReport) -> Self {
         Self {
             service,
@@ -43,24 +43,27 @@ impl<'a> Figures<'a> {
     }
 
     /// Whether any endpoint is hinted, or kube-proxy follows hints in any zone.
-    fn are_hinted(&self) -> bool {
+    fn has_hints(&self) -> bool {
         let mut zones = self.zones.iter();
         zones.any(|zone| zone.hinted > 0 || !matches!(zone.mode, TrafficMode::Cluster(_)))
     }
 }
 
-/// Prints one Service.
 pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     heading(out, service)?;
     paragraph(out, PLAIN, (INDENT, INDENT), &service.message)?;
     let is_used = service.kube_proxy_chooses && service.ready_endpoints > 0;
     if is_used && service.decision != "Kept" {
         if service.ports.is_empty() {
-            figures(out, &Figures::of_all(service))?;
+            stats(out, &GroupStats::of_all(service))?;
         }
         for ports in &service.ports {
-            writeln!(out, "{INDENT}{BOLD}Behind {}{BOLD:#}", behind(&ports.ports))?;
-            figures(out, &Figures::of_ports(service, ports))?;
+            writeln!(
+                out,
+                "{INDENT}{BOLD}Behind {}{BOLD:#}",
+                port_list(&ports.ports)
+            )?;
+            stats(out, &GroupStats::of_ports(service, ports))?;
         }
         remedies(out, service)?;
         trade_offs(out, &service.trade_offs)?;
@@ -68,21 +71,20 @@ pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Resu
     notes(out, &service.notes)
 }
 
-fn figures(out: &mut impl Write, figures: &Figures<'_>) -> io::Result<()> {
-    if figures.ready == 0 {
+fn stats(out: &mut impl Write, stats: &GroupStats<'_>) -> io::Result<()> {
+    if stats.ready == 0 {
         return writeln!(out, "{INDENT}{DIM}no ready endpoint{DIM:#}");
     }
-    if figures.are_hinted() {
-        zones(out, figures, true)?;
-        exceptions(out, figures.zones)?;
-    } else if figures.service.decision == "Strip" {
-        zones(out, figures, false)?;
+    if stats.has_hints() {
+        zones(out, stats, true)?;
+        exceptions(out, stats.zones)?;
+    } else if stats.service.decision == "Strip" {
+        zones(out, stats, false)?;
     }
-    let outcome = outcome(figures);
-    paragraph(out, DIM, (INDENT, INDENT), &outcome.unwrap_or_default())
+    let summary = summary(stats);
+    paragraph(out, DIM, (INDENT, INDENT), &summary.unwrap_or_default())
 }
 
-/// Says what would help, each in a line.
 fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let first = match service.decision {
         "Hints" => "Would keep more: ",
@@ -90,19 +92,19 @@ fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
         _ => "Would help: ",
     };
     let width = first.len();
-    for (place, remedy) in service.remedies.iter().enumerate() {
-        let begins = if place == 0 { first } else { "or: " };
-        let (begins, rest) = (
-            format!("{INDENT}{begins:>width$}"),
+    for (index, remedy) in service.remedies.iter().enumerate() {
+        let prefix = if index == 0 { first } else { "or: " };
+        let (prefix, rest) = (
+            format!("{INDENT}{prefix:>width$}"),
             " ".repeat(INDENT.len() + width),
         );
-        paragraph(out, PLAIN, (&begins, &rest), &remedy_in_words(remedy))?;
+        paragraph(out, PLAIN, (&prefix, &rest), &describe_remedy(remedy))?;
     }
     Ok(())
 }
 
-fn remedy_in_words(remedy: &RemedyReport) -> String {
-    let keeps = |in_zone: f64, overload: f64| {
+fn describe_remedy(remedy: &RemedyReport) -> String {
+    let effect = |in_zone: f64, overload: f64| {
         let at = if overload < 0.005 {
             String::new()
         } else {
@@ -121,10 +123,10 @@ fn remedy_in_words(remedy: &RemedyReport) -> String {
         } => {
             let more = words::count(*endpoints as usize, "more ready endpoint");
             let mut parts: Vec<String> = Vec::new();
-            for each in by_ports {
-                let place = behind(&each.ports);
-                let zones = each.zones.iter();
-                parts.extend(zones.map(|(zone, more)| format!("{more} in {zone} behind {place}")));
+            for entry in by_ports {
+                let ports = port_list(&entry.ports);
+                let zones = entry.zones.iter();
+                parts.extend(zones.map(|(zone, more)| format!("{more} in {zone} behind {ports}")));
             }
             if by_ports.is_empty() {
                 parts.extend(zones.iter().map(|(zone, more)| format!("{more} in {zone}")));
@@ -137,33 +139,33 @@ fn remedy_in_words(remedy: &RemedyReport) -> String {
             worst_overload,
         } => format!(
             "the annotation zonewise.dev/overload-threshold: \"{threshold}\", {}",
-            keeps(*in_zone_share, *worst_overload)
+            effect(*in_zone_share, *worst_overload)
         ),
         RemedyReport::Overlap {
             in_zone_share,
             worst_overload,
         } => format!(
             "the annotation service.kubernetes.io/topology-mode: zonewise.dev/Overlap, {}",
-            keeps(*in_zone_share, *worst_overload)
+            effect(*in_zone_share, *worst_overload)
         ),
     }
 }
 
-/// Prints what each threshold keeps in its zone.
+/// Prints the in-zone share and the worst overload for each threshold.
 fn trade_offs(out: &mut impl Write, trade_offs: &[TradeOffReport]) -> io::Result<()> {
     if trade_offs.len() < 2 {
         return Ok(());
     }
     writeln!(out, "{INDENT}{DIM}threshold  in zone  busiest{DIM:#}")?;
-    for each in trade_offs {
-        let percent = |part: f64| format!("{:.0}%", part * 100.0);
-        let mark = if each.current { "  now" } else { "" };
+    for entry in trade_offs {
+        let percent = |fraction: f64| format!("{:.0}%", fraction * 100.0);
+        let mark = if entry.current { "  now" } else { "" };
         writeln!(
             out,
             "{INDENT}{:>9}  {:>7}  {:>+6.0}%{mark}",
-            percent(each.threshold),
-            percent(each.in_zone_share),
-            each.worst_overload.max(0.0) * 100.0,
+            percent(entry.threshold),
+            percent(entry.in_zone_share),
+            entry.worst_overload.max(0.0) * 100.0,
         )?;
     }
     Ok(())
@@ -186,41 +188,34 @@ fn heading(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
         .map(|reason| format!(" {reason}"))
         .unwrap_or_default();
     let (address_type, decision) = (service.address_type, service.decision);
-    let whole = length(&format!("{name} {address_type}  {decision}{reason}"));
-    let gap = if whole <= WIDTH { "  " } else { "\n  " };
+    let width = length(&format!("{name} {address_type}  {decision}{reason}"));
+    let gap = if width <= WIDTH { "  " } else { "\n  " };
     writeln!(
         out,
         "{BOLD}{name}{BOLD:#} {address_type}{gap}{style}{decision}{style:#}{reason}",
     )
 }
 
-/// Prints what each zone has; hints and what kube-proxy makes of them only where there are any.
-fn zones(out: &mut impl Write, figures: &Figures<'_>, are_hinted: bool) -> io::Result<()> {
+/// Prints one row per zone. The hint columns appear only if `has_hints` is set.
+fn zones(out: &mut impl Write, stats: &GroupStats<'_>, has_hints: bool) -> io::Result<()> {
     const WITH_HINTS: usize = 59;
     const WITHOUT_HINTS: usize = 24;
-    let names = figures.zones.iter().map(|zone| &*zone.name);
-    let columns = Columns::new(
-        names,
-        if are_hinted {
-            WITH_HINTS
-        } else {
-            WITHOUT_HINTS
-        },
-    );
-    let (zone, gap) = (columns.name("zone"), columns.no_bar());
+    let names = stats.zones.iter().map(|zone| &*zone.name);
+    let columns = Columns::new(names, if has_hints { WITH_HINTS } else { WITHOUT_HINTS });
+    let (zone, gap) = (columns.name("zone"), columns.bar_padding());
     write!(out, "{zone}{DIM}   share  ready  minimum")?;
-    if are_hinted {
+    if has_hints {
         write!(out, "  hinted{gap}  overload  kube-proxy uses")?;
     }
     writeln!(out, "{DIM:#}")?;
-    let most = figures.zones.iter().map(|zone| zone.hinted).max();
-    for zone in figures.zones {
+    let max = stats.zones.iter().map(|zone| zone.hinted).max();
+    for zone in stats.zones {
         let (name, share) = (columns.name(&zone.name), zone.share * 100.0);
-        let (ready, minimum) = (zone.endpoints, minimum(figures.service, zone));
+        let (ready, minimum) = (zone.endpoints, minimum(stats.service, zone));
         write!(out, "{name}  {share:>5.1}%  {ready:>5}  {minimum:>7}")?;
-        if are_hinted {
+        if has_hints {
             #[expect(clippy::cast_precision_loss)]
-            let bar = columns.bar(zone.hinted as f64 / most.unwrap_or(0).max(1) as f64);
+            let bar = columns.bar(zone.hinted as f64 / max.unwrap_or(0).max(1) as f64);
             let (hinted, overload, used) = (zone.hinted, overload(zone), used(zone));
             write!(out, "  {hinted:>6}{bar}  {overload:>8}  {used}")?;
         }
@@ -229,9 +224,9 @@ fn zones(out: &mut impl Write, figures: &Figures<'_>, are_hinted: bool) -> io::R
     Ok(())
 }
 
-/// How many endpoints a zone needs that serve no other, which Overlap does not ask for.
+/// The minimum does not apply to Overlap, which shares endpoints between zones.
 fn minimum(service: &ServiceReport, zone: &ZoneReport) -> String {
-    if service.heuristic == Some(Heuristic::Overlap.word()) {
+    if service.heuristic == Some(Heuristic::Overlap.as_str()) {
         return "-".to_owned();
     }
     zone.minimum.to_string()
@@ -252,19 +247,19 @@ fn used(zone: &ZoneReport) -> String {
     }
 }
 
-/// Says of zones where hints are not followed, or on some nodes alone, why that is.
+/// Explains the zones where kube-proxy ignores hints, or follows node hints on only some nodes.
 fn exceptions(out: &mut impl Write, zones: &[ZoneReport]) -> io::Result<()> {
-    let mut told: Vec<(String, Vec<&str>)> = Vec::new();
+    let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
     for zone in zones {
         let Some(sentence) = exception(zone) else {
             continue;
         };
-        match told.iter_mut().find(|(other, _)| *other == sentence) {
+        match groups.iter_mut().find(|(other, _)| *other == sentence) {
             Some((_, names)) => names.push(&zone.name),
-            None => told.push((sentence, vec![&zone.name])),
+            None => groups.push((sentence, vec![&zone.name])),
         }
     }
-    for (sentence, names) in told {
+    for (sentence, names) in groups {
         let text = format!("{}: {sentence}", words::first(&names));
         paragraph(out, DIM, (INDENT, "    "), &text)?;
     }
@@ -280,22 +275,22 @@ fn exception(zone: &ZoneReport) -> Option<String> {
         TrafficMode::PreferSameZone => "the zone's hinted endpoints",
         TrafficMode::PreferSameNode | TrafficMode::Cluster(_) => "all endpoints",
     };
-    Some(format!("nodes that no endpoint names use {elsewhere}"))
+    Some(format!("nodes without a node hint use {elsewhere}"))
 }
 
-/// Where traffic goes in the end; nothing where that is not known and nothing else is to be said.
-fn outcome(figures: &Figures<'_>) -> Option<String> {
-    let stays = figures
+/// Summarizes where traffic goes. `None` if there are hints but the in-zone share is unknown.
+fn summary(stats: &GroupStats<'_>) -> Option<String> {
+    let stays = stats
         .in_zone
         .map(|share| format!("{:.0}% of traffic stays in its zone", share * 100.0));
-    if !figures.are_hinted() {
+    if !stats.has_hints() {
         let stays = stays.map(|stays| format!("; {stays}")).unwrap_or_default();
         return Some(format!("kube-proxy uses all ready endpoints{stays}."));
     }
-    // With `Hints` the message has said it.
-    let worst = figures
+    // For `Hints`, the Service's message already includes the overload.
+    let worst = stats
         .worst_overload
-        .filter(|_| figures.service.decision != "Hints");
+        .filter(|_| stats.service.decision != "Hints");
     let worst = worst.map(|worst| format!("; {}", load(worst)));
     stays.map(|stays| format!("{stays}{}.", worst.unwrap_or_default()))
 }

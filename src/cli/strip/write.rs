@@ -1,34 +1,32 @@
-//! One slice loses its hints.
+//! Removes the hints of one slice.
 
 use kube::Client;
 
-use super::choice::{Asking, Candidate, removal_of};
+use super::selection::{Candidate, OptIns, removal_of};
 use crate::api::ApiError;
 use crate::controller::removal;
 use zonewise_core::decide::removal::Strip;
 
-/// How often a slice is read again because somebody else wrote it meanwhile.
-const TRIES: usize = 5;
+/// Limits the attempts for a slice that other clients keep changing.
+const MAX_ATTEMPTS: usize = 5;
 
-/// What came of it.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Written {
-    /// So many endpoints have lost their hints.
+pub(super) enum StripOutcome {
+    /// The number of endpoints that lost their hints.
     Stripped(usize),
-    /// There is nothing to strip any more: somebody else did or deleted it, or its Service does not ask for hints any more.
-    Nothing,
-    /// The API server's answer has hints again: somebody puts them back.
-    CameBack,
+    /// Another client stripped or deleted the slice, or its Service is no longer opted in.
+    Skipped,
+    /// The API server's response still has hints, so a webhook restored them.
+    Restored,
 }
 
-/// Why a slice keeps its hints.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum StripError {
     #[error("its Service {0} can't be read: {1}{advice}", advice = advice(.1))]
     Service(Box<str>, ApiError),
     #[error(transparent)]
     Slice(#[from] ApiError),
-    #[error("somebody wrote it {TRIES} times between reading and writing; run strip again")]
+    #[error("{MAX_ATTEMPTS} attempts conflicted with other writes; run strip again")]
     Overwritten,
 }
 
@@ -39,42 +37,43 @@ fn advice(error: &ApiError) -> &'static str {
     }
 }
 
-/// Takes the hints of a slice away, or finds out what would come of that.
+/// Removes the hints of a slice. On a conflict, reads the slice again and retries.
 pub(super) async fn strip(
     client: &Client,
-    services: &Asking,
+    services: &OptIns,
     candidate: &Candidate,
     dry_run: bool,
-) -> Result<Written, StripError> {
-    let mut again: Option<Candidate> = None;
-    for _ in 0..TRIES {
-        let current = again.as_ref().unwrap_or(candidate);
+) -> Result<StripOutcome, StripError> {
+    let mut reread: Option<Candidate> = None;
+    for _ in 0..MAX_ATTEMPTS {
+        let current = reread.as_ref().unwrap_or(candidate);
         let (namespace, name) = (&*current.namespace, &*current.name);
-        let asks = services.look_again(client, &current.service).await;
-        let asks = asks.map_err(|error| StripError::Service((&*current.service).into(), error))?;
-        if current.rule(asks) != Strip::Remove {
-            return Ok(Written::Nothing);
+        let source = services.fetch_source(client, &current.service).await;
+        let source =
+            source.map_err(|error| StripError::Service((&*current.service).into(), error))?;
+        if current.rule(source) != Strip::Remove {
+            return Ok(StripOutcome::Skipped);
         }
         let removal = &current.removal;
         let patch = removal.patch(client, namespace, name, dry_run);
         let failed = match patch.await {
-            Ok(stored) if removal_of(&stored).is_some() => return Ok(Written::CameBack),
-            Ok(_) => return Ok(Written::Stripped(removal.hinted)),
-            Err(ApiError::NotFound(_)) => return Ok(Written::Nothing),
+            Ok(stored) if removal_of(&stored).is_some() => return Ok(StripOutcome::Restored),
+            Ok(_) => return Ok(StripOutcome::Stripped(removal.hinted)),
+            Err(ApiError::NotFound(_)) => return Ok(StripOutcome::Skipped),
             Err(failed @ (ApiError::Conflict(_) | ApiError::Invalid(_))) => failed,
             Err(failed) => return Err(failed.into()),
         };
         let slice = removal::read(client, namespace, name).await;
         let Some(slice) = slice? else {
-            return Ok(Written::Nothing);
+            return Ok(StripOutcome::Skipped);
         };
-        // Nobody wrote it, so the patch is refused for another reason.
-        if removal.is_of_version(&slice) {
+        // The slice is unchanged, so the patch failed for a reason other than a conflict.
+        if removal.matches_version(&slice) {
             return Err(failed.into());
         }
-        again = Candidate::of(&slice);
-        if again.is_none() {
-            return Ok(Written::Nothing);
+        reread = Candidate::of(&slice);
+        if reread.is_none() {
+            return Ok(StripOutcome::Skipped);
         }
     }
     Err(StripError::Overwritten)

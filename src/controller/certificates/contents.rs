@@ -40,7 +40,6 @@ pub struct Contents {
 /// A CA whose private key is in the Secret.
 #[derive(Clone)]
 pub struct Ca {
-    /// Its certificate.
     pub certificate: Certificate,
     /// PEM.
     pub key: String,
@@ -49,9 +48,7 @@ pub struct Ca {
 /// A server certificate with its key.
 #[derive(Clone)]
 pub struct ServerCertificate {
-    /// As it is served.
     pub serving: ServingCertificate,
-    /// What its leaf says.
     pub leaf: Certificate,
     /// The certificate and the key as stored in the Secret.
     pub pem: [Vec<u8>; 2],
@@ -70,10 +67,9 @@ impl Ca {
         })
     }
 
-    /// Whether it may sign at this moment.
     #[must_use]
     pub fn is_valid(&self, now: OffsetDateTime) -> bool {
-        self.certificate.validity.holds(now)
+        self.certificate.validity.contains(now)
     }
 }
 
@@ -93,16 +89,15 @@ impl ServerCertificate {
 
     /// Whether the certificate is valid now, has the configured names, is signed by `ca` and does not outlive `ca`.
     #[must_use]
-    pub fn is_good(&self, ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> bool {
-        self.leaf.validity.holds(now)
+    pub fn is_usable(&self, ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> bool {
+        self.leaf.validity.contains(now)
             && self.leaf.validity.until <= ca.certificate.validity.until
-            && self.leaf.names == rules.names_in_certificate()
-            && self.is_of(&ca.certificate, rules, now)
+            && self.leaf.names == rules.normalized_names()
+            && self.is_from(&ca.certificate, rules, now)
     }
 
-    /// Whether this CA vouches for it at this moment.
     #[must_use]
-    pub fn is_of(&self, ca: &Certificate, rules: &CertificateRules, now: OffsetDateTime) -> bool {
+    pub fn is_from(&self, ca: &Certificate, rules: &CertificateRules, now: OffsetDateTime) -> bool {
         self.check(ca, rules, now).is_ok()
     }
 
@@ -120,7 +115,7 @@ impl ServerCertificate {
         // A wildcard is not a server name, so verify a name that it matches.
         let name = name.map(|name| name.replacen('*', "any", 1));
         let cas = std::slice::from_ref(ca);
-        trust::check_by(self.serving.chain(), cas, &name.unwrap_or_default(), now)
+        trust::verify_chain(self.serving.chain(), cas, &name.unwrap_or_default(), now)
     }
 }
 
@@ -131,7 +126,7 @@ impl Contents {
         let pem = data.get(BUNDLE).map(Vec::as_slice).unwrap_or_default();
         let mut bundle: Vec<Certificate> = Vec::new();
         for ca in read::certificates(pem).0 {
-            if ca.objection.is_none() && !bundle.contains(&ca) {
+            if ca.issuer_error.is_none() && !bundle.contains(&ca) {
                 bundle.push(ca);
             }
         }
@@ -152,8 +147,8 @@ impl Contents {
         }
     }
 
-    /// Has these CAs trusted too, beside those that sign and before all others: of those the last go first.
-    pub fn trust_too(&mut self, cas: &[Certificate]) {
+    /// Inserts `cas` right after the signing and the next CA. Order matters: pruning removes CAs from the end.
+    pub fn add_cas(&mut self, cas: &[Certificate]) {
         let (own, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.bundle)
             .into_iter()
             .partition(|ca| self.is_own(ca));
@@ -180,7 +175,7 @@ impl Contents {
 
     /// Returns `data` with zonewise's entries replaced by these contents. Other entries stay.
     #[must_use]
-    pub fn in_place_in(&self, data: &Data) -> Data {
+    pub fn merged_into(&self, data: &Data) -> Data {
         let key = |ca: &Option<Ca>| ca.as_ref().map(|ca| ca.key.clone().into_bytes());
         let [certificate, private_key] = match &self.server {
             Some(server) => server.pem.clone().map(Some),
@@ -201,7 +196,6 @@ impl Contents {
     }
 }
 
-/// Certificates in PEM, one after another.
 fn pem(certificates: &[Certificate]) -> String {
     use base64::Engine as _;
     let mut text = String::new();

@@ -7,13 +7,12 @@ use prometheus_client::registry::Registry;
 
 use crate::telemetry::{AddMetric as _, Labels};
 
-/// Metrics of certificates that zonewise makes or looks at.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CertificateMetrics {
     renewals: Family<Labels<2>, Counter>,
     bundles: Family<Labels<1>, Counter>,
-    undone: Counter,
-    /// Empty while nothing is known: an alert on 0 must not fire for that.
+    reverts: Counter,
+    /// Absent while trust is unknown, so that an alert on 0 does not fire.
     trusted: Family<Labels<0>, Gauge>,
 }
 
@@ -23,7 +22,7 @@ impl CertificateMetrics {
         Self {
             trusted: registry.add(
                 "zonewise_certificate_trusted",
-                "Whether the CA bundles of the webhook configurations vouch for what is served",
+                "Whether the webhook configurations trust the serving certificate",
             ),
             ..Self::default()
         }
@@ -34,15 +33,15 @@ impl CertificateMetrics {
         let metrics = Self {
             renewals: registry.add(
                 "zonewise_certificate_renewals",
-                "Certificates made anew, by what came of it",
+                "Certificate renewals, by result",
             ),
             bundles: registry.add(
                 "zonewise_ca_bundle_writes",
-                "CA bundles put into webhook configurations, by what came of it",
+                "Writes of the CA bundle to webhook configurations, by result",
             ),
-            undone: registry.add(
+            reverts: registry.add(
                 "zonewise_ca_bundle_undone",
-                "CA bundles that were taken out again within two minutes",
+                "CA bundle writes that were reverted within two minutes",
             ),
             ..Self::register(registry)
         };
@@ -58,20 +57,17 @@ impl CertificateMetrics {
         metrics
     }
 
-    /// Counts a certificate that was to be made anew.
     pub(crate) fn count_renewal(&self, usage: &'static str, result: &'static str) {
         let labels = [("usage", usage), ("result", result)];
         self.renewals.get_or_create(&labels).inc();
     }
 
-    /// Counts a CA bundle that was to be put in.
     pub(crate) fn count_bundle(&self, result: &'static str) {
         self.bundles.get_or_create(&[("result", result)]).inc();
     }
 
-    /// Counts a CA bundle that another tool has taken out again.
-    pub(crate) fn count_undone(&self) {
-        self.undone.inc();
+    pub(crate) fn count_revert(&self) {
+        self.reverts.inc();
     }
 
     /// `None` removes the series.

@@ -12,69 +12,64 @@ use time::OffsetDateTime;
 
 use super::contents::{Ca, Contents, ServerCertificate};
 use super::rules::CertificateRules;
-use super::state::Remembered;
+use super::state::LastGoodBundle;
 use crate::certs::read::{self, Certificate};
 use crate::certs::{self, CertificateError, Signer, Validity};
 
-/// The most CAs that are kept in the bundle beside the one that signs and the next.
-const MOST_OTHERS: usize = 4;
+/// The limit for CAs in the bundle, not counting the signing and the next CA.
+const MAX_OTHER_CAS: usize = 4;
 
 /// The inputs of a plan besides the Secret and the rules.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Circumstances<'a> {
-    /// The time.
+pub(crate) struct RenewalContext<'a> {
     pub now: OffsetDateTime,
     /// Whether all webhook configurations have trusted the next CA for the overlap period.
     pub next_is_trusted: bool,
-    /// The bundle as it last was in order: replicas may serve what a CA of it signed.
-    pub remembered: &'a Remembered,
+    /// Replicas may still serve certificates from these CAs.
+    pub last_good: &'a LastGoodBundle,
 }
 
-/// What is to be done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CertificatePlan {
-    /// With CAs.
     pub ca: CaStep,
     /// The reason to renew the server certificate, if any.
     pub server: Option<&'static str>,
 }
 
-/// What is to be done with CAs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CaStep {
     /// Only prune the bundle.
     Keep,
-    /// There is none that could sign so that API servers trust it: a new one does, at once.
-    StartAfresh,
-    /// The next one is made.
-    MakeNext,
-    /// The next one signs from now on.
-    UseNext,
+    /// No CA is usable: create one and sign with it at once.
+    Bootstrap,
+    /// Create the next CA and add it to the bundle.
+    CreateNext,
+    /// Make the next CA the signing CA.
+    PromoteNext,
 }
 
-/// What is due.
 #[must_use]
 pub(crate) fn plan(
     contents: &Contents,
     rules: &CertificateRules,
-    circumstances: &Circumstances<'_>,
+    context: &RenewalContext<'_>,
 ) -> CertificatePlan {
-    let now = circumstances.now;
-    let may = |ca: &Option<Ca>| {
+    let now = context.now;
+    let usable = |ca: &Option<Ca>| {
         ca.as_ref()
             .is_some_and(|ca| may_sign(ca, contents, rules, now))
     };
-    let (signs, may_follow) = (may(&contents.signing), may(&contents.next));
-    let ca = match (signs, may_follow) {
-        (false, false) => CaStep::StartAfresh,
-        (false, true) => CaStep::UseNext,
-        (true, true) if circumstances.next_is_trusted => CaStep::UseNext,
-        (true, false) if is_due(contents.signing.as_ref(), rules, now) => CaStep::MakeNext,
+    let (signs, next_signs) = (usable(&contents.signing), usable(&contents.next));
+    let ca = match (signs, next_signs) {
+        (false, false) => CaStep::Bootstrap,
+        (false, true) => CaStep::PromoteNext,
+        (true, true) if context.next_is_trusted => CaStep::PromoteNext,
+        (true, false) if is_due(contents.signing.as_ref(), rules, now) => CaStep::CreateNext,
         _ => CaStep::Keep,
     };
     let server = match ca {
-        CaStep::StartAfresh | CaStep::UseNext => Some("its CA is new"),
-        CaStep::Keep | CaStep::MakeNext => server_is_due(contents, rules, now),
+        CaStep::Bootstrap | CaStep::PromoteNext => Some("its CA is new"),
+        CaStep::Keep | CaStep::CreateNext => renewal_reason(contents, rules, now),
     };
     CertificatePlan { ca, server }
 }
@@ -84,107 +79,106 @@ pub(crate) fn plan(
 fn may_sign(ca: &Ca, contents: &Contents, rules: &CertificateRules, now: OffsetDateTime) -> bool {
     let server = contents.server.as_ref();
     ca.is_valid(now)
-        && (server.is_some_and(|server| server.is_good(ca, rules, now))
+        && (server.is_some_and(|server| server.is_usable(ca, rules, now))
             || sign_server(ca, rules, now).is_ok())
 }
 
-/// Whether a certificate of this lifetime that ends then is to be followed by another.
-fn ends_soon(until: OffsetDateTime, lifetime: time::Duration, now: OffsetDateTime) -> bool {
-    until - now <= CertificateRules::renewed_with(lifetime)
+fn expires_soon(until: OffsetDateTime, lifetime: time::Duration, now: OffsetDateTime) -> bool {
+    until - now <= CertificateRules::renew_before(lifetime)
 }
 
 fn lasts_too_long(until: OffsetDateTime, lifetime: time::Duration, now: OffsetDateTime) -> bool {
-    until - now > CertificateRules::too_long(lifetime)
+    until - now > CertificateRules::max_remaining(lifetime)
 }
 
 fn is_due(ca: Option<&Ca>, rules: &CertificateRules, now: OffsetDateTime) -> bool {
     ca.is_some_and(|ca| {
         let (until, lifetime) = (ca.certificate.validity.until, rules.ca_lifetime());
-        ends_soon(until, lifetime, now) || lasts_too_long(until, lifetime, now)
+        expires_soon(until, lifetime, now) || lasts_too_long(until, lifetime, now)
     })
 }
 
-fn server_is_due(
+fn renewal_reason(
     contents: &Contents,
     rules: &CertificateRules,
     now: OffsetDateTime,
 ) -> Option<&'static str> {
     let ca = contents.signing.as_ref()?;
     let Some(server) = &contents.server else {
-        return Some("there is none that goes with its key");
+        return Some("it is missing or does not match its key");
     };
-    if !server.is_good(ca, rules, now) {
-        return Some("it is not valid now, of another CA or for other names");
+    if !server.is_usable(ca, rules, now) {
+        return Some("it is not valid now, or has the wrong CA or names");
     }
     let (until, lifetime) = (server.leaf.validity.until, rules.lifetime());
     if lasts_too_long(until, lifetime, now) {
-        return Some("it lasts longer than it should");
+        return Some("its lifetime is too long");
     }
     // A certificate can't outlive its CA. Require a real gain, or it would be renewed in a loop.
     let longest = server_validity(ca, rules, now).until;
     let gains = longest - until > lifetime / 6;
-    (ends_soon(until, lifetime, now) && gains).then_some("it ends soon")
+    (expires_soon(until, lifetime, now) && gains).then_some("it expires soon")
 }
 
 fn server_validity(ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> Validity {
-    Validity::beginning(now, rules.lifetime()).within(ca.certificate.validity)
+    Validity::issued_at(now, rules.lifetime()).within(ca.certificate.validity)
 }
 
 /// Applies `plan` and returns the new contents.
 ///
 /// # Errors
-/// When a certificate can't be made, as of a name that can't stand in one.
-pub(crate) fn carry_out(
+/// If a certificate can't be issued, for example for an invalid name.
+pub(crate) fn apply(
     plan: &CertificatePlan,
     contents: &Contents,
     rules: &CertificateRules,
-    circumstances: &Circumstances<'_>,
+    context: &RenewalContext<'_>,
 ) -> Result<Contents, CertificateError> {
-    let now = circumstances.now;
+    let now = context.now;
     let mut after = contents.clone();
     after.next = after
         .next
         .filter(|next| may_sign(next, contents, rules, now));
     match plan.ca {
         CaStep::Keep => {}
-        CaStep::StartAfresh => {
+        CaStep::Bootstrap => {
             let ca = make_ca(rules, now)?;
             after.bundle.insert(0, ca.certificate.clone());
             (after.signing, after.next) = (Some(ca), None);
-            after.trust_too(circumstances.remembered.bundle());
+            after.add_cas(context.last_good.bundle());
         }
-        CaStep::MakeNext => {
+        CaStep::CreateNext => {
             let ca = make_ca(rules, now)?;
             after.bundle.insert(0, ca.certificate.clone());
             after.next = Some(ca);
         }
-        CaStep::UseNext => {
-            if circumstances.next_is_trusted {
-                let followed = |ca: &Option<Ca>, certificate: &Certificate| {
+        CaStep::PromoteNext => {
+            if context.next_is_trusted {
+                let is_ca = |ca: &Option<Ca>, certificate: &Certificate| {
                     ca.as_ref().is_some_and(|ca| ca.certificate == *certificate)
                 };
                 let (before, next) = (&contents.signing, &after.next);
                 after
                     .bundle
-                    .retain(|ca| followed(before, ca) || followed(next, ca));
+                    .retain(|ca| is_ca(before, ca) || is_ca(next, ca));
             }
             after.signing = after.next.take();
         }
     }
-    let mut after = circumstances.remembered.added_to(&after, now);
-    tidy_bundle(&mut after, now);
+    let mut after = context.last_good.added_to(&after, now);
+    prune_bundle(&mut after, now);
     if plan.server.is_some() {
-        let ca = after.signing.as_ref().ok_or("there is no CA to sign")?;
+        let ca = after.signing.as_ref().ok_or("there is no signing CA")?;
         after.server = Some(sign_server(ca, rules, now)?);
     }
     Ok(after)
 }
 
 fn make_ca(rules: &CertificateRules, now: OffsetDateTime) -> Result<Ca, CertificateError> {
-    let pair = certs::make_ca(Validity::beginning(now, rules.ca_lifetime()));
+    let pair = certs::make_ca(Validity::issued_at(now, rules.ca_lifetime()));
     let pair = pair.map_err(CertificateError::of)?;
     let (made, _) = read::certificates(pair.certificate.as_bytes());
-    Ca::find(&made, pair.key.as_bytes()).ok_or_else(|| "the CA that was made can't be read".into())
+    Ca::find(&made, pair.key.as_bytes()).ok_or_else(|| "the new CA can't be parsed".into())
 }
 
 /// Issues a server certificate and verifies it. An invalid one would be reissued in every reconciliation.
@@ -198,20 +192,20 @@ fn sign_server(
     let pair = certs::sign_server(&signer, rules.names(), server_validity(ca, rules, now));
     let pair = pair.map_err(CertificateError::of)?;
     let server = ServerCertificate::read(pair.certificate.as_bytes(), pair.key.as_bytes())
-        .ok_or("the certificate that was made can't be read")?;
+        .ok_or("the new certificate can't be parsed")?;
     let checked = server.check(&ca.certificate, rules, now);
     let checked =
-        checked.map_err(|why| CertificateError(format!("its CA does not vouch for it: {why}")));
+        checked.map_err(|why| CertificateError(format!("it fails verification by its CA: {why}")));
     checked.map(|()| server)
 }
 
-/// Each CA once, none that has ended or that nobody can be waiting for.
-fn tidy_bundle(contents: &mut Contents, now: OffsetDateTime) {
+/// Removes duplicates, expired CAs and CAs beyond [`MAX_OTHER_CAS`]. The signing and the next CA always stay.
+fn prune_bundle(contents: &mut Contents, now: OffsetDateTime) {
     let (mut kept, mut others) = (Vec::new(), 0);
     for certificate in std::mem::take(&mut contents.bundle) {
         let own = contents.is_own(&certificate);
         others += usize::from(!own);
-        let stays = own || (!certificate.has_ended(now) && others <= MOST_OTHERS);
+        let stays = own || (!certificate.is_expired(now) && others <= MAX_OTHER_CAS);
         if stays && !kept.contains(&certificate) {
             kept.push(certificate);
         }

@@ -15,18 +15,16 @@ pub struct CertificateRules {
     ca_lifetime: Duration,
 }
 
-/// The shortest lifetime of a server certificate: X.509 counts in seconds.
-pub(crate) const SHORTEST: Duration = Duration::from_secs(5);
+/// X.509 times have a resolution of one second.
+pub(crate) const MIN_LIFETIME: Duration = Duration::from_secs(5);
 
-/// The longest lifetime of a CA.
-pub(crate) const LONGEST: Duration = Duration::from_hours(100 * 365 * 24);
+pub(crate) const MAX_CA_LIFETIME: Duration = Duration::from_hours(100 * 365 * 24);
 
-/// Lifetimes that don't go together.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "a certificate lifetime of {lifetime} and a CA lifetime of {ca_lifetime} don't go together: a certificate lasts at \
-     least {shortest}, and its CA at least twice as long and at most {longest}",
-    shortest = Human(SHORTEST), longest = Human(LONGEST)
+    "a certificate lifetime of {lifetime} and a CA lifetime of {ca_lifetime} are invalid: a certificate lasts at \
+     least {min}, and its CA at least twice as long and at most {max}",
+    min = Human(MIN_LIFETIME), max = Human(MAX_CA_LIFETIME)
 )]
 pub struct BadLifetimes {
     lifetime: Human,
@@ -37,16 +35,18 @@ impl CertificateRules {
     /// `names` are DNS names or IP addresses.
     ///
     /// # Errors
-    /// [`BadLifetimes`] unless [`SHORTEST`] ≤ `lifetime` ≤ `ca_lifetime` / 2 and `ca_lifetime` ≤ [`LONGEST`]. A CA that is
-    /// followed by the next one stays trusted for two thirds of a CA's lifetime: longer than whatever it signed lasts.
+    /// [`BadLifetimes`] unless [`MIN_LIFETIME`] ≤ `lifetime` ≤ `ca_lifetime` / 2 and `ca_lifetime` ≤
+    /// [`MAX_CA_LIFETIME`]. A replaced CA stays trusted for two thirds of `ca_lifetime`, which must outlast its
+    /// certificates.
     pub fn new(
         names: Vec<String>,
         lifetime: Duration,
         ca_lifetime: Duration,
     ) -> Result<Self, BadLifetimes> {
-        let go_together =
-            SHORTEST <= lifetime && lifetime <= ca_lifetime / 2 && ca_lifetime <= LONGEST;
-        if go_together {
+        let is_valid = MIN_LIFETIME <= lifetime
+            && lifetime <= ca_lifetime / 2
+            && ca_lifetime <= MAX_CA_LIFETIME;
+        if is_valid {
             return Ok(Self {
                 names,
                 lifetime,
@@ -59,7 +59,6 @@ impl CertificateRules {
         })
     }
 
-    /// The names, as they were given.
     #[must_use]
     pub fn names(&self) -> &[String] {
         &self.names
@@ -67,12 +66,12 @@ impl CertificateRules {
 
     /// The names in the form that a parsed certificate has.
     #[must_use]
-    pub fn names_in_certificate(&self) -> BTreeSet<String> {
-        let as_read = |name: &String| match name.parse::<IpAddr>() {
+    pub fn normalized_names(&self) -> BTreeSet<String> {
+        let normalize = |name: &String| match name.parse::<IpAddr>() {
             Ok(address) => address.to_string(),
             Err(_) => name.to_ascii_lowercase(),
         };
-        self.names.iter().map(as_read).collect()
+        self.names.iter().map(normalize).collect()
     }
 
     /// How long a server certificate lasts.
@@ -81,7 +80,6 @@ impl CertificateRules {
         signed(self.lifetime)
     }
 
-    /// How long a CA lasts.
     #[must_use]
     pub fn ca_lifetime(&self) -> time::Duration {
         signed(self.ca_lifetime)
@@ -96,24 +94,24 @@ impl CertificateRules {
     /// How long the webhook configurations must trust a new CA before it signs.
     #[must_use]
     pub fn overlap(&self) -> Duration {
-        let looks = self.interval() * 4;
-        (self.ca_lifetime / 12).clamp(looks, Duration::from_mins(1).max(looks))
+        let min = self.interval() * 4;
+        (self.ca_lifetime / 12).clamp(min, Duration::from_mins(1).max(min))
     }
 
     /// How long before its expiry a certificate is renewed.
     #[must_use]
-    pub fn renewed_with(lifetime: time::Duration) -> time::Duration {
+    pub fn renew_before(lifetime: time::Duration) -> time::Duration {
         lifetime / 3
     }
 
     /// A certificate with more time left was issued with a wrong clock or a longer lifetime setting.
     #[must_use]
-    pub fn too_long(lifetime: time::Duration) -> time::Duration {
-        lifetime + Validity::BACKDATED
+    pub fn max_remaining(lifetime: time::Duration) -> time::Duration {
+        lifetime + Validity::BACKDATE
     }
 }
 
-/// [`LONGEST`] is far from where this would not fit.
+/// Never saturates for durations up to [`MAX_CA_LIFETIME`].
 fn signed(duration: Duration) -> time::Duration {
     time::Duration::try_from(duration).unwrap_or(time::Duration::MAX)
 }
@@ -132,24 +130,24 @@ mod tests {
     }
 
     #[test]
-    fn lifetimes_that_do_not_go_together_are_refused() {
+    fn invalid_lifetimes_are_rejected() {
         for (lifetime, ca_lifetime) in [(4, 100), (60, 119), (3600, 101 * 365 * 24 * 3600)] {
             assert!(
                 rules(lifetime, ca_lifetime).is_err(),
                 "{lifetime} {ca_lifetime}"
             );
         }
-        let told = rules(60, 119).unwrap_err().to_string();
+        let message = rules(60, 119).unwrap_err().to_string();
         assert!(
-            told.starts_with(
-                "a certificate lifetime of 1m and a CA lifetime of 1m 59s don't go together: "
+            message.starts_with(
+                "a certificate lifetime of 1m and a CA lifetime of 1m 59s are invalid: "
             ),
-            "{told}"
+            "{message}"
         );
     }
 
     #[test]
-    fn looks_and_overlap_scale_with_lifetimes_and_leave_time_for_all_of_it() {
+    fn interval_and_overlap_scale_with_lifetimes_and_fit_before_expiry() {
         let day = 24 * 3600;
         let times = |lifetime, ca_lifetime| {
             let rules = rules(lifetime, ca_lifetime).unwrap();
@@ -160,9 +158,9 @@ mod tests {
         assert_eq!(times(60, 120), (5.0, 20));
         for (lifetime, ca_lifetime) in [(5, 10), (6, 45), (60, 120), (3600, 7200)] {
             let rules = rules(lifetime, ca_lifetime).unwrap();
-            let left = CertificateRules::renewed_with(rules.ca_lifetime());
+            let left = CertificateRules::renew_before(rules.ca_lifetime());
             assert!(left > rules.overlap() + 3 * rules.interval(), "{rules:?}");
-            let left = CertificateRules::renewed_with(rules.lifetime());
+            let left = CertificateRules::renew_before(rules.lifetime());
             assert!(left >= 4 * rules.interval(), "{rules:?}");
         }
     }

@@ -8,7 +8,6 @@ use kube::{Api, Client};
 use super::contents::Data;
 use crate::api::{ApiError, call};
 
-/// Which Secret.
 #[derive(Debug, Clone)]
 pub(crate) struct SecretName {
     pub namespace: String,
@@ -26,7 +25,6 @@ impl SecretName {
         Api::namespaced(client.clone(), &self.namespace)
     }
 
-    /// Reads the Secret; nothing where there is none.
     pub(crate) async fn get(&self, client: &Client) -> Result<Option<Secret>, ApiError> {
         match call(self.api(client).get(&self.name)).await {
             Ok(secret) => Ok(Some(secret)),
@@ -35,8 +33,8 @@ impl SecretName {
         }
     }
 
-    /// Writes a Secret with this data: one that was read in place of the same version, another as a new one. That it was
-    /// written, made or deleted meanwhile is an [`ApiError::Conflict`].
+    /// Replaces `secret` if it has a resourceVersion, and creates it otherwise. A concurrent update, creation or
+    /// deletion causes [`ApiError::Conflict`].
     pub(crate) async fn put(
         &self,
         client: &Client,
@@ -70,7 +68,6 @@ impl SecretName {
     }
 }
 
-/// What a Secret holds.
 pub(crate) fn data(secret: &Secret) -> Data {
     let data = secret.data.iter().flatten();
     data.map(|(key, value)| (key.clone(), value.0.clone()))

@@ -12,66 +12,63 @@ use tokio::time::Instant;
 use super::contents::Contents;
 use crate::api::ApiError;
 use crate::certs::read::Certificate;
-use crate::controller::agenda::Repetition;
+use crate::controller::work_queue::RevertBackoff;
 use crate::webhook_configuration::{ConfigurationName, WebhookConfiguration};
 
 // === Webhook configurations ===
 
-/// What a webhook configuration was seen as.
-pub(crate) type Seen = Result<WebhookConfiguration, ApiError>;
+pub(crate) type ConfigurationRead = Result<WebhookConfiguration, ApiError>;
 
 /// The webhook configurations that call zonewise, as last read.
 #[derive(Debug)]
-pub(crate) struct SeenConfigurations {
+pub(crate) struct ConfigurationCache {
     names: Vec<ConfigurationName>,
-    now: Vec<Seen>,
-    last: Vec<Seen>,
+    latest: Vec<ConfigurationRead>,
+    known: Vec<ConfigurationRead>,
 }
 
-impl SeenConfigurations {
-    /// Not looked at yet.
+impl ConfigurationCache {
     #[must_use]
     pub(crate) fn new(names: Vec<ConfigurationName>) -> Self {
-        let unseen = || ApiError::Unanswered("not looked at yet".to_owned());
-        let unseen: Vec<Seen> = names.iter().map(|_| Err(unseen())).collect();
+        let unread = || ApiError::Transport("not read yet".to_owned());
+        let unread: Vec<ConfigurationRead> = names.iter().map(|_| Err(unread())).collect();
         Self {
-            now: unseen.clone(),
-            last: unseen,
+            latest: unread.clone(),
+            known: unread,
             names,
         }
     }
 
-    /// Looks at all of them.
-    pub(crate) async fn look(&mut self, client: &Client) {
-        let looks = self.names.iter().map(|name| name.get(client));
-        let seen = join_all(looks).await;
-        self.note(seen);
+    pub(crate) async fn refresh(&mut self, client: &Client) {
+        let calls = self.names.iter().map(|name| name.get(client));
+        let seen = join_all(calls).await;
+        self.record(seen);
     }
 
-    /// Takes in what they were seen as.
-    pub(super) fn note(&mut self, seen: Vec<Seen>) {
-        for (last, seen) in self.last.iter_mut().zip(&seen) {
+    /// Stores one result per configuration, in the order of `names`.
+    pub(super) fn record(&mut self, seen: Vec<ConfigurationRead>) {
+        for (known, seen) in self.known.iter_mut().zip(&seen) {
             if matches!(seen, Ok(_) | Err(ApiError::NotFound(_))) {
-                last.clone_from(seen);
+                known.clone_from(seen);
             }
         }
-        self.now = seen;
+        self.latest = seen;
     }
 
-    /// Each as it was seen at the last look, if it could be.
-    pub(crate) fn now(&self) -> impl Iterator<Item = (&ConfigurationName, &Seen)> {
-        self.names.iter().zip(&self.now)
+    /// The results of the latest refresh, including failures.
+    pub(crate) fn latest(&self) -> impl Iterator<Item = (&ConfigurationName, &ConfigurationRead)> {
+        self.names.iter().zip(&self.latest)
     }
 
-    /// Each as it was seen at the last look at which it could be.
-    pub(crate) fn last(&self) -> impl Iterator<Item = (&ConfigurationName, &Seen)> {
-        self.names.iter().zip(&self.last)
+    /// The last conclusive result for each configuration: the object or a 404.
+    pub(crate) fn known(&self) -> impl Iterator<Item = (&ConfigurationName, &ConfigurationRead)> {
+        self.names.iter().zip(&self.known)
     }
 
     /// Whether any configuration trusts `ca` or could not be read.
     #[must_use]
     pub(crate) fn may_trust_ca(&self, ca: &Certificate) -> bool {
-        self.now().any(|(_, seen)| match seen {
+        self.latest().any(|(_, seen)| match seen {
             Ok(configuration) => configuration.trusts_ca(ca),
             Err(_) => true,
         })
@@ -83,11 +80,11 @@ impl SeenConfigurations {
 /// For each CA's public key, the time since which this replica has continuously seen it in all webhook configurations.
 /// Uses the monotonic clock.
 #[derive(Debug, Default)]
-pub(crate) struct Overlap(Vec<(Vec<u8>, Instant)>);
+pub(crate) struct TrustTimes(Vec<(Vec<u8>, Instant)>);
 
-impl Overlap {
-    /// Notes that the CAs with these public keys, and no others, were in every bundle at this moment.
-    pub(crate) fn note<'k>(&mut self, trusted: impl IntoIterator<Item = &'k [u8]>, at: Instant) {
+impl TrustTimes {
+    /// Records that exactly these public keys were in every bundle at `at`.
+    pub(crate) fn record<'k>(&mut self, trusted: impl IntoIterator<Item = &'k [u8]>, at: Instant) {
         let since = |key: &[u8]| self.0.iter().find(|(known, _)| known == key);
         let noted = trusted.into_iter().map(|key| {
             let since = since(key).map_or(at, |(_, since)| *since);
@@ -96,11 +93,10 @@ impl Overlap {
         self.0 = noted.collect();
     }
 
-    /// Whether the CA with this public key has been there for so long.
     #[must_use]
-    pub(crate) fn is_over(&self, key: &[u8], overlap: Duration, at: Instant) -> bool {
+    pub(crate) fn trusted_for(&self, key: &[u8], time: Duration, at: Instant) -> bool {
         let mut known = self.0.iter();
-        known.any(|(known, since)| known == key && at.duration_since(*since) >= overlap)
+        known.any(|(known, since)| known == key && at.duration_since(*since) >= time)
     }
 }
 
@@ -109,15 +105,15 @@ impl Overlap {
 /// The last good CA bundle. If the Secret is restored from a backup or replaced, it may lack the CA of the certificate
 /// that replicas still serve. This copy keeps that CA trusted.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Remembered {
+pub(crate) struct LastGoodBundle {
     signing: Option<Certificate>,
     bundle: Vec<Certificate>,
 }
 
-impl Remembered {
-    /// Takes in what the Secret holds, unless that has been put in place of what it should hold. Where no webhook
-    /// configuration trusts the CA that signed last, which `is_trusted` tells, there is nothing to be saved.
-    pub(crate) fn note(
+impl LastGoodBundle {
+    /// Remembers the Secret's bundle, unless it lacks the last signing CA and that CA still `is_trusted` by a webhook
+    /// configuration.
+    pub(crate) fn record(
         &mut self,
         contents: &Contents,
         now: OffsetDateTime,
@@ -126,8 +122,8 @@ impl Remembered {
         let Some(signing) = &contents.signing else {
             return;
         };
-        let counts = self.signing.as_ref().is_some_and(is_trusted);
-        if !(counts && self.is_missing_in(&contents.bundle, now)) {
+        let is_needed = self.signing.as_ref().is_some_and(is_trusted);
+        if !(is_needed && self.is_missing_in(&contents.bundle, now)) {
             self.signing = Some(signing.certificate.clone());
             self.bundle.clone_from(&contents.bundle);
         }
@@ -138,10 +134,9 @@ impl Remembered {
     #[must_use]
     pub(crate) fn is_missing_in(&self, bundle: &[Certificate], now: OffsetDateTime) -> bool {
         let signing = self.signing.as_ref();
-        signing.is_some_and(|ca| !ca.has_ended(now) && !bundle.contains(ca))
+        signing.is_some_and(|ca| !ca.is_expired(now) && !bundle.contains(ca))
     }
 
-    /// Its CAs.
     #[must_use]
     pub(crate) fn bundle(&self) -> &[Certificate] {
         &self.bundle
@@ -152,7 +147,7 @@ impl Remembered {
     pub(crate) fn added_to(&self, contents: &Contents, now: OffsetDateTime) -> Contents {
         let mut all = contents.clone();
         if self.is_missing_in(&all.bundle, now) {
-            all.trust_too(&self.bundle);
+            all.add_cas(&self.bundle);
         }
         all
     }
@@ -162,41 +157,39 @@ impl Remembered {
 
 /// The CA bundle that a webhook configuration should have.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Wanted {
-    /// The configuration's uid: one that was made anew has not been tried.
+pub(crate) struct DesiredBundle {
+    /// The configuration's uid, so that a recreated configuration starts without backoff.
     pub uid: String,
-    /// The bundle.
     pub bundle: Vec<u8>,
 }
 
 /// The last bundle written to each webhook configuration, by name.
 #[derive(Debug, Default)]
-pub(crate) struct Puts(BTreeMap<String, (Wanted, Repetition)>);
+pub(crate) struct BundleWrites(BTreeMap<String, (DesiredBundle, RevertBackoff)>);
 
-impl Puts {
-    /// Notes that a bundle was put in.
-    pub(crate) fn note(&mut self, name: &str, what: Wanted, now: Instant) {
-        let before = self.0.get(name).filter(|(before, _)| *before == what);
-        let put = Repetition::after(before.map(|(_, put)| put), now);
-        self.0.insert(name.to_owned(), (what, put));
+impl BundleWrites {
+    pub(crate) fn record(&mut self, name: &str, desired: DesiredBundle, now: Instant) {
+        let before = self.0.get(name).filter(|(before, _)| *before == desired);
+        let write = RevertBackoff::after(before.map(|(_, write)| write), now);
+        self.0.insert(name.to_owned(), (desired, write));
     }
 
-    /// The last time that this bundle was put in, unless that is long ago.
-    pub(crate) fn last(
+    /// The backoff, if this replica wrote the same bundle recently.
+    pub(crate) fn backoff(
         &mut self,
         name: &str,
-        what: &Wanted,
+        desired: &DesiredBundle,
         now: Instant,
-    ) -> Option<&mut Repetition> {
-        let (before, put) = self.0.get_mut(name)?;
-        (before == what && put.counts(now)).then_some(put)
+    ) -> Option<&mut RevertBackoff> {
+        let (before, write) = self.0.get_mut(name)?;
+        (before == desired && write.is_recent(now)).then_some(write)
     }
 
     /// Whether this replica has not had to write the bundle recently.
     #[must_use]
-    pub(crate) fn has_stayed(&self, name: &str, now: Instant) -> bool {
-        let put = self.0.get(name);
-        put.is_none_or(|(_, put)| !put.counts(now))
+    pub(crate) fn is_stable(&self, name: &str, now: Instant) -> bool {
+        let write = self.0.get(name);
+        write.is_none_or(|(_, write)| !write.is_recent(now))
     }
 }
 
@@ -205,58 +198,58 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn it_counts_from_when_a_ca_was_first_seen_everywhere_and_anew_after_a_break() {
+    async fn trust_time_starts_when_a_ca_appears_and_restarts_after_a_gap() {
         let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
-        let mut overlap = Overlap::default();
-        let is_over = |overlap: &Overlap, key: &[u8], seconds| {
-            overlap.is_over(key, Duration::from_secs(10), at(seconds))
+        let mut times = TrustTimes::default();
+        let trusted_for = |times: &TrustTimes, key: &[u8], seconds| {
+            times.trusted_for(key, Duration::from_secs(10), at(seconds))
         };
-        overlap.note(Some(&b"next"[..]), at(0));
-        overlap.note([&b"next"[..], b"other"], at(9));
-        assert!(!is_over(&overlap, b"next", 9) && is_over(&overlap, b"next", 10));
-        assert!(!is_over(&overlap, b"other", 10) && is_over(&overlap, b"other", 19));
-        overlap.note(Some(&b"other"[..]), at(11));
-        overlap.note([&b"next"[..], b"other"], at(12));
-        assert!(!is_over(&overlap, b"next", 21) && is_over(&overlap, b"next", 22));
-        assert!(is_over(&overlap, b"other", 19));
+        times.record(Some(&b"next"[..]), at(0));
+        times.record([&b"next"[..], b"other"], at(9));
+        assert!(!trusted_for(&times, b"next", 9) && trusted_for(&times, b"next", 10));
+        assert!(!trusted_for(&times, b"other", 10) && trusted_for(&times, b"other", 19));
+        times.record(Some(&b"other"[..]), at(11));
+        times.record([&b"next"[..], b"other"], at(12));
+        assert!(!trusted_for(&times, b"next", 21) && trusted_for(&times, b"next", 22));
+        assert!(trusted_for(&times, b"other", 19));
     }
 
     const NAME: &str = "MutatingWebhookConfiguration zonewise";
 
-    fn wanted(uid: &str, bundle: &[u8]) -> Wanted {
-        Wanted {
+    fn bundle(uid: &str, bundle: &[u8]) -> DesiredBundle {
+        DesiredBundle {
             uid: uid.to_owned(),
             bundle: bundle.to_vec(),
         }
     }
 
-    /// When a bundle that is missing may be put in.
-    fn due(puts: &mut Puts, what: &Wanted, now: Instant) -> Instant {
-        puts.last(NAME, what, now).map_or(now, |put| {
-            put.is_undone = true;
-            put.again_at()
+    /// The earliest time to rewrite a reverted bundle.
+    fn due(writes: &mut BundleWrites, desired: &DesiredBundle, now: Instant) -> Instant {
+        writes.backoff(NAME, desired, now).map_or(now, |write| {
+            write.is_reverted = true;
+            write.retry_at()
         })
     }
 
     #[tokio::test]
-    async fn what_is_taken_out_again_and_again_is_put_in_less_and_less_often_until_it_stays() {
-        let mut puts = Puts::default();
-        let (mut now, what) = (Instant::now(), wanted("u", b"a"));
+    async fn a_reverted_bundle_is_rewritten_with_backoff_until_it_stays() {
+        let mut writes = BundleWrites::default();
+        let (mut now, desired) = (Instant::now(), bundle("u", b"a"));
         let mut waited = Vec::new();
         for _ in 0..9 {
-            let at = due(&mut puts, &what, now);
+            let at = due(&mut writes, &desired, now);
             waited.push((at - now).as_secs());
             now = at;
-            puts.note(NAME, what.clone(), now);
+            writes.record(NAME, desired.clone(), now);
         }
         assert_eq!(waited, [0, 1, 2, 4, 8, 16, 32, 60, 60]);
-        for untried in [wanted("u", b"b"), wanted("v", b"a")] {
-            assert_eq!(due(&mut puts, &untried, now), now);
+        for untried in [bundle("u", b"b"), bundle("v", b"a")] {
+            assert_eq!(due(&mut writes, &untried, now), now);
         }
-        assert!(!puts.has_stayed(NAME, now + Duration::from_mins(1)));
+        assert!(!writes.is_stable(NAME, now + Duration::from_mins(1)));
         let later = now + Duration::from_mins(2);
-        assert!(puts.has_stayed(NAME, later));
-        assert_eq!(due(&mut puts, &what, later), later);
+        assert!(writes.is_stable(NAME, later));
+        assert_eq!(due(&mut writes, &desired, later), later);
     }
 }

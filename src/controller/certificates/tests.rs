@@ -16,17 +16,16 @@ use crate::webhook_configuration::Kind;
 
 const NAME: &str = "zonewise.zonewise.svc";
 
-/// A replica with its metrics, and when it began.
-struct Replica {
-    work: Work,
-    /// The paths that it requested.
+struct CertificateReplica {
+    controller: CertificateController,
+    /// The paths of its API requests.
     requested: Arc<Mutex<Vec<String>>>,
     registry: Registry,
     began: Instant,
 }
 
-/// One that has not looked yet.
-fn replica() -> Replica {
+/// A replica that has not read anything yet.
+fn replica() -> CertificateReplica {
     let requested = Arc::new(Mutex::new(Vec::new()));
     let paths = requested.clone();
     let client = Client::new(
@@ -39,7 +38,7 @@ fn replica() -> Replica {
     let mut registry = Registry::default();
     let serving_metrics = Metrics::register(&mut registry);
     let settings = LeaseSettings::new("zonewise", "zonewise", "z-0");
-    let work = Work::new(Certificates {
+    let controller = CertificateController::new(CertificateDeps {
         secret: SecretName {
             namespace: "zonewise".to_owned(),
             name: "certificates".to_owned(),
@@ -57,8 +56,8 @@ fn replica() -> Replica {
         serving_metrics,
         client,
     });
-    Replica {
-        work,
+    CertificateReplica {
+        controller,
         requested,
         registry,
         began: Instant::now(),
@@ -74,17 +73,17 @@ fn now() -> OffsetDateTime {
     OffsetDateTime::from_unix_timestamp(1_800_000_000).unwrap()
 }
 
-/// What the first leader of all makes.
-fn made() -> Contents {
-    let remembered = Remembered::default();
-    let circumstances = Circumstances {
+/// The contents that a leader issues for an empty Secret.
+fn issue() -> Contents {
+    let last_good = LastGoodBundle::default();
+    let context = RenewalContext {
         now: now(),
         next_is_trusted: false,
-        remembered: &remembered,
+        last_good: &last_good,
     };
     let nothing = Contents::default();
-    let due = plan(&nothing, &rules(), &circumstances);
-    plan::carry_out(&due, &nothing, &rules(), &circumstances).unwrap()
+    let due = plan(&nothing, &rules(), &context);
+    plan::apply(&due, &nothing, &rules(), &context).unwrap()
 }
 
 /// A webhook configuration that trusts all CAs of these Secrets.
@@ -100,25 +99,25 @@ fn trusting(all: &[&Contents]) -> WebhookConfiguration {
     .unwrap()
 }
 
-fn cut_off() -> Seen {
-    Err(ApiError::Unanswered("scripted".to_owned()))
+fn outage() -> ConfigurationRead {
+    Err(ApiError::Transport("scripted".to_owned()))
 }
 
-impl Replica {
-    /// A look at this Secret and this webhook configuration, so many seconds after all was made.
-    fn see(&mut self, contents: &Contents, seen: Seen, after: u64) {
-        self.work.looks.note(vec![seen]);
+impl CertificateReplica {
+    /// Shows the replica a Secret and a webhook configuration, `after` seconds from the start.
+    fn see(&mut self, contents: &Contents, seen: ConfigurationRead, after: u64) {
+        self.controller.cache.record(vec![seen]);
         let after = Duration::from_secs(after);
         let now = Moment {
             time: now() + after,
             clock: self.began + after,
         };
-        self.work.note_trusted(contents, now);
-        self.work.serve(contents, "is empty", now);
+        self.controller.record_trust(contents, now);
+        self.controller.serve(contents, "is empty", now);
     }
 
     fn serves(&self, contents: &Contents) -> bool {
-        let serving = self.work.with.current.get().unwrap();
+        let serving = self.controller.deps.current.get().unwrap();
         serving.chain() == contents.server.as_ref().unwrap().serving.chain()
     }
 
@@ -139,50 +138,50 @@ impl Replica {
 const HOUR: u64 = 3600;
 
 #[tokio::test]
-async fn what_is_served_stays_until_another_is_known_to_be_trusted_everywhere() {
-    let (own, mut other) = (made(), made());
+async fn the_serving_certificate_stays_until_the_new_one_is_trusted_everywhere() {
+    let (own, mut other) = (issue(), issue());
     let mut replica = replica();
     replica.see(&own, Ok(trusting(&[&own])), 0);
     assert!(replica.serves(&own));
-    for untried in [cut_off(), Ok(trusting(&[&own]))] {
-        replica.see(&other, untried, 5);
+    for not_trusting in [outage(), Ok(trusting(&[&own]))] {
+        replica.see(&other, not_trusting, 5);
         assert!(replica.serves(&own));
     }
-    other.trust_too(&own.bundle);
-    for (after, goes_over) in [(10, false), (14, false), (15, true)] {
+    other.add_cas(&own.bundle);
+    for (after, switches) in [(10, false), (14, false), (15, true)] {
         replica.see(&other, Ok(trusting(&[&own, &other])), after);
         assert_eq!(
             replica.serves(&other),
-            goes_over,
-            "after {after} s: every API server has heard of it an interval later"
+            switches,
+            "after {after} s: API servers get one interval to see the bundle"
         );
     }
 }
 
 #[tokio::test]
-async fn who_goes_over_to_an_older_certificate_remembers_the_ca_of_the_newer_one() {
-    let (older, mut newer) = (made(), made());
+async fn switching_to_an_older_certificate_remembers_the_newer_ca() {
+    let (older, mut newer) = (issue(), issue());
     let mut replica = replica();
-    newer.trust_too(&older.bundle);
+    newer.add_cas(&older.bundle);
     replica.see(&newer, Ok(trusting(&[&newer])), 0);
     for after in [5, 10] {
         replica.see(&older, Ok(trusting(&[&newer])), after);
     }
-    assert!(replica.serves(&older), "it is trusted, and has been");
-    let remembered = &replica.work.remembered;
+    assert!(replica.serves(&older), "trusted for one interval");
+    let last_good = &replica.controller.last_good;
     let time = now() + Duration::from_secs(10);
-    assert!(remembered.is_missing_in(&older.bundle, time));
-    let all = remembered.added_to(&older, time);
+    assert!(last_good.is_missing_in(&older.bundle, time));
+    let all = last_good.added_to(&older, time);
     assert!(all.bundle.contains(&newer.bundle[0]));
     // The configuration drops the newer CA, so the replica can forget it.
     replica.see(&older, Ok(trusting(&[&older])), 15);
-    let remembered = &replica.work.remembered;
-    assert!(!remembered.is_missing_in(&older.bundle, time));
+    let last_good = &replica.controller.last_good;
+    assert!(!last_good.is_missing_in(&older.bundle, time));
 }
 
 #[tokio::test]
-async fn what_is_distrusted_is_given_up_at_once() {
-    let (own, other) = (made(), made());
+async fn a_distrusted_certificate_is_replaced_at_once() {
+    let (own, other) = (issue(), issue());
     let mut replica = replica();
     replica.see(&own, Ok(trusting(&[&own])), 0);
     replica.see(&other, Ok(trusting(&[&other])), 5);
@@ -190,48 +189,48 @@ async fn what_is_distrusted_is_given_up_at_once() {
 }
 
 #[tokio::test]
-async fn what_is_about_to_end_is_given_up_for_what_there_is() {
-    let (own, other) = (made(), made());
+async fn an_expiring_certificate_is_replaced_even_if_trust_is_unknown() {
+    let (own, other) = (issue(), issue());
     let mut replica = replica();
     replica.see(&own, Ok(trusting(&[&own])), 2 * HOUR / 3);
     let renewed = Contents {
         server: renewed(&other, 2 * HOUR / 3),
         ..other
     };
-    replica.see(&renewed, cut_off(), HOUR - 11);
+    replica.see(&renewed, outage(), HOUR - 11);
     assert!(replica.serves(&own));
     replica.see(&renewed, Ok(trusting(&[&own])), HOUR - 2);
     assert!(replica.serves(&own), "the other is known to be distrusted");
-    replica.see(&renewed, cut_off(), HOUR - 1);
+    replica.see(&renewed, outage(), HOUR - 1);
     assert!(replica.serves(&renewed));
 }
 
 /// A new certificate from the same CA, issued `after` seconds from the start.
 fn renewed(contents: &Contents, after: u64) -> Option<ServerCertificate> {
-    let circumstances = Circumstances {
+    let context = RenewalContext {
         now: now() + Duration::from_secs(after),
         next_is_trusted: false,
-        remembered: &Remembered::default(),
+        last_good: &LastGoodBundle::default(),
     };
-    let due = plan(contents, &rules(), &circumstances);
-    let after = plan::carry_out(&due, contents, &rules(), &circumstances);
+    let due = plan(contents, &rules(), &context);
+    let after = plan::apply(&due, contents, &rules(), &context);
     after.unwrap().server
 }
 
 #[tokio::test]
-async fn a_certificate_that_has_expired_is_not_trusted_though_nobody_can_be_asked() {
-    let own = made();
+async fn an_expired_certificate_is_distrusted_during_an_api_server_outage() {
+    let own = issue();
     let mut replica = replica();
     replica.see(&own, Ok(trusting(&[&own])), 0);
     assert_eq!(replica.trusted().as_deref(), Some("1"));
     let nothing = Contents::default();
-    replica.see(&nothing, cut_off(), HOUR - 1);
+    replica.see(&nothing, outage(), HOUR - 1);
     assert_eq!(
         replica.trusted().as_deref(),
         Some("1"),
         "nothing says otherwise"
     );
-    replica.see(&nothing, cut_off(), HOUR + 1);
+    replica.see(&nothing, outage(), HOUR + 1);
     assert_eq!(replica.trusted().as_deref(), Some("0"));
 }
 
@@ -239,7 +238,7 @@ async fn a_certificate_that_has_expired_is_not_trusted_though_nobody_can_be_aske
 #[tokio::test]
 async fn the_secret_is_read_after_the_webhook_configurations() {
     let mut replica = replica();
-    replica.work.round().await;
+    replica.controller.reconcile().await;
     let requested = replica.requested.lock().unwrap();
     let kinds = requested.iter().filter_map(|path| path.rsplit('/').nth(1));
     let kinds: Vec<_> = kinds.collect();
@@ -247,30 +246,30 @@ async fn the_secret_is_read_after_the_webhook_configurations() {
 }
 
 #[test]
-fn what_to_do_about_a_secret_that_can_not_be_written_is_what_helps() {
+fn a_failed_secret_write_names_the_matching_remedy() {
     let problem = || "scripted".to_owned();
-    let immutable = unwritten(&ApiError::Invalid(problem()), true);
+    let immutable = write_error(&ApiError::Invalid(problem()), true);
     assert!(immutable.contains("so delete it"), "{immutable}");
-    let refused = unwritten(&ApiError::Forbidden(problem()), true);
+    let refused = write_error(&ApiError::Forbidden(problem()), true);
     assert!(refused.ends_with("needs permission to create secrets, and to update this one"));
     assert_eq!(
-        unwritten(&ApiError::Status(500, problem()), false),
+        write_error(&ApiError::Status(500, problem()), false),
         "scripted (500)"
     );
 }
 
 #[tokio::test]
 async fn a_secret_that_no_deployment_can_own_is_written_once() {
-    let (contents, mut replica) = (made(), replica());
+    let (contents, mut replica) = (issue(), replica());
     // The API server's answers can't be read.
-    replica.work.with.owner = Some(OwnerDeployment {
+    replica.controller.deps.owner = Some(OwnerDeployment {
         namespace: "zonewise".to_owned(),
         name: "zonewise".to_owned(),
     });
-    let data = contents.in_place_in(&Data::new());
-    let secret = replica.work.with.secret.empty();
+    let data = contents.merged_into(&Data::new());
+    let secret = replica.controller.deps.secret.empty();
     let kept = replica
-        .work
-        .keep_secret(Some(&secret), &data, &contents, now());
-    assert!(matches!(kept.await, Kept::InOrder));
+        .controller
+        .sync_secret(Some(&secret), &data, &contents, now());
+    assert!(matches!(kept.await, SecretSync::UpToDate));
 }

@@ -8,33 +8,33 @@ use std::time::Duration;
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
 
-use super::Controller;
-use crate::controller::evaluation::{Panicked, ServiceEvaluation, evaluate};
+use super::DriftController;
+use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
 use crate::telemetry::Labels;
 use crate::webhook_configuration::scope;
 use zonewise_core::decide::Verdict;
 
-/// For how long Services are evaluated before other tasks of the thread run.
-const STRETCH: Duration = Duration::from_millis(10);
+/// How long evaluations run before they yield to other tasks.
+const YIELD_AFTER: Duration = Duration::from_millis(10);
 
-/// A Service with more endpoints is evaluated on another thread: that takes time with the square of their number.
-const LARGE: usize = 1000;
+/// Larger Services are evaluated on another thread, because the time is quadratic in the number of endpoints.
+const MAX_INLINE_ENDPOINTS: usize = 1000;
 
-impl Controller {
+impl DriftController {
     pub(super) fn resync(&mut self, now: Instant) {
-        self.next_resync = now + self.drift.settings.resync_period;
-        let names = self.drift.cluster.service_names();
+        self.next_resync = now + self.deps.settings.resync_period;
+        let names = self.deps.cluster.service_names();
         let mut names: HashSet<Arc<str>> = names.into_iter().map(Arc::from).collect();
         names.extend(self.decisions.keys().chain(self.uids.keys()).cloned());
-        self.term.agenda.look_at_all(names, now);
+        self.term.queue.resync(names, now);
         if self.term.number.is_none() {
-            self.drift.events.forget_old();
+            self.deps.events.forget_old();
         }
     }
 
     pub(super) async fn evaluate_due(&mut self, now: Instant) {
-        let (mut stretch, mut took) = (Instant::now(), Duration::ZERO);
-        while let Some((name, written)) = self.term.agenda.next_look(now) {
+        let (mut last_yield, mut took) = (Instant::now(), Duration::ZERO);
+        while let Some((name, written)) = self.term.queue.next_due(now) {
             let began = Instant::now();
             let mut evaluation = self.evaluate(&name).await;
             if evaluation
@@ -45,30 +45,30 @@ impl Controller {
             }
             took += began.elapsed();
             match evaluation {
-                Ok(evaluation) => self.take_evaluation(&name, evaluation, &written, now),
-                Err(panicked) => self.take_panic(&name, &panicked, now),
+                Ok(evaluation) => self.on_evaluation(&name, evaluation, &written, now),
+                Err(panicked) => self.on_panic(&name, &panicked, now),
             }
-            if stretch.elapsed() >= STRETCH {
+            if last_yield.elapsed() >= YIELD_AFTER {
                 yield_now().await;
-                stretch = Instant::now();
+                last_yield = Instant::now();
             }
         }
         if !took.is_zero() {
-            self.drift.metrics.replanning.observe(took.as_secs_f64());
+            self.deps.metrics.replanning.observe(took.as_secs_f64());
         }
     }
 
-    /// Evaluates a Service without holding up what else this thread has to do.
-    async fn evaluate(&self, name: &Arc<str>) -> Result<ServiceEvaluation, Panicked> {
-        let outlived = self.outlived.get(name).cloned().unwrap_or_default();
-        let (cluster, decisions) = (self.drift.cluster.clone(), self.drift.decisions.clone());
+    /// Evaluates a Service without blocking this thread for long.
+    async fn evaluate(&self, name: &Arc<str>) -> Result<ServiceEvaluation, DecisionPanic> {
+        let leftovers = self.leftovers.get(name).cloned().unwrap_or_default();
+        let (cluster, decisions) = (self.deps.cluster.clone(), self.deps.decisions.clone());
         let state = cluster.service(name);
         let slices = state.iter().flat_map(|state| state.slices.iter());
-        if slices.map(|slice| slice.endpoints.len()).sum::<usize>() <= LARGE {
-            return evaluate(&cluster, &decisions, name, &outlived);
+        if slices.map(|slice| slice.endpoints.len()).sum::<usize>() <= MAX_INLINE_ENDPOINTS {
+            return evaluate(&cluster, &decisions, name, &leftovers);
         }
         let name = name.clone();
-        let evaluation = spawn_blocking(move || evaluate(&cluster, &decisions, &name, &outlived));
+        let evaluation = spawn_blocking(move || evaluate(&cluster, &decisions, &name, &leftovers));
         evaluation
             .await
             .unwrap_or_else(|error| resume_unwind(error.into_panic()))
@@ -82,28 +82,28 @@ impl Controller {
             self.opted_in.insert(name.clone());
             return false;
         }
-        if evaluation.is_kept() || !self.opted_in.remove(name) || !evaluation.is_silent() {
+        if evaluation.is_kept() || !self.opted_in.remove(name) || !evaluation.is_unconfigured() {
             return false;
         }
         let names = evaluation.slices().map(|slice| slice.name.clone());
         let names = names.collect();
-        self.outlived.insert(name.clone(), names);
+        self.leftovers.insert(name.clone(), names);
         true
     }
 
-    fn take_evaluation(
+    fn on_evaluation(
         &mut self,
         name: &Arc<str>,
         mut evaluation: ServiceEvaluation,
         written: &HashSet<Box<str>>,
         now: Instant,
     ) {
-        let is_frozen = self.drift.cluster.capacity().frozen;
+        let is_frozen = self.deps.cluster.capacity().frozen;
         if !is_frozen {
             self.observe_nodes();
             self.observe(name, &evaluation);
         }
-        if let Some(slices) = self.outlived.get_mut(name) {
+        if let Some(slices) = self.leftovers.get_mut(name) {
             slices.retain(|slice| {
                 evaluation
                     .drifted
@@ -111,15 +111,15 @@ impl Controller {
                     .any(|drifted| drifted.name == *slice)
             });
             if slices.is_empty() {
-                self.outlived.remove(name);
+                self.leftovers.remove(name);
             }
         }
-        self.keep_those_in_scope(name, &mut evaluation);
+        self.retain_in_scope(name, &mut evaluation);
         if self.term.number.is_some() && self.term.configuration.is_some() && evaluation.is_active()
         {
             let drifted = evaluation.drifted.iter();
             let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
-            self.drift.metrics.bypassed.inc_by(bypassed.count() as u64);
+            self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
         // During a freeze, slices are reconciled with the frozen capacity, because their hints may reflect the first
         // node failures. Writes by other clients are not followed up.
@@ -128,11 +128,11 @@ impl Controller {
         }
         let drifted = evaluation.drifted.iter().map(|slice| slice.name.clone());
         let drifted: Vec<_> = drifted.collect();
-        self.term.agenda.note_look(name, &drifted, now);
+        self.term.queue.record_drift(name, &drifted, now);
         let decided = evaluation.address_types.drain(..).map(|decided| {
             [
-                ("decision", decided.decision.verdict().word()),
-                ("reason", decided.decision.reason_word()),
+                ("decision", decided.decision.verdict().as_str()),
+                ("reason", decided.decision.reason_str()),
             ]
         });
         self.count(name, decided.collect());
@@ -143,9 +143,9 @@ impl Controller {
         }
     }
 
-    fn take_panic(&mut self, name: &Arc<str>, panicked: &Panicked, now: Instant) {
-        self.drift.metrics.panicked.inc();
-        let labels = [("decision", Verdict::Kept.word()), ("reason", "Panic")];
+    fn on_panic(&mut self, name: &Arc<str>, panicked: &DecisionPanic, now: Instant) {
+        self.deps.metrics.panicked.inc();
+        let labels = [("decision", Verdict::Kept.as_str()), ("reason", "Panic")];
         if !self
             .decisions
             .get(name)
@@ -153,27 +153,27 @@ impl Controller {
         {
             tracing::warn!(
                 service = &**name,
-                "deciding panicked, which it never should: the hints of this Service stay as they are"
+                "deciding panicked, which is a bug; the hints of this Service stay unchanged"
             );
         }
-        self.term.agenda.note_look(name, &[], now);
+        self.term.queue.record_drift(name, &[], now);
         self.count(name, vec![labels; panicked.address_types.len()]);
     }
 
     fn count(&mut self, name: &Arc<str>, decisions: Vec<Labels<2>>) {
         let before = self.decisions.remove(name).unwrap_or_default();
-        self.drift.metrics.move_services(&before, &decisions);
+        self.deps.metrics.move_services(&before, &decisions);
         if !decisions.is_empty() {
             self.decisions.insert(name.clone(), decisions);
         }
     }
 
-    /// Drops the slices for which the API server calls no webhook of ours: to write them would change nothing.
-    fn keep_those_in_scope(&self, service: &str, evaluation: &mut ServiceEvaluation) {
+    /// Drops slices outside the webhook's scope: resubmitting them has no effect.
+    fn retain_in_scope(&self, service: &str, evaluation: &mut ServiceEvaluation) {
         let Some(state) = evaluation.service.clone() else {
             return;
         };
-        let left_out = scope::left_out(self.term.scopes(), service, &state.slices);
+        let left_out = scope::excluded(self.term.scopes(), service, &state.slices);
         evaluation
             .drifted
             .retain(|slice| !left_out.contains(&*slice.name));

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use super::Controller;
+use super::DriftController;
 use crate::controller::evaluation::{ServiceEvaluation, summary};
-use crate::controller::events::{State, Subject};
+use crate::controller::events::{EventState, Subject};
 use zonewise_core::settings::Mode;
 
-impl Controller {
+impl DriftController {
     /// Records the state of a Service.
     pub(super) fn observe(&mut self, service: &Arc<str>, evaluation: &ServiceEvaluation) {
-        let events = &self.drift.events;
+        let events = &self.deps.events;
         let Some((namespace, name)) = service.split_once('/') else {
             return;
         };
@@ -28,21 +28,21 @@ impl Controller {
         }
         let states = evaluation.address_types.iter().map(|decided| {
             let decision = &decided.decision;
-            State::of(decision.verdict(), decision.reason.as_ref())
+            EventState::of(decision.verdict(), decision.reason.as_ref())
         });
         let states: Vec<_> = states.collect();
-        let is_known = self.unseen.contains(service);
+        let is_initial = self.initial.contains(service);
         if uid.is_none() || states.iter().all(Option::is_some) {
-            self.unseen.remove(service);
+            self.initial.remove(service);
         }
         let Some(uid) = uid else { return };
         for (decided, state) in evaluation.address_types.iter().zip(states) {
             let decision = &decided.decision;
             let Some(state) = state else { continue };
-            let is_pending = !decided.is_carried_out && evaluation.is_active();
-            // Hints are on when all slices have them; at the start of a process, when any has.
-            let was_on = || is_known && evaluation.has_hints(decided.address_type);
-            if state == State::Enabled && is_pending && !was_on() {
+            let is_pending = !decided.is_in_sync && evaluation.is_active();
+            // Hints count as enabled once all slices have them. At startup, one slice is enough.
+            let was_on = || is_initial && evaluation.has_hints(decided.address_type);
+            if state == EventState::Enabled && is_pending && !was_on() {
                 continue;
             }
             let subject = Subject::Service {
@@ -51,31 +51,31 @@ impl Controller {
                 uid: uid.clone(),
                 address_type: decided.address_type,
             };
-            let sentence = || {
-                let (cluster, settings) = (&self.drift.cluster, &self.drift.decisions);
-                let sentence = match &decision.reason {
+            let message = || {
+                let (cluster, settings) = (&self.deps.cluster, &self.deps.decisions);
+                let message = match &decision.reason {
                     Some(reason) => reason.message(),
                     None => summary(cluster, settings, service, decided.address_type),
                 };
                 match evaluation.mode {
-                    Mode::Active => sentence,
-                    mode => format!("Mode {mode:?}, nothing is written: {sentence}"),
+                    Mode::Active => message,
+                    mode => format!("Mode {mode:?}, nothing is written: {message}"),
                 }
             };
-            events.observe(subject, state, is_known, sentence);
+            events.observe(subject, state, is_initial, message);
         }
     }
 
     /// Records the Nodes that prevent measuring capacity. Call this before recording the affected Services.
     pub(super) fn observe_nodes(&mut self) {
-        let capacity = self.drift.cluster.capacity();
+        let capacity = self.deps.cluster.capacity();
         let before = self.capacity.replace(capacity.clone());
         if !before
             .as_ref()
             .is_some_and(|before| Arc::ptr_eq(before, &capacity))
         {
             let culprits = capacity.capacity.culprits();
-            self.drift.events.observe_nodes(culprits, before.is_none());
+            self.deps.events.observe_nodes(culprits, before.is_none());
         }
     }
 }

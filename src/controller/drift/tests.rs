@@ -24,14 +24,14 @@ use zonewise_core::planner::reason::Reason;
 /// A fake API server with one Lease. It records Events and patches, and applies JSON patches to stored slices.
 #[derive(Clone)]
 struct ApiServer {
-    stored: Arc<Mutex<Stored>>,
+    stored: Arc<Mutex<FakeStorage>>,
 }
 
 #[derive(Default)]
-struct Stored {
+struct FakeStorage {
     calls: usize,
     lease: Option<Value>,
-    writes_of_lease: u64,
+    lease_version: u64,
     patched: Vec<String>,
     slices: Vec<Value>,
     events: Vec<(String, String)>,
@@ -45,11 +45,11 @@ impl ApiServer {
         }
     }
 
-    fn stored(&self) -> MutexGuard<'_, Stored> {
+    fn stored(&self) -> MutexGuard<'_, FakeStorage> {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lease_becomes(&self, spec: &Value) {
+    fn set_lease(&self, spec: &Value) {
         self.stored().write(json!({"metadata": {}, "spec": spec}));
     }
 
@@ -64,7 +64,7 @@ impl ApiServer {
 
     async fn answer(&self, request: Request<Body>) -> Response<Full<Bytes>> {
         let (head, body) = request.into_parts();
-        let body = body.collect().await.expect("a body comes whole").to_bytes();
+        let body = body.collect().await.expect("a complete body").to_bytes();
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
         let path = head.uri.path();
         let name = path.rsplit('/').next().unwrap_or_default().to_owned();
@@ -73,7 +73,7 @@ impl ApiServer {
             self.stored().lease(&head.method, body)
         } else if path.contains("/mutatingwebhookconfigurations/") {
             let configuration = self.stored().configuration.clone();
-            configuration.map_or_else(|| (404, refusal(404, "NotFound")), |it| (200, it))
+            configuration.map_or_else(|| (404, error_status(404, "NotFound")), |it| (200, it))
         } else if head.method == Method::PATCH {
             self.stored().patched.push(name.clone());
             self.stored().patch(&name, &body)
@@ -95,17 +95,17 @@ impl ApiServer {
             self.stored().events.push((about, text(&body["reason"])));
             (201, body)
         } else {
-            panic!("nothing else is asked: {} {path}", head.method);
+            panic!("unexpected request: {} {path}", head.method);
         };
         let answer = Response::builder()
             .status(code)
             .body(Full::from(answer.to_string()));
-        answer.expect("a status is all it needs")
+        answer.expect("the status is valid")
     }
 }
 
-impl Stored {
-    /// The slice with the patch, where it stores the slice and the patch is a JSON patch.
+impl FakeStorage {
+    /// Applies a JSON patch to a stored slice. Any other patch gets a stub response.
     fn patch(&mut self, name: &str, patch: &Value) -> (u16, Value) {
         let slice = self.slices.iter_mut().find(|slice| name_of(slice) == name);
         let (Some(slice), Value::Array(_)) = (slice, patch) else {
@@ -115,7 +115,7 @@ impl Stored {
         let patch: json_patch::Patch =
             serde_json::from_value(patch.clone()).expect("it is a JSON patch");
         if json_patch::patch(slice, &patch).is_err() {
-            return (422, refusal(422, "Invalid"));
+            return (422, error_status(422, "Invalid"));
         }
         let version: u64 = text(&slice["metadata"]["resourceVersion"]).parse().unwrap();
         slice["metadata"]["resourceVersion"] = (version + 1).to_string().into();
@@ -128,20 +128,20 @@ impl Stored {
             ("GET", Some(lease)) => (200, lease.clone()),
             ("PUT", Some(lease)) if version(lease) == version(&sent) => (200, self.write(sent)),
             ("POST", None) => (201, self.write(sent)),
-            (_, None) => (404, refusal(404, "NotFound")),
-            _ => (409, refusal(409, "Conflict")),
+            (_, None) => (404, error_status(404, "NotFound")),
+            _ => (409, error_status(409, "Conflict")),
         }
     }
 
     fn write(&mut self, mut lease: Value) -> Value {
-        self.writes_of_lease += 1;
-        lease["metadata"]["resourceVersion"] = self.writes_of_lease.to_string().into();
+        self.lease_version += 1;
+        lease["metadata"]["resourceVersion"] = self.lease_version.to_string().into();
         self.lease = Some(lease.clone());
         lease
     }
 }
 
-fn refusal(code: u16, reason: &str) -> Value {
+fn error_status(code: u16, reason: &str) -> Value {
     json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
         "message": "scripted", "reason": reason, "code": code})
 }
@@ -172,9 +172,9 @@ fn node(zone: &str) -> Value {
     })
 }
 
-/// A Service of the namespace `shop` that asks for hints, or does not.
-fn service(name: &str, asks: bool) -> Value {
-    let mode = if asks { json!("Auto") } else { Value::Null };
+/// A Service in the namespace `shop`.
+fn service(name: &str, opts_in: bool) -> Value {
+    let mode = if opts_in { json!("Auto") } else { Value::Null };
     json!({
         "metadata": {"name": name, "namespace": "shop", "uid": format!("uid-of-{name}"),
             "annotations": {TOPOLOGY_MODE: mode}},
@@ -218,8 +218,8 @@ fn cluster(services: Vec<Value>, slices: Vec<Value>) -> Writer {
     objects.load(StoreRules::default(), Timestamp::now())
 }
 
-/// A replica of which only the controller is there.
-struct Replica {
+/// A replica that runs only the drift controller and the election.
+struct DriftReplica {
     writer: Writer,
     server: ApiServer,
     leadership: Leadership,
@@ -227,13 +227,12 @@ struct Replica {
     running: JoinSet<()>,
 }
 
-/// A controller's means, and what has it lead.
-fn drift(
+fn deps(
     cluster: Arc<Cluster>,
     server: &ApiServer,
     decisions: Settings,
-    gather: Duration,
-) -> (Drift, Elector) {
+    debounce: Duration,
+) -> (DriftDeps, Elector) {
     let lease = LeaseSettings {
         times: LeaseTimes {
             lease_duration: Duration::from_millis(1500),
@@ -245,16 +244,16 @@ fn drift(
     let elector = Elector::new(server.client(), lease);
     let mut registry = Registry::default();
     let events = Events::new(server.client(), "z-0", Duration::ZERO, &mut registry);
-    let drift = Drift {
+    let deps = DriftDeps {
         cluster,
         decisions: Arc::new(decisions),
         settings: DriftSettings {
-            waits: Waits {
-                gather,
-                quiet: Duration::ZERO,
-                quiet_at_most: Duration::ZERO,
+            delays: Delays {
+                debounce,
+                quiet_period: Duration::ZERO,
+                max_quiet_wait: Duration::ZERO,
             },
-            pace: Some(1000.0),
+            qps: Some(1000.0),
             resync_period: Duration::from_hours(1),
             webhook_configuration: Some("zonewise".to_owned()),
         },
@@ -263,10 +262,10 @@ fn drift(
         events: Arc::new(events),
         metrics: ControllerMetrics::register(&mut registry),
     };
-    (drift, elector)
+    (deps, elector)
 }
 
-impl Replica {
+impl DriftReplica {
     fn start(writer: Writer, server: &ApiServer) -> Self {
         Self::start_with(writer, server, Settings::default(), Duration::ZERO)
     }
@@ -275,13 +274,13 @@ impl Replica {
         writer: Writer,
         server: &ApiServer,
         decisions: Settings,
-        gather: Duration,
+        debounce: Duration,
     ) -> Self {
-        let (drift, elector) = drift(writer.cluster(), server, decisions, gather);
-        let (leadership, metrics) = (drift.leadership.clone(), drift.metrics.clone());
+        let (deps, elector) = deps(writer.cluster(), server, decisions, debounce);
+        let (leadership, metrics) = (deps.leadership.clone(), deps.metrics.clone());
         let mut running = JoinSet::new();
         running.spawn(elector.run(std::future::pending()));
-        running.spawn(run(drift));
+        running.spawn(run(deps));
         Self {
             writer,
             server: server.clone(),
@@ -291,17 +290,17 @@ impl Replica {
         }
     }
 
-    fn applies_service(&mut self, service: &Value) {
+    fn apply_service(&mut self, service: &Value) {
         let service: Service<Box<str>> = serde_json::from_value(service.clone()).unwrap();
         self.writer.apply_service(&service);
     }
 
-    fn applies_slice(&mut self, slice: &Value) {
+    fn apply_slice(&mut self, slice: &Value) {
         let slice: EndpointSlice<Box<str>> = serde_json::from_value(slice.clone()).unwrap();
         self.writer.apply_slice(&slice);
     }
 
-    fn loses_node(&mut self, zone: &str) {
+    fn fail_node(&mut self, zone: &str) {
         let mut node = node(zone);
         node["status"]["conditions"][0]["status"] = "Unknown".into();
         let node: Node<Box<str>> = serde_json::from_value(node).unwrap();
@@ -314,7 +313,7 @@ impl Replica {
         self.metrics.services.get_or_create(&labels).get()
     }
 
-    async fn has_patched(&self, slice: &str) {
+    async fn await_patch(&self, slice: &str) {
         until("it is patched", || {
             self.server
                 .stored()
@@ -325,8 +324,8 @@ impl Replica {
         .await;
     }
 
-    /// Waits until this Event is posted; all that were posted so far.
-    async fn has_posted(&self, about: &str, reason: &str) -> Vec<(String, String)> {
+    /// Waits for this Event and returns all Events so far.
+    async fn await_event(&self, about: &str, reason: &str) -> Vec<(String, String)> {
         let posted = (about.to_owned(), reason.to_owned());
         until("it is posted", || {
             self.server.stored().events.contains(&posted)
@@ -341,14 +340,14 @@ async fn until(what: &str, holds: impl Fn() -> bool) {
     while !holds() {
         assert!(
             began.elapsed() < Duration::from_secs(30),
-            "never seen that {what}"
+            "timed out waiting until {what}"
         );
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 
 #[tokio::test]
-async fn a_decision_that_panics_costs_its_own_service_its_mending_and_no_more() {
+async fn a_panic_in_a_decision_affects_only_its_service() {
     let settings = Settings {
         panic_on_service: Some("shop/api".to_owned()),
         ..Settings::default()
@@ -358,8 +357,8 @@ async fn a_decision_that_panics_costs_its_own_service_its_mending_and_no_more() 
         services.map(|name| service(name, true)).into(),
         services.map(|name| slice(name, 3, false)).into(),
     );
-    let mut replica = Replica::start_with(writer, &ApiServer::new(), settings, Duration::ZERO);
-    replica.has_patched("web-1").await;
+    let mut replica = DriftReplica::start_with(writer, &ApiServer::new(), settings, Duration::ZERO);
+    replica.await_patch("web-1").await;
     assert_eq!(replica.services("Kept", "Panic"), 1);
     assert_eq!(replica.services("Hints", ""), 1);
     assert!(replica.metrics.panicked.get() > 0);
@@ -369,7 +368,7 @@ async fn a_decision_that_panics_costs_its_own_service_its_mending_and_no_more() 
 }
 
 #[tokio::test]
-async fn slices_lose_their_hints_once_when_nothing_asks_for_them_any_more() {
+async fn hints_are_removed_once_when_the_opt_in_is_withdrawn() {
     let names = ["never", "other", "web"];
     let writer = cluster(
         names.map(|name| service(name, name != "never")).into(),
@@ -377,18 +376,18 @@ async fn slices_lose_their_hints_once_when_nothing_asks_for_them_any_more() {
     );
     let server = ApiServer::new();
     server.stored().slices = names.map(|name| slice(name, 3, true)).into();
-    let mut replica = Replica::start(writer, &server);
-    until("all are looked at", || replica.services("Hints", "") == 2).await;
+    let mut replica = DriftReplica::start(writer, &server);
+    until("all are evaluated", || replica.services("Hints", "") == 2).await;
     let mut other = service("other", true);
     other["metadata"]["annotations"][TOPOLOGY_MODE] = "example.com/mine".into();
-    replica.applies_service(&other);
-    until("another has it", || {
+    replica.apply_service(&other);
+    until("it is handed over", || {
         replica.services("Untouched", "OtherHeuristic") == 1
     })
     .await;
-    replica.applies_service(&service("other", false));
-    replica.applies_service(&service("web", false));
-    replica.has_patched("web-1").await;
+    replica.apply_service(&service("other", false));
+    replica.apply_service(&service("web", false));
+    replica.await_patch("web-1").await;
     until("its hints are gone", || {
         hints_of(&server.stored().slices[2]) == [Value::Null, Value::Null, Value::Null]
     })
@@ -396,27 +395,27 @@ async fn slices_lose_their_hints_once_when_nothing_asks_for_them_any_more() {
     // Hints that a user adds afterwards are intentional and stay.
     let mut again = slice("web", 3, true);
     again["metadata"]["resourceVersion"] = "3".into();
-    replica.applies_slice(&again);
-    replica.applies_service(&service("last", true));
-    replica.applies_slice(&slice("last", 3, false));
-    replica.has_patched("last-1").await;
+    replica.apply_slice(&again);
+    replica.apply_service(&service("last", true));
+    replica.apply_slice(&slice("last", 3, false));
+    replica.await_patch("last-1").await;
     let patched = replica.server.stored().patched.clone();
     assert_eq!(patched, ["web-1", "last-1"]);
 }
 
 #[tokio::test]
-async fn only_a_removal_ends_the_memory_of_a_withdrawn_opt_in() {
+async fn only_a_removal_clears_a_leftover_slice() {
     let writer = cluster(vec![service("web", false)], vec![slice("web", 3, true)]);
     let (server, settings) = (ApiServer::new(), Settings::default());
-    let (drift, _) = drift(writer.cluster(), &server, settings, Duration::ZERO);
-    let mut controller = Controller::new(drift);
+    let (deps, _) = deps(writer.cluster(), &server, settings, Duration::ZERO);
+    let mut controller = DriftController::new(deps);
     let name: SliceName = ("shop/web".into(), "web-1".into());
-    let outlived = HashSet::from([name.1.clone()]);
-    controller.outlived.insert(name.0.clone(), outlived);
+    let leftovers = HashSet::from([name.1.clone()]);
+    controller.leftovers.insert(name.0.clone(), leftovers);
     let mut ends = |write: SliceWrite| {
         let outcome = Ok(WriteOutcome::Unchanged);
-        controller.take_done(Ok(Done::SliceWrite(name.clone(), write, outcome)));
-        controller.outlived[&name.0].is_empty()
+        controller.on_task(Ok(TaskResult::SliceWrite(name.clone(), write, outcome)));
+        controller.leftovers[&name.0].is_empty()
     };
     // This resubmission was in flight when the opt-in was withdrawn.
     assert!(!ends(SliceWrite::Resubmit));
@@ -430,13 +429,13 @@ async fn a_slice_that_was_reordered_meanwhile_loses_all_its_hints_and_no_others(
     let mut stored = slice("web", 3, true);
     let server = ApiServer::new();
     let writer = cluster(vec![web], vec![stored.clone()]);
-    let mut replica = Replica::start(writer, &server);
+    let mut replica = DriftReplica::start(writer, &server);
     until("it is evaluated", || replica.services("Hints", "") == 1).await;
     stored["metadata"]["resourceVersion"] = "7".into();
     stored["endpoints"].as_array_mut().unwrap().rotate_right(1);
     stored["endpoints"][0]["hints"] = Value::Null;
     server.stored().slices = vec![stored.clone()];
-    replica.applies_service(&service("web", false));
+    replica.apply_service(&service("web", false));
     let conflicts = || {
         let labels = [("result", "conflict")];
         replica.metrics.patches.get_or_create(&labels).get()
@@ -444,8 +443,8 @@ async fn a_slice_that_was_reordered_meanwhile_loses_all_its_hints_and_no_others(
     until("the other version is seen", || conflicts() > 0).await;
     assert_eq!(server.stored().slices[0], stored);
     assert_eq!(server.stored().patched, Vec::<String>::new());
-    replica.applies_slice(&stored);
-    replica.has_patched("web-1").await;
+    replica.apply_slice(&stored);
+    replica.await_patch("web-1").await;
     until("its hints are gone", || {
         hints_of(&server.stored().slices[0]) == [Value::Null, Value::Null, Value::Null]
     })
@@ -467,8 +466,8 @@ async fn a_new_leader_removes_the_hints_of_an_opt_in_that_is_gone() {
     let server = ApiServer::new();
     server.stored().slices = vec![managed("zone-b")];
     let writer = cluster(vec![web], vec![managed("zone-b")]);
-    let replica = Replica::start(writer, &server);
-    replica.has_patched("web-1").await;
+    let replica = DriftReplica::start(writer, &server);
+    replica.await_patch("web-1").await;
     until("its hints are gone", || {
         hints_of(&server.stored().slices[0]) == [Value::Null, Value::Null, Value::Null]
     })
@@ -477,11 +476,11 @@ async fn a_new_leader_removes_the_hints_of_an_opt_in_that_is_gone() {
 }
 
 #[test]
-fn only_hints_that_kubernetes_never_writes_are_removed_from_what_is_left_to_it() {
+fn a_service_left_to_kubernetes_loses_only_hints_that_kubernetes_never_writes() {
     let is_removed = |service: &Value, slice: Value| {
         let writer = cluster(vec![service.clone()], vec![slice]);
-        let (settings, outlived) = (Settings::default(), HashSet::new());
-        let evaluation = evaluation::evaluate(&writer.cluster(), &settings, "shop/web", &outlived);
+        let (settings, leftovers) = (Settings::default(), HashSet::new());
+        let evaluation = evaluation::evaluate(&writer.cluster(), &settings, "shop/web", &leftovers);
         let evaluation = evaluation.unwrap();
         match evaluation.drifted.first().map(|slice| &slice.write) {
             None => false,
@@ -515,37 +514,37 @@ fn only_hints_that_kubernetes_never_writes_are_removed_from_what_is_left_to_it()
 }
 
 #[tokio::test]
-async fn who_no_longer_leads_looks_at_what_was_still_to_be_looked_at() {
+async fn a_former_leader_still_evaluates_pending_services() {
     let server = ApiServer::new();
     let writer = cluster(vec![service("web", false)], vec![slice("web", 3, false)]);
     let hour = Duration::from_hours(1);
-    let mut replica = Replica::start_with(writer, &server, Settings::default(), hour);
+    let mut replica = DriftReplica::start_with(writer, &server, Settings::default(), hour);
     until("it leads", || replica.metrics.leader.get() == 1).await;
-    until("it has looked", || {
+    until("it is evaluated", || {
         replica.services("Untouched", "NotOptedIn") == 1
     })
     .await;
-    replica.applies_service(&service("web", true));
-    server.lease_becomes(&json!({"holderIdentity": "another", "leaseDurationSeconds": 600}));
+    replica.apply_service(&service("web", true));
+    server.set_lease(&json!({"holderIdentity": "another", "leaseDurationSeconds": 600}));
     until("it follows", || replica.metrics.leader.get() == 0).await;
-    until("it has looked", || replica.services("Hints", "") == 1).await;
+    until("it is evaluated", || replica.services("Hints", "") == 1).await;
 }
 
 #[tokio::test]
-async fn hints_that_followed_the_beginning_of_a_storm_come_to_what_is_held() {
+async fn hints_from_before_a_freeze_are_reconciled_with_the_frozen_capacity() {
     let server = ApiServer::new();
     let writer = cluster(vec![service("web", true)], vec![slice("web", 3, true)]);
-    let mut replica = Replica::start(writer, &server);
-    replica.loses_node("zone-c");
-    replica.has_patched("web-1").await;
+    let mut replica = DriftReplica::start(writer, &server);
+    replica.fail_node("zone-c");
+    replica.await_patch("web-1").await;
     let mut followed = slice("web", 3, true);
     followed["metadata"]["resourceVersion"] = "2".into();
     followed["endpoints"][2]["hints"] = json!({"forZones": [{"name": "zone-a"}]});
-    replica.applies_slice(&followed);
+    replica.apply_slice(&followed);
     server.stored().patched.clear();
-    replica.loses_node("zone-b");
+    replica.fail_node("zone-b");
     assert!(replica.writer.cluster().capacity().frozen);
-    replica.has_patched("web-1").await;
+    replica.await_patch("web-1").await;
 }
 
 /// A webhook configuration that selects slices with the label `hints`, except in the namespace `bare`.
@@ -563,7 +562,7 @@ fn narrow_configuration() -> Value {
 }
 
 #[tokio::test]
-async fn slices_that_the_webhook_is_not_asked_about_are_left_alone_and_missed_by_nobody() {
+async fn slices_out_of_scope_are_neither_resubmitted_nor_counted() {
     let server = ApiServer::new();
     server.stored().configuration = Some(narrow_configuration());
     let with = |changes: Value, mut object: Value| {
@@ -584,11 +583,11 @@ async fn slices_that_the_webhook_is_not_asked_about_are_left_alone_and_missed_by
             with(elsewhere, with(labelled, slice("other", 3, false))),
         ],
     );
-    let mut replica = Replica::start(writer, &server);
-    replica.has_patched("api-1").await;
+    let mut replica = DriftReplica::start(writer, &server);
+    replica.await_patch("api-1").await;
     let mut again = slice("web", 3, false);
     again["metadata"]["resourceVersion"] = "3".into();
-    replica.applies_slice(&again);
+    replica.apply_slice(&again);
     until("one waits", || replica.metrics.drifted.get() == 1).await;
     tokio::time::sleep(Duration::from_millis(200)).await;
     let patched = server.stored().patched.clone();

@@ -6,46 +6,46 @@ use std::time::Duration;
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
-use super::{CONFIGURATION_PERIOD, Controller, Done, MOST_TASKS};
+use super::{CONFIGURATION_PERIOD, DriftController, MAX_TASKS, TaskResult};
 use crate::api::ApiError;
-use crate::controller::agenda::{SliceName, WriteOutcome};
-use crate::controller::calls::{self, Configuration};
+use crate::controller::calls::{self, WebhookScopes};
 use crate::controller::evaluation::SliceWrite;
+use crate::controller::work_queue::{SliceName, WriteOutcome};
 use crate::webhook_configuration::scope;
-use zonewise_core::cluster::key::Key;
+use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::store::MeasuredCapacity;
 
-impl Controller {
+impl DriftController {
     pub(super) fn may_write(&self) -> bool {
         self.term.configuration.is_some()
-            && self.term.tasks.len() < MOST_TASKS
-            && self.drift.leadership.term() == self.term.number
+            && self.term.tasks.len() < MAX_TASKS
+            && self.deps.leadership.term() == self.term.number
             && self.term.number.is_some()
     }
 
     pub(super) fn write_due(&mut self) {
         while self.may_write() && self.term.next_write <= Instant::now() {
-            let Some(slice) = self.term.agenda.next_slice() else {
+            let Some(slice) = self.term.queue.next_slice() else {
                 return;
             };
             let now = Instant::now();
-            let Some((write, version)) = self.evaluated(&slice) else {
-                self.term.agenda.drop_slice(&slice, now);
+            let Some((write, version)) = self.planned_write(&slice) else {
+                self.term.queue.cancel_write(&slice, now);
                 continue;
             };
-            self.term.next_write = now + self.pause();
-            let client = self.drift.client.clone();
+            self.term.next_write = now + self.write_interval();
+            let client = self.deps.client.clone();
             self.term.tasks.spawn(async move {
                 let outcome = calls::write(&client, &slice, &write, version).await;
-                Done::SliceWrite(slice, write, outcome)
+                TaskResult::SliceWrite(slice, write, outcome)
             });
         }
     }
 
-    /// How to write a slice, and the version that was evaluated; nothing where the cluster has changed since.
-    fn evaluated(&self, (service, slice): &SliceName) -> Option<(SliceWrite, Key)> {
+    /// The planned write and the evaluated version of a slice. `None` if the evaluation is stale.
+    fn planned_write(&self, (service, slice): &SliceName) -> Option<(SliceWrite, NameHash)> {
         let evaluation = self.term.evaluations.get(service)?;
-        if !evaluation.is_current(&self.drift.cluster, service) {
+        if !evaluation.is_current(&self.deps.cluster, service) {
             return None;
         }
         let drifted = evaluation
@@ -56,26 +56,26 @@ impl Controller {
         Some((drifted.write.clone(), record.version))
     }
 
-    /// The time between two writes: each reaches the kube-proxy of every node.
-    fn pause(&self) -> Duration {
-        let pace = self.drift.settings.pace;
-        let pace = pace.unwrap_or_else(|| pace_for(nodes(&self.drift.cluster.capacity())));
-        Duration::from_secs_f64(1.0 / pace)
+    /// Writes are rate-limited because each one reaches the kube-proxy on every node.
+    fn write_interval(&self) -> Duration {
+        let qps = self.deps.settings.qps;
+        let qps = qps.unwrap_or_else(|| default_qps(nodes(&self.deps.cluster.capacity())));
+        Duration::from_secs_f64(1.0 / qps)
     }
 
-    pub(super) fn take_done(&mut self, done: Result<Done, JoinError>) {
+    pub(super) fn on_task(&mut self, done: Result<TaskResult, JoinError>) {
         let now = Instant::now();
         match done {
-            Ok(Done::SliceWrite(slice, write, outcome)) => {
-                self.take_outcome(&slice, &write, outcome, now);
+            Ok(TaskResult::SliceWrite(slice, write, outcome)) => {
+                self.on_write(&slice, &write, outcome, now);
             }
-            Ok(Done::Configuration(read)) => self.take_configuration(read, now),
-            // Ends the process: a slice whose call is lost would be left alone for ever.
+            Ok(TaskResult::Scopes(read)) => self.on_configuration(read, now),
+            // Exit: without the task's result, the Service would never be written again.
             Err(error) => resume_unwind(error.into_panic()),
         }
     }
 
-    fn take_outcome(
+    fn on_write(
         &mut self,
         slice: &SliceName,
         write: &SliceWrite,
@@ -84,46 +84,46 @@ impl Controller {
     ) {
         const SUBJECT: &str = "resubmitting EndpointSlices";
         let failed = outcome.as_ref().err().map(|error| {
-            error.advised("list and patch endpointslices.discovery.k8s.io in every namespace")
+            error.with_remedy("list and patch endpointslices.discovery.k8s.io in every namespace")
         });
         let outcome = outcome.unwrap_or(WriteOutcome::Failed);
-        self.drift.metrics.count_patch(outcome);
-        self.term.agenda.note_outcome(slice, outcome, now);
+        self.deps.metrics.count_patch(outcome);
+        self.term.queue.record_outcome(slice, outcome, now);
         let is_removed = matches!(write, SliceWrite::Remove(_))
             && !matches!(outcome, WriteOutcome::Conflict | WriteOutcome::Failed);
-        if is_removed && let Some(slices) = self.outlived.get_mut(&slice.0) {
+        if is_removed && let Some(slices) = self.leftovers.get_mut(&slice.0) {
             slices.remove(&slice.1);
         }
         if let Some(why) = failed {
             let problem = format!("fails, retrying: {why}");
-            self.log.note(SUBJECT, Err(problem));
-        } else if self.term.agenda.waiting_and_parked().0 == 0 {
-            self.log.note(SUBJECT, Ok(()));
+            self.log.report(SUBJECT, Err(problem));
+        } else if self.term.queue.waiting_and_parked().0 == 0 {
+            self.log.report(SUBJECT, Ok(()));
         }
     }
 
     // === The webhook configuration ===
 
     pub(super) fn read_configuration(&mut self, now: Instant) {
-        let name = self.drift.settings.webhook_configuration.clone();
+        let name = self.deps.settings.webhook_configuration.clone();
         let Some(name) = name.filter(|_| now >= self.term.next_configuration) else {
             return;
         };
         self.term.next_configuration = now + CONFIGURATION_PERIOD;
-        let client = self.drift.client.clone();
-        let read = async move { Done::Configuration(calls::configuration(&client, &name).await) };
+        let client = self.deps.client.clone();
+        let read = async move { TaskResult::Scopes(calls::configuration(&client, &name).await) };
         self.term.tasks.spawn(read);
     }
 
-    fn take_configuration(&mut self, read: Result<Configuration, ApiError>, now: Instant) {
-        let needs = "get this one of mutatingwebhookconfigurations.admissionregistration.k8s.io";
+    fn on_configuration(&mut self, read: Result<WebhookScopes, ApiError>, now: Instant) {
+        let needs = "get it (mutatingwebhookconfigurations.admissionregistration.k8s.io)";
         let unread = |error: &ApiError| {
-            let error = error.advised(needs);
-            format!("can't be read, so its changes go unseen: {error}")
+            let error = error.with_remedy(needs);
+            format!("can't be read, so changes to it are not detected: {error}")
         };
-        let subject = "the configuration that --webhook-configuration names";
+        let subject = "the configuration named by --webhook-configuration";
         self.log
-            .note(subject, read.as_ref().map(drop).map_err(unread));
+            .report(subject, read.as_ref().map(drop).map_err(unread));
         let Ok(read) = read else {
             self.term.configuration.get_or_insert_default();
             return;
@@ -154,6 +154,6 @@ fn nodes(capacity: &MeasuredCapacity) -> usize {
 
 /// Aims at 10,000 slice updates per second across all kube-proxies.
 #[expect(clippy::cast_precision_loss)]
-fn pace_for(nodes: usize) -> f64 {
+fn default_qps(nodes: usize) -> f64 {
     (10_000.0 / nodes.max(1) as f64).clamp(1.0, 50.0)
 }

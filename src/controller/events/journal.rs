@@ -4,26 +4,25 @@ use std::collections::HashMap;
 
 use jiff::Timestamp;
 
-use super::{State, Subject};
+use super::{EventState, Subject};
 
-/// How many objects can wait for an Event: at five a second, half an hour. Changes of others are not posted.
-const MOST_PENDING: usize = 10_000;
+/// About half an hour of Events at five per second. Further changes are dropped.
+const MAX_PENDING: usize = 10_000;
 
 /// A change of an object's state.
 #[derive(Debug, Clone)]
 pub(super) struct Transition {
     pub(super) subject: Subject,
-    pub(super) state: State,
-    pub(super) sentence: String,
+    pub(super) state: EventState,
+    pub(super) message: String,
     pub(super) at: Timestamp,
     pub(super) failures: u32,
 }
 
-/// See the [module](self).
 #[derive(Debug, Default)]
 pub(super) struct Journal {
-    /// Those that are not silent.
-    states: HashMap<Subject, State>,
+    /// Objects in the state `Silent` have no entry.
+    states: HashMap<Subject, EventState>,
     /// The last change of each object, until it is posted.
     pending: HashMap<Subject, Transition>,
 }
@@ -32,24 +31,24 @@ impl Journal {
     pub(super) fn observe(
         &mut self,
         subject: Subject,
-        state: State,
-        is_known: bool,
-        sentence: impl FnOnce() -> String,
+        state: EventState,
+        is_initial: bool,
+        message: impl FnOnce() -> String,
     ) {
-        if *self.states.get(&subject).unwrap_or(&State::Silent) == state {
+        if *self.states.get(&subject).unwrap_or(&EventState::Silent) == state {
             return;
         }
         self.pending.remove(&subject);
-        if state == State::Silent {
+        if state == EventState::Silent {
             self.states.remove(&subject);
             return;
         }
         self.states.insert(subject.clone(), state.clone());
-        if !is_known && self.pending.len() < MOST_PENDING {
+        if !is_initial && self.pending.len() < MAX_PENDING {
             let transition = Transition {
                 subject: subject.clone(),
                 state,
-                sentence: sentence(),
+                message: message(),
                 at: Timestamp::now(),
                 failures: 0,
             };
@@ -57,10 +56,10 @@ impl Journal {
         }
     }
 
-    /// Forgets the Nodes that `lacks` something no longer names.
-    pub(super) fn keep_nodes(&mut self, lacks: impl Fn(&str) -> bool) {
+    /// Forgets the Nodes that `keep` rejects.
+    pub(super) fn retain_nodes(&mut self, keep: impl Fn(&str) -> bool) {
         self.retain(|subject| match subject {
-            Subject::Node(name) => lacks(name),
+            Subject::Node(name) => keep(name),
             Subject::Service { .. } => true,
         });
     }
@@ -86,7 +85,8 @@ impl Journal {
         self.pending.retain(|_, transition| transition.at >= moment);
     }
 
-    /// The next change to post: what failed least, Nodes first, the oldest first. It stays until it is [settled](Self::settle).
+    /// The next change to post: fewest failures first, then Nodes, then the oldest. It stays pending until
+    /// [`Self::settle`].
     pub(super) fn next(&self) -> Option<Transition> {
         let order = |t: &&Transition| (t.failures, !matches!(t.subject, Subject::Node(_)), t.at);
         self.pending.values().min_by_key(order).cloned()
@@ -123,16 +123,16 @@ mod tests {
         }
     }
 
-    fn disabled(word: &'static str) -> State {
-        State::Disabled(word.into())
+    fn disabled(reason: &'static str) -> EventState {
+        EventState::Disabled(reason.into())
     }
 
-    fn see(journal: &mut Journal, subject: Subject, state: State) {
+    fn see(journal: &mut Journal, subject: Subject, state: EventState) {
         journal.observe(subject, state, false, || "x".to_owned());
     }
 
-    /// Posts all that is pending.
-    fn posted(journal: &mut Journal) -> Vec<(Subject, State)> {
+    /// Posts all pending changes.
+    fn posted(journal: &mut Journal) -> Vec<(Subject, EventState)> {
         let mut posted = Vec::new();
         while let Some(next) = journal.next() {
             journal.settle(&next, true);
@@ -142,35 +142,38 @@ mod tests {
     }
 
     #[test]
-    fn only_changes_are_posted_and_what_was_known_at_the_start_is_none() {
+    fn changes_are_posted_and_initial_states_are_not() {
         let mut journal = Journal::default();
-        journal.observe(service("old"), State::Enabled, true, || {
+        journal.observe(service("old"), EventState::Enabled, true, || {
             panic!("it is known")
         });
-        see(&mut journal, service("old"), State::Enabled);
-        see(&mut journal, service("new"), State::Enabled);
-        see(&mut journal, service("new"), State::Enabled);
-        see(&mut journal, service("none"), State::Silent);
-        assert_eq!(posted(&mut journal), [(service("new"), State::Enabled)]);
+        see(&mut journal, service("old"), EventState::Enabled);
+        see(&mut journal, service("new"), EventState::Enabled);
+        see(&mut journal, service("new"), EventState::Enabled);
+        see(&mut journal, service("none"), EventState::Silent);
+        assert_eq!(
+            posted(&mut journal),
+            [(service("new"), EventState::Enabled)]
+        );
         see(&mut journal, service("old"), disabled("A"));
         assert_eq!(posted(&mut journal), [(service("old"), disabled("A"))]);
     }
 
     #[test]
-    fn of_changes_that_were_not_posted_the_last_counts() {
+    fn only_the_last_pending_change_is_posted() {
         let mut journal = Journal::default();
-        for state in [State::Enabled, disabled("A"), disabled("B")] {
+        for state in [EventState::Enabled, disabled("A"), disabled("B")] {
             see(&mut journal, service("web"), state);
         }
-        see(&mut journal, service("api"), State::Enabled);
-        see(&mut journal, service("api"), State::Silent);
+        see(&mut journal, service("api"), EventState::Enabled);
+        see(&mut journal, service("api"), EventState::Silent);
         assert_eq!(posted(&mut journal), [(service("web"), disabled("B"))]);
     }
 
     #[test]
     fn a_change_during_the_call_is_posted_afterwards() {
         let mut journal = Journal::default();
-        see(&mut journal, service("web"), State::Enabled);
+        see(&mut journal, service("web"), EventState::Enabled);
         let first = journal.next().unwrap();
         std::thread::sleep(Duration::from_millis(1));
         see(&mut journal, service("web"), disabled("A"));
@@ -179,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_go_first_and_what_fails_lets_others_pass() {
+    fn nodes_go_first_and_failed_events_go_last() {
         let mut journal = Journal::default();
         let node = Subject::Node("n7".into());
         see(&mut journal, service("web"), disabled("A"));
@@ -192,22 +195,25 @@ mod tests {
     }
 
     #[test]
-    fn what_is_gone_is_forgotten_and_new_under_another_uid() {
+    fn a_service_is_forgotten_when_its_uid_changes() {
         let mut journal = Journal::default();
         for name in ["web", "api"] {
-            see(&mut journal, service(name), State::Enabled);
+            see(&mut journal, service(name), EventState::Enabled);
         }
         journal.forget_service("shop", "web", Some("another"));
         journal.forget_service("shop", "api", Some("uid-of-api"));
-        assert_eq!(posted(&mut journal), [(service("api"), State::Enabled)]);
-        see(&mut journal, service("web"), State::Enabled);
+        assert_eq!(
+            posted(&mut journal),
+            [(service("api"), EventState::Enabled)]
+        );
+        see(&mut journal, service("web"), EventState::Enabled);
         assert_eq!(posted(&mut journal).len(), 1);
     }
 
     #[test]
-    fn a_new_leader_posts_only_what_changed_lately() {
+    fn a_new_leader_posts_only_recent_changes() {
         let mut journal = Journal::default();
-        see(&mut journal, service("web"), State::Enabled);
+        see(&mut journal, service("web"), EventState::Enabled);
         journal.forget_before(Timestamp::now() - Duration::from_mins(1));
         assert!(journal.next().is_some());
         journal.forget_before(Timestamp::now() + Duration::from_mins(1));

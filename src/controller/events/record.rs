@@ -7,16 +7,16 @@ use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 
 use super::journal::Transition;
-use super::{State, Subject};
+use super::{EventState, Subject};
 use crate::certs;
 
 /// The Events' `reportingController`.
 pub const CONTROLLER: &str = "zonewise.dev/controller";
 
-/// The API server counts bytes of the note and of the instance's name, although it speaks of characters.
-const MOST_NOTE_BYTES: usize = 1024;
-const MOST_INSTANCE_BYTES: usize = 128;
-const MOST_NAME_BYTES: usize = 253;
+/// The API server counts bytes for these limits, although its messages say "characters".
+const MAX_NOTE_BYTES: usize = 1024;
+const MAX_INSTANCE_BYTES: usize = 128;
+const MAX_NAME_BYTES: usize = 253;
 
 /// Replicas see a change at slightly different times. Within one window they derive the same Event name.
 const WINDOW_SECONDS: i64 = 600;
@@ -25,8 +25,8 @@ const WINDOW_SECONDS: i64 = 600;
 pub(super) fn event(transition: &Transition, instance: &str) -> Event {
     let (type_, reason, action) = match (&transition.subject, &transition.state) {
         (Subject::Node(_), _) => ("Warning", "InsufficientNodeInfo", "MeasureCapacity"),
-        (_, State::Enabled) => ("Normal", "TopologyAwareHintsEnabled", "AddHints"),
-        (_, State::InvalidAnnotation(_)) => ("Warning", "InvalidAnnotation", "KeepHints"),
+        (_, EventState::Enabled) => ("Normal", "TopologyAwareHintsEnabled", "AddHints"),
+        (_, EventState::InvalidAnnotation(_)) => ("Warning", "InvalidAnnotation", "KeepHints"),
         _ => ("Warning", "TopologyAwareHintsDisabled", "RemoveHints"),
     };
     let instance = if instance.is_empty() {
@@ -50,7 +50,7 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
         note: Some(note(transition)),
         regarding: Some(regarding),
         reporting_controller: Some(CONTROLLER.to_owned()),
-        reporting_instance: Some(cut(instance, MOST_INSTANCE_BYTES).into_owned()),
+        reporting_instance: Some(truncate(instance, MAX_INSTANCE_BYTES).into_owned()),
         ..Event::default()
     }
 }
@@ -78,20 +78,20 @@ fn regarding(subject: &Subject) -> ObjectReference {
 
 /// The address type comes first, so that truncation keeps it.
 fn note(transition: &Transition) -> String {
-    let sentence = &transition.sentence;
+    let message = &transition.message;
     let note = match &transition.subject {
-        Subject::Node(_) => Cow::Borrowed(sentence.as_str()),
+        Subject::Node(_) => Cow::Borrowed(message.as_str()),
         Subject::Service { address_type, .. } => {
-            format!("{}: {sentence}", address_type.word()).into()
+            format!("{}: {message}", address_type.as_str()).into()
         }
     };
-    cut(&note, MOST_NOTE_BYTES).into_owned()
+    truncate(&note, MAX_NOTE_BYTES).into_owned()
 }
 
 /// The same for every replica that sees the same change.
 fn name(transition: &Transition) -> String {
     // A dot and 16 digits follow.
-    const MOST_PREFIX_BYTES: usize = MOST_NAME_BYTES - 17;
+    const MAX_PREFIX_BYTES: usize = MAX_NAME_BYTES - 17;
     let (kind, object, uid, address_type) = match &transition.subject {
         Subject::Node(name) => ("Node", name, name, ""),
         Subject::Service {
@@ -99,7 +99,7 @@ fn name(transition: &Transition) -> String {
             uid,
             address_type,
             ..
-        } => ("Service", name, uid, address_type.word()),
+        } => ("Service", name, uid, address_type.as_str()),
     };
     let window = transition
         .at
@@ -111,17 +111,17 @@ fn name(transition: &Transition) -> String {
     let text = [kind, uid, address_type, &state, &window].join("\0");
     // Replicas of different builds need the same hash.
     let hash = certs::hash(text.as_bytes());
-    let prefix = &object[..object.floor_char_boundary(MOST_PREFIX_BYTES)];
+    let prefix = &object[..object.floor_char_boundary(MAX_PREFIX_BYTES)];
     format!("{}.{hash}", prefix.trim_end_matches(['.', '-']))
 }
 
-/// As much of a text as fits, with an ellipsis where something is missing.
-fn cut(text: &str, most_bytes: usize) -> Cow<'_, str> {
+/// Truncates `text` to `max_bytes`, including an ellipsis.
+fn truncate(text: &str, max_bytes: usize) -> Cow<'_, str> {
     const ELLIPSIS: &str = "…";
-    if text.len() <= most_bytes {
+    if text.len() <= max_bytes {
         return text.into();
     }
-    let end = text.floor_char_boundary(most_bytes - ELLIPSIS.len());
+    let end = text.floor_char_boundary(max_bytes - ELLIPSIS.len());
     format!("{}{ELLIPSIS}", &text[..end]).into()
 }
 
@@ -145,10 +145,10 @@ mod tests {
         }
     }
 
-    /// A change at the beginning of 1970.
-    fn change(subject: Subject, state: State, sentence: &str) -> Transition {
+    /// A change at the Unix epoch.
+    fn change(subject: Subject, state: EventState, message: &str) -> Transition {
         let mut journal = Journal::default();
-        journal.observe(subject, state, false, || sentence.to_owned());
+        journal.observe(subject, state, false, || message.to_owned());
         Transition {
             at: Timestamp::UNIX_EPOCH,
             ..journal.next().unwrap()
@@ -164,12 +164,12 @@ mod tests {
                     .bytes()
                     .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == b'-')
         };
-        name.len() <= MOST_NAME_BYTES && name.split('.').all(is_label)
+        name.len() <= MAX_NAME_BYTES && name.split('.').all(is_label)
     }
 
     #[test]
     fn a_name_is_the_same_for_ten_minutes_and_one_state() {
-        let state = || State::Disabled("NoZoneSpecified".into());
+        let state = || EventState::Disabled("NoZoneSpecified".into());
         let first = change(web(), state(), "x");
         let at = |seconds| Transition {
             at: first.at + Duration::from_secs(seconds),
@@ -177,24 +177,24 @@ mod tests {
         };
         assert_eq!(name(&at(599)), name(&first));
         assert_ne!(name(&at(600)), name(&first));
-        assert_ne!(name(&change(web(), State::Enabled, "x")), name(&first));
+        assert_ne!(name(&change(web(), EventState::Enabled, "x")), name(&first));
     }
 
     #[test]
-    fn a_long_name_is_cut_where_a_name_may_end() {
+    fn a_truncated_name_is_a_valid_subdomain() {
         let long = format!("{}.{}", "a".repeat(235), "b".repeat(17));
-        assert_eq!(long.len(), MOST_NAME_BYTES);
-        let name = name(&change(Subject::Node(long.into()), State::Enabled, ""));
+        assert_eq!(long.len(), MAX_NAME_BYTES);
+        let name = name(&change(Subject::Node(long.into()), EventState::Enabled, ""));
         assert!(is_subdomain(&name), "{name}");
         assert!(name.starts_with(&format!("{}.", "a".repeat(235))), "{name}");
     }
 
     #[test]
     fn a_note_keeps_its_address_type_and_is_cut_between_characters() {
-        let longest = "é".repeat((MOST_NOTE_BYTES - "IPv4: ".len()) / 2);
-        let whole = note(&change(web(), State::Enabled, &longest));
-        assert_eq!(whole, format!("IPv4: {longest}"));
-        let cut = note(&change(web(), State::Enabled, &format!("{longest}é")));
+        let longest = "é".repeat((MAX_NOTE_BYTES - "IPv4: ".len()) / 2);
+        let full = note(&change(web(), EventState::Enabled, &longest));
+        assert_eq!(full, format!("IPv4: {longest}"));
+        let cut = note(&change(web(), EventState::Enabled, &format!("{longest}é")));
         assert_eq!(
             (cut.len(), cut.starts_with("IPv4: éé"), cut.ends_with("é…")),
             (1023, true, true)
@@ -206,23 +206,23 @@ mod tests {
         let label = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?";
         let labels = prop::collection::vec(label, 1..=4);
         labels.prop_filter_map("it is too long for a name", |labels| {
-            Some(labels.join(".")).filter(|name| name.len() <= MOST_NAME_BYTES)
+            Some(labels.join(".")).filter(|name| name.len() <= MAX_NAME_BYTES)
         })
     }
 
     #[test]
-    fn every_name_and_every_cut_fits() {
+    fn names_and_truncated_texts_fit_their_limits() {
         let config = ProptestConfig {
             failure_persistence: None,
             rng_seed: proptest::test_runner::RngSeed::Fixed(7),
             ..ProptestConfig::default()
         };
-        proptest!(config, |(object in an_object_name(), text in "\\PC{0,60}", most in 3_usize..100)| {
-            let name = name(&change(Subject::Node(object.into()), State::Enabled, ""));
+        proptest!(config, |(object in an_object_name(), text in "\\PC{0,60}", max in 3_usize..100)| {
+            let name = name(&change(Subject::Node(object.into()), EventState::Enabled, ""));
             prop_assert!(is_subdomain(&name), "{name}");
-            let cut = cut(&text, most);
-            prop_assert!(cut.len() <= most);
-            prop_assert_eq!(text.len() <= most, *cut == text);
+            let cut = truncate(&text, max);
+            prop_assert!(cut.len() <= max);
+            prop_assert_eq!(text.len() <= max, *cut == text);
         });
     }
 }

@@ -5,8 +5,8 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use serde_json::{Value, json};
 
 use super::{EQUAL, UNEVEN_PODS};
+use crate::support::namespace::TestNamespace;
 use crate::support::objects::{UNMANAGED, deployment, node};
-use crate::support::scene::Scene;
 use crate::support::slices::{
     assert_guaranteed, assert_hinted, assert_unhinted, endpoints, ready_count,
 };
@@ -18,61 +18,60 @@ fn no_zone() -> Value {
     json!({"metadata": {"labels": {"topology.kubernetes.io/zone": null}}})
 }
 
-pub async fn equal_zones(scene: &Scene<'_>) {
-    scene.auto("web").await;
-    let before = scene.answers("Hints", "");
-    scene.pods("web", &UNEVEN_PODS).await;
-    assert_hinted(&scene.slices_with_ready("web", 9).await, [3, 3, 3]);
-    assert!(scene.answers("Hints", "") > before);
-    scene.logged("web", "Hints", "").await;
-    assert_hinted(&scene.rewrite("web", None).await, [3, 3, 3]);
+pub async fn equal_zones(ns: &TestNamespace<'_>) {
+    ns.auto("web").await;
+    let before = ns.answers("Hints", "");
+    ns.pods("web", &UNEVEN_PODS).await;
+    assert_hinted(&ns.slices_with_ready("web", 9).await, [3, 3, 3]);
+    assert!(ns.answers("Hints", "") > before);
+    ns.logged("web", "Hints", "").await;
+    assert_hinted(&ns.rewrite("web", None).await, [3, 3, 3]);
 }
 
-pub async fn uneven_zones(scene: &Scene<'_>) {
+pub async fn uneven_zones(ns: &TestNamespace<'_>) {
     let big = node("big-a", "zone-a", 8, &NETWORK[..1], &[]);
-    scene.world.add_node(&big).await;
-    scene.world.capacity_is([12, 4, 4]).await;
-    scene.auto("web").await;
-    scene.create(&deployment("web", 10)).await;
-    assert_guaranteed(&scene.slices_with_ready("web", 10).await, [12, 4, 4]);
-    assert_hinted(&scene.rewrite("web", None).await, [6, 2, 2]);
+    ns.env.add_node(&big).await;
+    ns.env.capacity_is([12, 4, 4]).await;
+    ns.auto("web").await;
+    ns.create(&deployment("web", 10)).await;
+    assert_guaranteed(&ns.slices_with_ready("web", 10).await, [12, 4, 4]);
+    assert_hinted(&ns.rewrite("web", None).await, [6, 2, 2]);
 }
 
-pub async fn fewer_endpoints_than_zones(scene: &Scene<'_>) {
-    scene.auto("web").await;
-    scene.create(&deployment("web", 6)).await;
-    assert_hinted(&scene.slices_with_ready("web", 6).await, [2, 2, 2]);
+pub async fn fewer_endpoints_than_zones(ns: &TestNamespace<'_>) {
+    ns.auto("web").await;
+    ns.create(&deployment("web", 6)).await;
+    assert_hinted(&ns.slices_with_ready("web", 6).await, [2, 2, 2]);
     let two = json!({"spec": {"replicas": 2}});
-    scene.patch::<Deployment>("web", &two).await;
+    ns.patch::<Deployment>("web", &two).await;
     let two = |slices: &[EndpointSlice]| endpoints(slices).count() == 2 && ready_count(slices) == 2;
-    assert_unhinted(&scene.slices_once("web", "two endpoints", two).await);
+    assert_unhinted(&ns.slices_once("web", "two endpoints", two).await);
     let reason = "InsufficientNumberOfEndpoints";
-    let told = scene.logged("web", "Strip", reason).await.message;
-    assert!(told.contains("2 ready endpoints for 3 zones"), "{told}");
-    assert_unhinted(&scene.rewrite("web", Some("zone-a")).await);
+    let logged = ns.logged("web", "Strip", reason).await.message;
+    assert!(logged.contains("2 ready endpoints for 3 zones"), "{logged}");
+    assert_unhinted(&ns.rewrite("web", Some("zone-a")).await);
 }
 
-pub async fn node_without_zone(scene: &Scene<'_>) {
-    scene.auto("web").await;
-    scene
-        .pods("web", &[("node-a", 2), ("node-b", 2), ("node-c", 2)])
+pub async fn node_without_zone(ns: &TestNamespace<'_>) {
+    ns.auto("web").await;
+    ns.pods("web", &[("node-a", 2), ("node-b", 2), ("node-c", 2)])
         .await;
-    assert_hinted(&scene.slices_with_ready("web", 6).await, [2, 2, 2]);
+    assert_hinted(&ns.slices_with_ready("web", 6).await, [2, 2, 2]);
 
     let stray = node("stray", "", 4, &NETWORK[..1], &[no_zone()]);
-    scene.world.add_node(&stray).await;
-    scene.world.knows_nodes(7).await;
-    assert_unhinted(&scene.rewrite("web", Some("zone-a")).await);
-    let told = scene.logged("web", "Strip", "InsufficientNodeInfo").await;
+    ns.env.add_node(&stray).await;
+    ns.env.knows_nodes(7).await;
+    assert_unhinted(&ns.rewrite("web", Some("zone-a")).await);
+    let logged = ns.logged("web", "Strip", "InsufficientNodeInfo").await;
     let named = "ode stray has no label topology.kubernetes.io/zone";
-    assert!(told.message.contains(named), "{}", told.message);
+    assert!(logged.message.contains(named), "{}", logged.message);
 
-    scene.world.remove_added_nodes().await;
-    assert_hinted(&scene.rewrite("web", None).await, [2, 2, 2]);
+    ns.env.remove_added_nodes().await;
+    assert_hinted(&ns.rewrite("web", None).await, [2, 2, 2]);
 }
 
-pub async fn nodes_left_out(scene: &Scene<'_>) {
-    let world = scene.world;
+pub async fn nodes_left_out(ns: &TestNamespace<'_>) {
+    let env = ns.env;
     let role = |name: &str| {
         let label = format!("node-role.kubernetes.io/{name}");
         json!({"metadata": {"labels": {label: ""}}})
@@ -92,12 +91,12 @@ pub async fn nodes_left_out(scene: &Scene<'_>) {
     ];
     for ((name, zone, changes), network) in extra.into_iter().zip(NETWORK) {
         let large = node(name, zone, 64, &[network], &changes);
-        world.add_node(&large).await;
+        env.add_node(&large).await;
     }
-    world.knows_nodes(9).await;
-    world.capacity_is(EQUAL).await;
-    scene.auto("web").await;
-    scene.pods("web", &UNEVEN_PODS).await;
-    assert_hinted(&scene.slices_with_ready("web", 9).await, [3, 3, 3]);
-    assert_hinted(&scene.rewrite("web", None).await, [3, 3, 3]);
+    env.knows_nodes(9).await;
+    env.capacity_is(EQUAL).await;
+    ns.auto("web").await;
+    ns.pods("web", &UNEVEN_PODS).await;
+    assert_hinted(&ns.slices_with_ready("web", 9).await, [3, 3, 3]);
+    assert_hinted(&ns.rewrite("web", None).await, [3, 3, 3]);
 }

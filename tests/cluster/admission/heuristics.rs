@@ -10,14 +10,14 @@ use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use super::writes::{Controller, assert_syncs_store_nothing};
+use crate::support::env::say;
 use crate::support::kube_proxy::{KubeProxy, Node};
+use crate::support::namespace::TestNamespace;
 use crate::support::objects::{ZONES, deployment, mode, service, traffic};
-use crate::support::scene::Scene;
 use crate::support::slices::{
     assert_hinted, assert_unhinted, describe, endpoints, is_ready, unhinted, zone_hints,
 };
 use crate::support::wait::eventually;
-use crate::support::world::say;
 
 const OVERLAP: &str = "zonewise.dev/Overlap";
 
@@ -83,73 +83,72 @@ fn assert_shared(kube_proxy: &mut KubeProxy, slices: &[EndpointSlice], in_zone_s
     );
 }
 
-pub async fn overlap(scene: &Scene<'_>) {
+pub async fn overlap(ns: &TestNamespace<'_>) {
     let mut kube_proxy = KubeProxy::start();
     // All pods must join at once, or hints planned for fewer pods could be kept. So the Service selects the pods only
     // after another Service shows that the controller knows them all.
     let selecting = |app: &str| json!({"spec": {"selector": {"app": app}}});
     let nothing_yet = service("web", &[mode(OVERLAP), selecting("nothing")]);
-    scene.service(&nothing_yet).await;
-    scene.service(&service("known", &[selecting("web")])).await;
-    scene
-        .pods("web", &[("node-a", 4), ("node-b", 4), ("node-c", 3)])
+    ns.service(&nothing_yet).await;
+    ns.service(&service("known", &[selecting("web")])).await;
+    ns.pods("web", &[("node-a", 4), ("node-b", 4), ("node-c", 3)])
         .await;
-    scene.slices_with_ready("known", 11).await;
-    scene.patch::<Service>("web", &selecting("web")).await;
-    let slices = scene.slices_with_ready("web", 11).await;
+    ns.slices_with_ready("known", 11).await;
+    ns.patch::<Service>("web", &selecting("web")).await;
+    let slices = ns.slices_with_ready("web", 11).await;
     assert_shared(&mut kube_proxy, &slices, 0.698);
-    // The controller strips what it does not know at every sync, and nothing of that may be stored.
-    assert_syncs_store_nothing(scene, "web", Controller::Rewrites).await;
+    // The EndpointSlice controller strips the hints of an unknown mode at every sync. Those writes must not be stored.
+    assert_syncs_store_nothing(ns, "web", Controller::Rewrites).await;
 }
 
-pub async fn more_zones_than_endpoints(scene: &Scene<'_>) {
+pub async fn more_zones_than_endpoints(ns: &TestNamespace<'_>) {
     let mut kube_proxy = KubeProxy::start();
     let same_zone = service("two", &[traffic("PreferSameZone")]);
-    scene.service(&same_zone).await;
-    scene.pods("two", &[("node-a", 1), ("node-b", 1)]).await;
-    let slices = scene.slices_with_ready("two", 2).await;
-    // What Kubernetes itself writes.
+    ns.service(&same_zone).await;
+    ns.pods("two", &[("node-a", 1), ("node-b", 1)]).await;
+    let slices = ns.slices_with_ready("two", 2).await;
+    // Kubernetes writes the same hints.
     assert_hinted(&slices, [1, 1, 0]);
     assert_shared(&mut kube_proxy, &slices, 2.0 / 3.0);
-    assert_syncs_store_nothing(scene, "two", Controller::IsContent).await;
+    assert_syncs_store_nothing(ns, "two", Controller::Idle).await;
 
     let same_zone = service("one", &[traffic("PreferSameZone")]);
-    scene.service(&same_zone).await;
-    let before = scene.answers("Untouched", "NoBetterThanNone");
-    scene.pods("one", &[("node-a", 1)]).await;
-    assert_hinted(&scene.slices_with_ready("one", 1).await, [1, 0, 0]);
-    assert!(scene.answers("Untouched", "NoBetterThanNone") > before);
-    assert_syncs_store_nothing(scene, "one", Controller::IsContent).await;
+    ns.service(&same_zone).await;
+    let before = ns.answers("Untouched", "NoBetterThanNone");
+    ns.pods("one", &[("node-a", 1)]).await;
+    assert_hinted(&ns.slices_with_ready("one", 1).await, [1, 0, 0]);
+    assert!(ns.answers("Untouched", "NoBetterThanNone") > before);
+    assert_syncs_store_nothing(ns, "one", Controller::Idle).await;
 
-    scene.service(&service("alone", &[mode(OVERLAP)])).await;
-    scene.pods("alone", &[("node-a", 1)]).await;
-    assert_unhinted(&scene.slices_with_ready("alone", 1).await);
+    ns.service(&service("alone", &[mode(OVERLAP)])).await;
+    ns.pods("alone", &[("node-a", 1)]).await;
+    assert_unhinted(&ns.slices_with_ready("alone", 1).await);
 
-    scene.service(&service("three", &[mode(OVERLAP)])).await;
-    scene.pods("three", &[("node-a", 2), ("node-b", 1)]).await;
-    let slices = scene.slices_with_ready("three", 3).await;
+    ns.service(&service("three", &[mode(OVERLAP)])).await;
+    ns.pods("three", &[("node-a", 2), ("node-b", 1)]).await;
+    let slices = ns.slices_with_ready("three", 3).await;
     assert_shared(&mut kube_proxy, &slices, 2.0 / 3.0);
 }
 
-pub async fn rolling_update(scene: &Scene<'_>) {
+pub async fn rolling_update(ns: &TestNamespace<'_>) {
     const REPLICAS: u32 = 5;
     let mut kube_proxy = KubeProxy::start();
-    scene.service(&service("web", &[mode(OVERLAP)])).await;
-    scene.create(&deployment("web", REPLICAS)).await;
-    scene.slices_with_ready("web", REPLICAS as usize).await;
+    ns.service(&service("web", &[mode(OVERLAP)])).await;
+    ns.create(&deployment("web", REPLICAS)).await;
+    ns.slices_with_ready("web", REPLICAS as usize).await;
     let again =
         json!({"spec": {"template": {"metadata": {"annotations": {"zonewise.test/again": "1"}}}}});
-    let rolled: Deployment = scene.patch("web", &again).await;
+    let rolled: Deployment = ns.patch("web", &again).await;
     let generation = rolled.metadata.generation;
 
     let (started, mut states) = (Instant::now(), 0);
     eventually("the Deployment is rolled out", async || {
-        let slices = scene.slices("web").await;
+        let slices = ns.slices("web").await;
         if endpoints(&slices).any(is_ready) && unhinted(&slices).is_err() {
             states += 1;
             assert_shared(&mut kube_proxy, &slices, 0.0);
         }
-        let deployment = scene.api::<Deployment>().get("web").await.unwrap();
+        let deployment = ns.api::<Deployment>().get("web").await.unwrap();
         let rollout = deployment.status.unwrap_or_default();
         let counts = [
             rollout.updated_replicas,
@@ -167,7 +166,7 @@ pub async fn rolling_update(scene: &Scene<'_>) {
         "         {states} hinted states seen in {:.1?}",
         started.elapsed()
     ));
-    let slices = scene.slices_with_ready("web", REPLICAS as usize).await;
+    let slices = ns.slices_with_ready("web", REPLICAS as usize).await;
     let (share, none) = (
         traffic_over(&mut kube_proxy, &slices).in_zone_share,
         1.0 / 3.0,
@@ -177,53 +176,52 @@ pub async fn rolling_update(scene: &Scene<'_>) {
         "{share}\n{}",
         describe(&slices)
     );
-    scene.no_pods().await;
+    ns.delete_pods().await;
 }
 
-pub async fn own_zones(scene: &Scene<'_>) {
+pub async fn own_zones(ns: &TestNamespace<'_>) {
     let prefer_zone = [mode("zonewise.dev/PreferZone")];
-    scene.service(&service("even", &prefer_zone)).await;
-    scene
-        .pods("even", &[("node-a", 2), ("node-b", 2), ("node-c", 2)])
+    ns.service(&service("even", &prefer_zone)).await;
+    ns.pods("even", &[("node-a", 2), ("node-b", 2), ("node-c", 2)])
         .await;
-    assert_hinted(&scene.slices_with_ready("even", 6).await, [2, 2, 2]);
-    scene.service(&service("uneven", &prefer_zone)).await;
-    scene.pods("uneven", &[("node-a", 2), ("node-b", 1)]).await;
-    assert_unhinted(&scene.slices_with_ready("uneven", 3).await);
-    scene.logged("uneven", "Strip", "OwnZonesOverloaded").await;
+    assert_hinted(&ns.slices_with_ready("even", 6).await, [2, 2, 2]);
+    ns.service(&service("uneven", &prefer_zone)).await;
+    ns.pods("uneven", &[("node-a", 2), ("node-b", 1)]).await;
+    assert_unhinted(&ns.slices_with_ready("uneven", 3).await);
+    ns.logged("uneven", "Strip", "OwnZonesOverloaded").await;
 }
 
-pub async fn namespace_asks(scene: &Scene<'_>) {
-    let namespaces: Api<Namespace> = Api::all(scene.world.client.clone());
+pub async fn namespace_opts_in(ns: &TestNamespace<'_>) {
+    let namespaces: Api<Namespace> = Api::all(ns.env.client.clone());
     let annotate = async |annotations: Value| {
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
         let parameters = PatchParams::default();
-        let patched = namespaces.patch(&scene.namespace, &parameters, &patch);
+        let patched = namespaces.patch(&ns.namespace, &parameters, &patch);
         patched.await.expect("the namespace is annotated");
     };
     annotate(json!({"service.kubernetes.io/topology-mode": OVERLAP})).await;
-    scene.service(&service("web", &[])).await;
-    scene
-        .pods("web", &[("node-a", 2), ("node-b", 2), ("node-c", 1)])
+    ns.service(&service("web", &[])).await;
+    ns.pods("web", &[("node-a", 2), ("node-b", 2), ("node-c", 1)])
         .await;
-    scene.slices_with_ready("web", 5).await;
+    ns.slices_with_ready("web", 5).await;
     let shared = |slices: &[EndpointSlice]| {
         is_shared(slices)
             .then_some(())
             .ok_or("some have no hint".to_owned())
     };
-    let slices = scene.touch_until("web", "shared", shared).await;
+    let slices = ns.resubmit_until("web", "shared", shared).await;
     assert_shared(&mut KubeProxy::start(), &slices, 0.733);
 
     annotate(json!({"zonewise.dev/overload-threshold": "much"})).await;
-    scene.touch_until("web", "kept", shared).await;
-    scene.logged("web", "Kept", "InvalidAnnotation").await;
+    ns.resubmit_until("web", "kept", shared).await;
+    ns.logged("web", "Kept", "InvalidAnnotation").await;
     annotate(json!({"zonewise.dev/overload-threshold": null, "zonewise.dev/mode": "Off"})).await;
-    let before = scene.answers("Untouched", "ModeOff");
-    scene
-        .touch_until("web", "left alone", |_: &[EndpointSlice]| {
-            let asked = scene.answers("Untouched", "ModeOff");
-            (asked > before).then_some(()).ok_or("it is not".to_owned())
-        })
-        .await;
+    let before = ns.answers("Untouched", "ModeOff");
+    ns.resubmit_until("web", "left alone", |_: &[EndpointSlice]| {
+        let reviews = ns.answers("Untouched", "ModeOff");
+        (reviews > before)
+            .then_some(())
+            .ok_or("it is not".to_owned())
+    })
+    .await;
 }

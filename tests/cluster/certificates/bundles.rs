@@ -5,40 +5,40 @@ use std::time::{Duration, Instant};
 use kube::api::{Api, DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
+use super::env::{CertEnv, number};
 use super::load;
-use super::stage::{Stage, number};
+use crate::support::env::say;
 use crate::support::proxy::Proxy;
 use crate::support::replica::Certificates;
 use crate::support::wait::{eventually, within};
-use crate::support::world::say;
 
-pub async fn ca_bundles_are_put_back(stage: &Stage) {
-    let replicas = ["a", "b"].map(|name| stage.replica(name));
+pub async fn ca_bundles_are_restored(env: &CertEnv) {
+    let replicas = ["a", "b"].map(|name| env.replica(name));
     let all: Vec<_> = replicas.iter().collect();
     let proxy = Proxy::over(&all);
-    stage.install(proxy.port).await;
+    env.install(proxy.port).await;
     for replica in &replicas {
         replica.start().await;
     }
-    let contents = stage.is_in_order(&all).await;
+    let contents = env.is_healthy(&all).await;
 
     for bundle in [json!(null), json!("bm8gUEVNIGluIGhlcmU=")] {
         say(&format!("  {bundle}"));
-        wipe(stage.mutating(), &stage.name, &bundle).await;
-        wipe(stage.validating(), &stage.name, &bundle).await;
-        is_put_back(stage, &contents.bundle_pem()).await;
-        stage.is_in_order(&all).await;
+        wipe(env.mutating(), &env.name, &bundle).await;
+        wipe(env.validating(), &env.name, &bundle).await;
+        is_restored(env, &contents.bundle_pem()).await;
+        env.is_healthy(&all).await;
     }
 
     say("  by a tool that owns the whole of it");
-    stage.install_mutating(proxy.port).await;
-    is_put_back(stage, &contents.bundle_pem()).await;
+    env.install_mutating(proxy.port).await;
+    is_restored(env, &contents.bundle_pem()).await;
 
-    say("  deleted, and made anew");
-    delete(stage.mutating(), &stage.name).await;
+    say("  deleted and recreated");
+    delete(env.mutating(), &env.name).await;
     for replica in &all {
-        eventually("the replica tells", async || {
-            let logged = format!("MutatingWebhookConfiguration {} is not there", stage.name);
+        eventually("the replica reports it", async || {
+            let logged = format!("MutatingWebhookConfiguration {} is not there", env.name);
             let lines = replica.log_lines();
             lines
                 .iter()
@@ -50,13 +50,13 @@ pub async fn ca_bundles_are_put_back(stage: &Stage) {
         assert!(replica.is_ready(), "it was ready, and is");
     }
     assert!(
-        stage.mutating().get(&stage.name).await.is_err(),
-        "nobody made one"
+        env.mutating().get(&env.name).await.is_err(),
+        "it was not recreated"
     );
-    stage.install_mutating(proxy.port).await;
-    is_put_back(stage, &contents.bundle_pem()).await;
-    stage.is_in_order(&all).await;
-    load::calls_go_through(stage).await;
+    env.install_mutating(proxy.port).await;
+    is_restored(env, &contents.bundle_pem()).await;
+    env.is_healthy(&all).await;
+    load::calls_go_through(env).await;
 }
 
 async fn wipe<K>(api: Api<K>, name: &str, bundle: &Value)
@@ -71,23 +71,23 @@ where
     answer.expect("it is wiped");
 }
 
-pub async fn ca_bundles_are_put_back_less_and_less_often(stage: &Stage) {
+pub async fn ca_bundles_are_restored_with_backoff(env: &CertEnv) {
     const TIMES: f64 = 3.0;
-    /// What lies between them at least: 1 and 2 s.
-    const LEAST: Duration = Duration::from_secs(3);
-    let replica = stage.replica("patient");
+    /// The sum of the backoffs: 1 s and 2 s.
+    const MIN_ELAPSED: Duration = Duration::from_secs(3);
+    let replica = env.replica("patient");
     let proxy = Proxy::over(&[&replica]);
-    stage.install(proxy.port).await;
+    env.install(proxy.port).await;
     replica.start().await;
-    let contents = stage.is_in_order(&[&replica]).await;
+    let contents = env.is_healthy(&[&replica]).await;
     let count = |metric: &str, labels: &[(&str, &str)]| number(&replica, metric, labels);
     let stored = || count("zonewise_ca_bundle_writes_total", &[("result", "stored")]);
     let (before, began) = (stored(), Instant::now());
     within(
-        10 * LEAST,
+        10 * MIN_ELAPSED,
         "the bundle is put back three times",
         async || {
-            wipe(stage.mutating(), &stage.name, &json!(null)).await;
+            wipe(env.mutating(), &env.name, &json!(null)).await;
             let times = stored() - before;
             if times < TIMES {
                 return Err(format!("it was {times} times"));
@@ -101,31 +101,31 @@ pub async fn ca_bundles_are_put_back_less_and_less_often(stage: &Stage) {
     say(&format!(
         "  put back {TIMES} times in {took:?}, {undone} of them undone before"
     ));
-    assert!(took >= LEAST && undone >= TIMES - 1.0);
-    let told = || {
+    assert!(took >= MIN_ELAPSED && undone >= TIMES - 1.0);
+    let reported = || {
         let log = replica.log_lines();
         let line = format!(
-            "the CA bundle in MutatingWebhookConfiguration {} is taken out again each time",
-            stage.name
+            "the CA bundle in MutatingWebhookConfiguration {} is reverted after each write",
+            env.name
         );
         log.iter().filter(|it| it.contains(&line)).count()
     };
-    assert_eq!(told(), 1);
-    is_put_back(stage, &contents.bundle_pem()).await;
-    say("  deleted and made anew, which is nobody's wiping");
-    delete(stage.mutating(), &stage.name).await;
+    assert_eq!(reported(), 1);
+    is_restored(env, &contents.bundle_pem()).await;
+    say("  deleted and recreated, which does not count as a wipe");
+    delete(env.mutating(), &env.name).await;
     let began = Instant::now();
-    stage.install_mutating(proxy.port).await;
-    is_put_back(stage, &contents.bundle_pem()).await;
+    env.install_mutating(proxy.port).await;
+    is_restored(env, &contents.bundle_pem()).await;
     assert!(began.elapsed() < Duration::from_secs(8));
 }
 
-pub async fn ca_bundles_beside_files_are_only_read(stage: &Stage) {
+pub async fn ca_bundles_are_only_read_with_certificate_files(env: &CertEnv) {
     let [own, other] = ["own", "other"].map(|name| {
-        let folder = stage.dir.path().join(name);
+        let folder = env.dir.path().join(name);
         Certificates::generate(&folder)
     });
-    let replica = stage.replica_with("files", &own);
+    let replica = env.replica_with("files", &own);
     let proxy = Proxy::over(&[&replica]);
     let cases = [
         (own.ca(), Some("zonewise_certificate_trusted 1")),
@@ -133,29 +133,29 @@ pub async fn ca_bundles_beside_files_are_only_read(stage: &Stage) {
         (Vec::new(), None),
     ];
     replica.start().await;
-    for (bundle, told) in cases {
-        stage.register(proxy.port, &bundle).await;
+    for (bundle, reported) in cases {
+        env.register(proxy.port, &bundle).await;
         eventually("the metric follows", async || {
             let text = replica.metrics()?;
             let is = text
                 .lines()
                 .find(|line| line.starts_with("zonewise_certificate_trusted "));
-            (is == told)
+            (is == reported)
                 .then_some(())
-                .ok_or_else(|| format!("{is:?} instead of {told:?}"))
+                .ok_or_else(|| format!("{is:?} instead of {reported:?}"))
         })
         .await;
         assert!(replica.is_ready());
-        let configuration = stage.mutating().get(&stage.name).await;
+        let configuration = env.mutating().get(&env.name).await;
         let managers = configuration.expect("it is there").metadata.managed_fields;
         let mut managers = managers.into_iter().flatten();
         assert!(managers.all(|entry| entry.manager.as_deref() != Some("zonewise")));
     }
 }
 
-async fn is_put_back(stage: &Stage, bundle: &str) {
+async fn is_restored(env: &CertEnv, bundle: &str) {
     eventually("the CA bundle is put back", async || {
-        let bundles = stage.bundles().await?;
+        let bundles = env.bundles().await?;
         let expected = [bundle.as_bytes(), bundle.as_bytes()];
         (bundles == expected)
             .then_some(())

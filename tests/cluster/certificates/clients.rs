@@ -8,14 +8,14 @@ use rcgen::{
     KeyPair,
 };
 
+use super::env::{CertEnv, number};
 use super::load;
-use super::stage::{Stage, number};
 use crate::support::control_plane::ClientLimits;
+use crate::support::env::create_first_nodes;
 use crate::support::plane::Plane;
 use crate::support::program::folder;
 use crate::support::proxy::Proxy;
 use crate::support::wait::eventually;
-use crate::support::world::create_first_nodes;
 
 /// Writes the API server's admission configuration and the client CA. Returns the API server flag.
 fn set_up(dir: &Path) -> String {
@@ -59,7 +59,7 @@ fn set_up(dir: &Path) -> String {
 }
 
 #[test]
-fn an_api_server_that_shows_its_certificate_gets_answers() {
+fn an_api_server_with_a_client_certificate_is_served() {
     crate::run(answers());
 }
 
@@ -68,31 +68,31 @@ async fn answers() {
     let dir = folder();
     let plane = Arc::new(Plane::start_with(ClientLimits::Usual, vec![set_up(dir.path())]).await);
     create_first_nodes(&plane.client).await;
-    let stage = Stage::on(plane, "zonewise").await;
-    let asked = |replica| {
-        stage.replica(replica).with(
+    let env = CertEnv::on(plane, "zonewise").await;
+    let requiring = |replica| {
+        env.replica(replica).with(
             "--client-ca-file",
             &dir.path().join("ca.crt").display().to_string(),
         )
     };
     let label = [("limit", "client-certificate")];
 
-    let replica = asked("asks").with("--client-subject-names", "kube-apiserver-webhook-client");
+    let replica = requiring("asks").with("--client-subject-names", "kube-apiserver-webhook-client");
     let proxy = Proxy::over(&[&replica]);
-    stage.install(proxy.port).await;
+    env.install(proxy.port).await;
     replica.start().await;
-    load::calls_go_through(&stage).await;
+    load::calls_go_through(&env).await;
     assert!(number(&replica, REJECTED, &label).abs() < 0.5);
     replica.stop().await;
 
-    let replica = asked("asks-for-another").with("--client-subject-names", "somebody-else");
+    let replica = requiring("asks-for-another").with("--client-subject-names", "another-client");
     let proxy = Proxy::over(&[&replica]);
-    stage.install_mutating(proxy.port).await;
+    env.install_mutating(proxy.port).await;
     replica.start().await;
     eventually(
         "the API server is turned away, and does without",
         async || {
-            load::write_once(&stage).await?;
+            load::write_once(&env).await?;
             let rejected = number(&replica, REJECTED, &label);
             (rejected > 0.5)
                 .then_some(())

@@ -10,24 +10,24 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio::time::interval;
 
-use super::stage::Stage;
+use super::env::CertEnv;
 use crate::support::endpoint::spread;
 use crate::support::objects;
 use crate::support::wait::eventually;
 
-/// Waits until the API server has slices hinted.
-pub async fn calls_go_through(stage: &Stage) {
+/// Waits until written slices get hints.
+pub async fn calls_go_through(env: &CertEnv) {
     eventually("slices are hinted", async || {
-        is_hinted(&write_once(stage).await?)
+        is_hinted(&write_once(env).await?)
     })
     .await;
 }
 
-/// Has a slice written that is not stored; as it would be.
-pub async fn write_once(stage: &Stage) -> Result<EndpointSlice, String> {
-    stage.service("probe").await;
+/// Writes a slice in a dry run and returns the result.
+pub async fn write_once(env: &CertEnv) -> Result<EndpointSlice, String> {
+    env.service("probe").await;
     let slice = objects::slice("probe", "probe", &spread("10.9.0", [3, 3, 3]), &[]);
-    let slices: Api<EndpointSlice> = stage.own();
+    let slices: Api<EndpointSlice> = env.own();
     let dry = PostParams {
         dry_run: true,
         ..PostParams::default()
@@ -42,7 +42,7 @@ fn is_hinted(slice: &EndpointSlice) -> Result<(), String> {
     hinted.then_some(()).ok_or_else(|| "no hints".to_owned())
 }
 
-/// Writers of slices, until they are asked for what they saw.
+/// Tasks that write slices until [`Load::end`].
 pub struct Load {
     began: Instant,
     ended: Arc<AtomicBool>,
@@ -57,13 +57,13 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 impl Load {
     /// Fifty writes a second.
-    pub async fn begin(stage: &Stage) -> Self {
+    pub async fn begin(env: &CertEnv) -> Self {
         let (ended, written) = (Arc::default(), Arc::default());
         let mut writers = Vec::new();
         for number in 0..WRITERS {
             let name = format!("loaded-{number}");
-            stage.service(&name).await;
-            let slices: Api<EndpointSlice> = stage.own();
+            env.service(&name).await;
+            let slices: Api<EndpointSlice> = env.own();
             let _ = slices
                 .delete(&name, &kube::api::DeleteParams::default())
                 .await;
@@ -88,15 +88,15 @@ impl Load {
     /// If the rate was below half of the target, or below a tenth when other tests run in parallel.
     pub async fn end(self) -> (usize, Vec<String>) {
         self.ended.store(true, Ordering::Relaxed);
-        let asked = WRITERS as u128 * self.began.elapsed().as_millis() / PAUSE.as_millis();
+        let target = WRITERS as u128 * self.began.elapsed().as_millis() / PAUSE.as_millis();
         let mut faults = Vec::new();
         for writer in self.writers {
             faults.extend(writer.await.expect("a writer does not panic"));
         }
         let written = self.written.load(Ordering::Relaxed);
         assert!(
-            written as u128 >= asked / if crate::is_full_size() { 2 } else { 10 },
-            "{written} writes, where {asked} were asked for"
+            written as u128 >= target / if crate::is_full_size() { 2 } else { 10 },
+            "{written} writes instead of {target}"
         );
         (written, faults)
     }

@@ -9,19 +9,19 @@ use time::OffsetDateTime;
 use tokio::time::sleep;
 use zonewise::certs::{self, Pair, Signer, Validity, fingerprint};
 
+use super::env::{CertEnv, number};
 use super::load::{self, Load};
-use super::stage::{Stage, number};
+use crate::support::env::say;
 use crate::support::proxy::Proxy;
 use crate::support::replica::{Certificates, Replica};
 use crate::support::wait::eventually;
-use crate::support::world::say;
 
 /// The test's duration, and the minimum numbers of CA and certificate rotations.
 pub struct Size {
     pub time: Duration,
     /// The certificate lifetime and the CA lifetime.
     pub lifetimes: [&'static str; 2],
-    pub least: [usize; 2],
+    pub min: [usize; 2],
 }
 
 /// Renewal starts after two thirds of a lifetime: every 5 s for certificates and 30 s for CAs, or every 6.7 s and 20 s.
@@ -31,48 +31,47 @@ fn size() -> Size {
         return Size {
             time: Duration::from_mins(3),
             lifetimes: ["7500ms", "45s"],
-            least: [5, 30],
+            min: [5, 30],
         };
     }
     Size {
         time: Duration::from_secs(115),
         lifetimes: ["10s", "30s"],
-        least: [5, 14],
+        min: [5, 14],
     }
 }
 
-pub async fn rotations_under_load(stage: &Stage) {
+pub async fn rotations_under_load(env: &CertEnv) {
     let size = size();
-    let replicas = ["a", "b"].map(|name| renewing(stage, name, &size));
+    let replicas = ["a", "b"].map(|name| renewing(env, name, &size));
     let all: Vec<_> = replicas.iter().collect();
     let proxy = Proxy::over(&all);
-    stage.install(proxy.port).await;
+    env.install(proxy.port).await;
     for replica in &replicas {
         replica.start().await;
     }
-    certificates_rotate(stage, &all, &size).await;
+    certificates_rotate(env, &all, &size).await;
 }
 
-/// A replica whose certificates last so long; not yet started.
-pub fn renewing(stage: &Stage, name: &str, size: &Size) -> Replica {
-    stage
-        .replica(name)
+/// A replica with the lifetimes of `size`; not yet started.
+pub fn renewing(env: &CertEnv, name: &str, size: &Size) -> Replica {
+    env.replica(name)
         .with("--certificate-lifetime", size.lifetimes[0])
         .with("--ca-lifetime", size.lifetimes[1])
         .with("--max-connection-age", "500ms")
 }
 
 /// Writes slices while CAs and certificates rotate. The API server trusts every replica throughout.
-pub async fn certificates_rotate(stage: &Stage, replicas: &[&Replica], size: &Size) {
-    load::calls_go_through(stage).await;
+pub async fn certificates_rotate(env: &CertEnv, replicas: &[&Replica], size: &Size) {
+    load::calls_go_through(env).await;
     let (before, load, began) = (
-        stage.faults_from(0).len(),
-        Load::begin(stage).await,
+        env.faults_from(0).len(),
+        Load::begin(env).await,
         Instant::now(),
     );
     let (mut cas, mut certificates) = (BTreeSet::new(), BTreeSet::new());
     while began.elapsed() < size.time {
-        let contents = stage.contents().await.expect("a Secret");
+        let contents = env.contents().await.expect("a Secret");
         let signing = contents.signing.expect("a CA that signs");
         let server = contents.server.expect("a certificate");
         assert!(server.leaf.validity.until <= signing.certificate.validity.until);
@@ -89,9 +88,9 @@ pub async fn certificates_rotate(stage: &Stage, replicas: &[&Replica], size: &Si
         certificates.len() - 1,
     ));
     assert_eq!(faults, Vec::<String>::new());
-    assert_eq!(stage.faults_from(before), Vec::<String>::new());
+    assert_eq!(env.faults_from(before), Vec::<String>::new());
     assert!(failed.abs() < 0.5);
-    assert!(cas.len() > size.least[0] && certificates.len() > size.least[1]);
+    assert!(cas.len() > size.min[0] && certificates.len() > size.min[1]);
 }
 
 fn failed_handshakes(replicas: &[&Replica]) -> f64 {
@@ -140,7 +139,7 @@ struct Authority {
 
 impl Authority {
     fn next(&mut self) {
-        let validity = Validity::beginning(OffsetDateTime::now_utc(), time::Duration::DAY);
+        let validity = Validity::issued_at(OffsetDateTime::now_utc(), time::Duration::DAY);
         self.made.push(certs::make_ca(validity).expect("a CA"));
     }
 
@@ -152,36 +151,34 @@ impl Authority {
     fn sign(&self) -> Pair {
         let ca = self.made.last().expect("a CA");
         let signer = Signer::new(&ca.certificate, &ca.key).expect("it can sign");
-        let validity = Validity::beginning(OffsetDateTime::now_utc(), time::Duration::HOUR);
+        let validity = Validity::issued_at(OffsetDateTime::now_utc(), time::Duration::HOUR);
         certs::sign_server(&signer, &["127.0.0.1".to_owned()], validity).expect("a pair")
     }
 }
 
-pub async fn files_swapped_under_load(stage: &Stage) {
+pub async fn files_swapped_under_load(env: &CertEnv) {
     let full = crate::is_full_size();
     let (rounds, pause) = if full { (36, 5000) } else { (15, 1000) };
     let mut authority = Authority { made: Vec::new() };
     authority.next();
-    let mut volume = Volume::new(stage.dir.path().join("volume"), &authority.sign());
+    let mut volume = Volume::new(env.dir.path().join("volume"), &authority.sign());
     let certificates = Certificates::at(&volume.path);
     let replicas = ["a", "b"].map(|name| {
-        stage
-            .replica_with(name, &certificates)
+        env.replica_with(name, &certificates)
             .with("--max-connection-age", "500ms")
     });
     let all: Vec<_> = replicas.iter().collect();
     let proxy = Proxy::over(&all);
     let register = async |authority: &Authority| {
-        stage
-            .register(proxy.port, authority.bundle().as_bytes())
+        env.register(proxy.port, authority.bundle().as_bytes())
             .await;
     };
     register(&authority).await;
     for replica in &replicas {
         replica.start().await;
     }
-    load::calls_go_through(stage).await;
-    let (before, load) = (stage.faults_from(0).len(), Load::begin(stage).await);
+    load::calls_go_through(env).await;
+    let (before, load) = (env.faults_from(0).len(), Load::begin(env).await);
     for round in 1..=rounds {
         if round % (rounds / 6) == 0 {
             authority.next();
@@ -196,10 +193,10 @@ pub async fn files_swapped_under_load(stage: &Stage) {
     for replica in &all {
         let read_again = || {
             let log = replica.log_lines();
-            let told = log
+            let logged = log
                 .iter()
-                .filter(|line| line.contains("serving certificate read again"));
-            told.count()
+                .filter(|line| line.contains("serving certificate reloaded"));
+            logged.count()
         };
         eventually("each swap was seen", async || {
             let seen = read_again();
@@ -216,6 +213,6 @@ pub async fn files_swapped_under_load(stage: &Stage) {
         authority.made.len() - 1,
     ));
     assert_eq!(faults, Vec::<String>::new());
-    assert_eq!(stage.faults_from(before), Vec::<String>::new());
+    assert_eq!(env.faults_from(before), Vec::<String>::new());
     assert!(failed.abs() < 0.5);
 }

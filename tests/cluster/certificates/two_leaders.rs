@@ -6,11 +6,11 @@ use futures::future::join;
 use time::OffsetDateTime;
 use zonewise::certs::{self, Validity};
 
+use super::env::{CertEnv, number};
 use super::rotation::{Size, certificates_rotate, renewing};
-use super::stage::{Stage, number};
+use crate::support::env::say;
 use crate::support::proxy::Proxy;
 use crate::support::wait::eventually;
-use crate::support::world::say;
 
 /// How long a replica must lead before it removes CAs from a webhook configuration.
 const BEFORE_REMOVAL: Duration = Duration::from_secs(30);
@@ -19,32 +19,32 @@ const BEFORE_REMOVAL: Duration = Duration::from_secs(30);
 const SIZE: Size = Size {
     time: Duration::from_secs(75),
     lifetimes: ["20s", "60s"],
-    least: [1, 3],
+    min: [1, 3],
 };
 
 /// Each replica has a Lease of its own, so both renew one Secret and write the same CA bundles.
-pub async fn two_leaders_keep_certificates_trusted(stage: &Stage) {
-    stage.permit_lease("second").await;
-    let first = renewing(stage, "a", &SIZE);
-    let second = renewing(stage, "b", &SIZE).with("--lease-name", "second");
+pub async fn two_leaders_keep_certificates_trusted(env: &CertEnv) {
+    env.permit_lease("second").await;
+    let first = renewing(env, "a", &SIZE);
+    let second = renewing(env, "b", &SIZE).with("--lease-name", "second");
     let both = [&first, &second];
     let proxy = Proxy::over(&both);
-    let validity = Validity::beginning(OffsetDateTime::now_utc(), time::Duration::HOUR);
+    let validity = Validity::issued_at(OffsetDateTime::now_utc(), time::Duration::HOUR);
     let foreign = certs::make_ca(validity).expect("a CA").certificate;
-    stage.install(proxy.port).await;
-    stage.register(proxy.port, foreign.as_bytes()).await;
+    env.install(proxy.port).await;
+    env.register(proxy.port, foreign.as_bytes()).await;
     let began = Instant::now();
     for replica in both {
         replica.start().await;
     }
     let removed = eventually("the foreign CA is removed", async || {
-        let [bundle, _] = stage.bundles().await?;
+        let [bundle, _] = env.bundles().await?;
         let is_there = String::from_utf8_lossy(&bundle).contains(foreign.trim_end());
         (!is_there)
             .then(|| began.elapsed())
             .ok_or_else(|| "it is still there".to_owned())
     });
-    let (removed, ()) = join(removed, certificates_rotate(stage, &both, &SIZE)).await;
+    let (removed, ()) = join(removed, certificates_rotate(env, &both, &SIZE)).await;
     say(&format!("  a foreign CA was removed after {removed:.1?}"));
     assert!(removed >= BEFORE_REMOVAL);
     for replica in both {

@@ -7,18 +7,18 @@ use serde_json::{Value, json};
 
 use super::helm::{Helm, Objects, Release};
 use super::switches::switches;
-use super::values::{merged, unusual_names, ways};
+use super::values::{merged, unusual_names, variants};
 use super::{create_namespace, dry_run, install_crds, plane};
 use crate::support::plane::Plane;
 
 /// Every distinct object that the chart's options render, with the values or release that produced it.
 fn rendered() -> BTreeMap<String, (Value, String)> {
     let helm = Helm::four();
-    let release = Release::new("judged", "judged");
+    let release = Release::new("dry-run", "dry-run");
     let switched = switches()
         .into_iter()
         .map(|switch| switch.values()[1].clone());
-    let usual = ways().into_iter().chain(switched);
+    let usual = variants().into_iter().chain(switched);
     let usual = usual.map(|values| (release.clone(), values));
     let mut rendered = BTreeMap::new();
     for (release, values) in usual.chain(unusual_names()) {
@@ -80,12 +80,12 @@ fn every_custom_resource_is_accepted() {
 }
 
 #[test]
-fn a_field_that_there_is_not_is_refused() {
+fn an_unknown_field_is_rejected() {
     crate::run(async {
         let plane = plane().await;
         let client = plane.client.clone();
-        create_namespace(&client, "judged", json!({})).await;
-        let objects = Helm::four().objects(&Release::new("judged", "judged"), &json!({}));
+        create_namespace(&client, "dry-run", json!({})).await;
+        let objects = Helm::four().objects(&Release::new("dry-run", "dry-run"), &json!({}));
         for (kind, field) in [
             ("Deployment", "replica"),
             ("Service", "ipFamilie"),
@@ -113,7 +113,7 @@ fn pods(objects: &Objects) -> Vec<Value> {
 }
 
 #[test]
-fn pods_are_let_into_a_restricted_namespace() {
+fn pods_are_admitted_to_a_restricted_namespace() {
     crate::run(async {
         let plane = plane().await;
         let client = plane.client.clone();
@@ -122,7 +122,7 @@ fn pods_are_let_into_a_restricted_namespace() {
         let helm = Helm::four();
         let release = Release::new("zonewise", "restricted");
         let low_port = json!({"ports": {"webhook": 443}});
-        for values in ways().into_iter().chain([low_port]) {
+        for values in variants().into_iter().chain([low_port]) {
             for pod in pods(&helm.objects(&release, &values)) {
                 dry_run(&client, &pod)
                     .await

@@ -224,7 +224,7 @@ fn values_of_an_older_chart_that_come_with_reuse_values_are_ignored() {
     });
 }
 
-async fn live(helm: &Helm, name: &str) {
+async fn run_lifecycle(helm: &Helm, name: &str) {
     let plane = plane().await;
     let (client, kubeconfig) = (plane.client.clone(), plane.kubeconfig());
     let release = Release::new(name, &format!("{name}-lives"));
@@ -309,23 +309,23 @@ async fn live(helm: &Helm, name: &str) {
 }
 
 #[test]
-fn a_release_of_helm_4_lives_and_leaves_nothing() {
+fn a_helm_4_release_upgrades_and_uninstalls_cleanly() {
     crate::run(async {
-        live(&Helm::four(), "zonewise-four").await;
+        run_lifecycle(&Helm::four(), "zonewise-four").await;
     });
 }
 
 #[test]
 #[ignore = "needs helm 3: make ci"]
-fn a_release_of_helm_3_lives_and_leaves_nothing() {
+fn a_helm_3_release_upgrades_and_uninstalls_cleanly() {
     crate::run(async {
-        live(&Helm::three(), "zonewise-three").await;
+        run_lifecycle(&Helm::three(), "zonewise-three").await;
     });
 }
 
 #[test]
 #[ignore = "needs helm 3: make ci"]
-fn a_release_of_helm_3_goes_on_under_helm_4() {
+fn helm_4_upgrades_a_helm_3_release() {
     crate::run(async {
         let plane = plane().await;
         let (client, kubeconfig) = (plane.client.clone(), plane.kubeconfig());
@@ -382,7 +382,7 @@ async fn to_provided_and_back(helm: &Helm, name: &str, straight: impl Fn(Result<
 }
 
 #[test]
-fn under_helm_4_another_way_to_certificates_needs_the_webhook_off_in_between() {
+fn helm_4_needs_the_webhook_off_to_switch_the_certificate_source() {
     crate::run(async {
         let conflict = |said: Result<String, String>| {
             let said = said.expect_err("it is a conflict");
@@ -395,7 +395,7 @@ fn under_helm_4_another_way_to_certificates_needs_the_webhook_off_in_between() {
 
 #[test]
 #[ignore = "needs helm 3: make ci"]
-fn under_helm_3_another_way_to_certificates_may_go_straight() {
+fn helm_3_switches_the_certificate_source_directly() {
     crate::run(async {
         let goes = |said: Result<String, String>| assert!(said.is_ok(), "{said:?}");
         to_provided_and_back(&Helm::three(), "zonewise-other-three", goes).await;
@@ -415,7 +415,7 @@ fn renamed_webhook(folder: &Path) -> PathBuf {
 }
 
 #[test]
-fn under_helm_4_a_webhook_of_another_name_is_refused_while_the_ca_bundle_is_there() {
+fn helm_4_cannot_rename_a_webhook_that_has_a_ca_bundle() {
     crate::run(async {
         let plane = plane().await;
         let (client, kubeconfig) = (plane.client.clone(), plane.kubeconfig());

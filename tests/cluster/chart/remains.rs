@@ -13,7 +13,7 @@ pub async fn remains(client: &Client, release: &Release) -> BTreeSet<String> {
     let discovery = Discovery::new(client.clone())
         .run()
         .await
-        .expect("the API server tells its kinds");
+        .expect("the API server lists its kinds");
     let kinds = discovery.groups().flat_map(ApiGroup::recommended_resources);
     let mut remains = BTreeSet::new();
     for (resource, capabilities) in kinds {

@@ -7,11 +7,11 @@ use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use super::command::{check, check_as, check_until, run};
+use crate::support::env::TestEnv;
 use crate::support::objects::{self, from_json};
 use crate::support::port::Port;
 use crate::support::replica::Certificates;
 use crate::support::webhook::{self, Registration};
-use crate::support::world::World;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -35,57 +35,56 @@ const NAMES: [&str; 17] = [
     "lease",
 ];
 
-/// Changes the one webhook of the configuration.
-async fn change_webhook(world: &World, changes: Value) {
+/// Patches the configuration's only webhook.
+async fn change_webhook(env: &TestEnv, changes: Value) {
     let mut webhook = changes;
     webhook["name"] = webhook::NAME.into();
-    let api: Api<MutatingWebhookConfiguration> = Api::all(world.client.clone());
+    let api: Api<MutatingWebhookConfiguration> = Api::all(env.client.clone());
     let patch = Patch::Strategic(json!({"webhooks": [webhook]}));
     api.patch("zonewise", &PatchParams::default(), &patch)
         .await
         .expect("the configuration is changed");
 }
 
-/// Takes the webhook configuration away, if it is there.
-pub async fn forget_webhook(world: &World) {
-    let api: Api<MutatingWebhookConfiguration> = Api::all(world.client.clone());
+/// Deletes the webhook configuration, if it exists.
+pub async fn delete_webhook(env: &TestEnv) {
+    let api: Api<MutatingWebhookConfiguration> = Api::all(env.client.clone());
     match api.delete("zonewise", &DeleteParams::default()).await {
         Err(kube::Error::Api(status)) if status.code == 404 => {}
         deleted => drop(deleted.expect("the configuration is deleted")),
     }
 }
 
-/// Gives the webhook the time that the chart gives it.
-async fn hurry_webhook(world: &World) {
-    change_webhook(world, json!({"timeoutSeconds": 1})).await;
+async fn set_chart_timeout(env: &TestEnv) {
+    change_webhook(env, json!({"timeoutSeconds": 1})).await;
 }
 
-pub async fn check_finds_all_is_well(world: &World) {
-    hurry_webhook(world).await;
-    // The first leader needs a moment.
-    let told = check_until(world, "lease", "ok", &[]).await;
-    assert_eq!(told.said.code, Some(0), "{told:#?}");
-    assert_eq!(told.said.err, "");
-    let names: Vec<&str> = told.with_status("ok");
-    assert_eq!(names, NAMES, "{:#}", told.json);
-    assert_eq!(told.json["schemaVersion"], 1);
-    assert_eq!(told.json["version"], VERSION);
-    assert_eq!(told.json["status"], "ok");
-    let probe = told.line("probe");
+pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
+    set_chart_timeout(env).await;
+    // Wait for the first leader election.
+    let report = check_until(env, "lease", "ok", &[]).await;
+    assert_eq!(report.output.code, Some(0), "{report:#?}");
+    assert_eq!(report.output.err, "");
+    let names: Vec<&str> = report.with_status("ok");
+    assert_eq!(names, NAMES, "{:#}", report.json);
+    assert_eq!(report.json["schemaVersion"], 1);
+    assert_eq!(report.json["version"], VERSION);
+    assert_eq!(report.json["status"], "ok");
+    let probe = report.line("probe");
     assert_eq!(probe["docs"], "docs/troubleshooting.md#check-probe");
     assert_eq!(probe["advice"], Value::Null);
-    // Holders are told apart by what stands behind their names.
-    let (leader, _) = told.message("lease").split_once('_').expect("a holder");
-    told.assert(
+    // A holder identity is the replica's name, `_` and a unique suffix.
+    let (leader, _) = report.message("lease").split_once('_').expect("a holder");
+    report.assert(
         "probe",
         "ok",
         &format!("was answered by {leader}, version {VERSION}, "),
     );
-    told.assert("api-server", "ok", " at https://127.0.0.1:");
-    told.assert("nodes", "ok", "3 zones: zone-a (2 nodes, 33%)");
-    told.assert("served-certificate", "ok", "is trusted, valid until");
+    report.assert("api-server", "ok", " at https://127.0.0.1:");
+    report.assert("nodes", "ok", "3 zones: zone-a (2 nodes, 33%)");
+    report.assert("served-certificate", "ok", "is trusted, valid until");
 
-    let kubeconfig = world.kubeconfig().display().to_string();
+    let kubeconfig = env.kubeconfig().display().to_string();
     let table = run(&["check", "--kubeconfig", &kubeconfig, "--node-grace", "0s"]).await;
     assert_eq!(table.code, Some(0), "{table:?}");
     assert!(
@@ -115,35 +114,35 @@ fn each_line_is_documented() {
     }
 }
 
-pub async fn check_names_a_node_without_a_zone(world: &World) {
+pub async fn check_names_a_node_without_a_zone(env: &TestEnv) {
     let nowhere = json!({"metadata": {"labels": {"topology.kubernetes.io/zone": null}}});
     let node = objects::node("node-nowhere", "zone-a", 2, &["10.77.0.0/16"], &[nowhere]);
-    world.add_node(&node).await;
-    let told = check(world, &[]).await;
-    world.remove_added_nodes().await;
-    told.assert(
+    env.add_node(&node).await;
+    let report = check(env, &[]).await;
+    env.remove_added_nodes().await;
+    report.assert(
         "nodes",
         "warning",
         "nodes lack zone or CPU: node-nowhere (no zone)",
     );
     assert!(
-        told.line("nodes")["advice"]
+        report.line("nodes")["advice"]
             .as_str()
             .unwrap()
             .contains("topology.kubernetes.io/zone")
     );
     assert_eq!(
-        (told.said.code, &told.json["status"]),
+        (report.output.code, &report.json["status"]),
         (Some(0), &json!("warning"))
     );
 }
 
-/// A kubeconfig that plays somebody else.
-fn playing(world: &World, user: &str) -> std::path::PathBuf {
-    let path = world
+/// Writes a kubeconfig that impersonates `user`.
+fn kubeconfig_for(env: &TestEnv, user: &str) -> std::path::PathBuf {
+    let path = env
         .dir()
         .join(format!("{}.kubeconfig", user.replace(':', "-")));
-    world.plane().impersonate(user, &path);
+    env.plane().impersonate(user, &path);
     path
 }
 
@@ -157,8 +156,8 @@ fn documented_roles() -> (ClusterRole, Role) {
     (from_json(read(cluster)), from_json(read(own)))
 }
 
-async fn grant(world: &World, user: &str) {
-    let namespaces: Api<Namespace> = Api::all(world.client.clone());
+async fn grant(env: &TestEnv, user: &str) {
+    let namespaces: Api<Namespace> = Api::all(env.client.clone());
     let namespace = from_json(json!({"metadata": {"name": "zonewise"}}));
     let parameters = PostParams::default();
     namespaces
@@ -173,7 +172,7 @@ async fn grant(world: &World, user: &str) {
         })
     };
     let (cluster, own) = documented_roles();
-    let client = || world.client.clone();
+    let client = || env.client.clone();
     let roles: Api<ClusterRole> = Api::all(client());
     let bindings: Api<ClusterRoleBinding> = Api::all(client());
     let own_roles: Api<Role> = Api::namespaced(client(), "zonewise");
@@ -191,12 +190,12 @@ async fn grant(world: &World, user: &str) {
         .expect("bound");
 }
 
-pub async fn check_names_missing_permissions(world: &World) {
-    hurry_webhook(world).await;
-    let nobody = playing(world, "nobody");
-    let told = check_as(&nobody, &[]).await;
+pub async fn check_names_missing_permissions(env: &TestEnv) {
+    set_chart_timeout(env).await;
+    let unprivileged = kubeconfig_for(env, "unprivileged");
+    let report = check_as(&unprivileged, &[]).await;
     assert_eq!(
-        (told.said.code, &told.json["status"]),
+        (report.output.code, &report.json["status"]),
         (Some(0), &json!("warning"))
     );
     let needs = [
@@ -217,186 +216,190 @@ pub async fn check_names_missing_permissions(world: &World) {
         ("lease", "get the Lease zonewise in namespace default"),
     ];
     for (name, needs) in needs {
-        told.assert(
+        report.assert(
             name,
             "warning",
-            &format!("not looked at: needs permission to {needs}"),
+            &format!("not checked: needs permission to {needs}"),
         );
     }
-    told.assert("api-server", "ok", " at https://127.0.0.1:");
+    report.assert("api-server", "ok", " at https://127.0.0.1:");
 
-    let checker = playing(world, "checker");
-    grant(world, "checker").await;
-    let told = check_as(&checker, &["--namespace", "zonewise"]).await;
-    assert_eq!(told.with_status("failure"), [""; 0], "{:#}", told.json);
+    let checker = kubeconfig_for(env, "checker");
+    grant(env, "checker").await;
+    let report = check_as(&checker, &["--namespace", "zonewise"]).await;
+    assert_eq!(report.with_status("failure"), [""; 0], "{:#}", report.json);
     // The Lease of the test is in another namespace.
-    assert_eq!(told.with_status("warning"), ["lease"], "{:#}", told.json);
-    told.assert(
+    assert_eq!(
+        report.with_status("warning"),
+        ["lease"],
+        "{:#}",
+        report.json
+    );
+    report.assert(
         "lease",
         "warning",
         "there is no Lease zonewise in namespace zonewise",
     );
 
-    let told = check_as(&checker, &["--namespace", "default"]).await;
-    told.assert(
+    let report = check_as(&checker, &["--namespace", "default"]).await;
+    report.assert(
         "probe",
         "warning",
         "needs permission to create endpointslices in namespace default",
     );
-    let told = check(world, &["--namespace", "nowhere"]).await;
-    told.assert("probe", "failure", "there is no namespace nowhere");
+    let report = check(env, &["--namespace", "nowhere"]).await;
+    report.assert("probe", "failure", "there is no namespace nowhere");
 }
 
-pub async fn check_explains_selectors(world: &World) {
+pub async fn check_explains_selectors(env: &TestEnv) {
     let labels = json!({"matchLabels": {"hints": "please"}});
-    change_webhook(world, json!({"objectSelector": labels})).await;
-    let told = check(world, &[]).await;
-    told.assert("probe", "ok", "was answered by");
-    told.assert("webhook-scope", "ok", "only slices with hints=please");
+    change_webhook(env, json!({"objectSelector": labels})).await;
+    let report = check(env, &[]).await;
+    report.assert("probe", "ok", "was answered by");
+    report.assert("webhook-scope", "ok", "only slices with hints=please");
 
     change_webhook(
-        world,
+        env,
         json!({"objectSelector": {}, "namespaceSelector": labels}),
     )
     .await;
-    let told = check_until(world, "probe", "warning", &[]).await;
-    told.assert(
+    let report = check_until(env, "probe", "warning", &[]).await;
+    report.assert(
         "probe",
         "warning",
-        "namespaceSelector leaves out a dry run in default",
+        "namespaceSelector excludes a dry run in default",
     );
-    assert_eq!(told.said.code, Some(0));
+    assert_eq!(report.output.code, Some(0));
 }
 
-pub async fn check_refuses_failure_policy_fail(world: &World) {
-    change_webhook(world, json!({"failurePolicy": "Fail", "timeoutSeconds": 5})).await;
-    let told = check(world, &[]).await;
-    change_webhook(world, json!({"failurePolicy": "Ignore"})).await;
-    told.assert(
+pub async fn check_refuses_failure_policy_fail(env: &TestEnv) {
+    change_webhook(env, json!({"failurePolicy": "Fail", "timeoutSeconds": 5})).await;
+    let report = check(env, &[]).await;
+    change_webhook(env, json!({"failurePolicy": "Ignore"})).await;
+    report.assert(
         "failure-policy",
         "failure",
         "is Fail: while zonewise is down",
     );
-    assert_eq!(told.with_status("failure"), ["failure-policy"]);
+    assert_eq!(report.with_status("failure"), ["failure-policy"]);
     assert_eq!(
-        (told.said.code, &told.json["status"]),
+        (report.output.code, &report.json["status"]),
         (Some(1), &json!("failure"))
     );
-    assert_eq!(told.said.err, "error: 1 check failed\n");
-    let told = check(world, &[]).await;
-    told.assert("failure-policy", "warning", "timeoutSeconds");
+    assert_eq!(report.output.err, "error: 1 check failed\n");
+    let report = check(env, &[]).await;
+    report.assert("failure-policy", "warning", "timeoutSeconds");
 }
 
-pub async fn check_sees_a_service_without_endpoints(world: &World) {
-    let services: Api<Service> = Api::default_namespaced(world.client.clone());
+pub async fn check_sees_a_service_without_endpoints(env: &TestEnv) {
+    let services: Api<Service> = Api::default_namespaced(env.client.clone());
     let spec = json!({"spec": {"ports": [{"name": "http", "port": 443}]}});
     let service = objects::service("no-zonewise", &[spec]);
     services
         .create(&PostParams::default(), &service)
         .await
         .expect("a Service");
-    let way = json!({"name": "no-zonewise", "namespace": "default", "path": "/mutate"});
+    let target = json!({"name": "no-zonewise", "namespace": "default", "path": "/mutate"});
     change_webhook(
-        world,
-        json!({"clientConfig": {"url": null, "service": way}}),
+        env,
+        json!({"clientConfig": {"url": null, "service": target}}),
     )
     .await;
-    let told = check_until(world, "probe", "failure", &[]).await;
+    let report = check_until(env, "probe", "failure", &[]).await;
     services
         .delete("no-zonewise", &DeleteParams::default())
         .await
         .expect("it is deleted");
-    told.assert(
+    report.assert(
         "webhook-service",
         "failure",
         "the Service default/no-zonewise has no ready endpoint",
     );
-    told.assert(
+    report.assert(
         "probe",
         "failure",
-        "went by without zonewise: its Service has no ready endpoint",
+        "bypassed zonewise: its Service has no ready endpoint",
     );
-    told.assert("served-certificate", "ok", "can't be reached from here");
-    let told = check(world, &[]).await;
-    told.assert("webhook-service", "failure", "is not there");
+    report.assert("served-certificate", "ok", "can't be reached from here");
+    let report = check(env, &[]).await;
+    report.assert("webhook-service", "failure", "does not exist");
 }
 
-pub async fn check_sees_another_ca(world: &World) {
-    let dir = world.dir().join("another-ca");
+pub async fn check_sees_another_ca(env: &TestEnv) {
+    let dir = env.dir().join("another-ca");
     std::fs::create_dir(&dir).expect("a folder");
     let other = Certificates::generate(&dir);
     Registration::everywhere("zonewise")
-        .register(&world.client, world.proxy.port, &other.ca())
+        .register(&env.client, env.proxy.port, &other.ca())
         .await;
-    let told = check_until(world, "probe", "failure", &[]).await;
-    told.assert(
-        "served-certificate",
-        "failure",
-        "does not trust what 127.0.0.1:",
-    );
-    told.assert(
+    let report = check_until(env, "probe", "failure", &[]).await;
+    report.assert("served-certificate", "failure", "does not trust 127.0.0.1:");
+    report.assert(
         "probe",
         "failure",
-        "the CA in caBundle does not trust what 127.0.0.1:",
+        "the CA in caBundle does not trust 127.0.0.1:",
     );
-    told.assert("ca-bundle", "ok", "1 certificate, valid until");
-    assert_eq!(told.with_status("failure"), ["served-certificate", "probe"]);
-    assert_eq!(told.said.code, Some(1));
-    assert_eq!(told.said.err, "error: 2 checks failed\n");
+    report.assert("ca-bundle", "ok", "1 certificate, valid until");
+    assert_eq!(
+        report.with_status("failure"),
+        ["served-certificate", "probe"]
+    );
+    assert_eq!(report.output.code, Some(1));
+    assert_eq!(report.output.err, "error: 2 checks failed\n");
 }
 
-pub async fn check_sees_that_nobody_listens(world: &World) {
+pub async fn check_sees_a_closed_port(env: &TestEnv) {
     let port = Port::reserve();
     Registration::everywhere("zonewise")
-        .register(&world.client, port.number(), &world.ca())
+        .register(&env.client, port.number(), &env.ca())
         .await;
-    let told = check_until(world, "probe", "failure", &[]).await;
-    told.assert(
+    let report = check_until(env, "probe", "failure", &[]).await;
+    report.assert(
         "probe",
         "failure",
         "it can't be reached from here either (Connection refused",
     );
-    assert_eq!(told.with_status("failure"), ["probe"]);
-    assert_eq!(told.said.code, Some(1));
+    assert_eq!(report.with_status("failure"), ["probe"]);
+    assert_eq!(report.output.code, Some(1));
 }
 
-pub async fn check_sees_no_configuration(world: &World) {
-    let told = check(world, &["--webhook-configuration", "missing"]).await;
-    told.assert(
+pub async fn check_sees_no_configuration(env: &TestEnv) {
+    let report = check(env, &["--webhook-configuration", "missing"]).await;
+    report.assert(
         "webhook-configuration",
         "failure",
         "though there is zonewise",
     );
-    forget_webhook(world).await;
-    let told = check(world, &[]).await;
-    told.assert(
+    delete_webhook(env).await;
+    let report = check(env, &[]).await;
+    report.assert(
         "webhook-configuration",
         "failure",
-        "so the API server never asks zonewise",
+        "so the API server never calls zonewise",
     );
-    assert_eq!(told.with_status("failure"), ["webhook-configuration"]);
-    assert_eq!(told.said.code, Some(1));
-    told.assert("nodes", "ok", "3 zones");
+    assert_eq!(report.with_status("failure"), ["webhook-configuration"]);
+    assert_eq!(report.output.code, Some(1));
+    report.assert("nodes", "ok", "3 zones");
 }
 
-pub async fn check_without_a_cluster(world: &World) {
-    let text = std::fs::read_to_string(world.kubeconfig()).expect("the kubeconfig can be read");
+pub async fn check_without_a_cluster(env: &TestEnv) {
+    let text = std::fs::read_to_string(env.kubeconfig()).expect("the kubeconfig can be read");
     let port = Port::reserve();
     let (before, rest) = text.split_once("https://127.0.0.1:").expect("a server");
     let end = rest
         .find(|c: char| !c.is_ascii_digit())
         .unwrap_or(rest.len());
-    let nobody = format!(
+    let config = format!(
         "{before}https://127.0.0.1:{}{}",
         port.number(),
         &rest[end..]
     );
-    let path = world.dir().join("nobody-there.kubeconfig");
-    std::fs::write(&path, nobody).expect("the kubeconfig can be written");
-    let told = check_as(&path, &[]).await;
-    told.assert("api-server", "failure", "can't be asked");
-    assert_eq!(told.json["checks"].as_array().unwrap().len(), 1);
-    assert_eq!(told.said.code, Some(1));
+    let path = env.dir().join("unreachable.kubeconfig");
+    std::fs::write(&path, config).expect("the kubeconfig can be written");
+    let report = check_as(&path, &[]).await;
+    report.assert("api-server", "failure", "can't be queried");
+    assert_eq!(report.json["checks"].as_array().unwrap().len(), 1);
+    assert_eq!(report.output.code, Some(1));
 
     let missing = run(&["check", "--kubeconfig", "no/such/file"]).await;
     assert_eq!((missing.code, &*missing.out), (Some(2), ""));

@@ -5,19 +5,18 @@ use std::process::{Child, Output, Stdio};
 
 use serde_json::Value;
 
+use crate::support::env::TestEnv;
 use crate::support::program::zonewise;
 use crate::support::wait::eventually;
-use crate::support::world::World;
 
-/// What a command that has ended said.
 #[derive(Debug)]
-pub struct Said {
+pub struct CommandOutput {
     pub code: Option<i32>,
     pub out: String,
     pub err: String,
 }
 
-impl From<Output> for Said {
+impl From<Output> for CommandOutput {
     fn from(output: Output) -> Self {
         let text = |bytes| String::from_utf8(bytes).expect("text");
         Self {
@@ -28,8 +27,8 @@ impl From<Output> for Said {
     }
 }
 
-/// Runs a command to its end, where that holds up nobody.
-pub async fn run(arguments: &[&str]) -> Said {
+/// Runs a command to completion without blocking the runtime.
+pub async fn run(arguments: &[&str]) -> CommandOutput {
     let mut command = zonewise();
     command.args(arguments);
     let ended = tokio::task::spawn_blocking(move || command.output());
@@ -47,8 +46,7 @@ pub fn start(arguments: &[&str]) -> Child {
     command.spawn().expect("zonewise starts")
 }
 
-/// What the command said once it has ended.
-pub async fn end(child: Child) -> Said {
+pub async fn wait(child: Child) -> CommandOutput {
     let ended = tokio::task::spawn_blocking(move || child.wait_with_output());
     let output = ended.await.expect("no panic");
     output.expect("zonewise ends").into()
@@ -56,16 +54,16 @@ pub async fn end(child: Child) -> Said {
 
 /// The output of `zonewise check -o json`.
 #[derive(Debug)]
-pub struct Told {
-    pub said: Said,
+pub struct CheckOutput {
+    pub output: CommandOutput,
     pub json: Value,
 }
 
-impl Told {
-    fn of(said: Said) -> Self {
-        let json = serde_json::from_str(&said.out);
-        let json = json.unwrap_or_else(|error| panic!("{error}: {said:?}"));
-        Self { said, json }
+impl CheckOutput {
+    fn of(output: CommandOutput) -> Self {
+        let json = serde_json::from_str(&output.out);
+        let json = json.unwrap_or_else(|error| panic!("{error}: {output:?}"));
+        Self { output, json }
     }
 
     pub fn line(&self, name: &str) -> &Value {
@@ -85,28 +83,27 @@ impl Told {
     /// Returns the names of the checks with this status.
     pub fn with_status(&self, status: &str) -> Vec<&str> {
         let lines = self.json["checks"].as_array().expect("a list").iter();
-        let those = lines.filter(|line| line["status"] == status);
-        those.filter_map(|line| line["name"].as_str()).collect()
+        let matching = lines.filter(|line| line["status"] == status);
+        matching.filter_map(|line| line["name"].as_str()).collect()
     }
 
-    /// Fails unless a line has this status and tells this.
-    pub fn assert(&self, name: &str, status: &str, tells: &str) {
+    /// Asserts that the check `name` has this status and that its message contains `fragment`.
+    pub fn assert(&self, name: &str, status: &str, fragment: &str) {
         let message = self.message(name);
         assert!(
-            self.status(name) == status && message.contains(tells),
-            "{name} is {}: {message}; not {status}: {tells}",
+            self.status(name) == status && message.contains(fragment),
+            "{name} is {}: {message}; not {status}: {fragment}",
             self.status(name)
         );
     }
 }
 
 /// Runs a check with an administrator's kubeconfig.
-pub async fn check(world: &World, more: &[&str]) -> Told {
-    check_as(world.kubeconfig(), more).await
+pub async fn check(env: &TestEnv, more: &[&str]) -> CheckOutput {
+    check_as(env.kubeconfig(), more).await
 }
 
-/// The same with another kubeconfig.
-pub async fn check_as(kubeconfig: &Path, more: &[&str]) -> Told {
+pub async fn check_as(kubeconfig: &Path, more: &[&str]) -> CheckOutput {
     let kubeconfig = kubeconfig.display().to_string();
     let arguments = [
         "check",
@@ -117,17 +114,18 @@ pub async fn check_as(kubeconfig: &Path, more: &[&str]) -> Told {
         "-o",
         "json",
     ];
-    Told::of(run(&[&arguments[..], more].concat()).await)
+    CheckOutput::of(run(&[&arguments[..], more].concat()).await)
 }
 
-/// Checks again until a line has a status: the API server hears of a changed webhook configuration a moment later.
-pub async fn check_until(world: &World, name: &str, status: &str, more: &[&str]) -> Told {
+/// Repeats the command until the check `name` has this status. The API server applies a changed webhook configuration
+/// with a short delay.
+pub async fn check_until(env: &TestEnv, name: &str, status: &str, more: &[&str]) -> CheckOutput {
     eventually(&format!("{name} is {status}"), async || {
-        let told = check(world, more).await;
-        if told.status(name) == status {
-            Ok(told)
+        let report = check(env, more).await;
+        if report.status(name) == status {
+            Ok(report)
         } else {
-            Err(told.message(name).to_owned())
+            Err(report.message(name).to_owned())
         }
     })
     .await

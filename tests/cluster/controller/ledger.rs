@@ -17,17 +17,17 @@ type Hints = BTreeMap<String, Vec<String>>;
 
 /// A stored update of a slice.
 #[derive(Debug, Clone)]
-pub struct Stored {
+pub struct Update {
     /// `namespace/name`.
     pub slice: String,
     /// Whether the hints of any address differ from the previous version.
     pub hints_changed: bool,
 }
 
-/// What was stored since it was opened.
+/// All updates since [`Ledger::open`].
 #[derive(Debug)]
 pub struct Ledger {
-    entries: Arc<Mutex<Vec<Stored>>>,
+    entries: Arc<Mutex<Vec<Update>>>,
     _watch: AbortOnDropHandle<()>,
 }
 
@@ -58,8 +58,8 @@ impl Ledger {
         self.entries().len()
     }
 
-    /// The versions from a mark on.
-    pub fn since(&self, mark: usize) -> Vec<Stored> {
+    /// The updates after `mark`.
+    pub fn since(&self, mark: usize) -> Vec<Update> {
         self.entries()[mark..].to_vec()
     }
 
@@ -72,7 +72,7 @@ impl Ledger {
             .collect()
     }
 
-    fn entries(&self) -> std::sync::MutexGuard<'_, Vec<Stored>> {
+    fn entries(&self) -> std::sync::MutexGuard<'_, Vec<Update>> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -81,7 +81,7 @@ async fn follow(
     slices: Api<EndpointSlice>,
     version: String,
     mut known: BTreeMap<String, Hints>,
-    entries: Arc<Mutex<Vec<Stored>>>,
+    entries: Arc<Mutex<Vec<Update>>>,
 ) {
     const LONGER_THAN_ANY_SCENE: u32 = 290;
     let parameters = WatchParams::default().timeout(LONGER_THAN_ANY_SCENE);
@@ -95,7 +95,7 @@ async fn follow(
             WatchEvent::Modified(slice) => {
                 let before = known.insert(full_name(&slice), hints(&slice));
                 let hints_changed = before.is_none_or(|before| before != hints(&slice));
-                let stored = Stored {
+                let stored = Update {
                     slice: full_name(&slice),
                     hints_changed,
                 };

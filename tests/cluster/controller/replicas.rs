@@ -3,68 +3,68 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use super::stage::{Stage, metric_is, names, node_name};
-use super::way::Way;
+use super::env::{ControllerEnv, metric_is, names, node_name};
+use super::link::Link;
+use crate::support::env::say;
 use crate::support::replica::Replica;
 use crate::support::wait::eventually;
-use crate::support::world::say;
 
 pub async fn leaders_come_and_go() {
-    let mut stage = Stage::start([3; 3]).await;
+    let mut env = ControllerEnv::start([3; 3]).await;
     let services = names(8);
-    let way = Way::to(stage.api_port()).await;
-    // So slow that a leader can be stopped while it works.
-    let slow = |replica: Replica| replica.with("--drift-pace", "2");
-    let first = slow(stage.replica("z-1"));
-    stage.enter(&first).await;
-    stage.leader(&[&first]).await;
-    // The EndpointSlice controller has no part in these.
-    stage.services_by_hand(&services, [7, 7, 7]).await;
-    stage.is_fresh(&services, [12; 3]).await;
-    is_told(&stage, &services, &[ENABLED]).await;
-    let second = slow(stage.replica_by("z-2", Some(way.port)));
-    stage.enter(&second).await;
+    let link = Link::to(env.api_port()).await;
+    // Slow enough to stop the leader before it finishes.
+    let slow = |replica: Replica| replica.with("--drift-qps", "2");
+    let first = slow(env.replica("z-1"));
+    env.launch(&first).await;
+    env.leader(&[&first]).await;
+    // The EndpointSlice controller does not manage these slices.
+    env.services_by_hand(&services, [7, 7, 7]).await;
+    env.is_fresh(&services, [12; 3]).await;
+    has_events(&env, &services, &[ENABLED]).await;
+    let second = slow(env.replica_via("z-2", Some(link.port)));
+    env.launch(&second).await;
     at_rest(&[&first, &second]).await;
     metric_is(&second, "zonewise_leader", &[], 0.0).await;
 
-    let (mark, lost) = (stage.audit().writes(), node_name("zone-a", 2));
-    stage.label_zone(&lost, None).await;
-    has_patched(&stage, mark, "z-1").await;
+    let (mark, lost) = (env.audit().writes(), node_name("zone-a", 2));
+    env.label_zone(&lost, None).await;
+    has_patched(&env, mark, "z-1").await;
     first.kill();
     let killed = Instant::now();
-    stage.leader(&[&second]).await;
+    env.leader(&[&second]).await;
     let led = killed.elapsed();
-    stage.is_bare(&services).await;
+    env.is_unhinted(&services).await;
     say(&format!(
-        "         the leader was killed: another leads after {led:.1?}, and all is mended after {:.1?}",
+        "         the leader was killed: another leads after {led:.1?}, and all is repaired after {:.1?}",
         killed.elapsed()
     ));
-    assert_each_by_one_of_two(&stage, mark);
-    is_told(&stage, &services, &[ENABLED, DISABLED]).await;
+    assert_each_by_one_of_two(&env, mark);
+    has_events(&env, &services, &[ENABLED, DISABLED]).await;
 
     first.start().await;
     at_rest(&[&first, &second]).await;
     metric_is(&first, "zonewise_leader", &[], 0.0).await;
-    let mark = stage.audit().writes();
-    stage.label_zone(&lost, Some("zone-a")).await;
-    has_patched(&stage, mark, "z-2").await;
-    // It hears nothing new from now on, so the API server must not ask it either.
-    stage.lose(&second);
-    way.cut();
+    let mark = env.audit().writes();
+    env.label_zone(&lost, Some("zone-a")).await;
+    has_patched(&env, mark, "z-2").await;
+    // The replica's cache is stale from now on, so the API server must stop calling it.
+    env.disconnect(&second);
+    link.cut();
     let cut = Instant::now();
-    stage.leader(&[&first]).await;
+    env.leader(&[&first]).await;
     let led = cut.elapsed();
     metric_is(&second, "zonewise_leader", &[], 0.0).await;
-    stage.is_fresh(&services, [12; 3]).await;
+    env.is_fresh(&services, [12; 3]).await;
     say(&format!(
-        "         the leader was cut off: another leads after {led:.1?}, and all is mended after {:.1?}",
+        "         the leader was cut off: another leads after {led:.1?}, and all is repaired after {:.1?}",
         cut.elapsed()
     ));
-    assert_each_by_one_of_two(&stage, mark);
-    is_told(&stage, &services, &[ENABLED, DISABLED]).await;
-    assert_eq!(stage.events().await[&lost].len(), 1);
+    assert_each_by_one_of_two(&env, mark);
+    has_events(&env, &services, &[ENABLED, DISABLED]).await;
+    assert_eq!(env.events().await[&lost].len(), 1);
 
-    way.mend();
+    link.restore();
     at_rest(&[&first, &second]).await;
     metric_is(&first, "zonewise_leader", &[], 1.0).await;
     metric_is(&second, "zonewise_leader", &[], 0.0).await;
@@ -80,9 +80,9 @@ async fn at_rest(replicas: &[&Replica]) {
     }
 }
 
-async fn has_patched(stage: &Stage, mark: usize, name: &str) {
+async fn has_patched(env: &ControllerEnv, mark: usize, name: &str) {
     eventually(&format!("{name} has patched a slice"), async || {
-        let patches = stage.patches_from(mark);
+        let patches = env.patches_from(mark);
         let has_patched = patches.iter().any(|(by, _)| by == name);
         has_patched
             .then_some(())
@@ -91,10 +91,10 @@ async fn has_patched(stage: &Stage, mark: usize, name: &str) {
     .await;
 }
 
-/// Every slice that was patched was patched by one replica alone, and both have patched some.
-fn assert_each_by_one_of_two(stage: &Stage, mark: usize) {
+/// Asserts that both replicas patched slices, and never the same slice.
+fn assert_each_by_one_of_two(env: &ControllerEnv, mark: usize) {
     let mut patched: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (by, slice) in stage.patches_from(mark) {
+    for (by, slice) in env.patches_from(mark) {
         patched.entry(slice).or_default().insert(by);
     }
     assert!(patched.values().all(|by| by.len() == 1), "{patched:?}");
@@ -102,17 +102,17 @@ fn assert_each_by_one_of_two(stage: &Stage, mark: usize) {
     assert_eq!(replicas.len(), 2, "{patched:?}");
 }
 
-/// Waits until these are the reasons of the events on each of the Services. Hints that come back have the Event that they had,
-/// or after ten minutes another.
-async fn is_told(stage: &Stage, services: &[String], reasons: &[&str]) {
-    eventually("all are told", async || {
-        let events = stage.events().await;
+/// Waits until each Service has Events with these reasons. Hints that return reuse the earlier Event, or get a new one
+/// after ten minutes.
+async fn has_events(env: &ControllerEnv, services: &[String], reasons: &[&str]) {
+    eventually("all have their Events", async || {
+        let events = env.events().await;
         for service in services {
-            let told = events.get(service).into_iter().flatten();
-            let told: Vec<_> = told.map(|(reason, _)| reason.as_str()).collect();
-            let rest = told.strip_prefix(reasons);
+            let posted = events.get(service).into_iter().flatten();
+            let posted: Vec<_> = posted.map(|(reason, _)| reason.as_str()).collect();
+            let rest = posted.strip_prefix(reasons);
             if rest.is_none_or(|rest| !matches!(rest, [] | [ENABLED])) {
-                return Err(format!("{service}: {told:?}"));
+                return Err(format!("{service}: {posted:?}"));
             }
         }
         Ok(())

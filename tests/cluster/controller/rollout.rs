@@ -8,14 +8,14 @@ use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
 use serde_json::json;
 
+use super::env::{ControllerEnv, number};
 use super::ledger::Ledger;
-use super::stage::{Stage, number};
 use crate::support::audit::Write;
 use crate::support::control_plane::ClientLimits;
+use crate::support::env::say;
 use crate::support::objects::{deployment, mode, service, traffic};
 use crate::support::slices::{describe, endpoints, hinted, is_ready, ready_count};
 use crate::support::wait::within;
-use crate::support::world::say;
 
 /// The cost of a rolling update.
 struct Cost {
@@ -47,8 +47,8 @@ impl std::fmt::Display for Cost {
 
 /// How the Service opts in, and the controllers' rate limits.
 #[derive(Debug, Clone, Copy)]
-struct Way {
-    asked_by: &'static str,
+struct Scenario {
+    opt_in: &'static str,
     limits: ClientLimits,
     replicas: u32,
 }
@@ -57,21 +57,21 @@ pub async fn a_rollout_is_left_alone() {
     if !crate::is_full_size() {
         return is_left_alone_with("Auto", ClientLimits::Usual, 120).await;
     }
-    for asked_by in ["Auto", "PreferSameZone"] {
+    for opt_in in ["Auto", "PreferSameZone"] {
         for limits in [ClientLimits::Usual, ClientLimits::Raised] {
-            is_left_alone_with(asked_by, limits, 200).await;
+            is_left_alone_with(opt_in, limits, 200).await;
         }
     }
 }
 
-async fn is_left_alone_with(asked_by: &'static str, limits: ClientLimits, replicas: u32) {
-    let way = Way {
-        asked_by,
+async fn is_left_alone_with(opt_in: &'static str, limits: ClientLimits, replicas: u32) {
+    let scenario = Scenario {
+        opt_in,
         limits,
         replicas,
     };
-    let (without, with) = tokio::join!(roll(way, false), roll(way, true));
-    say(&format!("         {asked_by}, client limits {limits:?}"));
+    let (without, with) = tokio::join!(roll(scenario, false), roll(scenario, true));
+    say(&format!("         {opt_in}, client limits {limits:?}"));
     say(&format!("         without zonewise: {without}"));
     say(&format!("         with zonewise: {with}"));
     assert!(with.conflicts <= without.conflicts);
@@ -81,26 +81,26 @@ async fn is_left_alone_with(asked_by: &'static str, limits: ClientLimits, replic
     assert!(with.stored <= without.stored + more + with.slices);
 }
 
-async fn roll(way: Way, with_zonewise: bool) -> Cost {
-    let replicas = way.replicas;
-    let mut stage = Stage::start_with([4; 3], way.limits).await;
-    let replica = stage.replica("z-1");
+async fn roll(scenario: Scenario, with_zonewise: bool) -> Cost {
+    let replicas = scenario.replicas;
+    let mut env = ControllerEnv::start_with([4; 3], scenario.limits).await;
+    let replica = env.replica("z-1");
     if with_zonewise {
-        stage.enter(&replica).await;
-        stage.leader(&[&replica]).await;
+        env.launch(&replica).await;
+        env.leader(&[&replica]).await;
     }
-    let asking = match way.asked_by {
+    let asking = match scenario.opt_in {
         "Auto" => mode("Auto"),
         distribution => traffic(distribution),
     };
-    stage.create_services(&[service("web", &[asking])]).await;
-    let deployments: Api<Deployment> = Api::default_namespaced(stage.client.clone());
+    env.create_services(&[service("web", &[asking])]).await;
+    let deployments: Api<Deployment> = Api::default_namespaced(env.client.clone());
     let object = deployment("web", replicas);
     let created = deployments.create(&PostParams::default(), &object).await;
     created.expect("the Deployment is created");
-    stage.has_ready("web", replicas as usize).await;
+    env.has_ready("web", replicas as usize).await;
 
-    let (ledger, mark) = (Ledger::open(&stage.client).await, stage.audit().writes());
+    let (ledger, mark) = (Ledger::open(&env.client).await, env.audit().writes());
     let started = Instant::now();
     let update = json!({"spec": {"template": {"metadata": {"annotations": {"version": "2"}}}}});
     let patch = Patch::Merge(&update);
@@ -108,20 +108,20 @@ async fn roll(way: Way, with_zonewise: bool) -> Cost {
     let patched = deployments.patch("web", &parameters, &patch).await;
     patched.expect("the Deployment is patched");
     is_rolled_out(&deployments, replicas).await;
-    has_its_pods(&stage).await;
+    has_its_pods(&env).await;
     let took = started.elapsed();
     if with_zonewise {
-        stage.is_fresh(&["web".to_owned()], [16; 3]).await;
+        env.is_fresh(&["web".to_owned()], [16; 3]).await;
         is_at_rest(&replica).await;
     }
-    let slices = stage.slices("web").await;
+    let slices = env.slices("web").await;
     assert_eq!(ready_count(&slices), replicas as usize);
     if with_zonewise {
         assert!(hinted(&slices).is_ok(), "{}", describe(&slices));
-        assert_eq!(stage.complaints(), Vec::<String>::new());
-        assert_eq!(stage.webhook_complaints().await, Vec::<String>::new());
+        assert_eq!(env.write_faults(), Vec::<String>::new());
+        assert_eq!(env.webhook_faults().await, Vec::<String>::new());
     }
-    let writes = stage.audit().writes_from(mark);
+    let writes = env.audit().writes_from(mark);
     let by_controller = writes
         .iter()
         .filter(|w| w.by() == "endpointslice-controller");
@@ -130,7 +130,7 @@ async fn roll(way: Way, with_zonewise: bool) -> Cost {
         requests: codes.len(),
         conflicts: codes.iter().filter(|code| **code == 409).count(),
         stored: ledger.mark(),
-        failures: failures(&stage).await,
+        failures: failures(&env).await,
         slices: slices.len(),
         took,
     }
@@ -159,35 +159,35 @@ async fn is_rolled_out(deployments: &Api<Deployment>, replicas: u32) {
     .await;
 }
 
-/// Waits until the slices tell of the pods that there are, all ready.
-async fn has_its_pods(stage: &Stage) {
-    let pods: Api<Pod> = Api::default_namespaced(stage.client.clone());
+/// Waits until the slices list exactly the existing pods, all ready.
+async fn has_its_pods(env: &ControllerEnv) {
+    let pods: Api<Pod> = Api::default_namespaced(env.client.clone());
     let limit = Duration::from_mins(2);
-    within(limit, "the slices tell of all pods", async || {
+    within(limit, "the slices list all pods", async || {
         let pods = pods.list(&ListParams::default()).await;
         let pods = pods.map_err(|error| error.to_string())?.items;
         let names: BTreeSet<_> = pods.into_iter().map(|pod| pod.metadata.name).collect();
-        let slices = stage.slices("web").await;
+        let slices = env.slices("web").await;
         let ready = endpoints(&slices).filter(|e| is_ready(e));
-        let told: BTreeSet<_> = ready
+        let listed: BTreeSet<_> = ready
             .map(|endpoint| endpoint.target_ref.as_ref()?.name.clone())
             .collect();
-        (names == told)
+        (names == listed)
             .then_some(())
-            .ok_or_else(|| format!("{} pods, {} ready endpoints", names.len(), told.len()))
+            .ok_or_else(|| format!("{} pods, {} ready endpoints", names.len(), listed.len()))
     })
     .await;
 }
 
 async fn is_at_rest(replica: &crate::support::replica::Replica) {
-    super::stage::metric_is(replica, "zonewise_slices_drifted", &[], 0.0).await;
+    super::env::metric_is(replica, "zonewise_slices_drifted", &[], 0.0).await;
     let patches = number(replica, "zonewise_drift_patches_total", &[]);
     say(&format!("         {patches} drift patches in all"));
 }
 
-/// What the EndpointSlice controller tells of updates that failed.
-async fn failures(stage: &Stage) -> i32 {
-    let events: Api<Event> = Api::all(stage.client.clone());
+/// The number of failed updates that the EndpointSlice controller reports.
+async fn failures(env: &ControllerEnv) -> i32 {
+    let events: Api<Event> = Api::all(env.client.clone());
     let failed = ListParams::default().fields("reason=FailedToUpdateEndpointSlices");
     let events = events.list(&failed).await.expect("events are listed");
     let counts = events.items.iter();

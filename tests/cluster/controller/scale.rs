@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::env::{ControllerEnv, assert_in_time, metric_is, names, number};
 use super::ledger::Ledger;
-use super::stage::{Stage, assert_in_time, metric_is, names, number};
 use crate::is_full_size;
-use crate::support::world::say;
+use crate::support::env::say;
 
 struct Size {
     nodes: usize,
@@ -45,44 +45,44 @@ fn at_rest() -> Duration {
 
 pub async fn nodes_join_one_zone() {
     let size = Size::chosen();
-    let mut stage = Stage::start([size.nodes; 3]).await;
-    let replica = stage.replica("z-1");
-    stage.enter(&replica).await;
+    let mut env = ControllerEnv::start([size.nodes; 3]).await;
+    let replica = env.replica("z-1");
+    env.launch(&replica).await;
     let small = names(size.small_services);
     let large: Vec<String> = (0..size.large_services)
         .map(|number| format!("large-{number}"))
         .collect();
-    stage.services(&small, [8, 7, 6], size.nodes).await;
-    stage.services(&large, [80, 75, 65], size.nodes).await;
+    env.services(&small, [8, 7, 6], size.nodes).await;
+    env.services(&large, [80, 75, 65], size.nodes).await;
     let services = [small, large].concat();
     let cpus = |nodes: [usize; 3]| nodes.map(|nodes| u32::try_from(4 * nodes).unwrap());
-    stage.leader(&[&replica]).await;
-    stage.is_fresh(&services, cpus([size.nodes; 3])).await;
+    env.leader(&[&replica]).await;
+    env.is_fresh(&services, cpus([size.nodes; 3])).await;
     metric_is(&replica, "zonewise_slices_drifted", &[], 0.0).await;
 
-    let ledger = Ledger::open(&stage.client).await;
-    let mark = stage.audit().writes();
-    let retried = told_to_retry(&replica);
-    stage.add_nodes([size.joining, 0, 0], size.nodes).await;
+    let ledger = Ledger::open(&env.client).await;
+    let mark = env.audit().writes();
+    let retried = retries(&replica);
+    env.add_nodes([size.joining, 0, 0], size.nodes).await;
     let more = [size.nodes + size.joining, size.nodes, size.nodes];
-    let took = stage.is_fresh(&services, cpus(more)).await;
+    let took = env.is_fresh(&services, cpus(more)).await;
     metric_is(&replica, "zonewise_slices_drifted", &[], 0.0).await;
 
-    let patches = stage.patches_from(mark).len();
+    let patches = env.patches_from(mark).len();
     let versions = ledger.since(0);
     let changing = versions.iter().filter(|v| v.hints_changed).count();
     let changed = ledger.hints_changed_since(0);
-    let retried = told_to_retry(&replica) - retried;
+    let retried = retries(&replica) - retried;
     say(&format!(
         "         {} nodes joined: fresh after {took:.1?}; {patches} drift patches, {} slices with other hints in \
-         {changing} of {} versions, {retried} told to retry",
+         {changing} of {} versions, {retried} retries",
         size.joining,
         changed.len(),
         versions.len()
     ));
-    assert!(!changed.is_empty(), "nothing had to be mended");
-    assert_in_time("mending", took, SOON);
-    // Where nodes come slowly, a slice may change with more than one of them.
+    assert!(!changed.is_empty(), "no slice drifted");
+    assert_in_time("reconciling", took, SOON);
+    // If nodes join slowly, a slice may change more than once.
     let may_be_patched = if is_full_size() {
         changed.len()
     } else {
@@ -94,26 +94,26 @@ pub async fn nodes_join_one_zone() {
     );
     // A slice's final hints are known only after its siblings are written.
     let allowed = |slice: &str| if slice.contains("large") { 2 } else { 1 };
-    let by_slice = patches_of_each(&stage, mark);
+    let by_slice = patches_of_each(&env, mark);
     let more = by_slice
         .iter()
         .map(|(slice, count)| count.saturating_sub(allowed(slice)));
     assert!(more.sum::<usize>() <= retried, "{by_slice:?}");
-    let (mark, stored) = (stage.audit().writes(), ledger.mark());
+    let (mark, stored) = (env.audit().writes(), ledger.mark());
     tokio::time::sleep(at_rest()).await;
-    assert_eq!(stage.patches_from(mark), []);
+    assert_eq!(env.patches_from(mark), []);
     assert_eq!(ledger.since(stored).len(), 0, "{:?}", ledger.since(stored));
     let hinted = [("decision", "Hints")];
     #[expect(clippy::cast_precision_loss)]
     let expected = services.len() as f64;
     metric_is(&replica, "zonewise_services", &hinted, expected).await;
     metric_is(&replica, "zonewise_bypassed_writes_total", &[], 0.0).await;
-    assert_eq!(stage.complaints(), Vec::<String>::new());
+    assert_eq!(env.write_faults(), Vec::<String>::new());
 }
 
-fn patches_of_each(stage: &Stage, mark: usize) -> BTreeMap<String, usize> {
+fn patches_of_each(env: &ControllerEnv, mark: usize) -> BTreeMap<String, usize> {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for (_, slice) in stage.patches_from(mark) {
+    for (_, slice) in env.patches_from(mark) {
         *counts.entry(slice).or_default() += 1;
     }
     counts
@@ -121,7 +121,7 @@ fn patches_of_each(stage: &Stage, mark: usize) -> BTreeMap<String, usize> {
 
 /// Counts patches that changed nothing because the slice had to wait for its siblings.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-fn told_to_retry(replica: &crate::support::replica::Replica) -> usize {
+fn retries(replica: &crate::support::replica::Replica) -> usize {
     number(
         replica,
         "zonewise_drift_patches_total",

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, PostParams};
 use serde_json::json;
-use zonewise::controller::events::{CONTROLLER, State};
+use zonewise::controller::events::{CONTROLLER, EventState};
 use zonewise_core::planner::capacity::{InsufficientNode, Missing};
 
 use super::Cluster;
@@ -14,7 +14,7 @@ pub async fn describe_shows_transitions(cluster: &Cluster) {
     cluster.namespace("shown").await;
     let web = cluster.service("shown", "web").await;
     let leader = cluster.leader();
-    leader.sees(&web, &State::Enabled, "12 ready endpoints are hinted.");
+    leader.sees(&web, &EventState::Enabled, "12 ready endpoints are hinted.");
     leader.counted([1, 0, 0, 0]).await;
     let node = InsufficientNode {
         name: "n7".into(),
@@ -42,8 +42,8 @@ pub async fn describe_shows_transitions(cluster: &Cluster) {
         "IPv4: Node n7 has no zone.",
     ];
     assert_eq!(cluster.described_service(&web).await, [enabled, disabled]);
-    let sentence = "Node n7 has no label topology.kubernetes.io/zone; zones' shares of capacity can't be known without it. Set it, or \
-                    leave such nodes out with --capacity-node-selector.";
+    let sentence = "Node n7 has no label topology.kubernetes.io/zone; zonewise needs this to compute the zones' shares. Set it, or \
+                    exclude such nodes with --capacity-node-selector.";
     assert_eq!(
         cluster.described(["Node", "", "n7", "n7"]).await,
         [["Warning", "InsufficientNodeInfo", CONTROLLER, sentence]]
@@ -54,7 +54,7 @@ pub async fn a_second_replica_finds_events_that_exist(cluster: &Cluster) {
     cluster.namespace("twice").await;
     let web = cluster.service("twice", "web").await;
     let (first, second) = (cluster.leader(), cluster.leader());
-    for (posted, state) in (1..).zip([State::Enabled, disabled("A"), disabled("B")]) {
+    for (posted, state) in (1..).zip([EventState::Enabled, disabled("A"), disabled("B")]) {
         first.sees(&web, &state, "x");
         first.counted([posted, 0, 0, 0]).await;
         second.sees(&web, &state, "x");
@@ -80,13 +80,13 @@ pub async fn the_longest_names_and_notes_are_stored(cluster: &Cluster) {
     let [event] = &cluster.events("longest").await[..] else {
         panic!("one Event was posted")
     };
-    let told = event.note.as_deref().unwrap_or_default();
-    assert_eq!((told.len(), told.ends_with("é…")), (1023, true));
+    let truncated = event.note.as_deref().unwrap_or_default();
+    assert_eq!((truncated.len(), truncated.ends_with("é…")), (1023, true));
     let described = cluster.described(["Node", "", &node, &node]).await;
     assert_eq!(described[0][3].len(), 1024);
 }
 
-pub async fn namespaces_that_go_are_left_out(cluster: &Cluster) {
+pub async fn deleted_namespaces_are_skipped(cluster: &Cluster) {
     cluster.namespace("going").await;
     let web = cluster.service("going", "web").await;
     let namespaces: Api<Namespace> = Api::all(cluster.admin.clone());
@@ -100,11 +100,11 @@ pub async fn namespaces_that_go_are_left_out(cluster: &Cluster) {
     let deleted = namespaces.delete("going", &DeleteParams::default()).await;
     deleted.expect("the namespace is deleted");
     let leader = cluster.leader();
-    leader.sees(&web, &State::Enabled, "x");
+    leader.sees(&web, &EventState::Enabled, "x");
     leader.counted([0, 0, 1, 0]).await;
     leader.sees(
         &service("no-such-namespace", "web", "u"),
-        &State::Enabled,
+        &EventState::Enabled,
         "x",
     );
     leader.counted([0, 0, 2, 0]).await;

@@ -7,8 +7,8 @@ use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::{Api, ListParams};
 use socket2::{Domain, Socket, Type};
 
+use super::env::InstallEnv;
 use super::hints;
-use super::site::Site;
 use crate::support::slices;
 use crate::support::wait::eventually;
 
@@ -18,59 +18,59 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Extra time for a write on a busy machine. The first write removes hints, so it waits for both webhooks.
 const SLACK: Duration = Duration::from_secs(2);
 
-/// Both processes take connections and never answer.
-pub async fn processes_stop_dead(site: &Site) {
-    for replica in site.pods.running() {
+/// Both processes accept connections and never answer.
+pub async fn processes_hang(env: &InstallEnv) {
+    for replica in env.pods.running() {
         replica.signal("STOP");
     }
-    let before = renewals(site).await;
-    hints::add_pods(site, "near", "node-c", 3).await;
-    let mut turn = 0;
+    let before = renewals(env).await;
+    hints::add_pods(env, "near", "node-c", 3).await;
+    let mut round = 0;
     eventually("the API server renews its Lease meanwhile", async || {
-        turn += 1;
-        writes_go_by(site, turn).await;
-        let now = renewals(site).await;
+        round += 1;
+        writes_fail_open(env, round).await;
+        let now = renewals(env).await;
         (now != before).then_some(()).ok_or(now)
     })
     .await;
     eventually("the new endpoints are stored meanwhile", async || {
-        let near = hints::slices_of(site, "near").await;
+        let near = hints::slices_of(env, "near").await;
         let is_stored = slices::ready_count(&near) == 12;
         is_stored
             .then_some(())
             .ok_or_else(|| slices::describe(&near))
     })
     .await;
-    for replica in site.pods.running() {
+    for replica in env.pods.running() {
         replica.signal("CONT");
     }
-    hints::is_in_order(site, [4, 4, 4]).await;
-    for replica in site.pods.running() {
+    hints::all_are_hinted(env, [4, 4, 4]).await;
+    for replica in env.pods.running() {
         replica.until_ready().await;
     }
 }
 
-/// Nobody answers at the port, not even to say that nobody is there.
-pub async fn the_port_is_a_black_hole(site: &Site) {
+/// Connections to the port are neither accepted nor refused.
+pub async fn the_port_is_a_black_hole(env: &InstallEnv) {
     let hole = BlackHole::new();
-    site.call(&format!("https://127.0.0.1:{}/mutate", hole.port))
+    env.call(&format!("https://127.0.0.1:{}/mutate", hole.port))
         .await;
     // The API server picks up the change a moment later.
     eventually("the webhook is away", async || {
-        slices::unhinted(&[hints::write(site, 0).await])
+        slices::unhinted(&[hints::write(env, 0).await])
     })
     .await;
-    for turn in 1..=3 {
-        writes_go_by(site, turn).await;
+    for round in 1..=3 {
+        writes_fail_open(env, round).await;
     }
-    site.call(&site.url()).await;
-    hints::is_in_order(site, [4, 4, 4]).await;
+    env.call(&env.url()).await;
+    hints::all_are_hinted(env, [4, 4, 4]).await;
 }
 
-/// A write is stored in time, having waited for the webhook in vain.
-async fn writes_go_by(site: &Site, turn: usize) {
+/// Asserts that a write is stored soon after the webhook times out.
+async fn writes_fail_open(env: &InstallEnv, round: usize) {
     let started = Instant::now();
-    let written = hints::write(site, turn).await;
+    let written = hints::write(env, round).await;
     let took = started.elapsed();
     assert!(took < TIMEOUT + SLACK, "a write took {took:?}");
     assert!(
@@ -80,9 +80,9 @@ async fn writes_go_by(site: &Site, turn: usize) {
     assert_eq!(slices::unhinted(&[written]), Ok(()));
 }
 
-/// When the Leases of the control plane were renewed last.
-async fn renewals(site: &Site) -> String {
-    let leases: Api<Lease> = Api::namespaced(site.client.clone(), "kube-system");
+/// The last renewal times of the control plane's Leases.
+async fn renewals(env: &InstallEnv) -> String {
+    let leases: Api<Lease> = Api::namespaced(env.client.clone(), "kube-system");
     let leases = leases.list(&ListParams::default()).await;
     let leases = leases.expect("Leases are listed").items;
     assert!(!leases.is_empty(), "the API server has no Lease");

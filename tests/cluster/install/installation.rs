@@ -6,13 +6,13 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::events::v1::Event;
 use kube::api::ListParams;
 
+use super::env::{InstallEnv, held, json_of};
 use super::hints;
 use super::pods;
-use super::site::{Site, held, json_of};
 use crate::chart::tools::text_of;
+use crate::support::env::say;
 use crate::support::http;
 use crate::support::wait::eventually;
-use crate::support::world::say;
 
 /// The command in README.md with this prefix.
 pub fn command(begins: &str) -> String {
@@ -25,49 +25,49 @@ pub fn command(begins: &str) -> String {
     found.expect("it has the command").to_owned()
 }
 
-/// Installs as README.md says, starts what the Deployment asks for, and sees hints.
-pub async fn installs(site: &mut Site) {
+/// Installs as in README.md, starts the Deployment's replicas, and waits for hints.
+pub async fn installs(env: &mut InstallEnv) {
     let install = command("helm install ");
     let words: Vec<&str> = install.split_whitespace().skip(1).collect();
-    site.helm(&words);
-    site.call(&site.url()).await;
-    assert_eq!(site.bundle().await, None);
-    let deployment = site.own::<Deployment>().get("zonewise").await;
+    env.helm(&words);
+    env.call(&env.url()).await;
+    assert_eq!(env.bundle().await, None);
+    let deployment = env.own::<Deployment>().get("zonewise").await;
     let deployment = json_of(&deployment.expect("there is a Deployment"));
     let arguments = &deployment["spec"]["template"]["spec"]["containers"][0]["args"];
-    let begun = pods::begin(site, &deployment["spec"]["replicas"], arguments).await;
+    let begun = pods::begin(env, &deployment["spec"]["replicas"], arguments).await;
     let started = Timestamp::now();
     assert_eq!(begun.len(), 2);
-    is_ready_once_trusted(site, begun[0].metrics_port).await;
-    one_leads_at_once(site, started).await;
+    is_ready_once_trusted(env, begun[0].metrics_port).await;
+    one_leads_at_once(env, started).await;
     for replica in &begun {
         replica.until_ready().await;
     }
-    pods::are_running(site, begun, arguments);
-    hints::open_the_shop(site).await;
-    hints::is_in_order(site, [3, 3, 3]).await;
-    the_bundle_is_its_own(site).await;
-    an_event_tells_of(site, "few").await;
+    pods::are_running(env, begun, arguments);
+    hints::create_services(env).await;
+    hints::all_are_hinted(env, [3, 3, 3]).await;
+    owns_the_bundle(env).await;
+    has_event_for(env, "few").await;
 }
 
-/// It waits for the CA bundle and says so.
-async fn is_ready_once_trusted(site: &Site, metrics_port: u16) {
+/// Until the CA bundle is set, the replica is not ready and reports why.
+async fn is_ready_once_trusted(env: &InstallEnv, metrics_port: u16) {
     let mut waited = false;
     eventually("the first replica is ready", async || {
         let (status, said) = http::get(metrics_port, "/readyz")?;
-        // Asked for after the answer: what is there now may not have been there then, but not the other way round.
-        let trusted = site.bundle().await.is_some();
+        // Read the bundle after `/readyz`: if it is missing now, it was missing then.
+        let trusted = env.bundle().await.is_some();
         assert!(status != 200 || trusted, "ready without a CA bundle");
         waited |= status == 503 && !trusted;
         (status == 200).then_some(()).ok_or(said)
     })
     .await;
-    assert!(waited, "nobody saw it wait for the CA bundle");
+    assert!(waited, "it never waited for the CA bundle");
 }
 
-/// Where there is no Lease, a replica leads without waiting for one to expire.
-async fn one_leads_at_once(site: &Site, started: Timestamp) {
-    let lease = site.own::<Lease>().get("zonewise").await;
+/// If no Lease exists, a replica leads without waiting for an expiry.
+async fn one_leads_at_once(env: &InstallEnv, started: Timestamp) {
+    let lease = env.own::<Lease>().get("zonewise").await;
     let lease = lease.expect("there is a Lease").spec.expect("a spec");
     let acquired = lease.acquire_time.expect("it is held").0;
     let took = acquired.duration_since(started).as_secs_f32();
@@ -77,11 +77,11 @@ async fn one_leads_at_once(site: &Site, started: Timestamp) {
     assert_eq!(lease.lease_transitions, Some(0));
 }
 
-/// The CA bundle is that of the Secret, and nobody but zonewise's field manager has it.
-async fn the_bundle_is_its_own(site: &Site) {
-    let secret = site.secret().await.expect("there is a Secret");
-    assert_eq!(site.bundle().await, Some(held(&secret, "ca.crt")));
-    let configuration = site.configurations().get("zonewise").await;
+/// The CA bundle matches the Secret, and only zonewise's field manager owns it.
+async fn owns_the_bundle(env: &InstallEnv) {
+    let secret = env.secret().await.expect("there is a Secret");
+    assert_eq!(env.bundle().await, Some(held(&secret, "ca.crt")));
+    let configuration = env.configurations().get("zonewise").await;
     let configuration = json_of(&configuration.expect("it is there"));
     let managers = configuration["metadata"]["managedFields"].as_array();
     let managers = managers.expect("there are managers").iter();
@@ -92,9 +92,9 @@ async fn the_bundle_is_its_own(site: &Site) {
     assert_eq!(names, ["zonewise"]);
 }
 
-async fn an_event_tells_of(site: &Site, service: &str) {
-    eventually(&format!("an event tells of {service}"), async || {
-        let events = site.shop::<Event>().list(&ListParams::default()).await;
+async fn has_event_for(env: &InstallEnv, service: &str) {
+    eventually(&format!("an Event exists for {service}"), async || {
+        let events = env.shop::<Event>().list(&ListParams::default()).await;
         let events = events.map_err(|error| error.to_string())?;
         let is_it = |event: &Event| {
             let regarding = event.regarding.as_ref();

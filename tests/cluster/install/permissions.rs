@@ -8,7 +8,7 @@ use k8s_openapi::api::rbac::v1::{
 use kube::api::{Api, ListParams};
 use serde_json::Value;
 
-use super::site::{NAMESPACE, Site};
+use super::env::{InstallEnv, NAMESPACE};
 
 /// A ServiceAccount and its permissions, as `group/resource/name: verb`.
 pub struct Account {
@@ -17,21 +17,20 @@ pub struct Account {
 }
 
 impl Account {
-    /// As it is stored now.
-    pub async fn read(site: &Site, name: &str) -> Self {
+    pub async fn read(env: &InstallEnv, name: &str) -> Self {
         let everything = ListParams::default();
         let mut granted = BTreeSet::new();
-        let anywhere: Api<ClusterRoleBinding> = Api::all(site.client.clone());
+        let anywhere: Api<ClusterRoleBinding> = Api::all(env.client.clone());
         let anywhere = anywhere.list(&everything).await.expect("bindings");
         for binding in anywhere {
             if is_of(binding.subjects.as_deref(), name) {
-                granted.extend(verbs(&rules(site, &binding.role_ref).await));
+                granted.extend(verbs(&rules(env, &binding.role_ref).await));
             }
         }
-        let own = site.own::<RoleBinding>().list(&everything).await;
+        let own = env.own::<RoleBinding>().list(&everything).await;
         for binding in own.expect("bindings") {
             if is_of(binding.subjects.as_deref(), name) {
-                granted.extend(verbs(&rules(site, &binding.role_ref).await));
+                granted.extend(verbs(&rules(env, &binding.role_ref).await));
             }
         }
         assert!(!granted.is_empty(), "{name} may do nothing");
@@ -39,9 +38,9 @@ impl Account {
         Self { name, granted }
     }
 
-    fn requests(&self, site: &Site) -> Vec<Value> {
+    fn requests(&self, env: &InstallEnv) -> Vec<Value> {
         let user = format!("system:serviceaccount:{NAMESPACE}:{}", self.name);
-        let log = site.audit_log();
+        let log = env.audit_log();
         let lines = log.lines().filter(|line| line.contains(&user));
         let entries = lines.filter_map(|line| serde_json::from_str::<Value>(line).ok());
         entries
@@ -59,12 +58,12 @@ fn is_of(subjects: Option<&[Subject]>, name: &str) -> bool {
     })
 }
 
-async fn rules(site: &Site, role: &RoleRef) -> Vec<PolicyRule> {
+async fn rules(env: &InstallEnv, role: &RoleRef) -> Vec<PolicyRule> {
     let rules = if role.kind == "Role" {
-        let role = site.own::<Role>().get(&role.name).await;
+        let role = env.own::<Role>().get(&role.name).await;
         role.expect("there is a Role").rules
     } else {
-        let roles: Api<ClusterRole> = Api::all(site.client.clone());
+        let roles: Api<ClusterRole> = Api::all(env.client.clone());
         let role = roles.get(&role.name).await;
         role.expect("there is a ClusterRole").rules
     };
@@ -88,8 +87,8 @@ fn verbs(rules: &[PolicyRule]) -> Vec<String> {
     granted
 }
 
-/// What a request took: by the name of its object, and by any name.
-fn taken(entry: &Value) -> [String; 2] {
+/// The permissions that would allow a request: with and without a resource name.
+fn required(entry: &Value) -> [String; 2] {
     let object = &entry["objectRef"];
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (group, verb) = (text(&object["apiGroup"]), text(&entry["verb"]));
@@ -100,16 +99,21 @@ fn taken(entry: &Value) -> [String; 2] {
     [text(&object["name"]), "*".to_owned()].map(|name| format!("{group}/{resource}/{name}: {verb}"))
 }
 
-/// Fails unless it was refused `refusals`, and used all of its permissions but `unused`.
-pub fn are_used_and_suffice(site: &Site, account: &Account, refusals: &[&str], unused: &[&str]) {
-    let requests = account.requests(site);
+/// Asserts that exactly `refusals` were forbidden, and that all permissions except `unused` were used.
+pub fn are_used_and_suffice(
+    env: &InstallEnv,
+    account: &Account,
+    refusals: &[&str],
+    unused: &[&str],
+) {
+    let requests = account.requests(env);
     let code = |entry: &Value| entry["responseStatus"]["code"].as_u64().unwrap_or_default();
     let refused = requests.iter().filter(|it| [401, 403].contains(&code(it)));
-    let refused: BTreeSet<String> = refused.map(|entry| taken(entry)[0].clone()).collect();
+    let refused: BTreeSet<String> = refused.map(|entry| required(entry)[0].clone()).collect();
     let expected: BTreeSet<String> = refusals.iter().map(ToString::to_string).collect();
     assert_eq!(refused, expected, "refused to {}", account.name);
     let done = requests.iter().filter(|it| (100..300).contains(&code(it)));
-    let used: BTreeSet<String> = done.flat_map(taken).collect();
+    let used: BTreeSet<String> = done.flat_map(required).collect();
     let never_used: Vec<&String> = account.granted.difference(&used).collect();
     assert_eq!(never_used, unused, "never used by {}", account.name);
 }

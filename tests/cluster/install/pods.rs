@@ -10,7 +10,7 @@ use serde_json::Value;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use super::site::{Site, json_of};
+use super::env::{InstallEnv, json_of};
 use crate::support::replica::Replica;
 use crate::support::wait::eventually;
 
@@ -23,7 +23,6 @@ pub struct Pods {
 }
 
 impl Pods {
-    /// Those that run.
     pub fn running(&self) -> &[Arc<Replica>] {
         &self.running
     }
@@ -48,53 +47,53 @@ impl Pods {
     }
 }
 
-/// Follows the Deployment if its pods are others now: new ones come, and once they are ready the others go.
-pub async fn roll_out(site: &mut Site) {
-    let deployment = site.own::<Deployment>().get("zonewise").await;
+/// Performs a rolling update if the Deployment's pods changed: old processes stop once the new ones are ready.
+pub async fn roll_out(env: &mut InstallEnv) {
+    let deployment = env.own::<Deployment>().get("zonewise").await;
     let deployment = json_of(&deployment.expect("there is a Deployment"));
     let arguments = &deployment["spec"]["template"]["spec"]["containers"][0]["args"];
-    if site.pods.arguments == *arguments {
+    if env.pods.arguments == *arguments {
         return;
     }
-    let begun = begin(site, &deployment["spec"]["replicas"], arguments).await;
+    let begun = begin(env, &deployment["spec"]["replicas"], arguments).await;
     for replica in &begun {
         replica.until_ready().await;
-        site.proxy.add(replica);
+        env.proxy.add(replica);
     }
-    site.pods.end();
-    site.pods.running = begun;
-    site.pods.arguments = arguments.clone();
+    env.pods.end();
+    env.pods.running = begun;
+    env.pods.arguments = arguments.clone();
 }
 
-/// Begins a process for each pod that has these arguments, none of them ready yet.
-pub async fn begin(site: &Site, count: &Value, arguments: &Value) -> Vec<Arc<Replica>> {
+/// Starts a process for each pod with these arguments. Does not wait for readiness.
+pub async fn begin(env: &InstallEnv, count: &Value, arguments: &Value) -> Vec<Arc<Replica>> {
     let pods = eventually("the Deployment's pods are there", async || {
-        let pods = pods_with(site, arguments).await;
+        let pods = pods_with(env, arguments).await;
         let enough = pods.len() as u64 == count.as_u64().expect("a number of replicas");
         enough.then_some(pods).ok_or_else(|| format!("not {count}"))
     })
     .await;
-    let kubeconfig = site.kubeconfig_of("zonewise").await;
+    let kubeconfig = env.kubeconfig_of("zonewise").await;
     let begin = |pod: &Value| {
-        let replica = replica_of(pod, site.dir.path(), &kubeconfig);
+        let replica = replica_of(pod, env.dir.path(), &kubeconfig);
         replica.begin();
         Arc::new(replica)
     };
     pods.iter().map(begin).collect()
 }
 
-/// Remembers that these run, with these arguments.
-pub fn are_running(site: &mut Site, running: Vec<Arc<Replica>>, arguments: &Value) {
+/// Records the running processes and their arguments.
+pub fn are_running(env: &mut InstallEnv, running: Vec<Arc<Replica>>, arguments: &Value) {
     for replica in &running {
-        site.proxy.add(replica);
+        env.proxy.add(replica);
     }
-    site.pods.running = running;
-    site.pods.arguments = arguments.clone();
+    env.pods.running = running;
+    env.pods.arguments = arguments.clone();
 }
 
-async fn pods_with(site: &Site, arguments: &Value) -> Vec<Value> {
+async fn pods_with(env: &InstallEnv, arguments: &Value) -> Vec<Value> {
     let ours = ListParams::default().labels("app.kubernetes.io/name=zonewise");
-    let pods = site.own::<Pod>().list(&ours).await;
+    let pods = env.own::<Pod>().list(&ours).await;
     let pods = pods.expect("pods are listed").items;
     let pods = pods.iter().map(json_of);
     pods.filter(|pod| {
@@ -114,15 +113,15 @@ fn replica_of(pod: &Value, dir: &Path, kubeconfig: &Path) -> Replica {
     };
     assert_eq!(serve, "serve");
     Replica::by(name, dir, variables, |ports| {
-        let mut all: Vec<String> = arguments.iter().map(|it| outside(it, ports)).collect();
+        let mut all: Vec<String> = arguments.iter().map(|it| on_loopback(it, ports)).collect();
         all.push("--certificate-names=127.0.0.1".to_owned());
         all.push(format!("--kubeconfig={}", kubeconfig.display()));
         all
     })
 }
 
-/// An argument, with an address of loopback.
-fn outside(argument: &str, [webhook, metrics]: [u16; 2]) -> String {
+/// Rewrites a bind address argument to loopback.
+fn on_loopback(argument: &str, [webhook, metrics]: [u16; 2]) -> String {
     match argument.split_once('=') {
         Some((flag @ "--webhook-bind-address", _)) => format!("{flag}=127.0.0.1:{webhook}"),
         Some((flag @ "--metrics-bind-address", _)) => format!("{flag}=127.0.0.1:{metrics}"),

@@ -57,8 +57,8 @@ pub struct Conditions {
 /// Name and protocol. They default to `""` and `TCP`.
 pub type PortName = (String, String);
 
-/// The number of a slice and that of an endpoint in there.
-pub type Spot = (usize, usize);
+/// A slice index and an endpoint index.
+pub type Position = (usize, usize);
 
 /// One line per slice and endpoint, to keep failures readable.
 impl fmt::Debug for Case {
@@ -122,7 +122,6 @@ impl Endpoint {
         }
     }
 
-    /// The same, hinted for these zones.
     pub fn for_zones(mut self, zones: &[&str]) -> Self {
         self.zones = Some(zones.iter().map(|&zone| zone.to_owned()).collect());
         self
@@ -169,8 +168,8 @@ impl Endpoint {
                 json["conditions"][name] = value.into();
             }
         }
-        let place = [("zone", &self.zone), ("nodeName", &self.node)];
-        for (name, value) in place {
+        let location = [("zone", &self.zone), ("nodeName", &self.node)];
+        for (name, value) in location {
             if let Some(value) = value {
                 json[name] = value.as_str().into();
             }
@@ -255,24 +254,23 @@ impl Case {
     /// One variant of the case for each way that kube-proxy may merge a port's duplicates. In a variant, each address
     /// and port number appears once.
     ///
-    /// A copy that terminates gives way to one that does not. Of several others in one slice the last counts, and of several
-    /// that terminate the first; of several slices Kubernetes leaves it open: it depends on the order in which it goes
-    /// through its map of slices.
-    pub fn mergings(&self, port: &PortName) -> Vec<Self> {
+    /// A non-terminating duplicate wins over a terminating one. Within a slice, the last non-terminating duplicate
+    /// wins, or the first if all terminate. Between slices, the winner depends on Go's map order.
+    pub fn merge_variants(&self, port: &PortName) -> Vec<Self> {
         let mut cases = vec![self.clone()];
-        for copies in self.copies(port).into_values() {
-            let mut candidates = self.seen_in_their_slices(&copies);
-            let terminates = |&(s, e): &Spot| self.slices[s].endpoints[e].is_terminating();
+        for duplicates in self.duplicates(port).into_values() {
+            let mut candidates = self.winners_per_slice(&duplicates);
+            let terminates = |&(s, e): &Position| self.slices[s].endpoints[e].is_terminating();
             if !candidates.iter().all(terminates) {
-                candidates.retain(|spot| !terminates(spot));
+                candidates.retain(|position| !terminates(position));
             }
-            let meaning = |&(s, e): &Spot| self.slices[s].endpoints[e].meaning();
+            let meaning = |&(s, e): &Position| self.slices[s].endpoints[e].meaning();
             candidates.sort_by(|a, b| meaning(a).cmp(&meaning(b)));
             candidates.dedup_by(|a, b| meaning(a) == meaning(b));
             let with_one = |case: &Self| {
-                let one = candidates
-                    .iter()
-                    .map(|kept| case.without(copies.iter().filter(|&spot| spot != kept)));
+                let one = candidates.iter().map(|kept| {
+                    case.without(duplicates.iter().filter(|&position| position != kept))
+                });
                 one.collect::<Vec<_>>()
             };
             cases = cases.iter().flat_map(with_one).collect();
@@ -280,10 +278,10 @@ impl Case {
         cases
     }
 
-    /// Of copies, those that are not hidden by others in the same slice.
-    fn seen_in_their_slices(&self, copies: &[Spot]) -> Vec<Spot> {
-        let mut seen: BTreeMap<usize, Spot> = BTreeMap::new();
-        for &(s, e) in copies {
+    /// Drops duplicates that lose to another in the same slice.
+    fn winners_per_slice(&self, duplicates: &[Position]) -> Vec<Position> {
+        let mut seen: BTreeMap<usize, Position> = BTreeMap::new();
+        for &(s, e) in duplicates {
             let terminates = self.slices[s].endpoints[e].is_terminating();
             if !terminates || !seen.contains_key(&s) {
                 seen.insert(s, (s, e));
@@ -292,27 +290,27 @@ impl Case {
         seen.into_values().collect()
     }
 
-    /// Where each address stands behind a port, for each number of it.
-    fn copies(&self, port: &PortName) -> BTreeMap<(&str, i64), Vec<Spot>> {
-        let mut copies: BTreeMap<(&str, i64), Vec<Spot>> = BTreeMap::new();
+    /// The positions of each address and port number behind a port.
+    fn duplicates(&self, port: &PortName) -> BTreeMap<(&str, i64), Vec<Position>> {
+        let mut duplicates: BTreeMap<(&str, i64), Vec<Position>> = BTreeMap::new();
         for (s, slice) in self.slices.iter().enumerate() {
             let Some(number) = slice.number_of(port) else {
                 continue;
             };
             for (e, endpoint) in slice.endpoints.iter().enumerate() {
-                copies
+                duplicates
                     .entry((&*endpoint.address, number))
                     .or_default()
                     .push((s, e));
             }
         }
-        copies
+        duplicates
     }
 
-    /// Spots keep their numbers: what is taken away is neither ready nor serving, and has an address of its own.
-    fn without<'a>(&self, spots: impl Iterator<Item = &'a Spot>) -> Self {
+    /// Disables endpoints without shifting positions: each gets a unique address and is neither ready nor serving.
+    fn without<'a>(&self, positions: impl Iterator<Item = &'a Position>) -> Self {
         let mut case = self.clone();
-        for &(s, e) in spots {
+        for &(s, e) in positions {
             let mut gone = Endpoint::new(&format!("10.9.{s}.{e}"));
             gone.conditions.ready = Some(false);
             case.slices[s].endpoints[e] = gone;
@@ -330,8 +328,8 @@ enum Style {
     Bare,
     /// Random endpoints have hints.
     Mixed,
-    /// All.
-    Whole,
+    /// All endpoints have hints.
+    All,
 }
 
 /// Upper bounds. Hints may also name zones and nodes that don't exist.
@@ -345,7 +343,7 @@ pub fn cases() -> impl Strategy<Value = Case> {
         prop_oneof![
             bare => Just(Style::Bare),
             1 => Just(Style::Mixed),
-            whole => Just(Style::Whole),
+            whole => Just(Style::All),
         ]
     };
     let zone = prop_oneof![30 => (0..ZONES).prop_map(Some), 1 => Just(None)];
@@ -374,7 +372,7 @@ pub fn cases() -> impl Strategy<Value = Case> {
                     slices: slices.into_iter().map(slice).collect(),
                 };
                 for (number, pod) in pods.into_iter().enumerate() {
-                    pod.place_into(&mut case.slices, number, styles, hinted_zones);
+                    pod.add_to(&mut case.slices, number, styles, hinted_zones);
                 }
                 case
             },
@@ -470,7 +468,7 @@ fn conditions() -> impl Strategy<Value = Conditions> {
 }
 
 impl Pod {
-    fn place_into(
+    fn add_to(
         self,
         slices: &mut [Slice],
         number: usize,
@@ -513,7 +511,7 @@ fn hints(
 ) -> Option<Vec<String>> {
     match style {
         Style::Bare => None,
-        Style::Whole if numbers.is_empty() => Some(vec![name(instead)]),
-        Style::Mixed | Style::Whole => Some(numbers.iter().map(|&number| name(number)).collect()),
+        Style::All if numbers.is_empty() => Some(vec![name(instead)]),
+        Style::Mixed | Style::All => Some(numbers.iter().map(|&number| name(number)).collect()),
     }
 }

@@ -58,9 +58,9 @@ impl Case {
         });
         let mut slices: Vec<Value> = (0..=dice.below(2)).map(slice).collect();
         for number in 0..=dice.below(14) {
-            let place = dice.below(slices.len());
+            let index = dice.below(slices.len());
             let endpoint = endpoint(dice, zones, number);
-            slices[place]["endpoints"]
+            slices[index]["endpoints"]
                 .as_array_mut()
                 .expect("a list")
                 .push(endpoint);
@@ -80,8 +80,8 @@ impl Case {
         }
     }
 
-    /// Decides until every slice has what is decided.
-    fn rest(&mut self) -> Report {
+    /// Applies decisions until no slice changes.
+    fn converge(&mut self) -> Report {
         let now = "2026-01-01T00:00:00Z".parse().expect("a time");
         for _ in 0..6 {
             let cluster = self.objects.load(StoreRules::default(), now).cluster();
@@ -93,8 +93,8 @@ impl Case {
             );
             let before = self.objects.slices.clone();
             let service = &report.services[0];
-            for (place, stored) in service.places.iter().zip(&service.stored) {
-                self.objects.slices[*place] = stored.clone();
+            for (index, stored) in service.input_indexes.iter().zip(&service.stored) {
+                self.objects.slices[*index] = stored.clone();
             }
             if self.objects.slices == before {
                 return report;
@@ -169,7 +169,7 @@ fn no_endpoint_carries_more_than_the_threshold_allows() {
     let (mut hinted, mut zoneless) = (0_u32, 0_u32);
     for _ in cases(CASES) {
         let mut case = Case::random(&mut dice);
-        let report = case.rest();
+        let report = case.converge();
         let service = &report.services[0];
         let loads = case.loads(&mut kube_proxy);
         if service.decision != "Hints" {

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use zonewise_core::cluster::files::{Objects, typed_slice};
-use zonewise_core::cluster::key::Key;
+use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::slice::{EndpointRecord, PortKey, SliceRecord};
 use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::decide::Snapshot;
 use zonewise_core::decide::endpoint_set::{Backend, EndpointSet};
 use zonewise_core::decide::ports::{self, PortGroup};
-use zonewise_core::planner::kube_proxy::{self, Naming, ReadyEndpoint, TrafficMode};
+use zonewise_core::planner::kube_proxy::{self, HintMatch, ReadyEndpoint, TrafficMode};
 use zonewise_core::report::{Filter, Report, ServiceReport};
 use zonewise_core::settings::{self, Settings};
 
@@ -18,31 +18,31 @@ use super::cases::{Case, NAME, NAMESPACE, PortName};
 use crate::support::kube_proxy::Node;
 
 /// A case as zonewise stores it.
-pub struct Ours {
+pub struct Model {
     cluster: Arc<Cluster>,
     objects: Objects,
     records: Vec<SliceRecord>,
 }
 
 /// A ready endpoint behind a port.
-pub struct Seen {
-    /// Its address, and the number of the port.
+pub struct PortEndpoint {
+    /// Address and port number.
     pub endpoint: (String, i64),
-    zones: Vec<Key>,
+    zones: Vec<NameHash>,
     nodes: Vec<String>,
 }
 
-impl Seen {
+impl PortEndpoint {
     /// As kube-proxy on a node sees it.
     fn on(&self, node: &Node) -> ReadyEndpoint {
-        fn naming<T: PartialEq>(names: &[T], this: &T) -> Naming {
+        fn naming<T: PartialEq>(names: &[T], this: &T) -> HintMatch {
             match names {
-                [] => Naming::Nothing,
-                names if names.contains(this) => Naming::This,
-                _ => Naming::Others,
+                [] => HintMatch::Nothing,
+                names if names.contains(this) => HintMatch::This,
+                _ => HintMatch::Others,
             }
         }
-        let zone = Key::of(node.zone.as_deref().unwrap_or_default());
+        let zone = NameHash::of(node.zone.as_deref().unwrap_or_default());
         ReadyEndpoint {
             nodes: naming(&self.nodes, &node.name),
             zones: naming(&self.zones, &zone),
@@ -55,7 +55,7 @@ impl Seen {
     }
 }
 
-impl Ours {
+impl Model {
     pub fn new(case: &Case) -> Self {
         let objects = Objects {
             namespaces: Vec::new(),
@@ -85,7 +85,7 @@ impl Ours {
     }
 
     /// The ready endpoints behind a port.
-    pub fn behind(&self, port: &PortName) -> Vec<Seen> {
+    pub fn behind(&self, port: &PortName) -> Vec<PortEndpoint> {
         let slices: Vec<&SliceRecord> = self.records.iter().collect();
         let snapshot = Snapshot::take(&self.cluster, Some(&service()));
         let set = EndpointSet::gather_stored(&slices, &snapshot);
@@ -97,7 +97,7 @@ impl Ours {
             None => (0..set.members().len()).map(Backend::behind_all).collect(),
         };
         let seen = |backend: Backend<'_>| {
-            let copy = set.usable_copies(backend).next();
+            let copy = set.usable_entries(backend).next();
             self.seen(copy.expect("one copy is used").1, port)
         };
         backends.into_iter().map(seen).collect()
@@ -134,16 +134,16 @@ impl Ours {
         *found.expect("the slice has the port").1
     }
 
-    fn seen(&self, record: &EndpointRecord, port: &PortName) -> Seen {
-        let place = |slice: &SliceRecord| {
+    fn seen(&self, record: &EndpointRecord, port: &PortName) -> PortEndpoint {
+        let find = |slice: &SliceRecord| {
             let mut places = slice.endpoints.iter();
             places.position(|candidate| std::ptr::eq(candidate, record))
         };
         let slices = self.records.iter().enumerate();
-        let mut found = slices.filter_map(|(number, slice)| place(slice).map(|e| (number, e)));
+        let mut found = slices.filter_map(|(number, slice)| find(slice).map(|e| (number, e)));
         let (number, e) = found.next().expect("the record is in a slice");
         let nodes = self.objects.slices[number]["endpoints"][e]["hints"]["forNodes"].as_array();
-        Seen {
+        PortEndpoint {
             endpoint: (record.address.to_string(), self.number_in(number, port)),
             zones: record.hints.zones().to_vec(),
             nodes: nodes
@@ -183,16 +183,16 @@ fn key((name, protocol): &PortName) -> PortKey {
     }
 }
 
-/// What kube-proxy on a node does with endpoints.
-pub fn mode(endpoints: &[Seen], node: &Node) -> TrafficMode {
+/// The mode that kube-proxy picks on a node.
+pub fn mode(endpoints: &[PortEndpoint], node: &Node) -> TrafficMode {
     kube_proxy::mode(endpoints.iter().map(|endpoint| endpoint.on(node)))
 }
 
-/// Those that it uses in a mode, in order.
-pub fn used(endpoints: &[Seen], node: &Node, mode: TrafficMode) -> Vec<(String, i64)> {
-    let is_used = |endpoint: &&Seen| match mode {
-        TrafficMode::PreferSameNode => endpoint.on(node).nodes == Naming::This,
-        TrafficMode::PreferSameZone => endpoint.on(node).zones == Naming::This,
+/// The endpoints that kube-proxy uses in a mode, sorted.
+pub fn used(endpoints: &[PortEndpoint], node: &Node, mode: TrafficMode) -> Vec<(String, i64)> {
+    let is_used = |endpoint: &&PortEndpoint| match mode {
+        TrafficMode::PreferSameNode => endpoint.on(node).nodes == HintMatch::This,
+        TrafficMode::PreferSameZone => endpoint.on(node).zones == HintMatch::This,
         TrafficMode::Cluster(_) => true,
     };
     let used = endpoints.iter().filter(is_used);

@@ -32,7 +32,7 @@ fn nodes() -> Vec<Node> {
 }
 
 #[test]
-fn zones_use_what_is_hinted_for_them_and_a_zone_that_nothing_names_uses_all() {
+fn a_zone_uses_its_hinted_endpoints_or_all_if_it_has_none() {
     let case = Case {
         nodes: nodes(),
         slices: vec![slice(
@@ -74,8 +74,8 @@ fn counts<const N: usize>(counts: [(&str, usize); N]) -> BTreeMap<String, usize>
     counts.map(|(port, count)| (port.to_owned(), count)).into()
 }
 
-/// A pod that is going, of a Service that publishes all as ready.
-fn ending(address: &str) -> Endpoint {
+/// A terminating pod of a Service with `publishNotReadyAddresses`.
+fn terminating(address: &str) -> Endpoint {
     let mut endpoint = Endpoint::new(address);
     endpoint.conditions.terminating = Some(true);
     endpoint
@@ -88,7 +88,7 @@ fn unready(address: &str) -> Endpoint {
 }
 
 #[test]
-fn an_address_is_one_endpoint_behind_a_port_with_one_number_though_another_has_two() {
+fn an_address_counts_twice_only_behind_the_port_with_two_numbers() {
     let pod = Endpoint::new("10.0.0.1");
     let slices = [
         slice(
@@ -115,20 +115,23 @@ fn slices_with_other_numbers_are_linked_by_a_third_that_shares_a_port_with_each(
 }
 
 #[test]
-fn a_pod_hides_one_that_ends_under_its_address_only_behind_its_own_ports() {
+fn a_pod_hides_a_terminating_duplicate_only_behind_its_own_ports() {
     let slices = [
         slice(&[port("http", 80)], &[unready("10.0.0.1")]),
-        slice(&[port("http", 80), port("grpc", 90)], &[ending("10.0.0.1")]),
+        slice(
+            &[port("http", 80), port("grpc", 90)],
+            &[terminating("10.0.0.1")],
+        ),
     ];
     assert_eq!(checked(&slices), counts([("http", 0), ("grpc", 1)]));
 }
 
 #[test]
-fn a_report_counts_no_pod_that_another_hides_in_whichever_slice_it_is() {
+fn a_report_ignores_hidden_duplicates_in_any_slice() {
     let http = [port("http", 80)];
     let other = Endpoint::new("10.0.0.2").for_zones(&["zone-a"]);
     let slices = [
-        slice(&http, &[ending("10.0.0.1"), other]),
+        slice(&http, &[terminating("10.0.0.1"), other]),
         slice(&http, &[unready("10.0.0.1")]),
     ];
     assert_eq!(checked(&slices), counts([("http", 1)]));
@@ -136,8 +139,8 @@ fn a_report_counts_no_pod_that_another_hides_in_whichever_slice_it_is() {
 
 // === Errors of the helper program ===
 
-/// What the program says of its input before it ends.
-fn complaint(input: &str) -> String {
+/// The program's error message for this input.
+fn error_for(input: &str) -> String {
     let mut child = kube_proxy::command()
         .stderr(Stdio::piped())
         .spawn()
@@ -152,7 +155,7 @@ fn complaint(input: &str) -> String {
 }
 
 #[test]
-fn wrong_input_ends_with_a_sentence() {
+fn invalid_input_fails_with_a_message() {
     let slice = |changes: &[(&str, Value)]| {
         let mut slice = json!({
             "metadata": {"name": "web-1", "namespace": "shop", "labels": {"kubernetes.io/service-name": "web"}},
@@ -211,11 +214,11 @@ fn wrong_input_ends_with_a_sentence() {
         (ask(json!([slice(&[hints])])), "forZones: Too many"),
     ];
     for (input, expected) in wrong {
-        let complaint = complaint(&input);
-        let is_one_line = complaint.trim_end().lines().count() == 1;
+        let error_for = error_for(&input);
+        let is_one_line = error_for.trim_end().lines().count() == 1;
         assert!(
-            is_one_line && complaint.contains(expected),
-            "{input}: {complaint}"
+            is_one_line && error_for.contains(expected),
+            "{input}: {error_for}"
         );
     }
 }

@@ -93,8 +93,8 @@ impl Write {
         without.or_else(|| self.is_refused().then(|| self.to_string()))
     }
 
-    /// Whether it is by the service account `zonewise` of another namespace.
-    fn is_by_leader_beside(&self, namespace: &str) -> bool {
+    /// Whether the writer is the `zonewise` service account of another namespace.
+    fn is_by_other_leader(&self, namespace: &str) -> bool {
         let user = self.impersonated_user.as_ref().unwrap_or(&self.user);
         let account = user.username.strip_prefix("system:serviceaccount:");
         let account = account.and_then(|account| account.strip_suffix(":zonewise"));
@@ -137,7 +137,6 @@ pub struct AuditLog {
 }
 
 impl AuditLog {
-    /// Of a control plane.
     #[must_use]
     pub fn at(path: PathBuf) -> Self {
         Self {
@@ -149,7 +148,7 @@ impl AuditLog {
     /// How often the EndpointSlice controller updated a slice, whether or not that changed anything.
     #[must_use]
     pub fn updates_by_controller(&self, namespace: &str, slice: &str) -> usize {
-        self.look(|writes| {
+        self.with_writes(|writes| {
             writes
                 .iter()
                 .filter(|write| write.is_update_by_controller(namespace, slice))
@@ -161,10 +160,10 @@ impl AuditLog {
     /// they may resubmit a slice after its own test stopped the webhook.
     #[must_use]
     pub fn faults(&self, namespace: Option<&str>) -> Vec<String> {
-        self.look(|writes| {
+        self.with_writes(|writes| {
             let ours = writes.iter().filter(|write| {
                 namespace.is_none_or(|namespace| {
-                    write.object_ref.namespace == namespace && !write.is_by_leader_beside(namespace)
+                    write.object_ref.namespace == namespace && !write.is_by_other_leader(namespace)
                 })
             });
             ours.filter_map(Write::fault).collect()
@@ -188,32 +187,32 @@ impl AuditLog {
     /// The writes from index `mark` on.
     #[must_use]
     pub fn writes_from(&self, mark: usize) -> Vec<Write> {
-        self.look(|writes| writes[mark..].to_vec())
+        self.with_writes(|writes| writes[mark..].to_vec())
     }
 
     /// How many writes there were.
     #[must_use]
     pub fn writes(&self) -> usize {
-        self.look(Vec::len)
+        self.with_writes(Vec::len)
     }
 
-    fn look<T>(&self, at: impl FnOnce(&Vec<Write>) -> T) -> T {
+    fn with_writes<T>(&self, visit: impl FnOnce(&Vec<Write>) -> T) -> T {
         let mut read = self
             .read
             .lock()
             .unwrap_or_else(std::sync::PoisonError::into_inner);
-        let (place, writes) = &mut *read;
+        let (offset, writes) = &mut *read;
         let mut file = File::open(&self.path).expect("the audit log is there");
-        file.seek(SeekFrom::Start(*place))
+        file.seek(SeekFrom::Start(*offset))
             .expect("the audit log only grows");
         let mut text = String::new();
         file.read_to_string(&mut text)
             .expect("the audit log is text");
-        // The last line may still be on its way.
-        let whole = text.rfind('\n').map_or(0, |end| end + 1);
-        writes.extend(text[..whole].lines().filter_map(slice_write));
-        *place += whole as u64;
-        at(writes)
+        // The last line may be incomplete.
+        let complete = text.rfind('\n').map_or(0, |end| end + 1);
+        writes.extend(text[..complete].lines().filter_map(slice_write));
+        *offset += complete as u64;
+        visit(writes)
     }
 }
 

@@ -44,7 +44,6 @@ pub struct Ready {
 #[derive(Debug)]
 pub struct ControlPlane {
     child: Child,
-    /// Where everything is.
     pub ready: Ready,
 }
 
@@ -79,7 +78,7 @@ impl ControlPlane {
         let Some(line) = first_line(stdout, Self::READY_WITHIN) else {
             let _ = child.kill();
             panic!(
-                "{} did not say that it is ready; standard error tells why",
+                "{} did not say that it is ready; see standard error",
                 program.display()
             );
         };
@@ -103,8 +102,8 @@ impl ControlPlane {
 impl Drop for ControlPlane {
     fn drop(&mut self) {
         drop(self.child.stdin.take());
-        let asked = Instant::now();
-        while asked.elapsed() < Self::GONE_WITHIN {
+        let closed = Instant::now();
+        while closed.elapsed() < Self::GONE_WITHIN {
             if matches!(self.child.try_wait(), Ok(Some(_))) {
                 return;
             }

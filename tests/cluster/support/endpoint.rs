@@ -41,13 +41,11 @@ pub fn uneven() -> Vec<Endpoint> {
 
 /// Builder methods for endpoints.
 pub trait With {
-    /// The same, not ready.
     #[must_use]
     fn unready(self) -> Self;
     /// Terminating and not ready.
     #[must_use]
     fn terminating(self) -> Self;
-    /// The same, hinted for a zone.
     #[must_use]
     fn hinted(self, zone: &str) -> Self;
     /// Replaces all hints with one zone hint, or removes them.

@@ -14,14 +14,11 @@ use super::control_plane;
 /// A node that kube-proxy runs on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Node {
-    /// Its name.
     pub name: String,
-    /// Its zone, where it has one.
     pub zone: Option<String>,
 }
 
 impl Node {
-    /// A node in a zone.
     #[must_use]
     pub fn new(name: &str, zone: &str) -> Self {
         Self {
@@ -33,10 +30,8 @@ impl Node {
 
 /// An endpoint that kube-proxy uses.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-pub struct Used {
-    /// Its IP address.
+pub struct UsedEndpoint {
     pub address: String,
-    /// The number of its port.
     pub port: i64,
     /// If no endpoint is ready, kube-proxy uses serving, terminating ones.
     pub ready: bool,
@@ -45,17 +40,16 @@ pub struct Used {
 /// The endpoints that kube-proxy uses on one node for one Service port.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Use {
-    /// The node.
+pub struct Selection {
     pub node: String,
     /// The node's zone, or `""`.
     pub zone: String,
     /// The name of the port.
     pub port: String,
-    /// Its protocol.
     pub protocol: String,
-    /// For traffic policy Cluster; nothing where the Service does not have it or no endpoint has the port.
-    pub cluster: Option<Vec<Used>>,
+    /// Endpoints for traffic policy Cluster. `None` if the Service does not use that policy or no endpoint has the
+    /// port.
+    pub cluster: Option<Vec<UsedEndpoint>>,
 }
 
 /// The helper process.
@@ -90,13 +84,13 @@ impl KubeProxy {
     /// The endpoints used per node and port, given the stored slices of one Service.
     ///
     /// # Panics
-    /// When it finds fault with them.
-    pub fn uses(&mut self, nodes: &[Node], slices: &[Value]) -> Vec<Use> {
+    /// If the program rejects the slices.
+    pub fn uses(&mut self, nodes: &[Node], slices: &[Value]) -> Vec<Selection> {
         let question = json!({"nodes": nodes, "slices": slices}).to_string();
-        let asked = writeln!(self.questions, "{question}");
+        let sent = writeln!(self.questions, "{question}");
         let answer = self.answers.recv_timeout(Self::ANSWERS_WITHIN);
-        let Ok(answer) = asked.map_err(drop).and(answer.map_err(drop)) else {
-            panic!("no answer, and standard error tells why, to {question}");
+        let Ok(answer) = sent.map_err(drop).and(answer.map_err(drop)) else {
+            panic!("no answer, see standard error; query: {question}");
         };
         serde_json::from_str(&answer).unwrap_or_else(|error| panic!("{answer}: {error}"))
     }
@@ -104,7 +98,7 @@ impl KubeProxy {
     /// The addresses that each zone uses.
     ///
     /// # Panics
-    /// When nodes of a zone, or ports, differ in that: [`Self::uses`] tells them apart.
+    /// If they differ between ports or between nodes of a zone. Use [`Self::uses`] in that case.
     pub fn used_by_zone(
         &mut self,
         nodes: &[Node],

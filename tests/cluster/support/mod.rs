@@ -1,7 +1,7 @@
 //! A real Kubernetes control plane with zonewise as its EndpointSlice webhook.
 //!
-//! A [`plane::Plane`] is a control plane; a [`world::World`] has zonewise on one and registers the webhook; a
-//! [`scene::Scene`] is a namespace in it, with short words for what tests do and see there.
+//! A [`plane::Plane`] is a control plane. A [`env::TestEnv`] adds zonewise and registers the webhook. A
+//! [`namespace::TestNamespace`] is one test's namespace in it, with helper methods.
 
 pub mod audit;
 pub mod control_plane;
@@ -9,6 +9,7 @@ pub mod control_plane;
 #[allow(dead_code, reason = "the tests of the library use the rest")]
 pub mod dice;
 pub mod endpoint;
+pub mod env;
 #[path = "../../support/for_all.rs"]
 #[allow(dead_code, reason = "the tests of the library use the rest")]
 pub mod for_all;
@@ -23,6 +24,7 @@ pub mod kube_proxy;
 pub mod leader;
 #[path = "../../support/metrics.rs"]
 pub mod metrics;
+pub mod namespace;
 pub mod objects;
 pub mod plane;
 #[path = "../../support/port.rs"]
@@ -35,9 +37,7 @@ pub mod port;
 pub mod program;
 pub mod proxy;
 pub mod replica;
-pub mod scene;
 pub mod slices;
 #[path = "../../support/wait.rs"]
 pub mod wait;
 pub mod webhook;
-pub mod world;

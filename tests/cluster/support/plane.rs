@@ -10,14 +10,13 @@ use tokio::sync::Mutex;
 
 use super::audit::AuditLog;
 use super::control_plane::{ClientLimits, ControlPlane};
-use super::world::create_first_nodes;
+use super::env::create_first_nodes;
 
 /// A value that tests share. It is dropped with its last user. A plain static is never dropped, so its processes would
 /// outlive the tests.
 pub struct Shared<T>(Mutex<Weak<T>>);
 
 impl<T> Shared<T> {
-    /// Nothing yet.
     pub const fn new() -> Self {
         Self(Mutex::const_new(Weak::new()))
     }
@@ -38,7 +37,6 @@ impl<T> Shared<T> {
 pub struct Plane {
     /// An administrator's client.
     pub client: Client,
-    /// The API server's audit log.
     pub audit: AuditLog,
     running: ControlPlane,
 }
@@ -61,7 +59,7 @@ impl Plane {
         Self::start_with(ClientLimits::Usual, Vec::new()).await
     }
 
-    /// The same with these client limits of the controllers and further arguments of the API server.
+    /// Like [`Self::start`], with controller rate limits and extra API server flags.
     pub async fn start_with(limits: ClientLimits, api_server: Vec<String>) -> Self {
         let start = move || ControlPlane::start(limits, &api_server);
         let control_plane = tokio::task::spawn_blocking(start).await;

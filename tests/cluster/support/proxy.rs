@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use super::replica::{Replica, is_ready};
 
-/// A backend: where connections go and where its readiness is asked.
 #[derive(Debug, Clone, Copy)]
 struct Backend {
     webhook_port: u16,
@@ -67,13 +66,12 @@ impl Proxy {
         Self { port, shared }
     }
 
-    /// Balances over one more.
     pub fn add(&self, replica: &Replica) {
         self.shared.add(replica);
     }
 
-    /// Loses the way to one: open connections break, and there are no new ones.
-    pub fn lose(&self, replica: &Replica) {
+    /// Removes a backend and breaks its open connections.
+    pub fn disconnect(&self, replica: &Replica) {
         let is_lost = |port: u16| port == replica.webhook_port;
         let backends = [&self.shared.backends, &self.shared.ready];
         for list in backends {
@@ -135,13 +133,13 @@ impl Shared {
             if self.ended.load(Ordering::Relaxed) {
                 return;
             }
-            let turn = self.connections.fetch_add(1, Ordering::Relaxed);
+            let index = self.connections.fetch_add(1, Ordering::Relaxed);
             let ready = self.ready.read().expect("no thread panicked");
             // Without a ready backend, drop the connection like a Service without endpoints.
             let (Ok(client), false) = (client, ready.is_empty()) else {
                 continue;
             };
-            let port = ready[turn % ready.len()].webhook_port;
+            let port = ready[index % ready.len()].webhook_port;
             if let Ok(server) = TcpStream::connect((Ipv4Addr::LOCALHOST, port)) {
                 self.keep(port, &server);
                 let _ = join(client, server);

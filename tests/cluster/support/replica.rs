@@ -68,11 +68,9 @@ pub struct LoggedDecision {
     pub service: String,
     /// `IPv4` or `IPv6`.
     pub address_type: String,
-    /// The word of the decision.
     pub decision: String,
     /// Empty if the decision is `Hints`.
     pub reason: String,
-    /// The sentence for people.
     pub message: String,
 }
 
@@ -103,8 +101,8 @@ impl Replica {
         })
     }
 
-    /// The same with arguments of `zonewise serve` that are made of the two ports, for the webhook and for metrics, and
-    /// with these variables.
+    /// Like [`Self::new`], with custom environment variables and `serve` arguments. `arguments` receives the webhook
+    /// port and the metrics port.
     #[must_use]
     pub fn by(
         name: &str,
@@ -160,7 +158,7 @@ impl Replica {
     #[must_use]
     pub fn with(mut self, flag: &str, value: &str) -> Self {
         match self.arguments.iter().position(|known| known == flag) {
-            Some(place) => value.clone_into(&mut self.arguments[place + 1]),
+            Some(index) => value.clone_into(&mut self.arguments[index + 1]),
             None => self.arguments.extend([flag, value].map(ToOwned::to_owned)),
         }
         self
@@ -169,8 +167,8 @@ impl Replica {
     /// Removes a flag.
     #[must_use]
     pub fn without(mut self, flag: &str) -> Self {
-        if let Some(place) = self.arguments.iter().position(|known| known == flag) {
-            self.arguments.drain(place..place + 2);
+        if let Some(index) = self.arguments.iter().position(|known| known == flag) {
+            self.arguments.drain(index..index + 2);
         }
         self
     }
@@ -213,9 +211,9 @@ impl Replica {
     /// Sends a signal, by its name.
     pub fn signal(&self, signal: &str) {
         let process = self.child().as_ref().expect("it runs").id().to_string();
-        let told = Command::new("kill").args(["-s", signal, &process]).status();
+        let sent = Command::new("kill").args(["-s", signal, &process]).status();
         assert!(
-            told.is_ok_and(|status| status.success()),
+            sent.is_ok_and(|status| status.success()),
             "kill -s {signal} failed"
         );
     }
@@ -290,7 +288,6 @@ impl Replica {
         lines[lines.len().saturating_sub(LINES)..].join("\n")
     }
 
-    /// Its log, line by line.
     #[must_use]
     pub fn log_lines(&self) -> Vec<String> {
         std::fs::read_to_string(&self.log)

@@ -7,7 +7,6 @@ use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 
 use super::objects::ZONES;
 
-/// All endpoints of some slices.
 pub fn endpoints(slices: &[EndpointSlice]) -> impl Iterator<Item = &Endpoint> {
     slices.iter().flat_map(|slice| &slice.endpoints)
 }
@@ -89,7 +88,7 @@ pub fn hinted(slices: &[EndpointSlice]) -> Result<[usize; 3], String> {
     Ok(ZONES.map(|zone| zone_of.values().filter(|hinted| **hinted == zone).count()))
 }
 
-/// The guarantee: `hinted`, and every zone with its minimum, which is `ceil(share * N / 1.2)`.
+/// Like [`hinted`], and checks that each zone has its minimum, `ceil(share * N / 1.2)`.
 pub fn guaranteed(slices: &[EndpointSlice], cpus: [u32; 3]) -> Result<[usize; 3], String> {
     let counts = hinted(slices)?;
     let cpus = cpus.map(|cpus| cpus as usize);
@@ -126,7 +125,7 @@ pub fn assert_unhinted(slices: &[EndpointSlice]) {
     assert_eq!(unhinted(slices), Ok(()), "\n{}", describe(slices));
 }
 
-/// For [`Scene::touch_until`](super::scene::Scene::touch_until): hinted as Auto must, so many for each zone.
+/// [`assert_hinted`] as a condition for [`TestNamespace::resubmit_until`](super::namespace::Test::touch_until).
 pub fn exactly(counts: [usize; 3]) -> impl Fn(&[EndpointSlice]) -> Result<(), String> {
     move |slices| match hinted(slices)? {
         found if found == counts => Ok(()),
@@ -134,7 +133,6 @@ pub fn exactly(counts: [usize; 3]) -> impl Fn(&[EndpointSlice]) -> Result<(), St
     }
 }
 
-/// The name of a slice.
 #[must_use]
 pub fn name_of(slice: &EndpointSlice) -> &str {
     slice.metadata.name.as_deref().unwrap_or_default()

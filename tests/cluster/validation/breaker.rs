@@ -17,8 +17,8 @@ use kube::Client;
 use kube::api::{Api, DeleteParams, PostParams};
 use serde_json::{Value, json};
 
+use crate::support::namespace::TestNamespace;
 use crate::support::objects::from_json;
-use crate::support::scene::Scene;
 
 /// The API server calls webhooks in the order of their configuration names.
 const NAME: &str = "zz-breaker";
@@ -29,15 +29,15 @@ pub struct Breaker {
 }
 
 impl Breaker {
-    /// Registers it for a scene's slices.
-    pub async fn begin(scene: &Scene<'_>) -> Self {
+    /// Registers it for a test's slices.
+    pub async fn begin(ns: &TestNamespace<'_>) -> Self {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port is free");
-        listener.set_nonblocking(true).expect("it can be told so");
+        listener.set_nonblocking(true).expect("a socket option");
         let port = listener.local_addr().expect("it has an address").port();
         let handle = Handle::new();
         let server = axum_server::from_tcp(listener)
             .expect("it can be listened on")
-            .acceptor(axum_server::tls_rustls::RustlsAcceptor::new(tls(scene)))
+            .acceptor(axum_server::tls_rustls::RustlsAcceptor::new(tls(ns)))
             .handle(handle.clone())
             .serve(
                 Router::new()
@@ -45,9 +45,9 @@ impl Breaker {
                     .into_make_service(),
             );
         tokio::spawn(server);
-        let client = scene.world.client.clone();
+        let client = ns.env.client.clone();
         let configurations: Api<MutatingWebhookConfiguration> = Api::all(client.clone());
-        let configuration = configuration(port, &scene.world.ca(), &scene.namespace);
+        let configuration = configuration(port, &ns.env.ca(), &ns.namespace);
         configurations
             .create(&PostParams::default(), &configuration)
             .await
@@ -63,9 +63,9 @@ impl Breaker {
     }
 }
 
-/// With the certificate that replicas serve.
-fn tls(scene: &Scene<'_>) -> RustlsConfig {
-    let read = |name: &str| std::fs::read(scene.world.dir().join(name));
+/// Uses the replicas' serving certificate.
+fn tls(ns: &TestNamespace<'_>) -> RustlsConfig {
+    let read = |name: &str| std::fs::read(ns.env.dir().join(name));
     let (certificate, key) = (read("tls.crt"), read("tls.key"));
     let certificate = certificate.expect("there is a certificate");
     let key = key.expect("there is a key");

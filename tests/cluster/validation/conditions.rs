@@ -2,23 +2,23 @@
 
 use serde_json::{Value, json};
 
-use super::stage::{Stage, Writers, path, send};
+use super::fixture::{Fixture, Writers, path, send};
 use crate::support::endpoint::{With as _, spread};
 use crate::support::objects::{TOPOLOGY_MODE, slice};
 use crate::support::wait::eventually;
 
-pub async fn what_is_not_annotated_or_hinted_is_not_sent(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    let replica = stage
-        .world
+pub async fn only_annotated_or_hinted_objects_are_sent(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    let replica = fixture
+        .env
         .another_replica("counting")
         .with("--validation", "warn")
         .with("--controller", "false");
     replica.start().await;
-    stage.judged_by(&replica, Writers::People).await;
+    fixture.validate_with(&replica, Writers::People).await;
     let reviews = || replica.admissions(&[("webhook", "validate")]);
     eventually("the API server asks this replica", async || {
-        let written = stage.typo().await;
+        let written = fixture.typo().await;
         if reviews() > 0.0 {
             Ok(())
         } else {
@@ -29,12 +29,12 @@ pub async fn what_is_not_annotated_or_hinted_is_not_sent(stage: &Stage<'_>) {
     // How many reviews a user's write causes.
     let raises = async |method: &str, path: &str, object: &Value| {
         let before = reviews();
-        let written = send(&stage.world.client, method, path, object).await;
+        let written = send(&fixture.env.client, method, path, object).await;
         assert!(written.code < 300, "{written:?}");
         reviews() - before
     };
 
-    let services = path(scene, "services");
+    let services = path(ns, "services");
     let web = format!("{services}/web");
     let annotated = |key: &str, value: &str| json!({"metadata": {"annotations": {key: value}}});
     let plain = json!({"metadata": {"name": "web"}, "spec": {"ports": [{"port": 80}]}});
@@ -42,12 +42,12 @@ pub async fn what_is_not_annotated_or_hinted_is_not_sent(stage: &Stage<'_>) {
     let theirs = annotated("example.com/topology-mode", "Auto");
     not_sent(raises("PATCH", &web, &theirs).await);
     sent(raises("PATCH", &web, &annotated(TOPOLOGY_MODE, "Overlap")).await);
-    let namespace = format!("/api/v1/namespaces/{}", scene.namespace);
+    let namespace = format!("/api/v1/namespaces/{}", ns.namespace);
     not_sent(raises("PATCH", &namespace, &theirs).await);
     let observe = annotated("zonewise.dev/mode", "Observe");
     sent(raises("PATCH", &namespace, &observe).await);
 
-    let slices = path(scene, "endpointslices");
+    let slices = path(ns, "endpointslices");
     let web = format!("{slices}/web-1");
     let bare = spread("10.9.0", [1, 1, 1]);
     let empty = json!({
@@ -71,7 +71,7 @@ pub async fn what_is_not_annotated_or_hinted_is_not_sent(stage: &Stage<'_>) {
         }
     })
     .await;
-    stage.warns().await;
+    fixture.warns().await;
 }
 
 /// With a stale cache, the API server retries a patch and sends more than one review.

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::stage::{Stage, path, send};
+use super::fixture::{Fixture, path, send};
 use crate::support::endpoint::spread;
 use crate::support::objects::{TOPOLOGY_MODE, mode, no_selector, service};
 
-const TOLD: &str = "zonewise: there is no annotation zonewise.dev/overload-treshold; zonewise.dev/overload-threshold may be meant";
+const WARNING: &str = "zonewise: unknown annotation zonewise.dev/overload-treshold; the closest is zonewise.dev/overload-threshold";
 
 fn misspelt_service(name: &str) -> Value {
     json!({
@@ -20,20 +20,20 @@ fn misspelt_service(name: &str) -> Value {
     })
 }
 
-pub async fn a_misspelt_annotation(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.warns().await;
-    let (services, person) = (path(scene, "services"), &stage.world.client);
+pub async fn a_misspelt_annotation(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.warns().await;
+    let (services, person) = (path(ns, "services"), &fixture.env.client);
     let dry = format!("{services}?dryRun=All");
     for path in [&dry, &services] {
         let written = send(person, "POST", path, &misspelt_service("web")).await;
         assert_eq!(
             (written.code, written.warnings),
-            (201, vec![TOLD.to_owned()])
+            (201, vec![WARNING.to_owned()])
         );
     }
     let by_program = send(
-        &stage.program,
+        &fixture.program,
         "POST",
         &services,
         &misspelt_service("other"),
@@ -41,24 +41,22 @@ pub async fn a_misspelt_annotation(stage: &Stage<'_>) {
     .await;
     assert_eq!((by_program.code, by_program.warnings), (201, Vec::new()));
     let removed = json!({"metadata": {"annotations": {"zonewise.dev/overload-treshold": null}}});
-    let mended = send(person, "PATCH", &format!("{services}/web"), &removed).await;
-    assert_eq!((mended.code, mended.warnings), (200, Vec::new()));
+    let fixed = send(person, "PATCH", &format!("{services}/web"), &removed).await;
+    assert_eq!((fixed.code, fixed.warnings), (200, Vec::new()));
 }
 
-pub async fn a_service_that_gets_hints(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.warns().await;
+pub async fn a_service_that_gets_hints(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.warns().await;
     let change = [mode("zonewise.dev/Overlap"), no_selector()];
-    scene.service(&service("web", &change)).await;
-    let slice = scene
-        .write("web-1", "web", &spread("10.9.0", [2, 2, 1]))
-        .await;
-    scene.is_known(&slice, "web").await;
-    let web = format!("{}/web", path(scene, "services"));
+    ns.service(&service("web", &change)).await;
+    let slice = ns.write("web-1", "web", &spread("10.9.0", [2, 2, 1])).await;
+    ns.is_known(&slice, "web").await;
+    let web = format!("{}/web", path(ns, "services"));
     let threshold = |value: &str| json!({"metadata": {"annotations": {"zonewise.dev/overload-threshold": value}}});
-    let right = send(&stage.world.client, "PATCH", &web, &threshold("0.35")).await;
+    let right = send(&fixture.env.client, "PATCH", &web, &threshold("0.35")).await;
     assert_eq!((right.code, right.warnings), (200, Vec::new()));
-    let wrong = send(&stage.world.client, "PATCH", &web, &threshold("35%")).await;
+    let wrong = send(&fixture.env.client, "PATCH", &web, &threshold("35%")).await;
     assert_eq!(wrong.code, 200);
     assert!(
         wrong.warnings.len() == 1
@@ -68,17 +66,26 @@ pub async fn a_service_that_gets_hints(stage: &Stage<'_>) {
     );
 }
 
-pub async fn a_misspelt_annotation_enforced(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.enforces().await;
-    let (services, person) = (path(scene, "services"), &stage.world.client);
+pub async fn a_misspelt_annotation_enforced(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.enforces().await;
+    let (services, person) = (path(ns, "services"), &fixture.env.client);
     let refused = send(person, "POST", &services, &misspelt_service("web")).await;
     assert_eq!(refused.code, 403);
-    let told = TOLD.trim_start_matches("zonewise: ");
-    assert!(refused.message().contains(told), "{}", refused.message());
-    let by_program = send(&stage.program, "POST", &services, &misspelt_service("web")).await;
+    let warning = WARNING.trim_start_matches("zonewise: ");
+    assert!(refused.message().contains(warning), "{}", refused.message());
+    let by_program = send(
+        &fixture.program,
+        "POST",
+        &services,
+        &misspelt_service("web"),
+    )
+    .await;
     assert_eq!((by_program.code, by_program.warnings), (201, Vec::new()));
     let label = json!({"metadata": {"labels": {"team": "net"}}});
     let found = send(person, "PATCH", &format!("{services}/web"), &label).await;
-    assert_eq!((found.code, found.warnings), (200, vec![TOLD.to_owned()]));
+    assert_eq!(
+        (found.code, found.warnings),
+        (200, vec![WARNING.to_owned()])
+    );
 }

@@ -5,10 +5,10 @@ use kube::Client;
 use serde_json::{Value, json};
 
 use super::breaker::Breaker;
-use super::stage::{Stage, Writers, Written, observe, path, send};
+use super::fixture::{Fixture, WriteResult, Writers, observe, path, send};
 use crate::support::endpoint::{With as _, spread, uneven};
+use crate::support::namespace::TestNamespace;
 use crate::support::objects::{service, traffic};
-use crate::support::scene::Scene;
 use crate::support::slices::{self, assert_hinted, is_ready, zone_hints};
 use crate::support::wait::eventually;
 
@@ -17,19 +17,19 @@ const OVERLOADED: &str = "an endpoint would carry 200% above the average (20% is
 /// Replaces a slice's endpoints.
 async fn change(
     client: &Client,
-    scene: &Scene<'_>,
+    ns: &TestNamespace<'_>,
     slice: &str,
     endpoints: &[Endpoint],
-) -> Written {
+) -> WriteResult {
     change_by(
         client,
-        &format!("{}/{slice}", path(scene, "endpointslices")),
+        &format!("{}/{slice}", path(ns, "endpointslices")),
         endpoints,
     )
     .await
 }
 
-async fn change_by(client: &Client, path: &str, endpoints: &[Endpoint]) -> Written {
+async fn change_by(client: &Client, path: &str, endpoints: &[Endpoint]) -> WriteResult {
     send(client, "PATCH", path, &json!({"endpoints": endpoints})).await
 }
 
@@ -50,53 +50,54 @@ fn hints(written: &Value) -> Vec<Value> {
         .collect()
 }
 
-/// A Service by hand in a Namespace where zonewise observes, and its slice without hints.
-async fn observed(scene: &Scene<'_>) -> EndpointSlice {
-    observe(scene).await;
-    scene.auto_by_hand("web").await;
+/// Creates a Service without a selector in a Namespace in Observe mode. Returns its unhinted slice.
+async fn observed(ns: &TestNamespace<'_>) -> EndpointSlice {
+    observe(ns).await;
+    ns.auto_by_hand("web").await;
     let probe = crate::support::objects::slice("probe", "web", &uneven(), &[]);
     eventually("zonewise observes", async || {
-        slices::unhinted(&[scene.dry_run(&probe).await])
+        slices::unhinted(&[ns.dry_run(&probe).await])
     })
     .await;
-    scene.write("web-1", "web", &uneven()).await
+    ns.write("web-1", "web", &uneven()).await
 }
 
-pub async fn hints_by_hand_are_replaced(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.warns().await;
-    scene.auto_by_hand("web").await;
-    let stored = scene.write("web-1", "web", &uneven()).await;
+pub async fn hints_by_hand_are_replaced(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.warns().await;
+    ns.auto_by_hand("web").await;
+    let stored = ns.write("web-1", "web", &uneven()).await;
     assert_hinted(std::slice::from_ref(&stored), [3, 3, 3]);
     let by_hand: Vec<Endpoint> = uneven().into_iter().map(|e| e.hinted("zone-a")).collect();
-    let written = change(&stage.world.client, scene, "web-1", &by_hand).await;
+    let written = change(&fixture.env.client, ns, "web-1", &by_hand).await;
     assert_eq!(
         (written.code, written.warnings),
         (
             200,
-            vec!["zonewise: zonewise decides on the hints of this slice; those that were sent are not stored".to_owned()]
+            vec!["zonewise: zonewise manages the hints of this slice and overrides the hints that you sent".to_owned()]
         )
     );
-    assert_hinted(&scene.slices("web").await, [3, 3, 3]);
-    let by_program = change(&stage.program, scene, "web-1", &by_hand).await;
+    assert_hinted(&ns.slices("web").await, [3, 3, 3]);
+    let by_program = change(&fixture.program, ns, "web-1", &by_hand).await;
     assert_eq!((by_program.code, by_program.warnings), (200, Vec::new()));
-    assert_hinted(&scene.slices("web").await, [3, 3, 3]);
+    assert_hinted(&ns.slices("web").await, [3, 3, 3]);
 }
 
-pub async fn a_partial_hint_where_zonewise_observes(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.warns().await;
-    observed(scene).await;
+pub async fn a_partial_hint_where_zonewise_observes(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.warns().await;
+    observed(ns).await;
     let mut by_hand = for_own_zones(&uneven());
     by_hand[0].hints = None;
-    let told = "zonewise: 1 of 9 ready endpoints has no zone hint, so kube-proxy follows none of the hints";
-    let web = format!("{}/web-1", path(scene, "endpointslices"));
+    let warning =
+        "zonewise: 1 of 9 ready endpoints has no zone hint, so kube-proxy ignores all hints";
+    let web = format!("{}/web-1", path(ns, "endpointslices"));
     let dry = format!("{web}?dryRun=All");
     for path in [&dry, &web] {
-        let written = change_by(&stage.world.client, path, &by_hand).await;
+        let written = change_by(&fixture.env.client, path, &by_hand).await;
         assert_eq!(
             (written.code, &written.warnings),
-            (200, &vec![told.to_owned()])
+            (200, &vec![warning.to_owned()])
         );
         let bare = hints(&written.body)
             .iter()
@@ -104,47 +105,48 @@ pub async fn a_partial_hint_where_zonewise_observes(stage: &Stage<'_>) {
             .count();
         assert_eq!(bare, 1, "it is stored as it was sent");
     }
-    let by_program = change(&stage.program, scene, "web-1", &by_hand).await;
+    let by_program = change(&fixture.program, ns, "web-1", &by_hand).await;
     assert_eq!((by_program.code, by_program.warnings), (200, Vec::new()));
 }
 
-pub async fn another_webhook_breaks_a_hint(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.warns().await;
-    scene.auto_by_hand("web").await;
-    scene.write("web-1", "web", &uneven()).await;
-    let breaker = Breaker::begin(scene).await;
-    let touch = json!({"metadata": {"labels": {"team": "net"}}});
-    let web = format!("{}/web-1", path(scene, "endpointslices"));
-    let told = "zonewise: 1 of 9 ready endpoints has no zone hint, so kube-proxy follows none of the hints";
-    eventually("the other webhook is asked", async || {
+pub async fn another_webhook_breaks_a_hint(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.warns().await;
+    ns.auto_by_hand("web").await;
+    ns.write("web-1", "web", &uneven()).await;
+    let breaker = Breaker::begin(ns).await;
+    let resubmit = json!({"metadata": {"labels": {"team": "net"}}});
+    let web = format!("{}/web-1", path(ns, "endpointslices"));
+    let warning =
+        "zonewise: 1 of 9 ready endpoints has no zone hint, so kube-proxy ignores all hints";
+    eventually("the other webhook is called", async || {
         let dry = format!("{web}?dryRun=All");
-        let written = send(&stage.world.client, "PATCH", &dry, &touch).await;
-        if written.warnings == [told] {
+        let written = send(&fixture.env.client, "PATCH", &dry, &resubmit).await;
+        if written.warnings == [warning] {
             Ok(())
         } else {
             Err(format!("{:?}", written.warnings))
         }
     })
     .await;
-    let written = send(&stage.world.client, "PATCH", &web, &touch).await;
+    let written = send(&fixture.env.client, "PATCH", &web, &resubmit).await;
     assert_eq!(
         (written.code, written.warnings),
-        (200, vec![told.to_owned()])
+        (200, vec![warning.to_owned()])
     );
     breaker.end().await;
 }
 
-pub async fn hints_by_hand_that_overload_enforced(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.enforces().await;
-    let stored = observed(scene).await;
+pub async fn hints_by_hand_that_overload_enforced(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.enforces().await;
+    let stored = observed(ns).await;
     let by_hand = for_own_zones(&uneven());
-    let web = format!("{}/web-1", path(scene, "endpointslices"));
+    let web = format!("{}/web-1", path(ns, "endpointslices"));
     let dry = format!("{web}?dryRun=All");
     // The enforcing replica may see the Service a moment later.
     eventually("the dry run is refused", async || {
-        let written = change_by(&stage.world.client, &dry, &by_hand).await;
+        let written = change_by(&fixture.env.client, &dry, &by_hand).await;
         if written.code == 403 {
             Ok(())
         } else {
@@ -152,39 +154,37 @@ pub async fn hints_by_hand_that_overload_enforced(stage: &Stage<'_>) {
         }
     })
     .await;
-    let refused = change_by(&stage.world.client, &web, &by_hand).await;
+    let refused = change_by(&fixture.env.client, &web, &by_hand).await;
     assert_eq!(refused.code, 403);
     assert!(
         refused.message().contains(OVERLOADED),
         "{}",
         refused.message()
     );
-    assert_eq!(scene.slices("web").await, [stored]);
+    assert_eq!(ns.slices("web").await, [stored]);
     let fewer = for_own_zones(&spread("10.9.0", [4, 3, 1]));
-    let others = change_by(&stage.world.client, &dry, &fewer).await;
+    let others = change_by(&fixture.env.client, &dry, &fewer).await;
     assert_eq!(others.code, 200, "endpoints changed too: {others:?}");
     assert_eq!(others.warnings.len(), 1, "{others:?}");
-    let by_program = change_by(&stage.program, &web, &by_hand).await;
+    let by_program = change_by(&fixture.program, &web, &by_hand).await;
     assert_eq!((by_program.code, by_program.warnings), (200, Vec::new()));
     let label = json!({"metadata": {"labels": {"team": "net"}}});
-    let found = send(&stage.world.client, "PATCH", &web, &label).await;
+    let found = send(&fixture.env.client, "PATCH", &web, &label).await;
     assert_eq!(
         (found.code, found.warnings),
         (200, vec![format!("zonewise: {OVERLOADED}")])
     );
 }
 
-pub async fn the_controller_is_not_asked_about_enforced(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    stage.enforces().await;
-    observe(scene).await;
-    scene
-        .service(&service("web", &[traffic("PreferSameZone")]))
+pub async fn the_controller_is_exempt_when_enforced(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    fixture.enforces().await;
+    observe(ns).await;
+    ns.service(&service("web", &[traffic("PreferSameZone")]))
         .await;
-    scene
-        .pods("web", &[("node-a", 4), ("node-b", 1), ("node-c", 1)])
+    ns.pods("web", &[("node-a", 4), ("node-b", 1), ("node-c", 1)])
         .await;
-    let stored = scene
+    let stored = ns
         .slices_once("web", "six ready, hinted by Kubernetes", |slices| {
             let ready = slices::endpoints(slices).filter(|endpoint| is_ready(endpoint));
             let own = ready.filter(|e| zone_hints(e).first().copied() == e.zone.as_deref());
@@ -196,26 +196,26 @@ pub async fn the_controller_is_not_asked_about_enforced(stage: &Stage<'_>) {
         Ok([4, 1, 1]),
         "which overloads two"
     );
-    let not_people = stage.enforcing.admissions(&[("reason", "NotAPerson")]);
+    let not_people = fixture.enforcing.admissions(&[("reason", "NotAPerson")]);
     assert!(
         not_people < 0.5,
         "programs cost no call by the chart's conditions, and cost {not_people}"
     );
-    scene.no_pods().await;
+    ns.delete_pods().await;
 }
 
-pub async fn a_replica_that_knows_nothing_yet(stage: &Stage<'_>) {
-    let scene = &stage.scene;
-    let blind = stage
-        .world
+pub async fn a_replica_that_has_not_synced(fixture: &Fixture<'_>) {
+    let ns = &fixture.ns;
+    let blind = fixture
+        .env
         .another_replica("blind")
         .with("--validation", "enforce")
         .with("--controller", "false")
-        .with("--kubeconfig", &stage.nowhere());
+        .with("--kubeconfig", &fixture.dead_kubeconfig());
     blind.begin();
     eventually("the replica listens", async || blind.metrics().map(drop)).await;
-    stage.judged_by(&blind, Writers::All).await;
-    let services = path(scene, "services");
+    fixture.validate_with(&blind, Writers::All).await;
+    let services = path(ns, "services");
     let typo = json!({
         "metadata": {"name": "web", "annotations": {"zonewise.dev/overload-treshold": "0.3"}},
         "spec": {"ports": [{"port": 80}]},
@@ -224,10 +224,10 @@ pub async fn a_replica_that_knows_nothing_yet(stage: &Stage<'_>) {
         "the API server asks the replica that knows nothing",
         async || {
             let path = format!("{services}?dryRun=All");
-            let written = send(&stage.world.client, "POST", &path, &typo).await;
-            let asked =
+            let written = send(&fixture.env.client, "POST", &path, &typo).await;
+            let called =
                 blind.metrics().is_ok() && blind.admissions(&[("reason", "NotSynced")]) > 0.0;
-            if asked && written.code == 201 && written.warnings.is_empty() {
+            if called && written.code == 201 && written.warnings.is_empty() {
                 Ok(())
             } else {
                 Err(format!("{written:?}"))
@@ -235,5 +235,5 @@ pub async fn a_replica_that_knows_nothing_yet(stage: &Stage<'_>) {
         },
     )
     .await;
-    stage.warns().await;
+    fixture.warns().await;
 }

@@ -10,7 +10,7 @@ use kube::Client;
 use kube::client::Body;
 use serde_json::Value;
 
-use super::{Answer, Fault, lock, refusal, whole};
+use super::{Answer, Fault, lock, refusal, respond};
 
 #[derive(Debug, Default)]
 struct State {
@@ -66,7 +66,7 @@ impl EventServer {
             state.creates.push(name.clone());
             state.faults.pop_front().unwrap_or(Fault::Nothing)
         };
-        fault.play(|| self.create(name, &event)).await
+        fault.apply(|| self.create(name, &event)).await
     }
 
     fn create(&self, name: String, event: &Value) -> Answer {
@@ -75,7 +75,7 @@ impl EventServer {
             return refusal(409, "AlreadyExists");
         }
         state.events.insert(name, event.clone());
-        whole(201, event.to_string())
+        respond(201, event.to_string())
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

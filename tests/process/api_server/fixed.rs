@@ -16,7 +16,7 @@ pub struct FixedServer {
 impl FixedServer {
     pub fn new() -> Self {
         Self {
-            server: Server::away(),
+            server: Server::stopped(),
             answers: Vec::new(),
         }
     }
@@ -38,7 +38,6 @@ impl FixedServer {
         self.with(path, &json!({"metadata": {}, "items": items}))
     }
 
-    /// Listens.
     pub fn start(self) -> Self {
         let answers = self.answers.clone();
         self.server
@@ -51,5 +50,5 @@ async fn answer(answers: Vec<(String, Fault)>, request: Request<Bytes>) -> Answe
     let path = request.uri().path();
     let fault = answers.into_iter().find(|(known, _)| known == path);
     let fault = fault.map_or(Fault::Nothing, |(_, fault)| fault);
-    fault.play(|| refusal(404, "NotFound")).await
+    fault.apply(|| refusal(404, "NotFound")).await
 }

@@ -6,9 +6,8 @@ use hyper::body::Bytes;
 use hyper::{Method, Request};
 use serde_json::{Value, json};
 
-use super::{Answer, Fault, Server, lock, refusal, whole};
+use super::{Answer, Fault, Server, lock, refusal, respond};
 
-/// What is stored.
 #[derive(Debug, Clone, Default)]
 pub struct Store(Arc<Mutex<Stored>>);
 
@@ -26,7 +25,6 @@ impl Store {
         lock(&self.0)
     }
 
-    /// The Lease as it is.
     pub fn lease(&self) -> Option<Value> {
         self.lock().lease.clone()
     }
@@ -90,7 +88,7 @@ impl Store {
         stored.writes += usize::from(method != Method::GET && result.is_ok());
         result.map_or_else(
             |(code, reason)| refusal(code, reason),
-            |lease| whole(200, lease.to_string()),
+            |lease| respond(200, lease.to_string()),
         )
     }
 }
@@ -118,22 +116,22 @@ fn version(lease: &Value) -> (String, String) {
 
 /// A network link to the store, with its own port.
 #[derive(Debug)]
-pub struct Way {
+pub struct Link {
     server: Server,
     store: Store,
     fault: Arc<Mutex<Fault>>,
 }
 
-impl Way {
-    /// One that works.
+impl Link {
+    /// A working link.
     pub fn to(store: &Store) -> Self {
-        let way = Self {
-            server: Server::away(),
+        let link = Self {
+            server: Server::stopped(),
             store: store.clone(),
             fault: Arc::new(Mutex::new(Fault::Nothing)),
         };
-        way.set(Fault::Nothing);
-        way
+        link.set(Fault::Nothing);
+        link
     }
 
     /// Its port on loopback.
@@ -158,6 +156,6 @@ impl Way {
 async fn answer(store: Store, fault: Arc<Mutex<Fault>>, request: Request<Bytes>) -> Answer {
     let fault = lock(&fault).clone();
     fault
-        .play(|| store.answer(request.method(), request.body()))
+        .apply(|| store.answer(request.method(), request.body()))
         .await
 }

@@ -36,7 +36,7 @@ pub enum Fault {
     RetryAfter(u64),
     /// Responds normally once the gate opens.
     Hold(Gate),
-    /// Connections are refused, and open ones are cut. For a [`lease::Way`] only.
+    /// Connections are refused, and open ones are cut. For a [`lease::Link`] only.
     Refuse,
     /// Connections are accepted. The request has no effect and no answer.
     Silence,
@@ -57,13 +57,13 @@ impl Fault {
         Self::Answer(200, String::new())
     }
 
-    /// Answers a request that `handle` handles properly.
-    pub async fn play(self, handle: impl FnOnce() -> Answer) -> Answer {
+    /// Applies the fault to a request. `handle` produces the normal response.
+    pub async fn apply(self, handle: impl FnOnce() -> Answer) -> Answer {
         match self {
             Self::Nothing => handle(),
-            Self::Answer(code, body) => whole(code, body),
+            Self::Answer(code, body) => respond(code, body),
             Self::RetryAfter(seconds) => {
-                let mut answer = whole(503, status(503, "ServiceUnavailable").to_string());
+                let mut answer = respond(503, status(503, "ServiceUnavailable").to_string());
                 answer.headers_mut().insert("retry-after", seconds.into());
                 answer
             }
@@ -113,8 +113,8 @@ struct Server {
 }
 
 impl Server {
-    /// One that is away: connections are refused.
-    fn away() -> Self {
+    /// A stopped server, which refuses connections.
+    fn stopped() -> Self {
         Self {
             port: Port::reserve(),
             serving: Mutex::default(),
@@ -139,7 +139,7 @@ impl Server {
                     continue;
                 };
                 let answer = answer.clone();
-                let service = service_fn(move |request| whole_request(request, answer.clone()));
+                let service = service_fn(move |request| read_request(request, answer.clone()));
                 connections.spawn(async move {
                     let http = hyper::server::conn::http1::Builder::new();
                     let _ = http.serve_connection(TokioIo::new(stream), service).await;
@@ -157,7 +157,7 @@ impl Server {
     }
 }
 
-async fn whole_request<F, A>(request: Request<Incoming>, answer: F) -> Result<Answer, Infallible>
+async fn read_request<F, A>(request: Request<Incoming>, answer: F) -> Result<Answer, Infallible>
 where
     F: Fn(Request<Bytes>) -> A,
     A: Future<Output = Answer>,
@@ -178,10 +178,10 @@ fn status(code: u16, reason: &str) -> Value {
 }
 
 fn refusal(code: u16, reason: &str) -> Answer {
-    whole(code, status(code, reason).to_string())
+    respond(code, status(code, reason).to_string())
 }
 
-fn whole(code: u16, body: String) -> Answer {
+fn respond(code: u16, body: String) -> Answer {
     let body = Full::new(Bytes::from(body)).map_err(|never| match never {});
     with_body(code, body.boxed_unsync())
 }

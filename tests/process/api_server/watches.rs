@@ -13,9 +13,8 @@ use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Bytes, Frame};
 use serde_json::{Value, json};
 
-use super::{Answer, Fault, Server, lock, refusal, status, whole, with_body};
+use super::{Answer, Fault, Server, lock, refusal, respond, status, with_body};
 
-/// What is listed and watched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Resource {
     Nodes,
@@ -33,7 +32,7 @@ impl Resource {
     ];
 
     /// The plural, which metrics and logs use too.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Nodes => "nodes",
             Self::Namespaces => "namespaces",
@@ -69,7 +68,6 @@ impl Resource {
     }
 }
 
-/// What is asked of a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Verb {
     List,
@@ -91,8 +89,8 @@ impl Request {
     }
 }
 
-/// A part of the answer to a watch.
-enum Piece {
+/// A chunk of a watch response.
+enum Chunk {
     Text(String),
     /// Drops the connection without ending the response.
     Cut,
@@ -100,21 +98,21 @@ enum Piece {
 
 /// The objects of a resource and their history.
 #[derive(Default)]
-struct Shelf {
+struct Collection {
     objects: BTreeMap<String, Value>,
     /// Version and line of each event, oldest first.
     history: Vec<(u64, String)>,
-    watches: Vec<UnboundedSender<Piece>>,
-    /// What happens to the next requests, one after the other.
+    watches: Vec<UnboundedSender<Chunk>>,
+    /// Faults for the next requests, in order.
     next: HashMap<Verb, VecDeque<Fault>>,
     /// The fault to use once `next` is empty.
     always: HashMap<Verb, Fault>,
 }
 
-impl Shelf {
+impl Collection {
     fn send(&mut self, text: &str) {
         self.watches
-            .retain(|watch| watch.unbounded_send(Piece::Text(text.to_owned())).is_ok());
+            .retain(|watch| watch.unbounded_send(Chunk::Text(text.to_owned())).is_ok());
     }
 
     fn next_fault(&mut self, verb: Verb) -> Fault {
@@ -129,7 +127,7 @@ struct State {
     version: u64,
     /// History before this version is gone.
     compacted: u64,
-    shelves: [Shelf; Resource::ALL.len()],
+    collections: [Collection; Resource::ALL.len()],
     lists_begun: u64,
     /// Paginated lists in progress, keyed by the number in their continue token.
     snapshots: HashMap<u64, (u64, Arc<Vec<Value>>)>,
@@ -137,14 +135,16 @@ struct State {
 }
 
 impl State {
-    fn shelf(&mut self, resource: Resource) -> &mut Shelf {
-        &mut self.shelves[resource as usize]
+    fn collection(&mut self, resource: Resource) -> &mut Collection {
+        &mut self.collections[resource as usize]
     }
 
     fn record(&mut self, resource: Resource, kind: &str, object: &Value) -> String {
         let line = event(resource, kind, object);
         let version = self.version;
-        self.shelf(resource).history.push((version, line.clone()));
+        self.collection(resource)
+            .history
+            .push((version, line.clone()));
         line
     }
 
@@ -153,7 +153,10 @@ impl State {
         self.version += 1;
         object["metadata"]["resourceVersion"] = self.version.to_string().into();
         let name = full_name(&object);
-        let before = self.shelf(resource).objects.insert(name, object.clone());
+        let before = self
+            .collection(resource)
+            .objects
+            .insert(name, object.clone());
         let kind = if before.is_none() {
             "ADDED"
         } else {
@@ -194,7 +197,7 @@ impl ApiServer {
             ..State::default()
         };
         Self {
-            server: Server::away(),
+            server: Server::stopped(),
             state: Arc::new(Mutex::new(state)),
         }
     }
@@ -203,7 +206,6 @@ impl ApiServer {
         self.server.port.number()
     }
 
-    /// Listens.
     pub fn start(&self) {
         let state = self.state.clone();
         self.server
@@ -223,11 +225,11 @@ impl ApiServer {
     pub fn put_garbled(&self, resource: Resource, object: Value, line: &str) {
         let mut state = self.state();
         state.store(resource, object);
-        state.shelf(resource).send(line);
+        state.collection(resource).send(line);
     }
 
-    /// Creates or replaces an object, and those who watch are not told.
-    pub fn put_untold(&self, resource: Resource, object: Value) {
+    /// Stores an object without notifying watchers.
+    pub fn put_silently(&self, resource: Resource, object: Value) {
         self.state().store(resource, object);
     }
 
@@ -243,7 +245,7 @@ impl ApiServer {
             .into_iter()
             .map(|object| state.store(resource, object))
             .collect();
-        state.shelf(resource).send(&lines);
+        state.collection(resource).send(&lines);
     }
 
     /// Deletes an object by `namespace/name`, or name.
@@ -251,11 +253,11 @@ impl ApiServer {
         let mut state = self.state();
         state.version += 1;
         let version = state.version.to_string();
-        let removed = state.shelf(resource).objects.remove(name);
+        let removed = state.collection(resource).objects.remove(name);
         let mut object = removed.expect("it is there");
         object["metadata"]["resourceVersion"] = version.into();
         let line = state.record(resource, "DELETED", &object);
-        state.shelf(resource).send(&line);
+        state.collection(resource).send(&line);
     }
 
     /// Drops the history, so that older versions get 410 Gone.
@@ -273,7 +275,7 @@ impl ApiServer {
         let version = state.version;
         let object = json!({"metadata": {"resourceVersion": version.to_string(), "creationTimestamp": null}});
         let line = event(resource, "BOOKMARK", &object);
-        state.shelf(resource).send(&line);
+        state.collection(resource).send(&line);
         version
     }
 
@@ -288,12 +290,12 @@ impl ApiServer {
 
     /// Sends raw text to all watchers.
     pub fn send(&self, resource: Resource, text: &str) {
-        self.state().shelf(resource).send(text);
+        self.state().collection(resource).send(text);
     }
 
     /// Ends watches as if they timed out.
     pub fn end_watches(&self, resource: Resource) {
-        self.state().shelf(resource).watches.clear();
+        self.state().collection(resource).watches.clear();
     }
 
     /// Stores an object and cuts the connections in the middle of its event line.
@@ -301,25 +303,25 @@ impl ApiServer {
         {
             let mut state = self.state();
             let line = state.store(resource, object);
-            state.shelf(resource).send(&line[..line.len() / 2]);
+            state.collection(resource).send(&line[..line.len() / 2]);
         }
         // Let the half line go out first.
         tokio::time::sleep(Duration::from_millis(50)).await;
-        for watch in self.state().shelf(resource).watches.drain(..) {
-            let _ = watch.unbounded_send(Piece::Cut);
+        for watch in self.state().collection(resource).watches.drain(..) {
+            let _ = watch.unbounded_send(Chunk::Cut);
         }
     }
 
     /// Queues faults for the next requests.
     pub fn next(&self, resource: Resource, verb: Verb, faults: impl IntoIterator<Item = Fault>) {
         let mut state = self.state();
-        let next = state.shelf(resource).next.entry(verb).or_default();
+        let next = state.collection(resource).next.entry(verb).or_default();
         next.extend(faults);
     }
 
     /// Sets the fault for all requests without a queued one.
     pub fn always(&self, resource: Resource, verb: Verb, fault: Fault) {
-        self.state().shelf(resource).always.insert(verb, fault);
+        self.state().collection(resource).always.insert(verb, fault);
     }
 
     /// The requests so far.
@@ -332,7 +334,7 @@ impl ApiServer {
     /// How many watches of a resource are open.
     pub fn open_watches(&self, resource: Resource) -> usize {
         let mut state = self.state();
-        let watches = &mut state.shelf(resource).watches;
+        let watches = &mut state.collection(resource).watches;
         watches.retain(|watch| !watch.is_closed());
         watches.len()
     }
@@ -361,13 +363,13 @@ async fn serve(state: Arc<Mutex<State>>, request: hyper::Request<Bytes>) -> Answ
             verb,
             query: query.clone(),
         });
-        state.shelf(resource).next_fault(verb)
+        state.collection(resource).next_fault(verb)
     };
     let handle = || match verb {
         Verb::List => list(&mut lock(&state), resource, &query),
         Verb::Watch => watch(&mut lock(&state), resource, &query),
     };
-    fault.play(handle).await
+    fault.apply(handle).await
 }
 
 fn list(state: &mut State, resource: Resource, query: &HashMap<String, String>) -> Answer {
@@ -379,7 +381,12 @@ fn list(state: &mut State, resource: Resource, query: &HashMap<String, String>) 
         None => {
             state.lists_begun += 1;
             let number = state.lists_begun;
-            let objects = state.shelf(resource).objects.values().cloned().collect();
+            let objects = state
+                .collection(resource)
+                .objects
+                .values()
+                .cloned()
+                .collect();
             state
                 .snapshots
                 .insert(number, (state.version, Arc::new(objects)));
@@ -412,7 +419,7 @@ fn list(state: &mut State, resource: Resource, query: &HashMap<String, String>) 
         write!(body, "{comma}{object}").expect("memory takes all writes");
     }
     body.push_str("]}");
-    whole(200, body)
+    respond(200, body)
 }
 
 fn watch(state: &mut State, resource: Resource, query: &HashMap<String, String>) -> Answer {
@@ -426,21 +433,25 @@ fn watch(state: &mut State, resource: Resource, query: &HashMap<String, String>)
             "{{\"type\":\"ERROR\",\"object\":{}}}\n",
             status(410, "Expired")
         );
-        let _ = sender.unbounded_send(Piece::Text(gone));
+        let _ = sender.unbounded_send(Chunk::Text(gone));
     } else {
-        let shelf = state.shelf(resource);
-        for (_, line) in shelf.history.iter().filter(|(version, _)| *version > from) {
-            let _ = sender.unbounded_send(Piece::Text(line.clone()));
+        let collection = state.collection(resource);
+        for (_, line) in collection
+            .history
+            .iter()
+            .filter(|(version, _)| *version > from)
+        {
+            let _ = sender.unbounded_send(Chunk::Text(line.clone()));
         }
-        shelf.watches.push(sender);
+        collection.watches.push(sender);
     }
-    with_body(200, pieces(receiver))
+    with_body(200, chunks(receiver))
 }
 
-fn pieces(receiver: UnboundedReceiver<Piece>) -> UnsyncBoxBody<Bytes, io::Error> {
-    let frames = receiver.map(|piece| match piece {
-        Piece::Text(text) => Ok(Frame::data(Bytes::from(text))),
-        Piece::Cut => Err(io::Error::other("cut, as scripted")),
+fn chunks(receiver: UnboundedReceiver<Chunk>) -> UnsyncBoxBody<Bytes, io::Error> {
+    let frames = receiver.map(|chunk| match chunk {
+        Chunk::Text(text) => Ok(Frame::data(Bytes::from(text))),
+        Chunk::Cut => Err(io::Error::other("cut, as scripted")),
     });
     StreamBody::new(frames).boxed_unsync()
 }

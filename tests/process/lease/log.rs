@@ -19,40 +19,45 @@ struct Line {
 pub fn keep() {
     static BEGUN: Once = Once::new();
     BEGUN.call_once(|| {
-        let subscriber = tracing_subscriber::registry().with(Keeper);
+        let subscriber = tracing_subscriber::registry().with(Capture);
         tracing::subscriber::set_global_default(subscriber).expect("there is no other");
     });
 }
 
 /// A candidate's log lines: level, message and cause.
 pub fn of(identity: &str) -> Vec<String> {
-    let lines = LINES.lock().expect("nobody panicked");
+    let lines = LINES.lock().expect("no thread panicked");
     let own = lines.iter().filter(|line| line.identity == identity);
     own.map(|line| line.text.clone()).collect()
 }
 
-struct Keeper;
+struct Capture;
 
-impl<S: tracing::Subscriber> Layer<S> for Keeper {
+impl<S: tracing::Subscriber> Layer<S> for Capture {
     fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
-        let mut told = Told::default();
-        event.record(&mut told);
-        let text = format!("{} {}{}", event.metadata().level(), told.message, told.why);
-        LINES.lock().expect("nobody panicked").push(Line {
-            identity: told.identity,
+        let mut fields = Fields::default();
+        event.record(&mut fields);
+        let text = format!(
+            "{} {}{}",
+            event.metadata().level(),
+            fields.message,
+            fields.why
+        );
+        LINES.lock().expect("no thread panicked").push(Line {
+            identity: fields.identity,
             text,
         });
     }
 }
 
 #[derive(Default)]
-struct Told {
+struct Fields {
     identity: String,
     message: String,
     why: String,
 }
 
-impl Visit for Told {
+impl Visit for Fields {
     fn record_str(&mut self, field: &Field, value: &str) {
         match field.name() {
             "why" => self.why = format!(": {value}"),

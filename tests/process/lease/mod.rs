@@ -29,7 +29,7 @@ async fn a_leader(replicas: &[&Replica]) -> usize {
     eventually("one leads", async || {
         let leader = replicas
             .iter()
-            .position(|replica| replica.leadership.holds());
+            .position(|replica| replica.leadership.is_leader());
         leader.ok_or_else(|| "none does".to_owned())
     })
     .await
@@ -41,7 +41,7 @@ async fn leads(replica: &Replica) {
 
 async fn leads_no_more(replica: &Replica) {
     eventually("it stops", async || {
-        let leads = replica.leadership.holds();
+        let leads = replica.leadership.is_leader();
         (!leads).then_some(()).ok_or_else(|| "it leads".to_owned())
     })
     .await;
@@ -90,7 +90,7 @@ async fn the_first_replica_creates_the_lease_leads_at_once_and_renews_it_in_one_
 }
 
 #[tokio::test]
-async fn a_killed_leader_is_followed() {
+async fn a_killed_leader_is_replaced() {
     let store = Store::default();
     let [first, second] = leader_and_follower(&store).await;
     let observer = observe(&[&first, &second]);
@@ -101,16 +101,16 @@ async fn a_killed_leader_is_followed() {
     assert_eq!(observer.terms(), 2);
 }
 
-/// While one way fails like this, its replica stops before the other leads; afterwards it follows.
-async fn is_followed_when_cut_off_by(fault: Fault) {
+/// With this fault on its link, the leader steps down before the other replica leads. It then stays a follower.
+async fn assert_failover_after(fault: Fault) {
     let store = Store::default();
     let [first, second] = leader_and_follower(&store).await;
     let observer = observe(&[&first, &second]);
-    first.way.set(fault.clone());
+    first.link.set(fault.clone());
     leads(&second).await;
-    first.way.set(Fault::Nothing);
+    first.link.set(Fault::Nothing);
     pause(1_000).await;
-    assert!(!first.leadership.holds());
+    assert!(!first.leadership.is_leader());
     second.kill();
     leads(&first).await;
     assert_eq!(observer.terms(), 3, "{fault:?}");
@@ -126,22 +126,22 @@ async fn a_leader_that_is_cut_off_stops_before_another_leads() {
         Fault::status(403, "refused"),
         garbage(),
     ];
-    join_all(faults.map(is_followed_when_cut_off_by)).await;
+    join_all(faults.map(assert_failover_after)).await;
 }
 
 #[tokio::test]
-async fn when_everything_is_away_none_leads_until_it_is_back() {
+async fn no_replica_leads_while_the_api_server_is_down() {
     let store = Store::default();
     let [first, second] = leader_and_follower(&store).await;
     let observer = observe(&[&first, &second]);
     for fault in [Fault::Refuse, Fault::Silence] {
         for replica in [&first, &second] {
-            replica.way.set(fault.clone());
+            replica.link.set(fault.clone());
         }
         leads_no_more(&first).await;
         leads_no_more(&second).await;
         for replica in [&first, &second] {
-            replica.way.set(Fault::Nothing);
+            replica.link.set(Fault::Nothing);
         }
         a_leader(&[&first, &second]).await;
     }
@@ -165,14 +165,14 @@ async fn a_leader_that_shuts_down_releases_the_lease_for_another_to_take_at_once
 }
 
 #[tokio::test]
-async fn a_follower_that_shuts_down_releases_nothing_and_silence_holds_up_no_end() {
+async fn a_follower_releases_nothing_and_a_silent_server_does_not_block_shutdown() {
     let store = Store::default();
     let [mut first, mut second] = leader_and_follower(&store).await;
     second.shut_down().await;
     assert_eq!(store.holder(), first.identity);
-    first.way.set(Fault::Silence);
+    first.link.set(Fault::Silence);
     first.shut_down().await;
-    assert!(!first.leadership.holds());
+    assert!(!first.leadership.is_leader());
 }
 
 #[tokio::test]
@@ -183,7 +183,7 @@ async fn a_deleted_lease_is_created_again() {
     eventually("one of them holds it and leads", async || {
         let holder = store.holder();
         let mut replicas = [&first, &second].into_iter();
-        let leads = replicas.any(|r| r.identity == holder && r.leadership.holds());
+        let leads = replicas.any(|r| r.identity == holder && r.leadership.is_leader());
         leads.then_some(()).ok_or_else(|| format!("{holder:?}"))
     })
     .await;
@@ -202,13 +202,13 @@ async fn another_holder_is_respected_for_as_long_as_it_renews() {
     for i in 1..30 {
         store.write(&renewed(i));
         pause(100).await;
-        assert!(!first.leadership.holds() && !second.leadership.holds());
+        assert!(!first.leadership.is_leader() && !second.leadership.is_leader());
     }
     a_leader(&[&first, &second]).await;
 }
 
 #[tokio::test]
-async fn annotations_are_kept_end_no_term_and_are_no_renewals() {
+async fn annotations_are_kept_and_neither_end_nor_renew_a_term() {
     let store = Store::default();
     let [first, second] = leader_and_follower(&store).await;
     for i in 1..20 {
@@ -219,7 +219,7 @@ async fn annotations_are_kept_end_no_term_and_are_no_renewals() {
     first.kill();
     eventually("the other leads", async || {
         store.annotate(&format!("{:?}", std::time::Instant::now()));
-        let leads = second.leadership.holds();
+        let leads = second.leadership.is_leader();
         leads.then_some(()).ok_or_else(|| "not yet".to_owned())
     })
     .await;
@@ -228,7 +228,7 @@ async fn annotations_are_kept_end_no_term_and_are_no_renewals() {
 }
 
 #[tokio::test]
-async fn a_conflict_is_no_renewal() {
+async fn a_conflict_is_not_a_renewal() {
     let store = Store::default();
     let a = Replica::start(&store, "a");
     leads(&a).await;
@@ -237,7 +237,7 @@ async fn a_conflict_is_no_renewal() {
 }
 
 #[tokio::test]
-async fn a_storm_of_faults_makes_no_two_leaders() {
+async fn random_faults_never_cause_two_leaders() {
     let store = Store::default();
     let replicas = ["a", "b", "c"].map(|name| Replica::start(&store, name));
     let [a, b, c] = &replicas;
@@ -245,7 +245,7 @@ async fn a_storm_of_faults_makes_no_two_leaders() {
     let mut dice = Dice(20_260_101);
     for _ in 0..100 {
         let (which, what) = (dice.below(3), dice.below(10));
-        replicas[which].way.set(match what {
+        replicas[which].link.set(match what {
             0 | 1 => Fault::Silence,
             2 => Fault::Refuse,
             3 => Fault::AnswersLost,
@@ -257,7 +257,7 @@ async fn a_storm_of_faults_makes_no_two_leaders() {
         pause(u64::try_from(dice.below(200)).expect("it is small")).await;
     }
     for replica in &replicas {
-        replica.way.set(Fault::Nothing);
+        replica.link.set(Fault::Nothing);
     }
     a_leader(&[a, b, c]).await;
     observer.terms();
@@ -271,9 +271,9 @@ async fn the_log_has_gains_losses_and_failures_once_and_no_renewals() {
     leads(&a).await;
     pause(1_000).await;
     assert_eq!(log::of(&a.identity), ["INFO leading"]);
-    a.way.set(Fault::Refuse);
+    a.link.set(Fault::Refuse);
     leads_no_more(&a).await;
-    a.way.set(Fault::Nothing);
+    a.link.set(Fault::Nothing);
     leads(&a).await;
     store.write(&json!({"holderIdentity": "new", "leaseDurationSeconds": 1}));
     leads_no_more(&a).await;

@@ -6,10 +6,10 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use zonewise::controller::lease::{self, Elector, Leadership, LeaseSettings, LeaseTimes};
 
-use crate::api_server::lease::{Store, Way};
+use crate::api_server::lease::{Link, Store};
 
 pub struct Replica {
-    pub way: Way,
+    pub link: Link,
     pub leadership: Leadership,
     pub identity: String,
     stop: Option<oneshot::Sender<()>>,
@@ -19,8 +19,8 @@ pub struct Replica {
 impl Replica {
     /// Starts campaigning, with short timeouts.
     pub fn start(store: &Store, name: &str) -> Self {
-        let way = Way::to(store);
-        let url = format!("http://127.0.0.1:{}", way.port());
+        let link = Link::to(store);
+        let url = format!("http://127.0.0.1:{}", link.port());
         let config = kube::Config::new(url.parse().expect("a URL"));
         let settings = LeaseSettings {
             times: LeaseTimes {
@@ -34,7 +34,7 @@ impl Replica {
         let elector = Elector::new(lease::client(config).expect("a client"), settings);
         let (stop, stopped) = oneshot::channel();
         Self {
-            way,
+            link,
             leadership: elector.leadership(),
             identity,
             stop: Some(stop),

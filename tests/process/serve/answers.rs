@@ -36,7 +36,7 @@ fn every_endpoint_of_balanced_zones_is_hinted_for_its_own_zone() {
 }
 
 #[test]
-fn a_crowded_zone_gives_one_endpoint_to_a_short_zone() {
+fn a_zone_with_a_surplus_gives_one_endpoint_to_a_short_zone() {
     let serve = Serve::sample();
     let slice = web(endpoints(&LOPSIDED));
     let expected = [
@@ -130,7 +130,7 @@ fn the_cached_siblings_of_a_slice_count_with_it() {
 }
 
 #[test]
-fn what_is_no_slice_that_is_written_is_allowed_untouched() {
+fn requests_other_than_slice_writes_are_allowed_untouched() {
     let serve = Serve::sample();
     let slice = balanced();
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {"containers": []}});
@@ -159,7 +159,7 @@ fn what_is_no_slice_that_is_written_is_allowed_untouched() {
     ];
     let count = reviews.len() as u64;
     for (what, review) in reviews {
-        assert_eq!(apply(&serve.ask(&review), &slice).patch, None, "{what}");
+        assert_eq!(apply(&serve.admit(&review), &slice).patch, None, "{what}");
     }
     assert_eq!(
         serve.admitted(&[("decision", "Untouched"), ("reason", "OtherKind")]),
@@ -168,10 +168,10 @@ fn what_is_no_slice_that_is_written_is_allowed_untouched() {
 }
 
 #[test]
-fn a_slice_of_no_service_or_of_one_that_did_not_opt_in_is_untouched() {
+fn a_slice_without_an_opted_in_service_is_untouched() {
     let serve = Serve::sample();
     let orphan = balanced().without("/metadata/labels/kubernetes.io~1service-name");
-    let unknown = slice_of("nobody", endpoints(&ZONES));
+    let unknown = slice_of("ghost", endpoints(&ZONES));
     let plain = slice_of("plain", endpoints(&ZONES));
     let stale = |slice: &Value| hinted(slice, &["zone-c", "zone-c", "zone-c"]);
     for slice in [&orphan, &unknown, &plain] {
@@ -193,7 +193,7 @@ fn a_slice_with_a_generated_name_has_neither_name_nor_uid_and_is_hinted() {
 }
 
 #[test]
-fn null_endpoints_and_null_ports_are_taken_for_none() {
+fn null_endpoints_and_null_ports_count_as_empty() {
     let serve = Serve::sample();
     for slice in [
         balanced().with("/endpoints", Value::Null),
@@ -228,7 +228,7 @@ fn empty_hints_are_filled_or_left() {
 }
 
 #[test]
-fn an_endpoint_that_is_not_ready_keeps_its_hint_and_one_that_does_not_say_is_ready() {
+fn an_unready_endpoint_keeps_its_hint_and_a_missing_condition_means_ready() {
     let serve = Serve::sample();
     let slice = web(endpoints(&["zone-a", "zone-b", "zone-c", "zone-c"]))
         .without("/endpoints/0/conditions")
@@ -250,7 +250,7 @@ fn node_hints_beside_zone_hints_are_dropped() {
 }
 
 #[test]
-fn an_endpoint_without_a_zone_takes_that_of_its_node() {
+fn an_endpoint_without_a_zone_uses_the_zone_of_its_node() {
     let serve = Serve::sample();
     let slice = balanced().without("/endpoints/1/zone");
     assert_eq!(serve.create(&slice).stored, hinted(&slice, &ZONES));
@@ -298,12 +298,12 @@ fn a_thousand_endpoints_are_hinted_in_one_answer() {
     assert_eq!(
         serve.update(&written.stored, &written.stored).patch,
         None,
-        "what was planned stands"
+        "the plan is stable"
     );
 }
 
 #[test]
-fn escapes_in_texts_are_read_as_json_says() {
+fn json_string_escapes_are_decoded() {
     let serve = Serve::sample();
     let slice = balanced();
     let text = review("CREATE", &slice, None).to_string();
@@ -316,7 +316,7 @@ fn escapes_in_texts_are_read_as_json_says() {
 }
 
 #[test]
-fn a_panic_in_deciding_costs_no_more_than_its_own_patch() {
+fn a_panic_in_a_decision_affects_only_its_request() {
     let serve = Serve::with(&[("--panic-on-service", "shop/api")]);
     let mut connection = serve.connect();
     let doomed = slice_of("api", endpoints(&ZONES));
@@ -337,7 +337,7 @@ fn a_panic_in_deciding_costs_no_more_than_its_own_patch() {
         2
     );
     let line = serve.wait_for_log("of the panic", |line| line["level"] == "ERROR");
-    assert_eq!(line["message"], "panic: asked to by --panic-on-service");
+    assert_eq!(line["message"], "panic: requested by --panic-on-service");
 }
 
 #[test]
@@ -354,7 +354,7 @@ fn observing_decides_and_counts_but_patches_nothing() {
 }
 
 #[test]
-fn switched_off_it_leaves_every_slice_alone() {
+fn mode_off_leaves_every_slice_alone() {
     let serve = Serve::with(&[("--mode", "off")]);
     let stale = hinted(&balanced(), &["zone-c"; 3]);
     assert_eq!(serve.update(&stale, &stale).patch, None);
@@ -365,12 +365,12 @@ fn switched_off_it_leaves_every_slice_alone() {
 }
 
 #[test]
-fn its_own_service_and_that_of_the_api_server_are_left_alone() {
+fn the_zonewise_and_kubernetes_services_are_left_alone() {
     let serve = Serve::with(&[("--own-service", "shop/web")]);
     let kubernetes =
         slice_of("kubernetes", endpoints(&ZONES)).with("/metadata/namespace", json!("default"));
-    let asked = review("CREATE", &kubernetes, None).with("/request/namespace", json!("default"));
-    assert_eq!(apply(&serve.ask(&asked), &kubernetes).patch, None);
+    let body = review("CREATE", &kubernetes, None).with("/request/namespace", json!("default"));
+    assert_eq!(apply(&serve.admit(&body), &kubernetes).patch, None);
     assert_eq!(serve.create(&balanced()).patch, None);
     assert_eq!(
         serve.admitted(&[("decision", "Untouched"), ("reason", "ReservedService")]),
@@ -384,7 +384,7 @@ fn a_dry_run_is_answered_like_any_write() {
     let slice = balanced();
     let dry = review("CREATE", &slice, None).with("/request/dryRun", json!(true));
     assert_eq!(
-        apply(&serve.ask(&dry), &slice).stored,
+        apply(&serve.admit(&dry), &slice).stored,
         hinted(&slice, &ZONES)
     );
 }

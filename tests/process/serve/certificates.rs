@@ -21,15 +21,15 @@ fn assert_serves(connection: &mut Connection) {
     );
 }
 
-/// When the certificate of a file ends, in seconds since 1970.
-fn end_of(certificate: &Path) -> u64 {
+/// The certificate's expiry, in Unix seconds.
+fn expiry_of(certificate: &Path) -> u64 {
     let der = certificate_in(certificate);
     let (_, parsed) = x509_parser::parse_x509_certificate(&der).unwrap();
     u64::try_from(parsed.validity().not_after.timestamp()).unwrap()
 }
 
-/// When the certificate ends by the metrics.
-fn told_end(serve: &Serve) -> u64 {
+/// The expiry that the metrics report.
+fn reported_expiry(serve: &Serve) -> u64 {
     serve.count(EXPIRATION, &[("usage", "serving")])
 }
 
@@ -45,7 +45,7 @@ fn wait_until_served(serve: &Serve, folder: &Path) {
         certificate_in(&folder.join("tls.crt"))
     );
     assert_serves(&mut connection);
-    assert_eq!(told_end(serve), end_of(&folder.join("tls.crt")));
+    assert_eq!(reported_expiry(serve), expiry_of(&folder.join("tls.crt")));
 }
 
 /// Replaces the served certificate and key. They mismatch briefly between the two renames.
@@ -56,7 +56,7 @@ fn move_pair(from: &Path, to: &Path) {
 }
 
 fn refusal(line: &Value) -> Option<&str> {
-    let refused = "the new serving certificate is refused, the one before goes on";
+    let refused = "reloading the serving certificate failed, keeping the previous one";
     (line["message"] == refused).then(|| line["error"].as_str().unwrap())
 }
 
@@ -68,14 +68,14 @@ fn a_pair_that_is_renamed_into_place_is_served_and_open_connections_go_on() {
     assert_serves(&mut before);
     let old = before.server_certificate();
     assert_eq!(old, certificate_in(&certs.join("tls.crt")));
-    let old_end = told_end(&serve);
-    assert_eq!(old_end, end_of(&certs.join("tls.crt")));
+    let old_end = reported_expiry(&serve);
+    assert_eq!(old_end, expiry_of(&certs.join("tls.crt")));
 
     let next = serve.path("next");
     generate_certificates(&next, "48h");
     move_pair(&next, &certs);
     wait_until_served(&serve, &next);
-    assert!(told_end(&serve) > old_end);
+    assert!(reported_expiry(&serve) > old_end);
     assert_serves(&mut before);
     assert_eq!(before.server_certificate(), old);
 }
@@ -152,7 +152,7 @@ fn a_file_that_holds_no_certificate_is_refused_with_a_sentence() {
     let serve = Serve::sample();
     let certificate = serve.path("certs/tls.crt");
     let good = std::fs::read(&certificate).unwrap();
-    let end = told_end(&serve);
+    let end = reported_expiry(&serve);
     replace(&certificate, "-----BEGIN NONSENSE-----\n");
     let line = serve.wait_for_log("of the refused file", |line| refusal(line).is_some());
     assert_eq!(line["level"], "WARN");
@@ -163,11 +163,11 @@ fn a_file_that_holds_no_certificate_is_refused_with_a_sentence() {
     );
     serve.wait_for_count(ERRORS, &[], 1);
     assert_serves(&mut serve.connect());
-    assert_eq!(told_end(&serve), end);
+    assert_eq!(reported_expiry(&serve), end);
 
     replace(&certificate, good);
     serve.wait_for_log("that it recovered", |line| {
-        line["message"] == "serving certificate read again"
+        line["message"] == "serving certificate reloaded"
     });
     assert_eq!(serve.count(ERRORS, &[]), 1);
     assert_serves(&mut serve.connect());
@@ -185,11 +185,7 @@ fn a_key_of_another_certificate_is_refused_with_a_sentence() {
     let line = serve.wait_for_log("of the refused key", |line| refusal(line).is_some());
     let sentence = refusal(&line).unwrap();
     let path = |name: &str| serve.path("certs").join(name).display().to_string();
-    let beginning = format!(
-        "{} and {} do not go together: ",
-        path("tls.crt"),
-        path("tls.key")
-    );
+    let beginning = format!("{} and {} do not match: ", path("tls.crt"), path("tls.key"));
     assert!(sentence.starts_with(&beginning), "{sentence}");
     serve.wait_for_count(ERRORS, &[], 1);
     let mut during = serve.connect();

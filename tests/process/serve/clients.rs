@@ -18,7 +18,7 @@ const REJECTED: &str = "zonewise_rejected_requests_total";
 struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 /// A client's certificate and key, PEM.
-struct Shown {
+struct Identity {
     certificate: String,
     key: String,
 }
@@ -34,8 +34,8 @@ impl Authority {
         replace(file, self.0.pem());
     }
 
-    /// One with this common name.
-    fn client(&self, name: &str) -> Shown {
+    /// Issues a certificate with this common name.
+    fn client(&self, name: &str) -> Identity {
         self.sign(name, &[], |_| {})
     }
 
@@ -44,14 +44,14 @@ impl Authority {
         name: &str,
         alternative: &[&str],
         change: impl FnOnce(&mut CertificateParams),
-    ) -> Shown {
+    ) -> Identity {
         let alternative: Vec<_> = alternative.iter().map(ToString::to_string).collect();
         let mut client = CertificateParams::new(alternative).unwrap();
         client.distinguished_name.push(DnType::CommonName, name);
         client.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         change(&mut client);
         let key = KeyPair::generate().unwrap();
-        Shown {
+        Identity {
             certificate: client.signed_by(&key, &self.0).unwrap().pem(),
             key: key.serialize_pem(),
         }
@@ -71,7 +71,7 @@ fn serve(ca: &Authority, names: Option<&str>) -> Serve {
     .start()
 }
 
-fn ask(serve: &Serve, tls: &Tls) -> Answer {
+fn admit(serve: &Serve, tls: &Tls) -> Answer {
     let mut connection = tls.connect(serve.webhook).expect("the handshake succeeds");
     assert_eq!(connection.get("/healthz").status, 200);
     assert_eq!(connection.get("/readyz").status, 200);
@@ -79,8 +79,13 @@ fn ask(serve: &Serve, tls: &Tls) -> Answer {
     connection.post("/mutate?timeout=1s", review.as_bytes())
 }
 
-fn show(serve: &Serve, shown: &Shown) -> Answer {
-    ask(serve, &serve.tls().showing(&shown.certificate, &shown.key))
+fn admit_as(serve: &Serve, identity: &Identity) -> Answer {
+    admit(
+        serve,
+        &serve
+            .tls()
+            .with_identity(&identity.certificate, &identity.key),
+    )
 }
 
 fn assert_refused(answer: &Answer, sentence: &str) {
@@ -94,22 +99,22 @@ fn assert_refused(answer: &Answer, sentence: &str) {
 }
 
 #[test]
-fn a_client_of_the_ca_gets_an_answer_and_others_a_sentence() {
+fn only_clients_signed_by_the_ca_are_served() {
     let (ca, other) = (Authority::new(), Authority::new());
     let serve = serve(&ca, None);
-    assert_eq!(show(&serve, &ca.client("kube-apiserver")).status, 200);
-    let none = "a client certificate is needed here, and this client showed none";
-    assert_refused(&ask(&serve, &serve.tls()), none);
+    assert_eq!(admit_as(&serve, &ca.client("kube-apiserver")).status, 200);
+    let none = "a client certificate is required, but the client sent none";
+    assert_refused(&admit(&serve, &serve.tls()), none);
     let invalid = "the client certificate is not accepted: ";
-    assert_refused(&show(&serve, &other.client("kube-apiserver")), invalid);
+    assert_refused(&admit_as(&serve, &other.client("kube-apiserver")), invalid);
     let over = ca.sign("kube-apiserver", &[], |client| {
         client.not_after = OffsetDateTime::now_utc() - Duration::MINUTE;
     });
-    assert_refused(&show(&serve, &over), invalid);
+    assert_refused(&admit_as(&serve, &over), invalid);
     let server = ca.sign("kube-apiserver", &[], |client| {
         client.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     });
-    assert_refused(&show(&serve, &server), invalid);
+    assert_refused(&admit_as(&serve, &server), invalid);
     assert_eq!(serve.count(REJECTED, &[("limit", "client-certificate")]), 4);
     assert_eq!(serve.count("zonewise_tls_handshake_errors_total", &[]), 0);
 }
@@ -118,16 +123,16 @@ fn a_client_of_the_ca_gets_an_answer_and_others_a_sentence() {
 fn every_version_of_tls_asks_for_the_certificate() {
     let ca = Authority::new();
     let serve = serve(&ca, None);
-    let Shown { certificate, key } = ca.client("kube-apiserver");
+    let Identity { certificate, key } = ca.client("kube-apiserver");
     for version in rustls::ALL_VERSIONS {
         let trusted = serve.path("certs/ca.crt");
         let tls = || Tls::with_versions(&trusted, &[version]);
         assert_eq!(
-            ask(&serve, &tls().showing(&certificate, &key)).status,
+            admit(&serve, &tls().with_identity(&certificate, &key)).status,
             200,
             "{version:?}"
         );
-        assert_eq!(ask(&serve, &tls()).status, 403, "{version:?}");
+        assert_eq!(admit(&serve, &tls()).status, 403, "{version:?}");
     }
 }
 
@@ -137,31 +142,31 @@ fn a_client_needs_one_of_the_names() {
     let serve = serve(&ca, Some("kube-apiserver,control.example"));
     for (name, alternative) in [
         ("kube-apiserver", &[][..]),
-        ("somebody", &["other.example", "control.example"]),
+        ("stranger", &["other.example", "control.example"]),
     ] {
-        let answer = show(&serve, &ca.sign(name, alternative, |_| {}));
+        let answer = admit_as(&serve, &ca.sign(name, alternative, |_| {}));
         assert_eq!(answer.status, 200, "{name}");
     }
     let other = ca.sign("kube-apiserver-2", &["other.example"], |_| {});
-    let sentence = "the client certificate is for [\"kube-apiserver-2\", \"other.example\"] and none of these may ask";
-    assert_refused(&show(&serve, &other), sentence);
+    let sentence = "the client certificate is for [\"kube-apiserver-2\", \"other.example\"], but none of these names is allowed";
+    assert_refused(&admit_as(&serve, &other), sentence);
 }
 
 #[test]
-fn the_ca_of_clients_is_read_again_and_a_broken_one_changes_nothing() {
+fn the_client_ca_is_reloaded_unless_it_is_broken() {
     let (ca, next) = (Authority::new(), Authority::new());
     let serve = serve(&ca, None);
     let file = serve.path("clients.crt");
     replace(&file, "no PEM");
-    let refusal = "the new CA of clients is refused, the one before goes on";
+    let refusal = "reloading the client CA failed, keeping the previous one";
     let line = serve.wait_for_log("of the broken file", |line| line["message"] == refusal);
     let error = line["error"].as_str().unwrap();
     assert!(error.starts_with(&file.display().to_string()), "{error}");
-    assert_eq!(show(&serve, &ca.client("a")).status, 200);
+    assert_eq!(admit_as(&serve, &ca.client("a")).status, 200);
 
     next.write(&file);
-    let again = "CA of clients read again";
+    let again = "client CA reloaded";
     serve.wait_for_log("of the new file", |line| line["message"] == again);
-    assert_eq!(show(&serve, &next.client("a")).status, 200);
-    assert_eq!(show(&serve, &ca.client("a")).status, 403);
+    assert_eq!(admit_as(&serve, &next.client("a")).status, 200);
+    assert_eq!(admit_as(&serve, &ca.client("a")).status, 403);
 }

@@ -74,8 +74,8 @@ fn assert_failure(output: &Output, code: i32, parts: &[&str]) {
     }
 }
 
-/// A text with its lines put together again.
-fn flowing(text: &str) -> String {
+/// Undoes line wrapping.
+fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -105,7 +105,7 @@ fn assert_keys(value: &Value, expected: &[&str]) {
 }
 
 #[test]
-fn explain_in_json_has_the_keys_that_stay() {
+fn explain_in_json_has_the_stable_keys() {
     let nodes = "---\nkind: Node\nmetadata: {name: cp1, labels: {node-role.kubernetes.io/control-plane: \"\"}}\n";
     let folder = Folder::with("cluster.yaml", &(cluster_with_slices() + nodes));
     let output = run(&["explain", "-f", &folder.path("cluster.yaml"), "-o", "json"]);
@@ -242,7 +242,7 @@ fn explain_in_yaml_prints_the_slices_as_they_would_be_stored() {
         &(cluster::sample() + text),
     );
     let again: Vec<Value> = serde_saphyr::from_multiple(assert_success(&again)).unwrap();
-    assert_eq!(again, slices, "what was printed is explained as it stands");
+    assert_eq!(again, slices, "explaining the output changes nothing");
 }
 
 #[test]
@@ -275,26 +275,26 @@ fn explain_takes_a_name_and_a_namespace() {
     assert_failure(
         &run(&["explain", "nothing", "-f", &file]),
         2,
-        &["there is no Service nothing in any namespace; there are api, plain, web\n"],
+        &["there is no Service nothing in any namespace; found api, plain, web\n"],
     );
     let output = run(&["explain", "web", "-n", "elsewhere", "-f", &file]);
     assert_failure(
         &output,
         2,
-        &["there is no Service web in namespace elsewhere; one is in shop\n"],
+        &["there is no Service web in namespace elsewhere; it exists in shop\n"],
     );
     let output = run(&["explain", "-n", "elsewhere", "-f", &file]);
     assert_failure(
         &output,
         2,
-        &["there is no Service in namespace elsewhere; there are some in shop\n"],
+        &["there is no Service in namespace elsewhere; found Services in shop\n"],
     );
     let output = run(&["explain", "-n", "elsewhere", "-A", "-f", &file]);
     assert!(assert_success(&output).contains("shop/web"));
 }
 
 #[test]
-fn a_service_may_be_named_as_output_and_kubectl_name_it() {
+fn service_names_may_use_the_output_format_or_the_kubectl_format() {
     let folder = Folder::with("cluster.yaml", &cluster_with_slices());
     let file = folder.path("cluster.yaml");
     for name in ["shop/web", "svc/web", "service/web"] {
@@ -310,26 +310,23 @@ fn a_service_may_be_named_as_output_and_kubectl_name_it() {
     assert_failure(
         &run(&["explain", "shop/web", "-n", "other", "-f", &file]),
         2,
-        &["in namespace shop, and by -n in other: leave out one of both"],
+        &["namespace shop, but -n names other: remove one of them"],
     );
 }
 
 #[test]
-fn a_cluster_without_services_is_told_beside_its_zones() {
+fn a_cluster_without_services_still_shows_its_zones() {
     let nodes = cluster::nodes(&[("zone-a", 4)]);
     let output = run_with_input(&["explain", "-f", "-"], &nodes);
     assert_eq!(output.status.code(), Some(0));
-    assert_eq!(
-        stderr(&output),
-        "there is no Service at all in what was read\n"
-    );
-    let text = flowing(stdout(&output));
+    assert_eq!(stderr(&output), "there is no Service at all in the input\n");
+    let text = unwrapped(stdout(&output));
     let sentence = "The only counted node is in zone zone-a; hints need";
     assert!(text.contains(sentence), "{text}");
 }
 
 #[test]
-fn a_missing_file_that_may_be_a_service_s_name_is_told_as_that_and_others_are_not() {
+fn only_a_missing_file_named_like_a_service_gets_a_suggestion() {
     let folder = Folder::with("cluster.yaml", &cluster_with_slices());
     let file = folder.path("cluster.yaml");
     let advice = "; a Service's name goes before -f";
@@ -376,8 +373,8 @@ fn explain_names_the_file_that_is_missing_or_wrong_and_the_line() {
     }
     let folder = Folder::with("nameless.yaml", "kind: ConfigMap\n---\nkind: Node\n");
     let path = folder.path("nameless.yaml");
-    let told = format!("error: {path}:3: document 2: a Node without metadata.name");
-    assert_failure(&run(&["explain", "-f", &path]), 2, &[&told]);
+    let message = format!("error: {path}:3: document 2: a Node without metadata.name");
+    assert_failure(&run(&["explain", "-f", &path]), 2, &[&message]);
     assert_failure(
         &run_with_input(&["explain", "-f", "-"], "a: [\n"),
         2,
@@ -386,7 +383,7 @@ fn explain_names_the_file_that_is_missing_or_wrong_and_the_line() {
     assert_failure(
         &run_with_input(&["explain", "-f", "-"], "kind: ConfigMap\n"),
         2,
-        &["error: standard input: no Node, Service or EndpointSlice in there\n"],
+        &["error: standard input: no Node, Service or EndpointSlice found\n"],
     );
     assert_failure(
         &run(&["explain", "-o", "xml"]),
@@ -396,7 +393,7 @@ fn explain_names_the_file_that_is_missing_or_wrong_and_the_line() {
 }
 
 #[test]
-fn the_example_is_explained_and_played() {
+fn the_example_works_with_explain_and_demo() {
     let explained = run(&["explain", "-f", &repository("examples/cluster.yaml")]);
     let explained = assert_success(&explained);
     let played = run(&["demo", "--once"]);
@@ -433,14 +430,14 @@ fn the_readme_shows_what_the_demo_prints() {
 }
 
 #[test]
-fn the_sample_names_what_is_left_out_and_tells_one_from_several() {
+fn the_sample_names_exclusions_with_correct_plurals() {
     let explained = run(&["explain", "-f", &repository("examples/cluster.yaml")]);
-    let text = flowing(assert_success(&explained));
+    let text = unwrapped(assert_success(&explained));
     for part in [
         "control-plane-a, control-plane-b, control-plane-c (ControlPlane)",
         "worker-c3 (NotReady)",
         "worker-new (Settling: new, and still without zone or CPU)",
-        "2 ready endpoints for 3 zones, and each zone needs one of its own; 2 more ready endpoints would do.",
+        "2 ready endpoints for 3 zones, and each zone needs one of its own; add 2 ready endpoints.",
         "Endpoints 10.1.0.66, 10.1.0.67, 10.1.0.68 have no known zone",
     ] {
         assert!(text.contains(part), "{part:?} in {text}");
@@ -461,7 +458,7 @@ fn the_sample_names_what_is_left_out_and_tells_one_from_several() {
 }
 
 #[test]
-fn of_many_nodes_that_are_left_out_three_are_named() {
+fn at_most_three_excluded_nodes_are_named() {
     let node = "---\nkind: Node\nmetadata: {name: NAME, labels: {node-role.kubernetes.io/control-plane: \"\"}}\n";
     let control_planes = ["cp1", "cp2", "cp3", "cp4", "cp5"].map(|name| node.replace("NAME", name));
     let input = cluster_with_slices() + &control_planes.concat();
@@ -494,7 +491,7 @@ fn long_names_fit_a_terminal_too() {
 }
 
 #[test]
-fn colours_are_for_terminals_and_for_those_who_want_them() {
+fn colours_are_used_on_terminals_or_on_request() {
     let coloured = |variables: &[(&str, &str)]| {
         let mut command = zonewise();
         command
@@ -526,7 +523,7 @@ fn node_hinted(name: &str, zones: [&str; 3]) -> String {
 }
 
 #[test]
-fn node_hints_are_told_as_kube_proxy_follows_them() {
+fn node_hints_are_reported_as_kube_proxy_follows_them() {
     let input = cluster::sample() + &node_hinted("local", ["zone-a", "zone-b", "zone-b"]);
     let output = run_with_input(&["explain", "local", "-o", "json", "-f", "-"], &input);
     let report: Value = serde_json::from_str(assert_success(&output)).unwrap();
@@ -551,18 +548,18 @@ fn node_hints_are_told_as_kube_proxy_follows_them() {
         (&Value::Null, &Value::Null)
     );
     let output = run_with_input(&["explain", "local", "-f", "-"], &input);
-    let text = flowing(assert_success(&output));
+    let text = unwrapped(assert_success(&output));
     for part in [
         "- its own node's",
         "- its 1 hinted",
-        "zone-a, zone-b: nodes that no endpoint names use the zone's hinted endpoints",
+        "zone-a, zone-b: nodes without a node hint use the zone's hinted endpoints",
     ] {
         assert!(text.contains(part), "{part:?} in {text}");
     }
 }
 
 #[test]
-fn of_an_address_with_two_copies_the_one_that_counts_has_the_node_hints() {
+fn node_hints_come_from_the_duplicate_that_counts() {
     let hints = serde_json::json!({"forNodes": [{"name": "node-zone-c"}]});
     let going = endpoints(&["zone-c"])[0]
         .clone()
@@ -609,8 +606,8 @@ fn ports_that_differ_have_tables_of_their_own() {
 }
 
 #[test]
-fn a_node_hint_that_one_endpoint_lacks_counts_for_nothing() {
-    let bare = node_hinted("local", ZONES).replacen("forNodes", "forNobody", 1);
+fn node_hints_are_ignored_if_one_endpoint_lacks_them() {
+    let bare = node_hinted("local", ZONES).replacen("forNodes", "forOthers", 1);
     let output = run_with_input(
         &["explain", "local", "-o", "json", "-f", "-"],
         &(cluster::sample() + &bare),
@@ -638,9 +635,9 @@ fn assert_one_line(output: &Output) {
 }
 
 #[test]
-fn an_api_server_that_is_not_there_is_named_with_every_cause() {
-    let nobody = Port::reserve();
-    let server = format!("http://127.0.0.1:{}", nobody.number());
+fn an_unreachable_api_server_is_reported_with_every_cause() {
+    let closed = Port::reserve();
+    let server = format!("http://127.0.0.1:{}", closed.number());
     let folder = kubeconfig(&server);
     let output = run(&["explain", "--kubeconfig", &folder.path("kubeconfig")]);
     assert_failure(
@@ -657,7 +654,7 @@ fn an_api_server_that_is_not_there_is_named_with_every_cause() {
 }
 
 #[test]
-fn an_api_server_that_refuses_is_named_with_what_it_says() {
+fn an_api_error_is_reported_with_the_server_and_its_message() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let server = format!("http://{}", listener.local_addr().unwrap());
     let folder = kubeconfig(&server);
@@ -682,7 +679,7 @@ fn an_api_server_that_refuses_is_named_with_what_it_says() {
 }
 
 #[test]
-fn without_a_kubeconfig_one_sentence_says_what_to_give() {
+fn a_missing_kubeconfig_is_reported_with_a_remedy() {
     let home = TempDir::new().unwrap();
     let explain = |arguments: &[&str], variables: &[(&str, &str)]| {
         let mut command = zonewise();
@@ -699,7 +696,7 @@ fn without_a_kubeconfig_one_sentence_says_what_to_give() {
         2,
         &[
             "no cluster: there is no kubeconfig ",
-            "/.kube/config; give --kubeconfig",
+            "/.kube/config; pass --kubeconfig",
         ],
     );
     assert_one_line(&output);
@@ -727,7 +724,9 @@ impl Demo {
         let out = BufReader::new(child.stdout.take().unwrap());
         let demo = Self(child);
         let lines = out.lines().map(Result::unwrap);
-        let lines: Vec<_> = lines.take_while(|line| line != "Ctrl-C ends it.").collect();
+        let lines: Vec<_> = lines
+            .take_while(|line| line != "Press Ctrl-C to exit.")
+            .collect();
         let printed = lines.join("\n");
         let (_, manual) = printed
             .split_once("Try it by hand")
@@ -739,8 +738,8 @@ impl Demo {
 impl Demo {
     fn end(&mut self, signal: &str) -> ExitStatus {
         let id = self.0.id().to_string();
-        let told = Command::new("kill").args([signal, &id]).status();
-        assert!(told.is_ok_and(|status| status.success()));
+        let sent = Command::new("kill").args([signal, &id]).status();
+        assert!(sent.is_ok_and(|status| status.success()));
         self.0.wait().unwrap()
     }
 }
@@ -759,7 +758,7 @@ fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
 }
 
 #[test]
-fn what_the_demo_says_to_try_by_hand_gives_a_patch() {
+fn the_request_that_the_demo_suggests_returns_a_patch() {
     let (mut demo, manual) = Demo::start();
     assert!(
         manual.contains("| base64 -d | jq -c"),
@@ -777,7 +776,7 @@ fn what_the_demo_says_to_try_by_hand_gives_a_patch() {
 }
 
 #[test]
-fn the_files_of_the_demo_end_with_it() {
+fn the_demo_removes_its_files_on_exit() {
     for signal in ["-INT", "-TERM"] {
         let (mut demo, manual) = Demo::start();
         let ca = Path::new(between(&manual, "--cacert ", " "));
@@ -788,7 +787,7 @@ fn the_files_of_the_demo_end_with_it() {
 }
 
 #[test]
-fn each_command_teaches_by_example() {
+fn the_help_of_each_command_has_examples() {
     for command in [
         &["--help"][..],
         &["explain", "--help"],
@@ -805,7 +804,7 @@ fn each_command_teaches_by_example() {
 }
 
 #[test]
-fn the_demo_plays_other_files_and_names_one_that_is_missing() {
+fn the_demo_accepts_other_files_and_reports_a_missing_one() {
     let folder = Folder::with("cluster.yaml", &cluster_with_slices());
     let output = run(&["demo", "--once", "-f", &folder.path("cluster.yaml")]);
     let text = assert_success(&output);
@@ -824,8 +823,8 @@ fn the_demo_plays_other_files_and_names_one_that_is_missing() {
     );
 }
 
-/// Plays the sample cluster with these slices, in this order, and checks that the answers are as planned.
-fn assert_plays(slices: &[Value]) {
+/// Runs the demo on the sample cluster with these slices, in order, and checks that the responses match the plan.
+fn assert_demo(slices: &[Value]) {
     let documents: Vec<String> = slices.iter().map(yaml).collect();
     let input = cluster::sample() + "---\n" + &documents.join("---\n");
     assert_success(&run_with_input(&["demo", "--once", "-f", "-"], &input));
@@ -834,13 +833,13 @@ fn assert_plays(slices: &[Value]) {
 #[test]
 fn the_demo_sends_slices_in_the_order_in_which_they_are_planned() {
     let second = web_in_b("web-2");
-    assert_plays(&[second, hinted(&balanced(), &ZONES)]);
+    assert_demo(&[second, hinted(&balanced(), &ZONES)]);
 }
 
 #[test]
-fn the_report_looks_at_all_slices_of_a_service_that_the_webhook_looks_at() {
-    let of_odd_type = web_in_b("web-2").with("/addressType", 7.into());
-    assert_plays(&[balanced(), of_odd_type]);
+fn the_report_and_the_webhook_use_the_same_slices() {
+    let malformed = web_in_b("web-2").with("/addressType", 7.into());
+    assert_demo(&[balanced(), malformed]);
 }
 
 /// A slice with such skewed hints that no sibling can compensate.
@@ -897,8 +896,8 @@ fn completions_are_printed_for_each_shell() {
     assert_failure(&run(&["completions", "tcsh"]), 2, &["bash"]);
 }
 
-/// Runs a command whose reader has gone; it must end as if nobody minded.
-fn assert_content_without_reader(arguments: &[&str]) {
+/// Asserts that a command exits cleanly when its standard output is closed.
+fn assert_ok_with_closed_pipe(arguments: &[&str]) {
     let mut command = zonewise();
     command
         .args(arguments)
@@ -908,40 +907,40 @@ fn assert_content_without_reader(arguments: &[&str]) {
     let mut child = command.spawn().unwrap();
     drop(child.stdout.take());
     let status = child.wait().unwrap();
-    let mut told = String::new();
+    let mut message = String::new();
     child
         .stderr
         .take()
         .unwrap()
-        .read_to_string(&mut told)
+        .read_to_string(&mut message)
         .unwrap();
     assert!(
-        status.success() && told.is_empty(),
-        "{arguments:?}: {status}: {told}"
+        status.success() && message.is_empty(),
+        "{arguments:?}: {status}: {message}"
     );
 }
 
 #[test]
-fn a_reader_that_has_seen_enough_is_no_error() {
+fn a_closed_pipe_is_not_an_error() {
     let folder = Folder::with("cluster.yaml", &cluster_with_slices());
     let file = folder.path("cluster.yaml");
     for output in ["table", "json", "yaml"] {
-        assert_content_without_reader(&["explain", "-o", output, "-f", &file]);
+        assert_ok_with_closed_pipe(&["explain", "-o", output, "-f", &file]);
     }
 }
 
 #[test]
-fn a_reader_that_has_seen_enough_of_the_demo_is_no_error() {
-    assert_content_without_reader(&["demo", "--once"]);
+fn a_closed_pipe_is_not_an_error_for_the_demo() {
+    assert_ok_with_closed_pipe(&["demo", "--once"]);
 }
 
 #[test]
-fn a_reader_that_has_seen_enough_of_a_completion_script_is_no_error() {
-    assert_content_without_reader(&["completions", "bash"]);
+fn a_closed_pipe_is_not_an_error_for_completions() {
+    assert_ok_with_closed_pipe(&["completions", "bash"]);
 }
 
 #[test]
-fn without_arguments_it_says_what_it_can_do() {
+fn running_without_arguments_prints_help() {
     let output = run::<&str>(&[]);
     assert_eq!(output.status.code(), Some(2));
     for word in ["serve", "demo", "explain", "certs", "completions"] {

@@ -7,7 +7,7 @@ use rustls::ProtocolVersion;
 use crate::binary::{Serve, Setup, write};
 use crate::client::{Connection, Tls, head, request};
 use crate::cluster::{ZONES, balanced, hinted, review};
-use crate::wait::LONG_ENOUGH;
+use crate::wait::MAX_WAIT;
 use crate::wait::blocking::{eventually, until};
 
 const REJECTED: &str = "zonewise_rejected_connections_total";
@@ -40,7 +40,7 @@ fn many_requests_go_over_one_connection() {
 }
 
 #[test]
-fn requests_that_come_together_are_answered_one_after_the_other() {
+fn pipelined_requests_are_answered_in_order() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
     let ready = b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n".as_slice();
@@ -64,7 +64,7 @@ fn an_idle_connection_outlives_the_limit_for_a_request() {
     let mut connection = serve.connect();
     assert_serves(&mut connection);
     assert!(
-        !connection.has_news(Duration::from_secs(3)),
+        !connection.is_readable(Duration::from_secs(3)),
         "it is kept, and nothing comes over it"
     );
     assert_serves(&mut connection);
@@ -90,7 +90,7 @@ fn http_1_1_alone_is_offered() {
 }
 
 #[test]
-fn tls_1_2_and_1_3_are_spoken() {
+fn tls_1_2_and_1_3_are_supported() {
     let serve = Serve::sample();
     let versions = [
         (&rustls::version::TLS12, ProtocolVersion::TLSv1_2),
@@ -128,14 +128,14 @@ fn plain_http_to_the_webhook_is_a_failed_handshake() {
     let mut plain = Connection::plain(serve.webhook).unwrap();
     plain.send(&request("/mutate", &create()));
     until("the connection ends", || {
-        plain.has_news(LONG_ENOUGH) && plain.try_send(b"x").is_err()
+        plain.is_readable(MAX_WAIT) && plain.try_send(b"x").is_err()
     });
     serve.wait_for_count("zonewise_tls_handshake_errors_total", &[], 1);
     assert_serves(&mut serve.connect());
 }
 
 #[test]
-fn a_client_that_never_begins_a_handshake_is_let_go() {
+fn a_client_that_never_starts_a_handshake_is_disconnected() {
     let serve = Serve::with(&[("--first-request-timeout", "1s")]);
     let start = Instant::now();
     let mut silent = Connection::plain(serve.webhook).unwrap();
@@ -153,7 +153,7 @@ fn a_client_that_never_begins_a_handshake_is_let_go() {
 }
 
 #[test]
-fn a_client_that_never_ends_a_handshake_is_let_go() {
+fn a_client_that_never_finishes_a_handshake_is_disconnected() {
     let serve = Serve::with(&[("--first-request-timeout", "1s")]);
     let mut slow = Connection::plain(serve.webhook).unwrap();
     // A handshake record, sent one byte at a time.
@@ -170,7 +170,7 @@ fn a_client_that_never_ends_a_handshake_is_let_go() {
 }
 
 #[test]
-fn a_client_that_never_asks_is_let_go() {
+fn a_client_that_sends_no_request_is_disconnected() {
     let serve = Serve::with(&[("--first-request-timeout", "1s")]);
     let start = Instant::now();
     let mut silent = serve.connect();
@@ -187,7 +187,7 @@ fn a_client_that_never_asks_is_let_go() {
 }
 
 #[test]
-fn a_head_that_comes_a_byte_at_a_time_is_cut_off() {
+fn headers_that_come_a_byte_at_a_time_are_cut_off() {
     let serve = Serve::with(&[("--request-timeout", "1s")]);
     let mut first = serve.connect();
     let mut later = serve.connect();
@@ -234,14 +234,14 @@ fn a_body_that_comes_a_byte_at_a_time_is_cut_off() {
 }
 
 #[test]
-fn an_answer_that_a_body_came_too_slowly_says_that_the_connection_ends() {
+fn a_body_timeout_responds_with_connection_close() {
     let serve = Serve::with(&[("--request-timeout", "10s")]);
     let mut connection = serve.connect();
     connection.send(head("/mutate?timeout=1s", 1000).as_bytes());
     let answer = connection.answer();
     assert_eq!(
         (answer.status, answer.text()),
-        (408, "the body did not come in time\n")
+        (408, "timed out reading the body\n")
     );
     assert!(
         answer.is_last(),
@@ -256,7 +256,7 @@ fn an_answer_that_a_body_came_too_slowly_says_that_the_connection_ends() {
 }
 
 #[test]
-fn one_limit_of_time_holds_for_the_whole_of_a_request() {
+fn one_timeout_covers_headers_and_body() {
     let serve = Serve::with(&[("--request-timeout", "6s")]);
     let body = create();
     let bytes = request("/mutate", &body);
@@ -272,9 +272,9 @@ fn one_limit_of_time_holds_for_the_whole_of_a_request() {
     std::thread::sleep(Duration::from_secs(1));
     // If the end of the headers restarted the timer, the second request would time out before the first.
     let _ = first.try_send(&bytes[head_ends - 2..=head_ends]);
-    assert!(first.has_news(LONG_ENOUGH), "it is waited for without end");
+    assert!(first.is_readable(MAX_WAIT), "it is waited for without end");
     assert!(
-        !second.has_news(Duration::from_millis(1)),
+        !second.is_readable(Duration::from_millis(1)),
         "the request that began first is over first"
     );
 }
@@ -283,9 +283,9 @@ fn one_limit_of_time_holds_for_the_whole_of_a_request() {
 fn a_client_that_does_not_read_its_answers_is_cut_off() {
     let serve = Serve::with(&[("--request-timeout", "1s")]);
     let mut deaf = serve.connect();
-    // So many answers that neither side's buffers hold them.
-    let ask = b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(1000);
-    let socket_is_full = (0..10_000).any(|_| deaf.try_send(&ask).is_err());
+    // Enough responses to overflow the buffers on both sides.
+    let requests = b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(1000);
+    let socket_is_full = (0..10_000).any(|_| deaf.try_send(&requests).is_err());
     assert!(socket_is_full, "the connection ends");
     assert_serves(&mut serve.connect());
 }
@@ -306,7 +306,7 @@ fn one_connection_more_than_the_limit_is_closed_before_tls() {
     );
     let [first, second, third] = open;
     drop(first);
-    until("a place is free again", || {
+    until("a permit is free again", || {
         serve
             .tls()
             .connect(serve.webhook)
@@ -318,7 +318,7 @@ fn one_connection_more_than_the_limit_is_closed_before_tls() {
 }
 
 #[test]
-fn the_metrics_tell_how_many_webhook_connections_are_open() {
+fn a_metric_counts_open_webhook_connections() {
     let serve = Serve::sample();
     let mut open = [(); 4].map(|()| serve.connect());
     for connection in &mut open {
@@ -329,8 +329,8 @@ fn the_metrics_tell_how_many_webhook_connections_are_open() {
     serve.wait_for_count("zonewise_open_connections", &[("server", "webhook")], 0);
 }
 
-/// Asks until an answer says that it is the last, and sees the connection end.
-fn ask_until_the_last(connection: &mut Connection) {
+/// Sends requests until a response has `Connection: close`, then expects the close.
+fn send_until_closed(connection: &mut Connection) {
     let start = Instant::now();
     loop {
         let answer = connection.post("/mutate?timeout=1s", &create());
@@ -339,19 +339,19 @@ fn ask_until_the_last(connection: &mut Connection) {
             connection.expect_end();
             return;
         }
-        assert!(start.elapsed() < LONG_ENOUGH, "it never ends");
+        assert!(start.elapsed() < MAX_WAIT, "it never ends");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
 
 #[test]
-fn an_old_connection_ends_with_an_answer_that_says_so_and_never_without() {
+fn an_old_connection_ends_only_after_connection_close() {
     let serve = Serve::with(&[("--max-connection-age", "2s")]);
     let start = Instant::now();
     std::thread::scope(|scope| {
         for _ in 0..4 {
             scope.spawn(|| {
-                ask_until_the_last(&mut serve.connect());
+                send_until_closed(&mut serve.connect());
                 assert!(
                     start.elapsed() >= Duration::from_millis(1800),
                     "not before its time"
@@ -373,7 +373,7 @@ fn an_old_connection_is_not_closed_while_it_is_idle() {
             .ok_or_else(|| "it ends".into())
     });
     assert!(
-        !connection.has_news(Duration::from_millis(3200)),
+        !connection.is_readable(Duration::from_millis(3200)),
         "nothing comes, not even the end"
     );
     assert!(connection.post("/mutate", &create()).is_last());

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::binary::{Serve, Setup, replace};
 use crate::client::Connection;
 use crate::cluster::{self, ZONES, balanced, endpoints, hinted, nodes, service, web};
-use crate::wait::LONG_ENOUGH;
+use crate::wait::MAX_WAIT;
 use crate::wait::blocking::eventually;
 
 /// Two zones, and the Service `shop/web`.
@@ -18,10 +18,10 @@ fn two_zones() -> String {
 /// Two endpoints in each of three zones.
 const PAIRS: [&str; 6] = ["zone-a", "zone-a", "zone-b", "zone-b", "zone-c", "zone-c"];
 
-/// Their hints once the third zone has no capacity: its endpoints go where they are needed.
+/// The hints of [`PAIRS`] once the third zone has no capacity: its endpoints serve the other zones.
 const PAIRS_FOR_TWO_ZONES: [&str; 6] = ["zone-a", "zone-a", "zone-b", "zone-b", "zone-a", "zone-b"];
 
-/// Waits until [`PAIRS`] are hinted so.
+/// Waits until [`PAIRS`] gets these hints.
 fn wait_for_hints(serve: &Serve, zones: &[&str]) {
     let slice = web(endpoints(&PAIRS));
     let expected = hinted(&slice, zones);
@@ -67,8 +67,8 @@ fn a_changed_file_changes_the_decision() {
     });
 }
 
-fn complaint(line: &Value) -> Option<&str> {
-    let refused = "the files can't be read; what they said before stays";
+fn load_error(line: &Value) -> Option<&str> {
+    let refused = "the files can't be read; keeping the previous state";
     (line["message"] == refused).then(|| line["error"].as_str().unwrap())
 }
 
@@ -78,18 +78,18 @@ fn a_broken_file_changes_nothing_and_is_named_once_with_its_line() {
     let file = serve.path("cluster.yaml");
     let broken = cluster::sample() + "---\nkind: Node\nmetadata: {name: [\n";
     replace(&file, &broken);
-    let line = serve.wait_for_log("of the broken file", |line| complaint(line).is_some());
+    let line = serve.wait_for_log("of the broken file", |line| load_error(line).is_some());
     assert_eq!(line["level"], "WARN");
     let beginning = format!("{}:", file.display());
-    let told = complaint(&line)
+    let message = load_error(&line)
         .unwrap()
         .strip_prefix(&beginning)
         .expect("the file's name comes first");
-    let number: usize = told.split(':').next().unwrap().parse().unwrap();
+    let number: usize = message.split(':').next().unwrap().parse().unwrap();
     let lines = broken.lines().count();
     assert!(
         (lines - 1..=lines + 1).contains(&number),
-        "line {number} of {lines}: {told}"
+        "line {number} of {lines}: {message}"
     );
     assert_eq!(
         serve.create(&balanced()).stored,
@@ -98,7 +98,7 @@ fn a_broken_file_changes_nothing_and_is_named_once_with_its_line() {
 
     std::fs::remove_file(&file).unwrap();
     serve.wait_for_log("of the missing file", |line| {
-        complaint(line).is_some_and(|told| told.contains("No such file"))
+        load_error(line).is_some_and(|message| message.contains("No such file"))
     });
     assert_eq!(
         serve.create(&balanced()).stored,
@@ -108,13 +108,13 @@ fn a_broken_file_changes_nothing_and_is_named_once_with_its_line() {
 
     replace(&file, two_zones());
     serve.wait_for_log("that all is well", |line| {
-        line["message"] == "the files are read again"
+        line["message"] == "files reloaded"
     });
     wait_for_hints(&serve, &PAIRS_FOR_TWO_ZONES);
     let complaints = serve
         .log()
         .iter()
-        .filter(|line| complaint(line).is_some())
+        .filter(|line| load_error(line).is_some())
         .count();
     assert_eq!(
         complaints, 2,
@@ -123,7 +123,7 @@ fn a_broken_file_changes_nothing_and_is_named_once_with_its_line() {
 }
 
 #[test]
-fn a_file_whose_name_ends_a_line_forges_none_in_the_log() {
+fn a_newline_in_a_file_name_cannot_forge_a_log_line() {
     let setup = Setup::new().flag("--log-format", "text");
     let folder = setup.path("cluster");
     std::fs::create_dir(&folder).unwrap();
@@ -134,8 +134,8 @@ fn a_file_whose_name_ends_a_line_forges_none_in_the_log() {
     replace(&folder.join("b\n ERROR forged.yaml"), "kind: Node\n");
     eventually("the file is refused", || {
         let log = serve.log_text();
-        let told = r"b\n ERROR forged.yaml:1: document 1: a Node without metadata.name";
-        let line = log.lines().find(|line| line.contains(told));
+        let message = r"b\n ERROR forged.yaml:1: document 1: a Node without metadata.name";
+        let line = log.lines().find(|line| line.contains(message));
         line.map(|_| ()).ok_or(log.clone())
     });
     let log = serve.log_text();
@@ -143,7 +143,7 @@ fn a_file_whose_name_ends_a_line_forges_none_in_the_log() {
 }
 
 #[test]
-fn a_folder_is_read_with_all_its_files_and_those_that_come() {
+fn existing_and_new_files_in_a_folder_are_read() {
     let setup = Setup::new();
     let folder = setup.path("cluster");
     std::fs::create_dir(&folder).unwrap();
@@ -207,6 +207,6 @@ fn a_file_that_takes_long_to_read_holds_up_no_request() {
     for _ in 0..10 {
         let mut connection = Connection::plain(serve.metrics).unwrap();
         connection.send(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
-        assert!(connection.has_news(LONG_ENOUGH), "it does not answer");
+        assert!(connection.is_readable(MAX_WAIT), "it does not answer");
     }
 }

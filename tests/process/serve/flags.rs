@@ -22,7 +22,7 @@ fn assert_refused((status, text): &(Option<i32>, String), code: i32, parts: &[&s
 }
 
 #[test]
-fn a_file_that_is_not_there_is_named() {
+fn a_missing_file_is_named() {
     for flag in [
         "--from-files",
         "--tls-cert-file",
@@ -38,7 +38,7 @@ fn a_file_that_is_not_there_is_named() {
 }
 
 #[test]
-fn a_file_that_is_not_what_it_should_be_is_named_with_what_is_wrong() {
+fn an_invalid_file_is_named_with_its_error() {
     let setup = Setup::new().cluster("kind: Node\nmetadata: {name: [\n");
     let cluster = format!("{}:", setup.path("cluster.yaml").display());
     assert_refused(&setup.fail(), 2, &[&cluster]);
@@ -46,7 +46,7 @@ fn a_file_that_is_not_what_it_should_be_is_named_with_what_is_wrong() {
     assert_refused(
         &setup.fail(),
         2,
-        &["cluster.yaml: no Node, Service or EndpointSlice in there"],
+        &["cluster.yaml: no Node, Service or EndpointSlice found"],
     );
     let setup = Setup::new();
     let certificate = setup.path("cluster.yaml").display().to_string();
@@ -54,12 +54,12 @@ fn a_file_that_is_not_what_it_should_be_is_named_with_what_is_wrong() {
     assert_refused(
         &setup.fail(),
         2,
-        &[&format!("{certificate}: no certificate in PEM in there")],
+        &[&format!("{certificate}: no PEM certificate found")],
     );
 }
 
 #[test]
-fn a_value_that_makes_no_sense_is_refused_with_a_sentence() {
+fn an_invalid_value_is_refused_with_a_message() {
     let cases = [
         (
             "--mode",
@@ -83,12 +83,12 @@ fn a_value_that_makes_no_sense_is_refused_with_a_sentence() {
             "write it like 65536, 64Ki or 16Mi",
         ),
         ("--max-connections", "many", "--max-connections"),
+        ("--resync-period", "0s", "0s is not between 10s and 24h"),
         (
-            "--full-look-interval",
-            "0s",
-            "0s is not between 10s and 24h",
+            "--drift-quiet-period",
+            "11m",
+            "11m is not between 0s and 10m",
         ),
-        ("--drift-quiet", "11m", "11m is not between 0s and 10m"),
         ("--freeze-not-ready", "55", "55 is not between 0 and 1"),
         ("--own-service", "web", "write it as NAMESPACE/NAME"),
         (
@@ -99,10 +99,10 @@ fn a_value_that_makes_no_sense_is_refused_with_a_sentence() {
         (
             "--log-level",
             "zonewise=loud",
-            "say error, warn, info, debug or trace",
+            "use error, warn, info, debug or trace",
         ),
-        ("--log-level", "inof", "\"inof\" is no level"),
-        ("--overload-threshold", "-1", "no decimal from 0 to 10"),
+        ("--log-level", "inof", "\"inof\" is not a level"),
+        ("--overload-threshold", "-1", "not a decimal from 0 to 10"),
         ("--log-format", "xml", "[possible values: text, json]"),
         ("--kubeconfig", "config", "--from-files"),
         ("--no-such-flag", "1", "--no-such-flag"),
@@ -113,7 +113,7 @@ fn a_value_that_makes_no_sense_is_refused_with_a_sentence() {
 }
 
 #[test]
-fn flags_that_the_traffic_distribution_replaces_are_refused_with_what_to_write() {
+fn old_traffic_distribution_flags_are_refused_with_their_replacement() {
     let cases = [
         ("honor-traffic-distribution", "true", "Overlap"),
         ("honor-traffic-distribution", "false", "None (the default)"),
@@ -130,7 +130,23 @@ fn flags_that_the_traffic_distribution_replaces_are_refused_with_what_to_write()
     }
 }
 
-/// What `serve` says to these flags and no others.
+#[test]
+fn a_renamed_flag_and_its_variable_are_refused_with_the_new_name() {
+    let variable = |flag: &str| format!("ZONEWISE_{}", flag[2..].replace('-', "_").to_uppercase());
+    for (old, new) in [
+        ("--drift-gather", "--drift-debounce"),
+        ("--drift-quiet", "--drift-quiet-period"),
+        ("--drift-pace", "--drift-qps"),
+        ("--full-look-interval", "--resync-period"),
+    ] {
+        let message = format!("this flag was renamed to {new} ({})", variable(new));
+        assert_refused(&fail(old, "20s"), 2, &[old, &message]);
+        let setup = Setup::new().variable(&variable(old), "20s");
+        assert_refused(&setup.fail(), 2, &[old, &message]);
+    }
+}
+
+/// Runs `serve` with only these flags. Returns its exit code and output.
 fn fail_with(flags: &str) -> (Option<i32>, String) {
     let output = run(&[&["serve"], &*flags.split(' ').collect::<Vec<_>>()].concat());
     (
@@ -140,16 +156,16 @@ fn fail_with(flags: &str) -> (Option<i32>, String) {
 }
 
 #[test]
-fn a_certificate_comes_from_files_or_from_a_secret_that_all_that_it_needs_is_there_for() {
+fn certificate_flags_must_name_one_complete_source() {
     let cases = [
         (
             "--mode Off",
-            "no certificate: give --tls-cert-file and --tls-private-key-file, or --certificate-secret",
+            "no certificate: pass --tls-cert-file and --tls-private-key-file, or --certificate-secret",
         ),
-        ("--tls-cert-file a", "no certificate: give "),
+        ("--tls-cert-file a", "no certificate: pass "),
         (
             "--certificate-secret a --tls-cert-file a",
-            "give the Secret or the files, not both",
+            "use the Secret or the files, not both",
         ),
         (
             "--certificate-secret a",
@@ -161,11 +177,11 @@ fn a_certificate_comes_from_files_or_from_a_secret_that_all_that_it_needs_is_the
         ),
         (
             "--certificate-secret a --own-service a/b --certificate-lifetime 60h --ca-lifetime 119h",
-            "--certificate-lifetime and --ca-lifetime: a certificate lifetime of 60h and a CA lifetime of 119h don't go together",
+            "--certificate-lifetime and --ca-lifetime: a certificate lifetime of 60h and a CA lifetime of 119h are invalid",
         ),
         (
             "--certificate-secret a --own-service a/b --from-files a",
-            "--certificate-secret needs a cluster, which --from-files stands in for",
+            "--certificate-secret needs a cluster, not --from-files",
         ),
         (
             "--certificate-secret a --own-service a/b --controller false",
@@ -202,7 +218,7 @@ fn assert_no_panic(flag: &str, value: &str) {
 }
 
 #[test]
-fn a_number_beyond_all_bounds_is_refused_or_taken_and_never_a_panic() {
+fn a_huge_number_never_causes_a_panic() {
     assert_no_panic("--max-in-flight-bytes", "18446744073709551615");
     for flag in [
         "--first-request-timeout",
@@ -211,16 +227,16 @@ fn a_number_beyond_all_bounds_is_refused_or_taken_and_never_a_panic() {
         "--shutdown-delay-duration",
         "--max-connection-age",
         "--node-grace",
-        "--drift-gather",
-        "--drift-quiet",
-        "--full-look-interval",
+        "--drift-debounce",
+        "--drift-quiet-period",
+        "--resync-period",
     ] {
         assert_no_panic(flag, "9223372036854775807s");
     }
 }
 
 #[test]
-fn any_number_of_connections_may_be_asked_for() {
+fn any_connection_limit_is_accepted() {
     assert_no_panic("--max-connections", "18446744073709551615");
 }
 
@@ -273,7 +289,7 @@ fn help_sorts_flags_under_headings_and_says_which_take_commas() {
 }
 
 #[test]
-fn the_environment_stands_in_for_flags() {
+fn environment_variables_set_flags() {
     let serve = Setup::new()
         .variable("ZONEWISE_MODE", "Observe")
         .variable("ZONEWISE_MAX_BODY_BYTES", "64Ki")
@@ -289,7 +305,7 @@ fn the_environment_stands_in_for_flags() {
 }
 
 #[test]
-fn a_flag_comes_before_the_environment() {
+fn a_flag_overrides_the_environment() {
     let serve = Setup::new()
         .variable("ZONEWISE_MODE", "Off")
         .flag("--mode", "Active")
@@ -309,7 +325,7 @@ fn a_body_may_be_no_larger_than_all_bodies_together() {
 }
 
 #[test]
-fn port_zero_takes_any_free_port_and_the_log_tells_which() {
+fn port_zero_picks_a_free_port_and_logs_it() {
     let serve = Setup::new()
         .flag("--webhook-bind-address", "127.0.0.1:0")
         .start();

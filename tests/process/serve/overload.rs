@@ -65,28 +65,28 @@ fn hold(serve: &Serve, body: &[u8]) -> Connection {
     connection
 }
 
-/// The same, so that another body then finds no room.
-pub fn hold_room(serve: &Serve, body: &[u8], other: &[u8]) -> Connection {
+/// Like [`hold`], and waits until `other` exceeds the memory budget.
+pub fn hold_budget(serve: &Serve, body: &[u8], other: &[u8]) -> Connection {
     let mut held = hold(serve, body);
-    until("another body finds no room", || {
-        // While both grow, either may be the one that is refused.
-        if held.has_news(Duration::from_millis(1)) {
+    until("another body exceeds the budget", || {
+        // While both bodies are arriving, the server may reject either one.
+        if held.is_readable(Duration::from_millis(1)) {
             held = hold(serve, body);
         }
-        (0..2).all(|_| finds_no_room(serve, other))
+        (0..2).all(|_| exceeds_budget(serve, other))
     });
     held
 }
 
-/// Whether a request is refused because there is no room for its body.
-fn finds_no_room(serve: &Serve, body: &[u8]) -> bool {
+/// Whether the server rejects this body because it exceeds the memory budget.
+fn exceeds_budget(serve: &Serve, body: &[u8]) -> bool {
     let answer = serve.connect().post(PATIENT, body);
     assert!([200, 503].contains(&answer.status), "{}", answer.text());
     answer.status == 503
 }
 
 #[test]
-fn bodies_that_are_announced_and_do_not_come_take_no_room() {
+fn announced_but_unsent_bodies_use_no_budget() {
     let serve = Serve::sample();
     let idle: Vec<Connection> = (0..8)
         .map(|_| {
@@ -104,14 +104,14 @@ fn bodies_that_are_announced_and_do_not_come_take_no_room() {
 }
 
 #[test]
-fn large_bodies_that_do_not_end_leave_room_for_small_ones() {
+fn stalled_large_bodies_leave_budget_for_small_ones() {
     let serve = Serve::with(&[
         ("--max-body-bytes", "1Mi"),
         ("--max-in-flight-bytes", "2Mi"),
         ("--request-timeout", "5m"),
     ]);
     let large = padded(1 << 20);
-    let mut held = hold_room(&serve, &large, &large);
+    let mut held = hold_budget(&serve, &large, &large);
     let half = 600_000;
     let mut halves = [(); 4].map(|()| {
         let mut connection = serve.connect();
@@ -121,7 +121,7 @@ fn large_bodies_that_do_not_end_leave_room_for_small_ones() {
     until("more than a half finds none either", || {
         halves
             .iter_mut()
-            .all(|half| half.has_news(Duration::from_millis(1)))
+            .all(|half| half.is_readable(Duration::from_millis(1)))
     });
     assert_serves_a_usual_length(&serve);
     let limit = [("limit", "in-flight-bytes")];
@@ -131,16 +131,18 @@ fn large_bodies_that_do_not_end_leave_room_for_small_ones() {
         apply(&held.answer(), &balanced()).stored,
         hinted(&balanced(), &ZONES)
     );
-    until("its room is free again", || !finds_no_room(&serve, &large));
+    until("its budget is free again", || {
+        !exceeds_budget(&serve, &large)
+    });
 }
 
 #[test]
-fn an_answer_that_is_not_read_keeps_its_room() {
-    let odd = web(endpoints(&ZONES))
+fn an_unread_response_holds_its_budget() {
+    let bad = web(endpoints(&ZONES))
         .with("/metadata/name", json!("web-2"))
         .with("/endpoints/0/conditions/ready", json!("yes"));
     let serve = Setup::new()
-        .cluster(&format!("{}---\n{odd}\n", cluster::sample()))
+        .cluster(&format!("{}---\n{bad}\n", cluster::sample()))
         .flag("--max-body-bytes", "8Mi")
         .flag("--max-in-flight-bytes", "12Mi")
         .flag("--request-timeout", "5m")
@@ -155,22 +157,22 @@ fn an_answer_that_is_not_read_keeps_its_room() {
         .to_string()
         .into_bytes();
     let mut deaf = serve.connect();
-    deaf.receive_little();
+    deaf.shrink_buffer();
     deaf.send(&request(PATIENT, &body));
     serve.wait_for_count(
         "zonewise_admission_requests_total",
         &[("reason", "UnreadableObject")],
         1,
     );
-    assert!(finds_no_room(&serve, &body), "there is an answer to keep");
+    assert!(exceeds_budget(&serve, &body), "there is an answer to keep");
     let other = slice_of("api", endpoints(&ZONES));
     assert_eq!(serve.create(&other).stored, hinted(&other, &ZONES));
     drop(deaf);
-    until("its room is free", || !finds_no_room(&serve, &body));
+    until("its budget is free", || !exceeds_budget(&serve, &body));
 }
 
 #[test]
-fn a_panic_over_a_large_body_costs_no_more_than_its_own_patch() {
+fn a_panic_on_a_large_body_affects_only_its_request() {
     let serve = Serve::with(&[("--panic-on-service", "shop/api")]);
     let doomed = slice_of("api", endpoints(&ZONES));
     let mut body = review("CREATE", &doomed, None).to_string().into_bytes();
@@ -185,7 +187,7 @@ fn a_panic_over_a_large_body_costs_no_more_than_its_own_patch() {
 }
 
 #[test]
-fn a_request_whose_time_is_over_is_not_worked_on() {
+fn a_request_past_its_deadline_is_not_processed() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
     let body = create();
@@ -211,12 +213,12 @@ fn a_request_whose_time_is_over_is_not_worked_on() {
 fn the_limit_of_open_files_is_raised_as_far_as_it_goes() {
     let serve = Setup::new().open_files(256, 2500).start();
     assert_eq!(serve.count("process_max_fds", &[]), 2500);
-    let told = serve.log_text();
-    assert!(!told.contains("open files"), "that is enough: {told}");
+    let message = serve.log_text();
+    assert!(!message.contains("open files"), "that is enough: {message}");
 }
 
 #[test]
-fn more_connections_than_open_files_are_told_of_and_survived() {
+fn running_out_of_file_descriptors_is_logged_and_survived() {
     let serve = Setup::new().open_files(64, 128).start();
     let line = serve.wait_for_log("that the limit is too low", |line| line["limit"] == 128);
     assert_eq!(line["needed"], 2064, "{line}");
@@ -227,7 +229,7 @@ fn more_connections_than_open_files_are_told_of_and_survived() {
         .collect();
     let is_it = |line: &Value| {
         let message = line["message"].as_str().unwrap_or_default();
-        message == "can't accept connections for now"
+        message == "can't accept connections, retrying"
     };
     serve.wait_for_log("that it can't accept", is_it);
     drop(many);

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::overload::hold_room;
+use super::overload::hold_budget;
 use crate::binary::{Serve, apply, write};
 use crate::client::{Answer, Connection, head, request};
 use crate::cluster::{With as _, ZONES, balanced, hinted, review};
-use crate::wait::LONG_ENOUGH;
+use crate::wait::MAX_WAIT;
 use crate::wait::blocking::until;
 
 const REJECTED: &str = "zonewise_rejected_requests_total";
@@ -36,7 +36,7 @@ fn assert_unharmed(serve: &Serve) {
 }
 
 #[test]
-fn what_is_no_review_is_told_why_and_the_connection_goes_on() {
+fn an_invalid_review_gets_an_error_and_the_connection_stays_open() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
     let with =
@@ -44,24 +44,24 @@ fn what_is_no_review_is_told_why_and_the_connection_goes_on() {
     let bodies = [
         (
             String::new(),
-            "the body is no AdmissionReview: EOF while parsing",
+            "the body is not an AdmissionReview: EOF while parsing",
         ),
         (
             "{".to_owned(),
-            "the body is no AdmissionReview: EOF while parsing",
+            "the body is not an AdmissionReview: EOF while parsing",
         ),
         (
             "endpoints: []".to_owned(),
-            "the body is no AdmissionReview: expected value at line 1 column 1",
+            "the body is not an AdmissionReview: expected value at line 1 column 1",
         ),
         (
             "[]".to_owned(),
-            "the body is no AdmissionReview: it is not an object",
+            "the body is not an AdmissionReview: it is not an object",
         ),
-        ("null".to_owned(), "the body is no AdmissionReview: "),
+        ("null".to_owned(), "the body is not an AdmissionReview: "),
         (
             with(&|review| review) + "x",
-            "the body is no AdmissionReview: trailing characters",
+            "the body is not an AdmissionReview: trailing characters",
         ),
         ("{}".to_owned(), "the AdmissionReview has no request"),
         (
@@ -79,7 +79,7 @@ fn what_is_no_review_is_told_why_and_the_connection_goes_on() {
         ),
         (
             with(&|review| review.with("/request/uid", json!(7))),
-            "the body is no AdmissionReview: ",
+            "the body is not an AdmissionReview: ",
         ),
     ];
     let count = bodies.len() as u64;
@@ -98,7 +98,7 @@ fn what_is_no_review_is_told_why_and_the_connection_goes_on() {
 }
 
 #[test]
-fn a_review_that_is_no_utf_8_does_no_harm() {
+fn invalid_utf_8_does_no_harm() {
     let serve = Serve::sample();
     let mut body = create();
     let at = body
@@ -109,29 +109,29 @@ fn a_review_that_is_no_utf_8_does_no_harm() {
     assert_sentence(
         &serve.connect().post("/mutate", &body),
         400,
-        "the body is no AdmissionReview: ",
+        "the body is not an AdmissionReview: ",
     );
     assert_unharmed(&serve);
 }
 
 #[test]
-fn other_paths_and_methods_are_told_what_there_is() {
+fn errors_for_unknown_paths_and_methods_name_the_valid_ones() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
     assert_sentence(
         &connection.get("/"),
         404,
-        "there is /mutate and /validate for reviews",
+        "not found; the paths are /mutate, /validate",
     );
     assert_sentence(
         &connection.get("/metrics"),
         404,
-        "there is /mutate and /validate for reviews",
+        "not found; the paths are /mutate, /validate",
     );
     assert_sentence(
         &connection.post("/mutate/", b"{}"),
         404,
-        "there is /mutate and /validate for reviews",
+        "not found; the paths are /mutate, /validate",
     );
     let wrong = connection.get("/mutate");
     assert_eq!((wrong.status, wrong.header("allow")), (405, Some("POST")));
@@ -170,7 +170,7 @@ fn a_body_over_the_limit_is_refused_with_413_and_one_at_the_limit_is_not() {
     let longer = [&body, b" ".as_slice()].concat();
     let answer = serve.connect().post("/mutate", &longer);
     let sentence = format!(
-        "the body has {} bytes and may have {}; see --max-body-bytes",
+        "the body has {} bytes, but the limit is {}; see --max-body-bytes",
         longer.len(),
         body.len()
     );
@@ -190,7 +190,7 @@ fn a_body_over_the_limit_is_refused_before_it_is_sent() {
     assert_sentence(
         &connection.answer(),
         413,
-        "the body has 17825792 bytes and may have 16777216",
+        "the body has 17825792 bytes, but the limit is 16777216",
     );
 }
 
@@ -201,14 +201,14 @@ fn padded(length: usize) -> Vec<u8> {
 }
 
 #[test]
-fn bodies_over_the_limit_for_all_at_once_are_refused_with_503() {
+fn bodies_over_the_memory_budget_are_refused_with_503() {
     let padded = padded(40_000);
     let serve = Serve::with(&[
         ("--max-body-bytes", "64Ki"),
         ("--max-in-flight-bytes", "64Ki"),
         ("--request-timeout", "5m"),
     ]);
-    let mut first = hold_room(&serve, &padded, &padded);
+    let mut first = hold_budget(&serve, &padded, &padded);
     let refused = serve.connect().post("/mutate", &padded);
     assert_sentence(&refused, 503, "--max-in-flight-bytes");
     assert!(serve.count(REJECTED, &[("limit", "in-flight-bytes")]) > 0);
@@ -219,27 +219,27 @@ fn bodies_over_the_limit_for_all_at_once_are_refused_with_503() {
         apply(&first.answer(), &balanced()).stored,
         hinted(&balanced(), &ZONES)
     );
-    until("the room is free again", || {
+    until("the budget is free again", || {
         serve.connect().post("/mutate", &padded).status == 200
     });
 }
 
 #[test]
-fn a_client_that_goes_away_amid_a_body_leaves_its_room() {
+fn a_client_that_disconnects_mid_body_frees_its_budget() {
     let serve = Serve::with(&[
         ("--max-body-bytes", "64Ki"),
         ("--max-in-flight-bytes", "64Ki"),
         ("--request-timeout", "5m"),
     ]);
     let padded = padded(60_000);
-    drop(hold_room(&serve, &padded, &padded));
-    until("its room is free", || {
+    drop(hold_budget(&serve, &padded, &padded));
+    until("its budget is free", || {
         serve.connect().post("/mutate", &padded).status == 200
     });
 }
 
 #[test]
-fn nesting_without_end_does_no_harm() {
+fn deep_nesting_does_no_harm() {
     const DEPTH: usize = 200_000;
     let serve = Serve::sample();
     let places = [
@@ -263,11 +263,11 @@ fn nesting_without_end_does_no_harm() {
     let nests = [("[", "]"), (r#"{"a":"#, "}"), (r#"[{"forZones":"#, "}]")];
     for (open, close) in nests {
         let nest = open.repeat(DEPTH) + "0" + &close.repeat(DEPTH);
-        let ask = |pointer: &str| {
-            // The place is marked in a value, since a value so deep can't be built.
+        let admit = |pointer: &str| {
+            // Use a placeholder, because a `Value` can't be nested this deeply.
             let mut review = review("CREATE", &balanced(), None);
             match review.pointer_mut(pointer) {
-                Some(place) => *place = json!("HERE"),
+                Some(field) => *field = json!("HERE"),
                 None => review = review.with(pointer, json!("HERE")),
             }
             serve.connect().post(
@@ -276,7 +276,7 @@ fn nesting_without_end_does_no_harm() {
             )
         };
         for pointer in places {
-            assert_sentence(&ask(pointer), 400, "too many levels of lists and objects");
+            assert_sentence(&admit(pointer), 400, "too many levels of lists and objects");
         }
     }
     assert_unharmed(&serve);
@@ -284,17 +284,17 @@ fn nesting_without_end_does_no_harm() {
 }
 
 #[test]
-fn a_head_without_end_is_refused_and_ends_the_connection() {
+fn endless_headers_are_refused_and_close_the_connection() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
     connection.send(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nX-Long: ");
     let refused = (0..256).any(|_| {
         // Send small chunks, so that no data is in flight when the server rejects the request.
         connection.send(&[b'x'; 4096]);
-        connection.has_news(Duration::from_millis(5))
+        connection.is_readable(Duration::from_millis(5))
     });
     assert!(
-        refused || connection.has_news(LONG_ENOUGH),
+        refused || connection.is_readable(MAX_WAIT),
         "a head of a mebibyte is read on and on"
     );
     let answer = connection.answer();
@@ -304,7 +304,7 @@ fn a_head_without_end_is_refused_and_ends_the_connection() {
 }
 
 #[test]
-fn a_head_that_is_none_is_refused_and_ends_the_connection() {
+fn malformed_http_is_refused_and_closes_the_connection() {
     let serve = Serve::sample();
     for nonsense in [
         "NONSENSE\r\n\r\n",
@@ -324,8 +324,8 @@ fn a_head_that_is_none_is_refused_and_ends_the_connection() {
     assert_unharmed(&serve);
 }
 
-/// Whether a connection is of use after an answer: a client that was not told of its end counts on that.
-fn goes_on(connection: &mut Connection) -> bool {
+/// Whether the connection is still usable. Clients rely on this unless the response has `Connection: close`.
+fn is_usable(connection: &mut Connection) -> bool {
     let sent = connection.try_send(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
     sent.is_ok()
         && connection
@@ -340,8 +340,8 @@ fn a_refusal_reaches_its_client_and_says_so_if_it_ends_the_connection() {
         ("--max-in-flight-bytes", "1Mi"),
         ("--request-timeout", "5m"),
     ]);
-    let _holder = hold_room(&serve, &padded(1 << 20), &padded(63_000));
-    // As long as a review of a slice with a hundred endpoints.
+    let _holder = hold_budget(&serve, &padded(1 << 20), &padded(63_000));
+    // The size of a review with 100 endpoints.
     let body = vec![b' '; 63_000];
     let chunked = {
         let head = head("/mutate", 0).replace("Content-Length: 0", "Transfer-Encoding: chunked");
@@ -372,7 +372,7 @@ fn a_refusal_reaches_its_client_and_says_so_if_it_ends_the_connection() {
             return Some((what, "there is no answer"));
         };
         assert_eq!(answer.status, status, "{what}");
-        let said = answer.is_last() || goes_on(&mut connection);
+        let said = answer.is_last() || is_usable(&mut connection);
         (!said).then_some((what, "the connection ends without a word"))
     });
     assert_eq!(wrong.collect::<Vec<_>>(), []);

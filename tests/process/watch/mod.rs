@@ -46,8 +46,8 @@ async fn pause(milliseconds: u64) {
     tokio::time::sleep(Duration::from_millis(milliseconds)).await;
 }
 
-/// Waits until so many requests have come.
-async fn comes_to_requests(api: &ApiServer, resource: Resource, verb: Verb, count: usize) {
+/// Waits until the server has received `count` requests.
+async fn wait_for_requests(api: &ApiServer, resource: Resource, verb: Verb, count: usize) {
     eventually("requests", async || {
         let came = api.requests(resource, verb).len();
         (came >= count)
@@ -79,17 +79,17 @@ async fn lists_come_in_pages_and_readiness_waits_for_the_last_page_of_all_three(
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
     zonewise
-        .comes_to_readyz(503, "waiting for the first list of endpointslices\n")
+        .wait_for_readyz(503, "waiting for the first list of endpointslices\n")
         .await;
     let mut synced = Vec::new();
     for resource in Resource::ALL {
         synced.push(zonewise.synced(resource));
     }
     assert_eq!(synced, [true, true, true, false]);
-    assert_eq!(zonewise.ask(&web()), NOT_SYNCED);
+    assert_eq!(zonewise.admit(&web()), NOT_SYNCED);
     gate.open();
     zonewise.is_ready().await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    assert_eq!(zonewise.admit(&web()), PLANNED);
     for resource in [Services, EndpointSlices] {
         let lists = api.requests(resource, Verb::List);
         let pages: Vec<_> = lists
@@ -111,7 +111,7 @@ async fn lists_come_in_pages_and_readiness_waits_for_the_last_page_of_all_three(
 }
 
 #[tokio::test]
-async fn five_thousand_nodes_are_taken_in() {
+async fn five_thousand_nodes_are_loaded() {
     let api = usual();
     for i in 0..4_997 {
         api.put(Nodes, node(&format!("node-{i:04}"), "a", 4));
@@ -119,14 +119,14 @@ async fn five_thousand_nodes_are_taken_in() {
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
     zonewise.is_ready().await;
-    zonewise.comes_to_nodes("Counted", 5000).await;
+    zonewise.wait_for_nodes("Counted", 5000).await;
     assert_eq!(zonewise.shares(), "a 100, b 0, c 0");
     assert_eq!(api.requests(Nodes, Verb::List).len(), 10);
     assert_eq!(zonewise.errors(Nodes), 0);
 }
 
 #[tokio::test]
-async fn a_list_whose_continue_token_expires_is_begun_anew() {
+async fn a_list_restarts_when_its_continue_token_expires() {
     let api = usual();
     for i in 0..600 {
         api.put(Nodes, node(&format!("z-{i}"), "c", 4));
@@ -139,8 +139,8 @@ async fn a_list_whose_continue_token_expires_is_begun_anew() {
     );
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
-    comes_to_requests(&api, Nodes, Verb::List, 2).await;
-    // What the first page named is gone when the list is begun anew.
+    wait_for_requests(&api, Nodes, Verb::List, 2).await;
+    // A node from the first page is gone when the list restarts.
     api.delete(Nodes, "n-a");
     api.compact();
     gate.open();
@@ -152,16 +152,16 @@ async fn a_list_whose_continue_token_expires_is_begun_anew() {
 // === API server down ===
 
 #[tokio::test]
-async fn an_api_server_that_is_away_at_the_start_is_found_when_it_comes() {
+async fn an_api_server_that_is_down_at_startup_is_retried() {
     let api = usual();
     let mut zonewise = Zonewise::start(&api).await;
     zonewise
-        .comes_to_readyz(
+        .wait_for_readyz(
             503,
             "waiting for the first list of nodes, namespaces, services, endpointslices\n",
         )
         .await;
-    assert_eq!(zonewise.ask(&web()), NOT_SYNCED);
+    assert_eq!(zonewise.admit(&web()), NOT_SYNCED);
     pause(2_500).await;
     for resource in Resource::ALL {
         let errors = zonewise.errors(resource);
@@ -169,17 +169,17 @@ async fn an_api_server_that_is_away_at_the_start_is_found_when_it_comes() {
             (1..=5).contains(&errors),
             "{errors} attempts in 2.5 s: {resource:?}"
         );
-        let error = &zonewise.told_errors(resource)[0];
+        let error = &zonewise.logged_errors(resource)[0];
         assert!(error.contains("list"), "{error}");
     }
     zonewise.assert_runs();
     api.start();
     zonewise.is_ready().await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    assert_eq!(zonewise.admit(&web()), PLANNED);
 }
 
 #[tokio::test]
-async fn pauses_grow_while_the_api_server_stays_away() {
+async fn the_backoff_grows_while_the_api_server_is_down() {
     let api = usual();
     let zonewise = Zonewise::start(&api).await;
     pause(7_000).await;
@@ -193,21 +193,21 @@ async fn pauses_grow_while_the_api_server_stays_away() {
 async fn the_log_says_why_the_api_server_cannot_be_reached() {
     let api = usual();
     let zonewise = Zonewise::start(&api).await;
-    zonewise.comes_to_errors(Nodes, 1).await;
-    let error = &zonewise.told_errors(Nodes)[0];
+    zonewise.wait_for_errors(Nodes, 1).await;
+    let error = &zonewise.logged_errors(Nodes)[0];
     assert!(error.contains("refused"), "{error}");
 }
 
 #[tokio::test]
-async fn nothing_is_heard_from_an_api_server_that_is_away() {
+async fn no_event_is_recorded_while_the_api_server_is_down() {
     let api = usual();
     let zonewise = Zonewise::start(&api).await;
-    zonewise.comes_to_errors(Nodes, 2).await;
+    zonewise.wait_for_errors(Nodes, 2).await;
     assert_eq!(zonewise.last_event(Nodes), 0);
 }
 
 #[tokio::test]
-async fn while_the_api_server_is_away_decisions_go_on_and_what_was_deleted_goes_when_it_is_back() {
+async fn decisions_continue_during_an_outage_and_deletions_apply_after_it() {
     let api = usual();
     api.put(Nodes, node("n-d", "d", 4));
     api.put(Services, service("old"));
@@ -218,21 +218,21 @@ async fn while_the_api_server_is_away_decisions_go_on_and_what_was_deleted_goes_
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
     assert_eq!(zonewise.shares(), "a 25, b 25, c 25, d 25");
-    let before = zonewise.ask(&web());
+    let before = zonewise.admit(&web());
     let old = slice("old-1", "old", &endpoints(3, &["a", "b", "c", "d"]));
-    let before_old = zonewise.ask(&old);
+    let before_old = zonewise.admit(&old);
     assert!(before.starts_with("Hints: "), "{before}");
     assert_eq!(before_old, "Hints: a b c d");
 
     api.stop().await;
     for resource in Resource::ALL {
-        zonewise.comes_to_errors(resource, 1).await;
-        let error = &zonewise.told_errors(resource)[0];
+        zonewise.wait_for_errors(resource, 1).await;
+        let error = &zonewise.logged_errors(resource)[0];
         assert!(error.contains("watch"), "{error}");
     }
     assert_eq!(zonewise.readyz(), (200, "ok\n".to_owned()));
-    assert_eq!(zonewise.ask(&web()), before);
-    assert_eq!(zonewise.ask(&old), before_old);
+    assert_eq!(zonewise.admit(&web()), before);
+    assert_eq!(zonewise.admit(&old), before_old);
     assert_eq!(zonewise.shares(), "a 25, b 25, c 25, d 25");
 
     api.delete(Nodes, "n-d");
@@ -241,18 +241,18 @@ async fn while_the_api_server_is_away_decisions_go_on_and_what_was_deleted_goes_
     api.put(Services, service("new"));
     api.compact();
     api.start();
-    zonewise.comes_to_shares(THIRDS).await;
+    zonewise.wait_for_shares(THIRDS).await;
     zonewise
-        .comes_to_answer(&old, "Untouched UnknownService: - - - -")
+        .wait_for_answer(&old, "Untouched UnknownService: - - - -")
         .await;
-    zonewise.comes_to_answer(&web(), PLANNED).await;
+    zonewise.wait_for_answer(&web(), PLANNED).await;
     let new = slice("new-1", "new", &endpoints(3, &["a", "b", "c"]));
-    zonewise.comes_to_answer(&new, "Hints: a b c").await;
+    zonewise.wait_for_answer(&new, "Hints: a b c").await;
     zonewise.assert_runs();
 }
 
 #[tokio::test]
-async fn an_api_server_that_remembers_is_asked_only_for_what_came_since() {
+async fn watches_resume_if_the_api_server_has_the_history() {
     let api = usual();
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
@@ -260,15 +260,15 @@ async fn an_api_server_that_remembers_is_asked_only_for_what_came_since() {
     // Once this later event shows, the bookmarks have arrived.
     api.put(Services, service("marker"));
     let marker = slice("marker-1", "marker", &endpoints(3, &["a", "b", "c"]));
-    zonewise.comes_to_answer(&marker, "Hints: a b c").await;
+    zonewise.wait_for_answer(&marker, "Hints: a b c").await;
     pause(100).await;
 
     api.stop().await;
     api.put(Nodes, node("n-a", "a", 16));
     api.start();
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
     for (resource, bookmarked) in Resource::ALL.into_iter().zip(bookmarked) {
-        comes_to_requests(&api, resource, Verb::Watch, 2).await;
+        wait_for_requests(&api, resource, Verb::Watch, 2).await;
         let watches = api.requests(resource, Verb::Watch);
         let version: u64 = watches[1].parameter("resourceVersion").parse().unwrap();
         assert!(version >= bookmarked, "{version} < {bookmarked}");
@@ -280,7 +280,7 @@ async fn an_api_server_that_remembers_is_asked_only_for_what_came_since() {
 // === Watch lifetime ===
 
 #[tokio::test]
-async fn watches_have_a_bounded_life_and_one_that_ends_in_time_is_no_error() {
+async fn watches_have_a_timeout_that_is_not_an_error() {
     let api = usual();
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
@@ -292,7 +292,7 @@ async fn watches_have_a_bounded_life_and_one_that_ends_in_time_is_no_error() {
         api.end_watches(resource);
     }
     api.put(Nodes, node("n-a", "a", 16));
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
     for resource in Resource::ALL {
         assert_eq!(zonewise.errors(resource), 0);
         assert_eq!(api.requests(resource, Verb::List).len(), 1);
@@ -322,7 +322,7 @@ async fn the_time_of_the_last_event_moves_with_events() {
     assert!(now - listed < 10, "{now} - {listed}");
     pause(1_100).await;
     api.put(Nodes, node("n-a", "a", 4));
-    zonewise.comes_to_hear(Nodes, listed).await;
+    zonewise.wait_for_event(Nodes, listed).await;
 }
 
 #[tokio::test]
@@ -333,24 +333,24 @@ async fn a_bookmark_is_a_sign_of_life() {
     let listed = zonewise.last_event(Services);
     pause(1_100).await;
     api.bookmark(Services);
-    zonewise.comes_to_hear(Services, listed).await;
+    zonewise.wait_for_event(Services, listed).await;
 }
 
 #[tokio::test]
-async fn a_watch_that_falls_silent_is_ended_and_what_it_missed_is_heard() {
+async fn a_silent_watch_is_restarted_and_catches_up() {
     let api = usual();
     api.start();
     let mut zonewise = Zonewise::start_with(&api, &[("--watch-life-seconds", "1")]).await;
     zonewise.is_ready().await;
-    comes_to_requests(&api, Nodes, Verb::Watch, 1).await;
+    wait_for_requests(&api, Nodes, Verb::Watch, 1).await;
     assert_eq!(
         api.requests(Nodes, Verb::Watch)[0].parameter("timeoutSeconds"),
         "1"
     );
-    // Neither told of nor ended: as when a connection is cut on its way with nobody told.
-    api.put_untold(Nodes, node("n-a", "a", 16));
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
-    let error = &zonewise.told_errors(Nodes)[0];
+    // The watch gets no event and stays open, like a silently dropped connection.
+    api.put_silently(Nodes, node("n-a", "a", 16));
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
+    let error = &zonewise.logged_errors(Nodes)[0];
     assert!(
         error.contains("can't watch: no answer within 1s"),
         "{error}"
@@ -362,7 +362,7 @@ async fn a_watch_that_falls_silent_is_ended_and_what_it_missed_is_heard() {
 // === 410 Gone ===
 
 #[tokio::test]
-async fn after_a_410_event_everything_is_listed_anew_and_nothing_is_lost_meanwhile() {
+async fn a_410_event_causes_a_relist_that_loses_nothing() {
     let api = usual();
     api.put(Nodes, node("n-d", "d", 12));
     api.start();
@@ -376,35 +376,35 @@ async fn after_a_410_event_everything_is_listed_anew_and_nothing_is_lost_meanwhi
     }
     api.delete(Nodes, "n-d");
     for resource in Resource::ALL {
-        comes_to_requests(&api, resource, Verb::List, 2).await;
+        wait_for_requests(&api, resource, Verb::List, 2).await;
         assert_eq!(zonewise.errors(resource), 1);
     }
     assert_eq!(zonewise.readyz(), (200, "ok\n".to_owned()));
     assert_eq!(zonewise.shares(), before);
     let old = slice("web-9", "web", &endpoints(9, &["a"]));
     assert!(
-        zonewise.ask(&old).starts_with("Hints: "),
+        zonewise.admit(&old).starts_with("Hints: "),
         "the sibling in the cache is forgotten"
     );
     gate.open();
-    zonewise.comes_to_shares(THIRDS).await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    zonewise.wait_for_shares(THIRDS).await;
+    assert_eq!(zonewise.admit(&web()), PLANNED);
     zonewise.assert_runs();
 }
 
 #[tokio::test]
-async fn after_status_410_to_a_watch_everything_is_listed_anew() {
+async fn status_410_on_a_watch_causes_a_relist() {
     let api = usual();
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
     api.always(Nodes, Verb::Watch, Fault::status(410, "Expired"));
     api.end_watches(Nodes);
     api.put(Nodes, node("n-a", "a", 16));
-    zonewise.comes_to_errors(Nodes, 1).await;
+    zonewise.wait_for_errors(Nodes, 1).await;
     assert_eq!(zonewise.readyz(), (200, "ok\n".to_owned()));
-    assert!(zonewise.ask(&web()).starts_with("Hints: "));
-    // A second list is the only way to hear of the change.
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
+    assert!(zonewise.admit(&web()).starts_with("Hints: "));
+    // Only a relist can reveal the change.
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
     zonewise.assert_runs();
 }
 
@@ -425,10 +425,10 @@ async fn a_second_list_that_breaks_off_loses_nothing() {
     api.end_watches(Nodes);
     api.delete(Nodes, "z-599");
     api.delete(Nodes, "n-a");
-    comes_to_requests(&api, Nodes, Verb::List, 5).await;
+    wait_for_requests(&api, Nodes, Verb::List, 5).await;
     assert_eq!(zonewise.shares(), before);
     gate.open();
-    zonewise.comes_to_shares("b 0, c 100").await;
+    zonewise.wait_for_shares("b 0, c 100").await;
     zonewise.assert_runs();
 }
 
@@ -446,27 +446,27 @@ fn assert_named(zonewise: &Zonewise, kind: &str, name: &str, field: &str) {
     assert_eq!(lines[0]["level"], "WARN");
 }
 
-fn odd_node() -> Value {
+fn malformed_node() -> Value {
     with(
-        node("odd", "c", 1),
+        node("bad", "c", 1),
         &json!({"metadata": {"labels": {"example.com/rack": 7}}}),
     )
 }
 
-fn odd_service() -> Value {
+fn malformed_service() -> Value {
     with(
-        service("odd"),
+        service("bad"),
         &json!({"metadata": {"annotations": ["service.kubernetes.io/topology-mode"]}}),
     )
 }
 
 #[tokio::test]
-async fn odd_objects_in_a_list_are_named_and_counted_and_the_rest_goes_on() {
+async fn malformed_objects_are_logged_and_counted_and_do_not_block_a_list() {
     let api = usual();
-    api.put(Nodes, odd_node());
-    let odd_namespace = json!({"metadata": {"name": "elsewhere", "annotations": 5}});
-    api.put(Namespaces, odd_namespace);
-    api.put(Services, odd_service());
+    api.put(Nodes, malformed_node());
+    let bad_namespace = json!({"metadata": {"name": "elsewhere", "annotations": 5}});
+    api.put(Namespaces, bad_namespace);
+    api.put(Services, malformed_service());
     api.put(Services, service("broken"));
     api.put(
         EndpointSlices,
@@ -475,8 +475,8 @@ async fn odd_objects_in_a_list_are_named_and_counted_and_the_rest_goes_on() {
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
     zonewise.is_ready().await;
-    assert_named(&zonewise, "Node", "odd", "metadata.labels");
-    assert_named(&zonewise, "Service", "shop/odd", "metadata.annotations");
+    assert_named(&zonewise, "Node", "bad", "metadata.labels");
+    assert_named(&zonewise, "Service", "shop/bad", "metadata.annotations");
     assert_named(&zonewise, "EndpointSlice", "shop/broken-1", "endpoints");
     for resource in Resource::ALL {
         assert_eq!(zonewise.unreadable(resource), 1);
@@ -484,18 +484,18 @@ async fn odd_objects_in_a_list_are_named_and_counted_and_the_rest_goes_on() {
     }
     // The node's zone and CPU are valid, so it counts.
     assert_eq!(zonewise.shares(), "a 31, b 31, c 38");
-    assert!(zonewise.ask(&web()).starts_with("Hints: "));
+    assert!(zonewise.admit(&web()).starts_with("Hints: "));
     let six = endpoints(3, &["a", "a", "b", "b", "c", "c"]);
-    let of_odd = slice("odd-1", "odd", &six);
-    assert_eq!(zonewise.ask(&of_odd), NOT_UNDERSTOOD);
-    let beside_odd = slice("broken-2", "broken", &six);
-    assert_eq!(zonewise.ask(&beside_odd), NOT_UNDERSTOOD);
-    let in_its_place = slice("broken-1", "broken", &six);
-    assert!(zonewise.ask(&in_its_place).starts_with("Hints: "));
+    let of_bad = slice("bad-1", "bad", &six);
+    assert_eq!(zonewise.admit(&of_bad), NOT_UNDERSTOOD);
+    let beside_bad = slice("broken-2", "broken", &six);
+    assert_eq!(zonewise.admit(&beside_bad), NOT_UNDERSTOOD);
+    let replacement = slice("broken-1", "broken", &six);
+    assert!(zonewise.admit(&replacement).starts_with("Hints: "));
 }
 
 #[tokio::test]
-async fn odd_objects_in_a_watch_are_named_and_counted_and_forgotten_once_mended() {
+async fn malformed_objects_in_a_watch_are_logged_and_counted_and_recover_once_fixed() {
     let api = usual();
     api.put(
         EndpointSlices,
@@ -503,11 +503,11 @@ async fn odd_objects_in_a_watch_are_named_and_counted_and_forgotten_once_mended(
     );
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    assert_eq!(zonewise.admit(&web()), PLANNED);
 
     let yes = json!({"addresses": ["10.0.2.1"], "zone": "a", "conditions": {"ready": "yes"}});
     api.put(EndpointSlices, slice("web-2", "web", &[yes]));
-    zonewise.comes_to_answer(&web(), NOT_UNDERSTOOD).await;
+    zonewise.wait_for_answer(&web(), NOT_UNDERSTOOD).await;
     assert_named(
         &zonewise,
         "EndpointSlice",
@@ -518,14 +518,14 @@ async fn odd_objects_in_a_watch_are_named_and_counted_and_forgotten_once_mended(
         EndpointSlices,
         slice("web-2", "web", &endpoints(2, &["a", "b", "c"])),
     );
-    zonewise.comes_to_answer(&web(), PLANNED).await;
+    zonewise.wait_for_answer(&web(), PLANNED).await;
     api.put(
         EndpointSlices,
         with(slice("web-3", "web", &[]), &json!({"endpoints": "x"})),
     );
-    zonewise.comes_to_answer(&web(), NOT_UNDERSTOOD).await;
+    zonewise.wait_for_answer(&web(), NOT_UNDERSTOOD).await;
     api.delete(EndpointSlices, "shop/web-3");
-    zonewise.comes_to_answer(&web(), PLANNED).await;
+    zonewise.wait_for_answer(&web(), PLANNED).await;
 
     api.put(
         Services,
@@ -534,32 +534,32 @@ async fn odd_objects_in_a_watch_are_named_and_counted_and_forgotten_once_mended(
             &json!({"metadata": {"annotations": ["Auto"]}}),
         ),
     );
-    zonewise.comes_to_answer(&web(), NOT_UNDERSTOOD).await;
+    zonewise.wait_for_answer(&web(), NOT_UNDERSTOOD).await;
     assert_named(&zonewise, "Service", "shop/web", "metadata.annotations");
     api.put(Services, service("web"));
-    zonewise.comes_to_answer(&web(), PLANNED).await;
+    zonewise.wait_for_answer(&web(), PLANNED).await;
 
-    api.put(Nodes, odd_node());
-    zonewise.comes_to_shares("a 31, b 31, c 38").await;
-    assert_named(&zonewise, "Node", "odd", "metadata.labels");
-    api.delete(Nodes, "odd");
-    zonewise.comes_to_shares(THIRDS).await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    api.put(Nodes, malformed_node());
+    zonewise.wait_for_shares("a 31, b 31, c 38").await;
+    assert_named(&zonewise, "Node", "bad", "metadata.labels");
+    api.delete(Nodes, "bad");
+    zonewise.wait_for_shares(THIRDS).await;
+    assert_eq!(zonewise.admit(&web()), PLANNED);
 
     // A zone that is not a string counts as missing, like a CPU that is not a quantity.
     api.put(
         Nodes,
         with(
-            node("odd", "c", 1),
+            node("bad", "c", 1),
             &json!({"metadata": {"labels": {"topology.kubernetes.io/zone": 5}}}),
         ),
     );
-    zonewise.comes_to_nodes("Insufficient", 1).await;
+    zonewise.wait_for_nodes("Insufficient", 1).await;
     zonewise
-        .comes_to_answer(&web(), "Strip InsufficientNodeInfo: - - - - - -")
+        .wait_for_answer(&web(), "Strip InsufficientNodeInfo: - - - - - -")
         .await;
-    api.put(Nodes, node("odd", "c", 1));
-    zonewise.comes_to_shares("a 31, b 31, c 38").await;
+    api.put(Nodes, node("bad", "c", 1));
+    zonewise.wait_for_shares("a 31, b 31, c 38").await;
 
     let counts = [2, 0, 1, 2];
     for (resource, count) in Resource::ALL.into_iter().zip(counts) {
@@ -573,17 +573,17 @@ async fn odd_objects_in_a_watch_are_named_and_counted_and_forgotten_once_mended(
 #[tokio::test]
 async fn a_readiness_of_unexpected_type_is_named_too() {
     let api = usual();
-    let odd = json!({"status": {"conditions": [{"type": "Ready", "status": true}]}});
-    api.put(Nodes, with(node("odd", "c", 1), &odd));
+    let bad = json!({"status": {"conditions": [{"type": "Ready", "status": true}]}});
+    api.put(Nodes, with(node("bad", "c", 1), &bad));
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
     zonewise.is_ready().await;
     assert_eq!(zonewise.unreadable(Nodes), 1);
-    assert_named(&zonewise, "Node", "odd", "status.conditions");
+    assert_named(&zonewise, "Node", "bad", "status.conditions");
 }
 
 #[tokio::test]
-async fn what_is_null_empty_or_missing_is_not_odd() {
+async fn null_empty_or_missing_fields_are_not_malformed() {
     let api = usual();
     api.put(Nodes, json!({"metadata": {"name": "bare"}}));
     let no_spec = json!({"metadata": service("bare")["metadata"]});
@@ -610,16 +610,16 @@ async fn what_is_null_empty_or_missing_is_not_odd() {
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
     zonewise.is_ready().await;
-    zonewise.comes_to_nodes("NotReady", 1).await;
+    zonewise.wait_for_nodes("NotReady", 1).await;
     assert_eq!(zonewise.shares(), THIRDS);
-    assert_eq!(zonewise.ask(&web()), PLANNED);
-    assert_eq!(zonewise.ask(&empty), "Hints:");
+    assert_eq!(zonewise.admit(&web()), PLANNED);
+    assert_eq!(zonewise.admit(&empty), "Hints:");
     let of_bare = slice("bare-1", "bare", &endpoints(6, &["a", "b", "c"]));
-    assert_eq!(zonewise.ask(&of_bare), "Hints: a b c");
+    assert_eq!(zonewise.admit(&of_bare), "Hints: a b c");
     let of_plain = slice("plain-1", "plain", &endpoints(7, &["a", "b", "c"]));
-    assert_eq!(zonewise.ask(&of_plain), "Untouched NotOptedIn: - - -");
+    assert_eq!(zonewise.admit(&of_plain), "Untouched NotOptedIn: - - -");
     let beside_lost = slice("nowhere-2", "nowhere", &endpoints(8, &["a", "b", "c"]));
-    assert_eq!(zonewise.ask(&beside_lost), "Strip NoZoneSpecified: - - -");
+    assert_eq!(zonewise.admit(&beside_lost), "Strip NoZoneSpecified: - - -");
     for resource in Resource::ALL {
         assert_eq!(zonewise.unreadable(resource), 0, "{resource:?}");
     }
@@ -627,7 +627,7 @@ async fn what_is_null_empty_or_missing_is_not_odd() {
     let no_labels = with(node("bare", "c", 4), &json!({"metadata": {"labels": null}}));
     api.put(Nodes, no_labels);
     zonewise
-        .comes_to_answer(&web(), "Strip InsufficientNodeInfo: - - - - - -")
+        .wait_for_answer(&web(), "Strip InsufficientNodeInfo: - - - - - -")
         .await;
     zonewise.assert_runs();
 }
@@ -639,7 +639,7 @@ async fn a_heartbeat_changes_nothing_but_the_time_of_the_last_event() {
     let api = usual();
     api.start();
     let zonewise = Zonewise::start_ready(&api).await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    assert_eq!(zonewise.admit(&web()), PLANNED);
     let seen = || {
         let mut metrics = zonewise.metrics().samples;
         // These metrics change with time and with each scrape.
@@ -664,10 +664,10 @@ async fn a_heartbeat_changes_nothing_but_the_time_of_the_last_event() {
             ),
         );
     }
-    zonewise.comes_to_hear(Nodes, heard).await;
+    zonewise.wait_for_event(Nodes, heard).await;
     pause(200).await;
     assert_eq!(seen(), before);
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    assert_eq!(zonewise.admit(&web()), PLANNED);
 }
 
 #[tokio::test]
@@ -684,14 +684,14 @@ async fn a_new_node_without_a_zone_strips_once_its_grace_is_over_with_no_event()
     };
     // A creation time in the future keeps the node in its grace period during the check.
     api.put(Nodes, created(-3_600));
-    zonewise.comes_to_nodes("Settling", 1).await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    zonewise.wait_for_nodes("Settling", 1).await;
+    assert_eq!(zonewise.admit(&web()), PLANNED);
     assert_eq!(zonewise.shares(), THIRDS);
     api.put(Nodes, created(0));
     zonewise
-        .comes_to_answer(&web(), "Strip InsufficientNodeInfo: - - - - - -")
+        .wait_for_answer(&web(), "Strip InsufficientNodeInfo: - - - - - -")
         .await;
-    zonewise.comes_to_nodes("Insufficient", 1).await;
+    zonewise.wait_for_nodes("Insufficient", 1).await;
 }
 
 /// Twenty nodes: eight in zone a, six in b and six in c.
@@ -711,7 +711,7 @@ fn not_ready(nodes: &[Value]) -> Vec<Value> {
     nodes.iter().map(not_ready).collect()
 }
 
-async fn storm(come: impl AsyncFnOnce(&ApiServer, Vec<Value>)) {
+async fn assert_freeze(fail_nodes: impl AsyncFnOnce(&ApiServer, Vec<Value>)) {
     let api = ApiServer::new();
     api.put_all(Nodes, twenty());
     api.put(Services, service("web"));
@@ -720,32 +720,32 @@ async fn storm(come: impl AsyncFnOnce(&ApiServer, Vec<Value>)) {
     let mut zonewise = Zonewise::start_ready(&api).await;
     let shares = "a 40, b 30, c 30";
     assert_eq!(zonewise.shares(), shares);
-    let before = zonewise.ask(&web());
+    let before = zonewise.admit(&web());
     assert!(before.starts_with("Hints: "), "{before}");
 
-    come(&api, not_ready(&twenty()[..12])).await;
-    zonewise.comes_to_metric("zonewise_frozen", &[], 1).await;
-    zonewise.comes_to_nodes("NotReady", 12).await;
+    fail_nodes(&api, not_ready(&twenty()[..12])).await;
+    zonewise.wait_for_metric("zonewise_frozen", &[], 1).await;
+    zonewise.wait_for_nodes("NotReady", 12).await;
     assert_eq!(zonewise.shares(), shares);
-    assert_eq!(zonewise.ask(&web()), before);
+    assert_eq!(zonewise.admit(&web()), before);
 
     api.put_all(Nodes, twenty()[..1].to_vec());
-    zonewise.comes_to_metric("zonewise_frozen", &[], 0).await;
+    zonewise.wait_for_metric("zonewise_frozen", &[], 0).await;
     assert_eq!(zonewise.shares(), "a 11, b 22, c 67");
     api.put_all(Nodes, twenty()[1..12].to_vec());
-    zonewise.comes_to_shares(shares).await;
-    assert_eq!(zonewise.ask(&web()), before);
+    zonewise.wait_for_shares(shares).await;
+    assert_eq!(zonewise.admit(&web()), before);
     zonewise.assert_runs();
 }
 
 #[tokio::test]
-async fn capacity_is_held_while_twelve_of_twenty_nodes_are_not_ready() {
-    storm(async |api, nodes| api.put_all(Nodes, nodes)).await;
+async fn capacity_is_frozen_while_twelve_of_twenty_nodes_are_not_ready() {
+    assert_freeze(async |api, nodes| api.put_all(Nodes, nodes)).await;
 }
 
 #[tokio::test]
-async fn capacity_is_held_as_it_was_before_a_storm_that_comes_node_by_node() {
-    storm(async |api, nodes| {
+async fn a_freeze_keeps_the_earlier_capacity_when_nodes_fail_one_by_one() {
+    assert_freeze(async |api, nodes| {
         for node in nodes {
             api.put(Nodes, node);
             pause(50).await;
@@ -755,7 +755,7 @@ async fn capacity_is_held_as_it_was_before_a_storm_that_comes_node_by_node() {
 }
 
 #[tokio::test]
-async fn a_storm_at_the_start_holds_nothing_since_nothing_was_known() {
+async fn an_outage_at_startup_has_no_earlier_capacity_to_freeze() {
     let api = usual();
     for i in 0..497 {
         api.put(Nodes, node(&format!("o-{i:03}"), "b", 4));
@@ -774,7 +774,7 @@ async fn a_storm_at_the_start_holds_nothing_since_nothing_was_known() {
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
     zonewise
-        .comes_to_readyz(503, "waiting for the first list of nodes\n")
+        .wait_for_readyz(503, "waiting for the first list of nodes\n")
         .await;
     pause(200).await;
     gate.open();
@@ -786,15 +786,15 @@ async fn a_storm_at_the_start_holds_nothing_since_nothing_was_known() {
 // === Broken answers ===
 
 #[tokio::test]
-async fn a_line_that_is_no_json_and_an_error_event_cost_nothing_that_comes_after() {
+async fn events_after_invalid_json_or_an_error_event_are_not_lost() {
     let api = usual();
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
     api.send(Nodes, "{\"type\":\"MODIFIED\",\"object\":}\n");
     api.put(Nodes, node("n-a", "a", 16));
-    zonewise.comes_to_errors(Nodes, 1).await;
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
-    assert_eq!(zonewise.told_errors(Nodes).len(), 1);
+    zonewise.wait_for_errors(Nodes, 1).await;
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
+    assert_eq!(zonewise.logged_errors(Nodes).len(), 1);
 
     api.error_event(Services, 500, "InternalError");
     api.end_watches(Services);
@@ -804,14 +804,14 @@ async fn a_line_that_is_no_json_and_an_error_event_cost_nothing_that_comes_after
         "new",
         &endpoints(3, &["a", "a", "a", "a", "b", "c"]),
     );
-    zonewise.comes_to_answer(&new, "Hints: a a a a b c").await;
+    zonewise.wait_for_answer(&new, "Hints: a a a a b c").await;
     assert_eq!(zonewise.errors(Services), 1);
     assert_eq!(api.requests(Services, Verb::List).len(), 1);
     zonewise.assert_runs();
 }
 
 #[tokio::test]
-async fn an_event_whose_line_is_no_json_is_not_missed_for_good() {
+async fn an_event_with_invalid_json_is_recovered() {
     let api = usual();
     api.start();
     let zonewise = Zonewise::start_ready(&api).await;
@@ -820,28 +820,28 @@ async fn an_event_whose_line_is_no_json_is_not_missed_for_good() {
         node("n-a", "a", 16),
         "{\"type\":\"MODIFIED\",\"object\":}\n",
     );
-    zonewise.comes_to_errors(Nodes, 1).await;
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
+    zonewise.wait_for_errors(Nodes, 1).await;
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
 }
 
 #[tokio::test]
-async fn an_event_that_is_cut_short_comes_again_whole() {
+async fn a_truncated_event_is_received_again() {
     let api = usual();
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
     api.put_cut_short(Nodes, node("n-a", "a", 16)).await;
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
     assert_eq!(zonewise.readyz(), (200, "ok\n".to_owned()));
     // Now a line that has its newline but only half of its JSON.
     api.send(Nodes, "{\"type\":\"MODIFIED\",\"object\":{\"meta\n");
     api.put(Nodes, node("n-b", "b", 16));
-    zonewise.comes_to_shares("a 44, b 44, c 11").await;
+    zonewise.wait_for_shares("a 44, b 44, c 11").await;
     assert_eq!(api.requests(Nodes, Verb::List).len(), 1);
     zonewise.assert_runs();
 }
 
 #[tokio::test]
-async fn lists_that_are_refused_are_tried_again_and_told_of() {
+async fn rejected_lists_are_retried_and_logged() {
     let api = usual();
     let sentence = "Sorry, something is wrong here.\n".to_owned();
     api.next(Nodes, Verb::List, [Fault::Answer(500, sentence)]);
@@ -858,16 +858,16 @@ async fn lists_that_are_refused_are_tried_again_and_told_of() {
         (Services, "scripted: Forbidden"),
         (EndpointSlices, "scripted: Unauthorized"),
     ] {
-        zonewise.comes_to_errors(resource, 1).await;
-        let error = &zonewise.told_errors(resource)[0];
+        zonewise.wait_for_errors(resource, 1).await;
+        let error = &zonewise.logged_errors(resource)[0];
         assert!(error.contains(words), "{error}");
     }
     zonewise.is_ready().await;
-    assert_eq!(zonewise.ask(&web()), PLANNED);
+    assert_eq!(zonewise.admit(&web()), PLANNED);
 }
 
 #[tokio::test]
-async fn watches_that_are_refused_are_tried_again_with_what_is_known() {
+async fn rejected_watches_are_retried_and_keep_the_cache() {
     let api = usual();
     api.start();
     let mut zonewise = Zonewise::start_ready(&api).await;
@@ -886,19 +886,19 @@ async fn watches_that_are_refused_are_tried_again_with_what_is_known() {
     }
     api.put(Nodes, node("n-a", "a", 16));
     for (resource, _, words) in faults {
-        zonewise.comes_to_errors(resource, 1).await;
-        let error = &zonewise.told_errors(resource)[0];
+        zonewise.wait_for_errors(resource, 1).await;
+        let error = &zonewise.logged_errors(resource)[0];
         assert!(error.contains(words), "{error}");
     }
     assert_eq!(zonewise.readyz(), (200, "ok\n".to_owned()));
-    assert!(zonewise.ask(&web()).starts_with("Hints: "));
-    zonewise.comes_to_shares("a 67, b 17, c 17").await;
+    assert!(zonewise.admit(&web()).starts_with("Hints: "));
+    zonewise.wait_for_shares("a 67, b 17, c 17").await;
     assert_eq!(api.requests(Nodes, Verb::List).len(), 1);
     zonewise.assert_runs();
 }
 
 #[tokio::test]
-async fn an_api_server_that_asks_for_fewer_requests_gets_fewer_and_is_told_of() {
+async fn throttling_by_the_api_server_is_respected_and_logged() {
     let api = usual();
     let busy = Fault::status(429, "TooManyRequests");
     api.always(Nodes, Verb::List, busy);
@@ -918,7 +918,7 @@ async fn an_api_server_that_asks_for_fewer_requests_gets_fewer_and_is_told_of() 
             lists <= 5 && errors >= 1,
             "{resource:?}: {lists} lists in 2.5 s, {errors} errors counted"
         );
-        assert!(!zonewise.told_errors(resource).is_empty(), "{resource:?}");
+        assert!(!zonewise.logged_errors(resource).is_empty(), "{resource:?}");
     }
     api.always(Nodes, Verb::List, Fault::Nothing);
     api.always(Services, Verb::List, Fault::Nothing);
@@ -926,18 +926,18 @@ async fn an_api_server_that_asks_for_fewer_requests_gets_fewer_and_is_told_of() 
 }
 
 #[tokio::test]
-async fn a_list_that_is_no_list_is_told_of_in_a_sentence_and_not_in_full() {
+async fn an_invalid_list_is_logged_without_its_full_body() {
     let api = usual();
     let page = format!("<html>{}</html>", "Welcome! ".repeat(5_000));
     api.next(Nodes, Verb::List, [Fault::Answer(200, page.clone())]);
     api.next(Services, Verb::List, [Fault::Answer(502, page)]);
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
-    zonewise.comes_to_errors(Nodes, 1).await;
-    zonewise.comes_to_errors(Services, 1).await;
+    zonewise.wait_for_errors(Nodes, 1).await;
+    zonewise.wait_for_errors(Services, 1).await;
     zonewise.is_ready().await;
-    let told = zonewise.raw_log();
-    let long: Vec<String> = told
+    let log = zonewise.raw_log();
+    let long: Vec<String> = log
         .lines()
         .filter(|line| line.len() > 1_000)
         .map(|line| format!("{} bytes: {}", line.len(), &line[..200]))

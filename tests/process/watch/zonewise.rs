@@ -46,7 +46,7 @@ impl Zonewise {
                 let open = api.open_watches(resource);
                 (open == 1)
                     .then_some(())
-                    .ok_or_else(|| format!("{open} of {}", resource.word()))
+                    .ok_or_else(|| format!("{open} of {}", resource.as_str()))
             })
             .await;
         }
@@ -63,11 +63,11 @@ impl Zonewise {
 
     /// Waits until `/readyz` returns 200.
     pub async fn is_ready(&mut self) {
-        self.comes_to_readyz(200, "ok\n").await;
+        self.wait_for_readyz(200, "ok\n").await;
     }
 
-    /// Waits until `/readyz` says this.
-    pub async fn comes_to_readyz(&mut self, status: u16, text: &str) {
+    /// Waits until `/readyz` returns this status and text.
+    pub async fn wait_for_readyz(&mut self, status: u16, text: &str) {
         let wanted = (status, text.to_owned());
         eventually("readiness", async || {
             self.assert_runs();
@@ -81,7 +81,6 @@ impl Zonewise {
         self.0.assert_runs();
     }
 
-    /// All metrics.
     pub fn metrics(&self) -> Exposition {
         self.0.metrics()
     }
@@ -95,7 +94,7 @@ impl Zonewise {
     }
 
     fn count(&self, name: &str, resource: Resource) -> u64 {
-        self.metric(name, &[("resource", resource.word())])
+        self.metric(name, &[("resource", resource.as_str())])
     }
 
     /// How many lists and watches of a resource failed.
@@ -119,7 +118,7 @@ impl Zonewise {
     }
 
     /// Waits for an event of a resource later than `before`.
-    pub async fn comes_to_hear(&self, resource: Resource, before: u64) {
+    pub async fn wait_for_event(&self, resource: Resource, before: u64) {
         eventually("an event comes", async || {
             let last = self.last_event(resource);
             (last > before)
@@ -141,29 +140,29 @@ impl Zonewise {
         samples.map(share).collect::<Vec<_>>().join(", ")
     }
 
-    /// Waits until the shares are these.
-    pub async fn comes_to_shares(&self, wanted: &str) {
+    /// Waits until [`Self::shares`] returns `wanted`.
+    pub async fn wait_for_shares(&self, wanted: &str) {
         eventually("shares", async || is(self.shares().as_str(), wanted)).await;
     }
 
     /// Waits until a metric with these labels has this value.
-    pub async fn comes_to_metric(&self, name: &str, labels: &[(&str, &str)], wanted: u64) {
+    pub async fn wait_for_metric(&self, name: &str, labels: &[(&str, &str)], wanted: u64) {
         eventually(name, async || is(&self.metric(name, labels), &wanted)).await;
     }
 
-    /// Waits until so many nodes are in a state.
-    pub async fn comes_to_nodes(&self, state: &str, count: u64) {
-        self.comes_to_metric("zonewise_nodes", &[("state", state)], count)
+    /// Waits until `count` nodes are in a state.
+    pub async fn wait_for_nodes(&self, state: &str, count: u64) {
+        self.wait_for_metric("zonewise_nodes", &[("state", state)], count)
             .await;
     }
 
-    /// Waits until at least so many lists and watches of a resource failed.
-    pub async fn comes_to_errors(&self, resource: Resource, least: u64) {
+    /// Waits until at least this many lists and watches of a resource have failed.
+    pub async fn wait_for_errors(&self, resource: Resource, min: u64) {
         eventually("errors are counted", async || {
             let is = self.errors(resource);
-            (is >= least)
+            (is >= min)
                 .then_some(())
-                .ok_or_else(|| format!("{is} {} of {least}", resource.word()))
+                .ok_or_else(|| format!("{is} {} of {min}", resource.as_str()))
         })
         .await;
     }
@@ -180,10 +179,10 @@ impl Zonewise {
         lines
     }
 
-    /// The errors of a resource that its log reports.
-    pub fn told_errors(&self, resource: Resource) -> Vec<String> {
-        let message = "watch failed; trying again, with what is known so far";
-        let fields = [("message", message), ("resource", resource.word())];
+    /// The logged errors for a resource.
+    pub fn logged_errors(&self, resource: Resource) -> Vec<String> {
+        let message = "watch failed; retrying, and using the cached state meanwhile";
+        let fields = [("message", message), ("resource", resource.as_str())];
         let mut lines = self.log_with(&fields);
         lines.retain(|line| line["level"] == "WARN");
         let error = |line: &Value| line["error"].as_str().unwrap_or_default().to_owned();
@@ -192,11 +191,11 @@ impl Zonewise {
 
     // === Admission ===
 
-    /// What it decides on a slice that comes without hints and is stored with `STORED` on each endpoint: decision,
-    /// reason, and the hint of each endpoint after the patch, such as `Hints: a b c` or `Kept NotSynced: stored stored`.
-    pub fn ask(&self, slice: &Value) -> String {
+    /// Sends an update from a slice hinted `STORED` to one without hints. Returns the decision, the reason and the
+    /// patched hints, such as `Hints: a b c` or `Kept NotSynced: stored stored`.
+    pub fn admit(&self, slice: &Value) -> String {
         let before = self.admissions();
-        let answer = self.0.ask(&review("UPDATE", slice, Some(&stored(slice))));
+        let answer = self.0.admit(&review("UPDATE", slice, Some(&stored(slice))));
         let written = apply(&answer, slice);
         let after = self.admissions();
         let risen = after.iter().find(|sample| !before.contains(sample));
@@ -208,9 +207,9 @@ impl Zonewise {
             .to_owned()
     }
 
-    /// Waits until [`Self::ask`] says this.
-    pub async fn comes_to_answer(&self, slice: &Value, wanted: &str) {
-        eventually("an answer", async || is(self.ask(slice).as_str(), wanted)).await;
+    /// Waits until [`Self::admit`] returns `wanted`.
+    pub async fn wait_for_answer(&self, slice: &Value, wanted: &str) {
+        eventually("an answer", async || is(self.admit(slice).as_str(), wanted)).await;
     }
 
     fn admissions(&self) -> Vec<Sample> {

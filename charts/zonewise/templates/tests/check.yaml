@@ -5,7 +5,7 @@
 {{- $clusterCheck := printf "%s.%s" $namespace $check }}
 {{- $before := dict "helm.sh/hook" "test" "helm.sh/hook-weight" "-1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
 {{- $pod := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "linkerd.io/inject" "disabled" }}
-{{- /* A sidecar would never end, and the test with it. */}}
+{{- /* A sidecar would keep the test pod from completing. */}}
 {{- $outOfMesh := dict "sidecar.istio.io/inject" "false" "kuma.io/sidecar-injection" "disabled" }}
 {{- if not .Values.helmTest.serviceAccountName }}
 apiVersion: v1
@@ -19,23 +19,23 @@ kind: ClusterRole
 metadata:
   {{- include "zonewise.hookMetadata" (dict "context" . "name" $clusterCheck "annotations" $before) | nindent 2 }}
 rules:
-  # Which nodes lack what, which Services ask for hints, and which slices wait to be written.
+  # Find nodes without a zone or CPU, opted-in Services and drifted slices.
   - apiGroups: [""]
     resources: [namespaces, nodes, services]
     verbs: [list]
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
-  # What routes traffic.
+  # Detect the data plane.
   - apiGroups: [apps]
     resources: [daemonsets]
     verbs: [list]
-  # Whether Cilium follows zone hints.
+  # Check whether Cilium follows zone hints.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [cilium-config]
     verbs: [get]
-  # zonewise's own webhook, and which others see slices.
+  # Find all webhooks for slices, including zonewise's.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
     verbs: [list]
@@ -62,11 +62,11 @@ rules:
     resources: [services]
     resourceNames: [{{ $fullname | quote }}]
     verbs: [get]
-  # Its own slices, and a dry run of writing one, which is never stored.
+  # List zonewise's own slices, and create a slice as a dry run.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list, create]
-  # Which replica leads.
+  # Find the leader.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [{{ $fullname | quote }}]
@@ -89,7 +89,7 @@ subjects:
 apiVersion: v1
 kind: Pod
 metadata:
-  {{- /* Pods are hosts, whose names should have neither dots nor more than 63 characters. */}}
+  {{- /* The pod's name is its hostname: no dots, at most 63 characters. */}}
   {{- $podName := printf "%s-check" ($fullname | trunc 57 | trimSuffix "-") }}
   {{- include "zonewise.hookMetadata" (dict "context" . "name" $podName "namespace" $namespace "labels" $outOfMesh "annotations" $pod) | nindent 2 }}
 spec:

@@ -10,7 +10,7 @@ use crate::planner::zone_weights::ZoneWeights;
 use crate::settings::Mode;
 use crate::words;
 
-/// The annotation of Kubernetes before 1.27, which still wins over [`TOPOLOGY_MODE`] where both stand.
+/// The opt-in annotation before Kubernetes 1.27. It still takes precedence over [`TOPOLOGY_MODE`].
 pub const TOPOLOGY_AWARE_HINTS: &str = "service.kubernetes.io/topology-aware-hints";
 /// The annotation that opts in to hints and selects the heuristic.
 pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
@@ -29,7 +29,7 @@ pub const ON_NAMESPACES: [&str; 3] = [OVERLOAD_THRESHOLD, ZONE_WEIGHTS, MODE];
 /// The prefix of zonewise's annotation keys and topology modes.
 pub const OWN_PREFIX: &str = "zonewise.dev/";
 
-/// The keys of zonewise's own annotations, and of those that only look like one.
+/// All annotation keys that start with [`OWN_PREFIX`], including unknown keys.
 pub fn own_keys<T: WireText>(metadata: Option<&Metadata<T>>) -> impl Iterator<Item = &str> {
     let annotations = metadata.and_then(|metadata| metadata.annotations.get());
     let keys = annotations.into_iter().flat_map(Pairs::iter);
@@ -39,12 +39,12 @@ pub fn own_keys<T: WireText>(metadata: Option<&Metadata<T>>) -> impl Iterator<It
 
 /// Explains why a `zonewise.dev/` key is not valid on a Service, without a final period. `None` if the key is valid.
 pub fn misplaced_on_service(key: &str) -> Option<String> {
-    let on_namespaces = || format!("{MODE} is for Namespaces; on a Service it does nothing");
+    let on_namespaces = || format!("{MODE} applies to Namespaces and has no effect on a Service");
     let is_mode = (key == MODE).then(on_namespaces);
     is_mode.or_else(|| unknown(key, &ON_SERVICES, "Services"))
 }
 
-/// The same for an own key on a Namespace.
+/// Like [`misplaced_on_service`], for a Namespace.
 pub fn misplaced_on_namespace(key: &str) -> Option<String> {
     unknown(key, &ON_NAMESPACES, "Namespaces")
 }
@@ -55,12 +55,12 @@ fn unknown(key: &str, known: &[&str], kinds: &str) -> Option<String> {
         return None;
     }
     let known = known.iter().map(|key| without_prefix(key));
-    let meant = words::nearest(without_prefix(key), known.clone());
-    let key = words::at_most(key, 100);
-    Some(match meant {
-        Some(meant) => format!("there is no annotation {key}; {OWN_PREFIX}{meant} may be meant"),
+    let nearest = words::nearest(without_prefix(key), known.clone());
+    let key = words::truncate(key, 100);
+    Some(match nearest {
+        Some(nearest) => format!("unknown annotation {key}; the closest is {OWN_PREFIX}{nearest}"),
         None => format!(
-            "there is no annotation {key}; {kinds} may have {}",
+            "unknown annotation {key}; {kinds} may have {}",
             known.collect::<Vec<_>>().join(", ")
         ),
     })
@@ -116,8 +116,8 @@ impl AnnotationKey {
 
 /// An annotation with an invalid value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Invalid {
-    /// Its key.
+pub struct InvalidValue {
+    /// The full annotation key.
     pub key: &'static str,
     /// The value, truncated to 200 characters.
     pub value: Box<str>,
@@ -125,8 +125,8 @@ pub struct Invalid {
     pub problem: Box<str>,
 }
 
-/// What an annotation says, or what is wrong with it.
-pub type Said<T> = Result<T, Box<Invalid>>;
+/// The result of parsing an annotation's value.
+pub type ParseResult<T> = Result<T, Box<InvalidValue>>;
 
 /// The parsed annotations of an object. An invalid value is an error and never falls back to a default.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -134,11 +134,11 @@ pub struct Annotations {
     /// The topology annotation that takes precedence.
     pub topology_mode: Option<(AnnotationKey, TopologyMode)>,
     /// [`OVERLOAD_THRESHOLD`].
-    pub threshold: Option<Said<Threshold>>,
+    pub threshold: Option<ParseResult<Threshold>>,
     /// [`ZONE_WEIGHTS`].
-    pub zone_weights: Option<Said<Arc<ZoneWeights>>>,
+    pub zone_weights: Option<ParseResult<Arc<ZoneWeights>>>,
     /// [`MODE`].
-    pub mode: Option<Said<Mode>>,
+    pub mode: Option<ParseResult<Mode>>,
 }
 
 impl Annotations {
@@ -158,29 +158,29 @@ impl Annotations {
         }
     }
 
-    /// Those of a Service's annotations that can't be used, whether they count or not.
-    pub fn mistakes(&self) -> impl Iterator<Item = Invalid> {
+    /// The invalid annotations of a Service, even if they have no effect on its decision.
+    pub fn errors(&self) -> impl Iterator<Item = InvalidValue> {
         let parameters = [
-            mistake(self.threshold.as_ref()),
-            mistake(self.zone_weights.as_ref()),
+            error(self.threshold.as_ref()),
+            error(self.zone_weights.as_ref()),
         ];
         self.unknown_heuristic()
             .into_iter()
             .chain(parameters.into_iter().flatten())
     }
 
-    /// Those of a Namespace's annotations that can't be used.
-    pub fn mistakes_on_namespace(&self) -> impl Iterator<Item = Invalid> {
-        self.mistakes().chain(mistake(self.mode.as_ref()))
+    /// The invalid annotations of a Namespace.
+    pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> {
+        self.errors().chain(error(self.mode.as_ref()))
     }
 
-    /// The topology annotation, if it names a heuristic of zonewise's that there is none of.
-    pub fn unknown_heuristic(&self) -> Option<Invalid> {
+    /// An error if the topology mode starts with [`OWN_PREFIX`] but is not a known heuristic.
+    pub fn unknown_heuristic(&self) -> Option<InvalidValue> {
         match &self.topology_mode {
             Some((key, TopologyMode::Other(value))) if value.starts_with(OWN_PREFIX) => {
                 let mut own = Heuristic::ALL.map(Heuristic::annotation).to_vec();
                 own.retain(|mode| mode.starts_with(OWN_PREFIX));
-                let problem = format!("zonewise has {}", own.join(" and "));
+                let problem = format!("expected {}", own.join(" or "));
                 Some(invalid(key.key(), value, problem))
             }
             _ => None,
@@ -188,38 +188,38 @@ impl Annotations {
     }
 }
 
-fn mistake<T>(said: Option<&Said<T>>) -> Option<Invalid> {
-    let mistake = said?.as_ref().err()?;
-    Some(Invalid::clone(mistake))
+fn error<T>(parsed: Option<&ParseResult<T>>) -> Option<InvalidValue> {
+    let error = parsed?.as_ref().err()?;
+    Some(InvalidValue::clone(error))
 }
 
-/// An annotation whose value can't be used, its value cut to what can be shown.
-pub fn invalid(key: &'static str, value: &str, problem: impl AsRef<str>) -> Invalid {
-    /// A value may be as long as all annotations together may be, and the problem may name all of it.
-    const SHOWN: usize = 200;
-    Invalid {
+/// Builds an [`InvalidValue`], truncating `value` and `problem` for display.
+pub fn invalid(key: &'static str, value: &str, problem: impl AsRef<str>) -> InvalidValue {
+    /// A value can be up to 256 KiB long, and `problem` may quote all of it.
+    const MAX_CHARS: usize = 200;
+    InvalidValue {
         key,
-        value: value.chars().take(SHOWN).collect(),
-        problem: words::printable(&words::at_most(problem.as_ref(), SHOWN)).into(),
+        value: value.chars().take(MAX_CHARS).collect(),
+        problem: words::printable(&words::truncate(problem.as_ref(), MAX_CHARS)).into(),
     }
 }
 
-fn read_threshold(value: &str) -> Said<Threshold> {
-    let problem = || format!("it is no {}", Threshold::FORM);
+fn read_threshold(value: &str) -> ParseResult<Threshold> {
+    let problem = || format!("not a {}", Threshold::FORM);
     Threshold::parse(value).ok_or_else(|| invalid(OVERLOAD_THRESHOLD, value, problem()).into())
 }
 
-fn read_zone_weights(value: &str) -> Said<Arc<ZoneWeights>> {
+fn read_zone_weights(value: &str) -> ParseResult<Arc<ZoneWeights>> {
     ZoneWeights::parse(value)
         .map(Arc::new)
         .map_err(|error| invalid(ZONE_WEIGHTS, value, error.to_string()).into())
 }
 
-fn read_mode(value: &str) -> Said<Mode> {
+fn read_mode(value: &str) -> ParseResult<Mode> {
     let mode = Mode::ALL
         .into_iter()
-        .find(|mode| mode.word().eq_ignore_ascii_case(value));
-    mode.ok_or_else(|| invalid(MODE, value, "there are Active, Observe and Off").into())
+        .find(|mode| mode.as_str().eq_ignore_ascii_case(value));
+    mode.ok_or_else(|| invalid(MODE, value, "expected Active, Observe or Off").into())
 }
 
 #[cfg(test)]
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn every_heuristic_is_asked_for_by_its_annotation() {
+    fn every_heuristic_is_selected_by_its_annotation() {
         for heuristic in Heuristic::ALL {
             let read = read(&[(TOPOLOGY_MODE, heuristic.annotation())]);
             let (_, mode) = read.topology_mode.clone().unwrap();
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heuristic_of_ours_that_there_is_none_of_is_a_mistake_and_that_of_others_is_not() {
+    fn an_unknown_heuristic_is_invalid_only_with_the_zonewise_prefix() {
         let ours = read(&[(TOPOLOGY_MODE, "zonewise.dev/overlap")]);
         assert_eq!(ours.unknown_heuristic().unwrap().key, TOPOLOGY_MODE);
         let theirs = read(&[(TOPOLOGY_MODE, "example.com/overlap")]);
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_do_not_parse_are_no_defaults() {
+    fn invalid_values_do_not_fall_back_to_defaults() {
         let bad = read(&[
             (OVERLOAD_THRESHOLD, "20%"),
             (ZONE_WEIGHTS, "a"),

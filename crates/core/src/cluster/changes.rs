@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::fmt;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use super::key::Key;
+use super::name_hash::NameHash;
 
-/// What changed since it was last asked. Nothing is gathered until somebody asks for the first time.
+/// Collects changes for one subscriber. Nothing is collected before [`Self::subscribe`].
 #[derive(Debug, Default)]
 pub struct Changes {
     wake: OnceLock<Wake>,
-    gathered: Mutex<Changed>,
+    pending: Mutex<ChangeSet>,
 }
 
 /// The subscriber's callback.
@@ -22,10 +22,10 @@ impl fmt::Debug for Wake {
     }
 }
 
-/// Changes of some time.
+/// The changes between two calls of [`Changes::take`].
 #[derive(Debug, Default)]
-pub struct Changed {
-    /// Services (`namespace/name`) that changed, or slices of theirs.
+pub struct ChangeSet {
+    /// Changes to Services and their slices, by `namespace/name`.
     pub services: HashMap<Box<str>, ServiceChange>,
     /// Whether capacity changed.
     pub capacity: bool,
@@ -34,24 +34,24 @@ pub struct Changed {
 /// The changes to one Service.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct ServiceChange {
-    /// Writes of slices, in order: the name of each, and the version that it got; nothing where it was deleted.
-    pub written: Vec<(Box<str>, Option<Key>)>,
+    /// Slice writes in order: the slice's name and its new resourceVersion, or `None` for a deletion.
+    pub written: Vec<(Box<str>, Option<NameHash>)>,
 }
 
 impl Changes {
-    /// Gathers changes from now on, and calls `wake` after each. Only the first call has an effect.
-    pub fn want(&self, wake: impl Fn() + Send + Sync + 'static) {
+    /// Starts to collect changes, and calls `wake` after each. Only the first call has an effect.
+    pub fn subscribe(&self, wake: impl Fn() + Send + Sync + 'static) {
         let _ = self.wake.set(Wake(Box::new(wake)));
     }
 
-    /// Takes what was gathered.
-    pub fn take(&self) -> Changed {
-        std::mem::take(&mut *self.gathered.lock().unwrap_or_else(PoisonError::into_inner))
+    /// Returns and clears the pending changes.
+    pub fn take(&self) -> ChangeSet {
+        std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn note(&self, change: impl FnOnce(&mut Changed)) {
+    fn note(&self, change: impl FnOnce(&mut ChangeSet)) {
         if let Some(Wake(wake)) = self.wake.get() {
-            change(&mut self.gathered.lock().unwrap_or_else(PoisonError::into_inner));
+            change(&mut self.pending.lock().unwrap_or_else(PoisonError::into_inner));
             wake();
         }
     }
@@ -66,7 +66,7 @@ impl Changes {
         });
     }
 
-    pub(super) fn note_slice(&self, service: &str, slice: &str, version: Option<Key>) {
+    pub(super) fn note_slice(&self, service: &str, slice: &str, version: Option<NameHash>) {
         self.note(|changed| {
             let written = &mut changed.service(service).written;
             written.push((slice.into(), version));
@@ -74,7 +74,7 @@ impl Changes {
     }
 }
 
-impl Changed {
+impl ChangeSet {
     fn service(&mut self, service: &str) -> &mut ServiceChange {
         self.services.entry(service.into()).or_default()
     }

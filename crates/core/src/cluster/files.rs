@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use self::entry::Form;
+use self::entry::FromObject;
 use super::store::{Resource, StoreRules, Writer};
 use super::wire::{EndpointSlice, Namespace, Node, Service};
 
@@ -21,16 +21,16 @@ pub const STANDARD_INPUT: &str = "-";
 /// Why objects could not be read from files.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// It can't be read.
-    #[error("{}: {source}", shown(path))]
+    /// An I/O error.
+    #[error("{}: {source}", label(path))]
     Read {
         /// The file.
         path: PathBuf,
         /// The underlying error.
         source: std::io::Error,
     },
-    /// Something in it is neither YAML nor JSON, or no Kubernetes object.
-    #[error("{}:{line}: document {document}: {problem}", shown(path))]
+    /// A document is not valid YAML or JSON, or is not a valid Kubernetes object.
+    #[error("{}:{line}: document {document}: {problem}", label(path))]
     Content {
         /// The file.
         path: PathBuf,
@@ -41,15 +41,15 @@ pub enum FileError {
         /// The error message.
         problem: String,
     },
-    /// Nothing of use is in any of them.
-    #[error("{files}: no Node, Service or EndpointSlice in there")]
+    /// The files contain no Node, Service or EndpointSlice.
+    #[error("{files}: no Node, Service or EndpointSlice found")]
     Empty {
         /// The paths, separated by commas.
         files: String,
     },
 }
 
-fn shown(path: &Path) -> String {
+fn label(path: &Path) -> String {
     if path == Path::new(STANDARD_INPUT) {
         return "standard input".to_owned();
     }
@@ -71,10 +71,10 @@ pub struct Objects {
 }
 
 impl Objects {
-    /// Reads files, folders (their `.yaml`, `.yml` and `.json` files, by name) and standard input (`-`).
+    /// Reads files, directories (see [`expand`]) and standard input (`-`).
     ///
     /// # Errors
-    /// [`FileError`], which names the file and the place in it.
+    /// [`FileError`], with the file and the position.
     pub fn read<P: AsRef<Path>>(paths: &[P]) -> Result<Self, FileError> {
         let mut objects = Self::default();
         objects.add(read(paths)?);
@@ -143,7 +143,7 @@ impl LeanObjects {
     /// Reads files as [`Objects::read`] does.
     ///
     /// # Errors
-    /// [`FileError`], which names the file and the place in it.
+    /// [`FileError`], with the file and the position.
     pub fn read<P: AsRef<Path>>(paths: &[P]) -> Result<Self, FileError> {
         read(paths).map(Self)
     }
@@ -163,7 +163,7 @@ impl LeanObjects {
     }
 }
 
-impl Form for LeanObject {
+impl FromObject for LeanObject {
     fn new(resource: Resource, object: Value) -> Self {
         match resource {
             Resource::Nodes => Self::Node(typed(&object)),
@@ -174,8 +174,8 @@ impl Form for LeanObject {
     }
 }
 
-impl Form for Value {
-    /// Without the images of a node, which are most of it, and without managedFields: only slices are shown whole.
+impl FromObject for Value {
+    /// Drops managedFields and `status.images`, which is most of a Node. Slices stay complete because they are printed.
     fn new(resource: Resource, mut object: Value) -> Self {
         if resource != Resource::EndpointSlices {
             for (part, field) in [("metadata", "managedFields"), ("status", "images")] {
@@ -198,7 +198,7 @@ pub fn typed_slice(value: &Value) -> Option<EndpointSlice<Box<str>>> {
     serde::Deserialize::deserialize(value).ok()
 }
 
-fn read<T: Form>(paths: &[impl AsRef<Path>]) -> Result<Vec<(Resource, T)>, FileError> {
+fn read<T: FromObject>(paths: &[impl AsRef<Path>]) -> Result<Vec<(Resource, T)>, FileError> {
     let mut objects = Vec::new();
     for path in paths {
         for file in expand(path.as_ref())? {
@@ -209,7 +209,7 @@ fn read<T: Form>(paths: &[impl AsRef<Path>]) -> Result<Vec<(Resource, T)>, FileE
         .iter()
         .all(|(resource, _)| *resource == Resource::Namespaces)
     {
-        let files: Vec<String> = paths.iter().map(|path| shown(path.as_ref())).collect();
+        let files: Vec<String> = paths.iter().map(|path| label(path.as_ref())).collect();
         return Err(FileError::Empty {
             files: files.join(", "),
         });
@@ -217,20 +217,20 @@ fn read<T: Form>(paths: &[impl AsRef<Path>]) -> Result<Vec<(Resource, T)>, FileE
     Ok(objects)
 }
 
-fn read_text<T: Form>(path: &Path, text: &str) -> Result<Vec<(Resource, T)>, FileError> {
+fn read_text<T: FromObject>(path: &Path, text: &str) -> Result<Vec<(Resource, T)>, FileError> {
     let is_json = text.trim_start().starts_with('{');
     let read = if is_json {
         entry::read_json
     } else {
         entry::read_yaml
     };
-    read(text).map_err(|fault| fault.in_file(path))
+    read(text).map_err(|error| error.in_file(path))
 }
 
 /// Lists the `.yaml`, `.yml` and `.json` files of a directory, sorted by name. Any other path is returned unchanged.
 ///
 /// # Errors
-/// [`FileError::Read`] where a folder can't be listed.
+/// [`FileError::Read`] if the directory can't be listed.
 pub fn expand(path: &Path) -> Result<Vec<PathBuf>, FileError> {
     if path == Path::new(STANDARD_INPUT) || !path.is_dir() {
         return Ok(vec![path.to_owned()]);
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn kinds_of_other_groups_are_passed_over() {
+    fn kinds_of_other_groups_are_skipped() {
         let core = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n";
         let knative = "apiVersion: serving.knative.dev/v1\nkind: Service\nmetadata: {name: web}\n";
         let objects = read(&format!("{core}---\n{knative}")).unwrap();
@@ -322,18 +322,24 @@ mod tests {
         assert_eq!(objects.services[0]["apiVersion"], "v1");
     }
 
-    fn fault(text: &str) -> String {
+    fn error(text: &str) -> String {
         read(text).unwrap_err().to_string()
     }
 
     #[test]
-    fn a_mistake_is_told_once_with_its_file_document_and_line() {
+    fn a_syntax_error_names_its_file_document_and_line_once() {
         let yaml = "kind: ConfigMap\n---\nkind: Node\nmetadata: {name: n1\n";
-        let told = fault(yaml);
-        assert!(told.starts_with("cluster.yaml:4: document 2: "), "{told}");
-        assert!(!told.contains("line") && !told.contains("column"), "{told}");
+        let message = error(yaml);
+        assert!(
+            message.starts_with("cluster.yaml:4: document 2: "),
+            "{message}"
+        );
+        assert!(
+            !message.contains("line") && !message.contains("column"),
+            "{message}"
+        );
         assert_eq!(
-            fault(
+            error(
                 "{\"kind\":\"Node\",\n \"metadata\":{\"name\":\"n1\"}}\n{\"kind\":\n \"Node\",,}"
             ),
             "cluster.yaml:4: document 2: key must be a string"
@@ -341,9 +347,9 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_is_none_is_told_with_its_first_line() {
-        let told = "a Node without metadata.name";
-        for (text, place) in [
+    fn an_invalid_object_is_reported_with_its_first_line() {
+        let message = "a Node without metadata.name";
+        for (text, position) in [
             ("kind: Node\n", "1: document 1"),
             ("# Nodes.\n---\n# None.\n---\nkind: Node\n", "5: document 2"),
             (
@@ -360,39 +366,39 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                fault(text),
-                format!("cluster.yaml:{place}: {told}"),
+                error(text),
+                format!("cluster.yaml:{position}: {message}"),
                 "{text}"
             );
         }
-        let no_object = "it is no Kubernetes object";
+        let no_object = "not a Kubernetes object";
         assert_eq!(
-            fault("kind: List\nitems:\n- x\n"),
+            error("kind: List\nitems:\n- x\n"),
             format!("cluster.yaml:3: document 1: {no_object}")
         );
         assert_eq!(
-            fault("{\"kind\":\"List\",\"items\":[\n1]}"),
+            error("{\"kind\":\"List\",\"items\":[\n1]}"),
             format!("cluster.yaml:2: document 1: {no_object}")
         );
         assert_eq!(
-            fault("a: 1\n"),
-            "cluster.yaml:1: document 1: it has no kind, so it is no Kubernetes object"
+            error("a: 1\n"),
+            "cluster.yaml:1: document 1: not a Kubernetes object: kind is missing"
         );
     }
 
     #[test]
-    fn names_that_no_api_server_takes_are_refused() {
+    fn invalid_names_are_rejected() {
         let refused = |field: &str, text: &str| {
-            let told = fault(text);
+            let message = error(text);
             let wanted = format!("cluster.yaml:1: document 1: the {field}");
-            assert!(told.starts_with(&wanted), "{told}");
+            assert!(message.starts_with(&wanted), "{message}");
         };
         refused(
             "Node's metadata.name is \"a/b\", which",
             "kind: Node\nmetadata: {name: a/b}\n",
         );
         refused(
-            "Node's metadata.name is no text",
+            "Node's metadata.name is not a string",
             "kind: Node\nmetadata: {name: 5}\n",
         );
         refused(
@@ -415,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_without_a_namespace_is_in_the_one_called_default() {
+    fn a_missing_namespace_becomes_default() {
         for namespace in ["", ", namespace: null", ", namespace: ''"] {
             let text = format!("kind: Service\nmetadata: {{name: web{namespace}}}\n");
             let cluster = read(&text)
@@ -427,18 +433,18 @@ mod tests {
     }
 
     #[test]
-    fn whole_and_lean_objects_make_the_same_cluster() {
+    fn full_and_lean_objects_give_the_same_cluster() {
         let text = include_str!("../../../../examples/cluster.yaml");
         let now = Timestamp::now();
-        let mut whole = Objects::default();
-        whole.add_text(Path::new("x"), text).unwrap();
+        let mut full = Objects::default();
+        full.add_text(Path::new("x"), text).unwrap();
         let lean = |text| {
             let mut writer = Writer::new(StoreRules::default());
             let objects = LeanObjects(read_text(Path::new("x"), text).unwrap());
             objects.apply(&mut writer, now);
             writer
         };
-        let items = [&whole.nodes[..], &whole.services, &whole.slices].concat();
+        let items = [&full.nodes[..], &full.services, &full.slices].concat();
         let json = serde_json::json!({"items": items, "kind": "List"});
         let known = |writer: Writer| {
             let cluster = writer.cluster();
@@ -455,7 +461,7 @@ mod tests {
                 .collect();
             (cluster.capacity().capacity.clone(), names, services)
         };
-        let expected = known(whole.load(StoreRules::default(), now));
+        let expected = known(full.load(StoreRules::default(), now));
         assert!(expected.1.len() > 1 && expected.0.zones.len() > 1);
         assert_eq!(known(lean(text)), expected);
         assert_eq!(known(lean(&json.to_string())), expected);

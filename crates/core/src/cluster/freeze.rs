@@ -10,9 +10,9 @@ use super::node::NodeRecord;
 use crate::planner::capacity::{Assessment, Capacity, CapacityRules, Measure, assess};
 use crate::planner::counts::ratio;
 
-/// How far back a freeze reaches, and for how long it may pause: kubelets that went silent together are marked within a minute, and
-/// nodes turn NotReady one by one, so that a freeze is seen only when it has taken its part of them.
-const REACH: SignedDuration = SignedDuration::from_mins(2);
+/// How far a freeze reaches back, and how long it may pause. Nodes that fail together are marked NotReady one by one
+/// within a minute, so the first failures precede the freeze.
+const WINDOW: SignedDuration = SignedDuration::from_mins(2);
 
 /// The current or most recent freeze.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,10 +22,10 @@ pub struct Freeze {
     until: Option<Timestamp>,
 }
 
-/// Capacity as it is held or measured.
+/// The result of [`measure`].
 #[derive(Debug)]
-pub struct Held {
-    /// The zones and what keeps them from being known.
+pub struct FreezeResult {
+    /// The capacity, including held nodes.
     pub capacity: Capacity,
     /// Whether nodes that are NotReady count.
     pub frozen: bool,
@@ -41,10 +41,10 @@ pub fn measure<'a>(
     limit: f64,
     before: Option<Freeze>,
     now: Timestamp,
-) -> Held {
+) -> FreezeResult {
     let measured = Capacity::measure(nodes.clone().map(|record| &record.node), rules);
-    let freeze = match began(nodes.clone(), rules.measure, limit, now) {
-        Some(since) => Some(going_on(before, since, now)),
+    let freeze = match start_time(nodes.clone(), rules.measure, limit, now) {
+        Some(since) => Some(start_or_resume(before, since, now)),
         None => before.map(|freeze| Freeze {
             until: freeze.until.or(Some(now)),
             ..freeze
@@ -52,7 +52,7 @@ pub fn measure<'a>(
     };
     let is_held = |record: &NodeRecord| {
         let freeze = freeze.filter(|freeze| freeze.until.is_none());
-        let held_since = freeze.and_then(|freeze| freeze.since.checked_sub(REACH).ok());
+        let held_since = freeze.and_then(|freeze| freeze.since.checked_sub(WINDOW).ok());
         let ready_until = record.ready_until;
         record.node.excluded.is_none() && held_since.is_some_and(|since| ready_until >= Some(since))
     };
@@ -67,26 +67,26 @@ pub fn measure<'a>(
     } else {
         measured
     };
-    Held {
+    FreezeResult {
         capacity,
         frozen,
         freeze,
     }
 }
 
-/// One that paused at its edge is still the same: its first nodes are held when it goes on.
-fn going_on(before: Option<Freeze>, since: Timestamp, now: Timestamp) -> Freeze {
-    let paused_shortly = |until: Timestamp| now.duration_since(until) < REACH;
-    let same = before.filter(|freeze| freeze.until.is_none_or(paused_shortly));
+/// After a short pause the previous freeze resumes, so its first nodes are held again.
+fn start_or_resume(before: Option<Freeze>, since: Timestamp, now: Timestamp) -> Freeze {
+    let is_recent = |until: Timestamp| now.duration_since(until) < WINDOW;
+    let same = before.filter(|freeze| freeze.until.is_none_or(is_recent));
     Freeze {
         since: same.map_or(since, |freeze| freeze.since),
         until: None,
     }
 }
 
-/// When more than `limit` (a fraction) of the nodes that would count had turned NotReady, if so many are: for a process that starts
-/// meanwhile, that was before. New nodes that are not Ready yet, and those that have no capacity to lose, are no part of these.
-fn began<'a>(
+/// When the fraction of NotReady nodes rose above `limit`, or `None` if it is not above it. The time may precede the
+/// start of this process. NotReady nodes are ignored if they are new and were never Ready, or have no capacity.
+fn start_time<'a>(
     nodes: impl Iterator<Item = &'a NodeRecord>,
     measure: Measure,
     limit: f64,
@@ -144,11 +144,11 @@ mod tests {
             NodeRecord::read(&wire, &rules, now())
         };
         let records: Vec<NodeRecord> = nodes.iter().map(read).collect();
-        began(records.iter(), Measure::Cpu, limit, now()).is_some()
+        start_time(records.iter(), Measure::Cpu, limit, now()).is_some()
     }
 
     #[test]
-    fn a_freeze_needs_more_than_the_stated_part_of_the_nodes() {
+    fn a_freeze_starts_only_above_the_limit() {
         let nodes = |down: usize, up: usize| -> Vec<Value> {
             let down = (0..down).map(|i| node(&format!("d{i}"), "Unknown"));
             down.chain((0..up).map(|i| node(&format!("u{i}"), "True")))
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_come_or_never_counted_make_no_freeze() {
+    fn new_and_uncounted_nodes_cause_no_freeze() {
         let down = |changes: &Value| with(node("down", "False"), changes);
         let label = |key: &str, value: Value| json!({"metadata": {"labels": {key: value}}});
         for lost in [
@@ -177,6 +177,9 @@ mod tests {
             &label("topology.kubernetes.io/zone", Value::Null),
         );
         let insufficient = [bare, node("down", "False")];
-        assert!(!is_freeze(&insufficient, 0.5), "it counts on both sides");
+        assert!(
+            !is_freeze(&insufficient, 0.5),
+            "both nodes are in the total"
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! Fields that can't fail to parse.
 //!
-//! One object with a field of an unexpected type must neither stall a list nor lose its name. [`Loose`] takes any JSON: a value of
-//! the expected type, nothing, or something malformed, which it skips.
+//! A field of an unexpected type must not fail a list call or hide the object's name. [`Loose`] therefore accepts any
+//! JSON value. It skips an unexpected value and marks the field as malformed.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -21,8 +21,8 @@ pub enum Loose<T> {
     Absent,
     /// A value of the expected type.
     Value(T),
-    /// There, and of an unexpected type or beyond its range.
-    Odd,
+    /// A value that has an unexpected type or is out of range.
+    Malformed,
 }
 
 impl<T> Loose<T> {
@@ -30,13 +30,13 @@ impl<T> Loose<T> {
     pub fn get(&self) -> Option<&T> {
         match self {
             Self::Value(value) => Some(value),
-            Self::Absent | Self::Odd => None,
+            Self::Absent | Self::Malformed => None,
         }
     }
 
-    /// Whether something of an unexpected type is there.
-    pub fn is_odd(&self) -> bool {
-        matches!(self, Self::Odd)
+    /// Whether this field is malformed. Nested fields are not checked.
+    pub fn is_malformed(&self) -> bool {
+        matches!(self, Self::Malformed)
     }
 }
 
@@ -60,7 +60,7 @@ impl<T: Field> Loose<T> {
         match self {
             Self::Absent => None,
             Self::Value(value) => value.malformed(path),
-            Self::Odd => Some(path),
+            Self::Malformed => Some(path),
         }
     }
 }
@@ -108,7 +108,7 @@ impl<T: AsRef<str>> Field for Pairs<T> {
     const SHAPE: Shape = Shape::Map;
 
     fn malformed(&self, path: &'static str) -> Option<&'static str> {
-        self.has_odd().then_some(path)
+        self.has_malformed().then_some(path)
     }
 }
 
@@ -122,7 +122,7 @@ struct LooseVisitor<T>(PhantomData<T>);
 
 /// The parser has already consumed the scalar, so parsing can continue if the conversion fails.
 fn scalar<'de, T: Deserialize<'de>, E: Error>(value: impl IntoDeserializer<'de, E>) -> Loose<T> {
-    T::deserialize(value.into_deserializer()).map_or(Loose::Odd, Loose::Value)
+    T::deserialize(value.into_deserializer()).map_or(Loose::Malformed, Loose::Value)
 }
 
 impl<'de, T: Field + Deserialize<'de>> Visitor<'de> for LooseVisitor<T> {
@@ -161,7 +161,7 @@ impl<'de, T: Field + Deserialize<'de>> Visitor<'de> for LooseVisitor<T> {
             return T::deserialize(SeqAccessDeserializer::new(seq)).map(Loose::Value);
         }
         while seq.next_element::<IgnoredAny>()?.is_some() {}
-        Ok(Loose::Odd)
+        Ok(Loose::Malformed)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
@@ -169,7 +169,7 @@ impl<'de, T: Field + Deserialize<'de>> Visitor<'de> for LooseVisitor<T> {
             return T::deserialize(MapAccessDeserializer::new(map)).map(Loose::Value);
         }
         while map.next_entry::<IgnoredAny, IgnoredAny>()?.is_some() {}
-        Ok(Loose::Odd)
+        Ok(Loose::Malformed)
     }
 }
 
@@ -241,9 +241,9 @@ impl<T: AsRef<str>> Pairs<T> {
         self.0.iter().any(|(k, _)| k.as_ref() == key)
     }
 
-    /// Whether any value is no text.
-    pub fn has_odd(&self) -> bool {
-        self.0.iter().any(|(_, value)| value.is_odd())
+    /// Whether any value is neither a string nor null.
+    pub fn has_malformed(&self) -> bool {
+        self.0.iter().any(|(_, value)| value.is_malformed())
     }
 }
 
@@ -284,18 +284,21 @@ mod tests {
     }
 
     #[test]
-    fn a_value_of_the_wrong_type_is_odd_and_not_an_error() {
+    fn a_value_of_the_wrong_type_is_malformed_and_not_an_error() {
         assert_eq!(read::<bool>("true"), Loose::Value(true));
         assert_eq!(read::<bool>("null"), Loose::Absent);
-        for odd in ["\"yes\"", "1", "[true]", "{\"a\":[{}]}", "1e400"] {
-            // A number beyond every range is the one thing that serde_json itself refuses.
-            if odd != "1e400" {
-                assert_eq!(read::<bool>(odd), Loose::Odd, "{odd}");
+        for malformed in ["\"yes\"", "1", "[true]", "{\"a\":[{}]}", "1e400"] {
+            // serde_json itself rejects a number that overflows f64.
+            if malformed != "1e400" {
+                assert_eq!(read::<bool>(malformed), Loose::Malformed, "{malformed}");
             }
         }
-        assert_eq!(read::<i64>("99999999999999999999"), Loose::Odd);
-        assert_eq!(read::<Vec<Loose<bool>>>("{\"a\":{\"b\":[1]}}"), Loose::Odd);
-        assert_eq!(read::<Pairs<Box<str>>>("[1,[2]]"), Loose::Odd);
+        assert_eq!(read::<i64>("99999999999999999999"), Loose::Malformed);
+        assert_eq!(
+            read::<Vec<Loose<bool>>>("{\"a\":{\"b\":[1]}}"),
+            Loose::Malformed
+        );
+        assert_eq!(read::<Pairs<Box<str>>>("[1,[2]]"), Loose::Malformed);
     }
 
     #[test]

@@ -8,8 +8,8 @@ use super::wire::{Namespace, Wire as _};
 pub struct NamespaceRecord {
     /// The mode, and defaults for the Services in the Namespace.
     pub annotations: Annotations,
-    /// Set where a field has an unexpected type: nothing can be decided on its Services then.
-    pub odd_field: Option<&'static str>,
+    /// The path of the first malformed field. If set, no decision is possible for any Service in the Namespace.
+    pub malformed_field: Option<&'static str>,
 }
 
 impl NamespaceRecord {
@@ -17,12 +17,12 @@ impl NamespaceRecord {
     pub fn read(wire: &Namespace<Box<str>>) -> Self {
         Self {
             annotations: Annotations::read(wire.metadata()),
-            odd_field: wire.odd_field(),
+            malformed_field: wire.malformed_field(),
         }
     }
 
-    /// Whether it says nothing, as most do.
-    pub fn is_silent(&self) -> bool {
+    /// Whether the Namespace has no settings and no malformed field, which is the common case.
+    pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 }

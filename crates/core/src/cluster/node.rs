@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::loose::{Loose, Number, Pairs};
 use super::selector::NodeSelector;
 use super::wire::{Condition, Node, Wire};
-use crate::planner::capacity::{self, CapacityRules, Cpu, Ignored, ZONE_LABEL};
+use crate::planner::capacity::{self, CapacityRules, Cpu, Exclusion, ZONE_LABEL};
 use crate::planner::quantity::parse_cpu;
 
 /// A node has this taint until the cloud provider initializes it and sets its zone (k8s.io/cloud-provider/api
@@ -32,8 +32,8 @@ pub struct NodeRules {
     pub capacity: CapacityRules,
     /// How long a new node may lack a zone or CPU before it blocks hints.
     pub grace: Duration,
-    /// How long a node that has lost its zone or CPU counts as before: labels are put back, and tools flap.
-    pub grace_of_loss: Duration,
+    /// How long a node keeps its previous zone or CPU after losing it. Tools often remove a label and restore it.
+    pub loss_grace: Duration,
 }
 
 impl Default for NodeRules {
@@ -43,42 +43,41 @@ impl Default for NodeRules {
             selector: None,
             capacity: CapacityRules::default(),
             grace: Duration::from_mins(1),
-            grace_of_loss: Duration::from_mins(1),
+            loss_grace: Duration::from_mins(1),
         }
     }
 }
 
 impl NodeRules {
-    fn excludes(&self, labels: Option<&Pairs<Box<str>>>) -> Option<Ignored> {
+    fn excludes(&self, labels: Option<&Pairs<Box<str>>>) -> Option<Exclusion> {
         let has_label = |key: &String| labels.is_some_and(|labels| labels.has(key));
         if self.excluded_labels.iter().any(has_label) {
-            return Some(Ignored::ControlPlane);
+            return Some(Exclusion::ControlPlane);
         }
         let is_selected = self
             .selector
             .as_ref()
-            .is_none_or(|selector| selector.takes(labels));
-        (!is_selected).then_some(Ignored::NotSelected)
+            .is_none_or(|selector| selector.matches(labels));
+        (!is_selected).then_some(Exclusion::NotSelected)
     }
 }
 
 /// A cached Node, with its grace periods.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRecord {
-    /// What capacity needs; `settling`, zone and CPU as of the time it was read or last looked at.
+    /// The input for capacity. `settling`, zone and CPU are as of the last call of [`Self::expire_grace`].
     pub node: capacity::CapacityNode,
     uninitialized: bool,
     new_until: Option<Timestamp>,
     /// When the node stopped being Ready. `None` if it is Ready or is not known to have been.
     pub ready_until: Option<Timestamp>,
-    lost: Option<Lost>,
+    loss: Option<PendingLoss>,
 }
 
 /// The actual zone and CPU of a node that lost one of them. They take effect at `until`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Lost {
+struct PendingLoss {
     until: Timestamp,
-    /// What it has.
     zone: Option<Arc<str>>,
     cpu: Cpu,
 }
@@ -103,7 +102,7 @@ impl NodeRecord {
             uninitialized: has_taint(wire, UNINITIALIZED_TAINT),
             new_until: created.and_then(|at: Timestamp| at.checked_add(rules.grace).ok()),
             ready_until: None,
-            lost: None,
+            loss: None,
         };
         // A node that has been NotReady since it was new has never counted.
         let not_ready = ready.filter(|condition| !is_true(condition));
@@ -111,20 +110,20 @@ impl NodeRecord {
         record.ready_until = since
             .filter(|since| record.new_until.is_none_or(|until| *since >= until))
             .map(|since: Timestamp| since.min(now));
-        record.look_at_clock(now);
+        record.expire_grace(now);
         record
     }
 
-    /// Brings `settling`, and what a loss has left, up to date.
-    pub fn look_at_clock(&mut self, now: Timestamp) {
+    /// Updates `settling`, and applies a pending loss if its grace period is over.
+    pub fn expire_grace(&mut self, now: Timestamp) {
         self.node.settling = self.uninitialized || self.new_until.is_some_and(|until| now < until);
-        if let Some(lost) = self.lost.take_if(|lost| lost.until <= now) {
-            (self.node.zone, self.node.cpu) = (lost.zone, lost.cpu);
+        if let Some(loss) = self.loss.take_if(|loss| loss.until <= now) {
+            (self.node.zone, self.node.cpu) = (loss.zone, loss.cpu);
         }
     }
 
-    /// Takes over what was known of the node and can't be read from it.
-    pub fn remember(&mut self, before: Option<&Self>, rules: &NodeRules, now: Timestamp) {
+    /// Carries over the history that the Node object lacks: when it was last Ready, and its previous zone and CPU.
+    pub fn carry_over(&mut self, before: Option<&Self>, rules: &NodeRules, now: Timestamp) {
         let Some(before) = before else { return };
         self.ready_until = match before.ready_until {
             _ if self.node.ready => None,
@@ -136,13 +135,13 @@ impl NodeRecord {
             && !self.node.has_capacity(measure)
             && self.node.excluded.is_none()
         {
-            self.lose(before, rules, now);
+            self.defer_loss(before, rules, now);
         }
     }
 
-    fn lose(&mut self, before: &Self, rules: &NodeRules, now: Timestamp) {
-        let until = before.lost.as_ref().map(|lost| lost.until);
-        let until = until.or_else(|| now.checked_add(rules.grace_of_loss).ok());
+    fn defer_loss(&mut self, before: &Self, rules: &NodeRules, now: Timestamp) {
+        let until = before.loss.as_ref().map(|loss| loss.until);
+        let until = until.or_else(|| now.checked_add(rules.loss_grace).ok());
         let Some(until) = until.filter(|until| now < *until) else {
             return;
         };
@@ -152,7 +151,7 @@ impl NodeRecord {
         } else {
             before.node.cpu.clone()
         };
-        self.lost = Some(Lost {
+        self.loss = Some(PendingLoss {
             until,
             zone: std::mem::replace(&mut self.node.zone, zone),
             cpu: std::mem::replace(&mut self.node.cpu, cpu),
@@ -168,8 +167,8 @@ impl NodeRecord {
     pub fn settles_at(&self) -> Option<Timestamp> {
         let is_new = self.node.settling && !self.uninitialized;
         let new_until = self.new_until.filter(|_| is_new);
-        let lost_until = self.lost.as_ref().map(|lost| lost.until);
-        new_until.into_iter().chain(lost_until).min()
+        let loss_until = self.loss.as_ref().map(|loss| loss.until);
+        new_until.into_iter().chain(loss_until).min()
     }
 }
 
@@ -202,7 +201,7 @@ fn read_cpu(wire: &Node<Box<str>>) -> Cpu {
         Some(Loose::Value(Number(text))) => {
             parse_cpu(text).map_or_else(|_| Cpu::Unreadable(text.clone()), Cpu::Millicores)
         }
-        Some(Loose::Odd) => Cpu::Unreadable("(not a text or number)".into()),
+        Some(Loose::Malformed) => Cpu::Unreadable("(not a string or number)".into()),
         Some(Loose::Absent) | None => Cpu::Missing,
     }
 }
@@ -222,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_read_for_what_capacity_needs() {
+    fn zone_cpu_and_readiness_are_read() {
         let record = read(
             r#"{"metadata":{"name":"n1","labels":{"topology.kubernetes.io/zone":"a"}},
                 "status":{"allocatable":{"cpu":"3920m"},"conditions":[{"type":"Ready","status":"True"}]}}"#,
@@ -233,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_settles_for_the_grace_or_as_long_as_its_taint_says() {
+    fn a_node_is_settling_during_the_grace_period_or_while_tainted() {
         let mut young =
             read(r#"{"metadata":{"name":"n1","creationTimestamp":"2026-01-01T00:00:00Z"}}"#);
         assert!(young.node.settling);
@@ -241,7 +240,7 @@ mod tests {
             young.settles_at(),
             Some("2026-01-01T00:01:00Z".parse().unwrap())
         );
-        young.look_at_clock("2026-01-01T00:01:00Z".parse().unwrap());
+        young.expire_grace("2026-01-01T00:01:00Z".parse().unwrap());
         assert!(!young.node.settling);
         let tainted = read(
             r#"{"metadata":{"name":"n2","creationTimestamp":"2020-01-01T00:00:00Z"},
@@ -251,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn cpu_may_be_a_number_missing_or_odd() {
+    fn cpu_may_be_a_number_missing_or_malformed() {
         let cpu = |json: &str| {
             read(&format!(r#"{{"status":{{"allocatable":{json}}}}}"#))
                 .node

@@ -19,16 +19,16 @@ struct Requirement {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SelectorError {
     /// Parentheses do not match.
-    #[error("{0:?} has a parenthesis too few")]
+    #[error("{0:?} has unbalanced parentheses")]
     Parenthesis(String),
     /// The operator before a parenthesis is not `in` or `notin`.
     #[error("{0:?} is neither KEY in (…) nor KEY notin (…)")]
     Operator(String),
-    /// A key is not one that a label can have.
-    #[error("{0:?} is no key of a label")]
+    /// An invalid label key.
+    #[error("{0:?} is not a valid label key")]
     Key(String),
-    /// A value is not one that a label can have.
-    #[error("{0:?} is no value of a label")]
+    /// An invalid label value.
+    #[error("{0:?} is not a valid label value")]
     Value(String),
 }
 
@@ -44,17 +44,17 @@ impl NodeSelector {
         requirements.collect::<Result<_, _>>().map(Self)
     }
 
-    /// Whether it selects something with these labels.
-    pub fn takes(&self, labels: Option<&Pairs<Box<str>>>) -> bool {
+    /// Whether `labels` meet every requirement.
+    pub fn matches(&self, labels: Option<&Pairs<Box<str>>>) -> bool {
         self.0.iter().all(|requirement| {
             let mut pairs = labels.into_iter().flat_map(Pairs::iter);
             let label = pairs.find(|(key, _)| *key == requirement.key);
             let is_met = label.is_some_and(|(_, value)| {
-                let is_it = |wanted: &String| wanted == value.unwrap_or_default();
+                let is_value = |wanted: &String| wanted == value.unwrap_or_default();
                 requirement
                     .values
                     .as_ref()
-                    .is_none_or(|values| values.iter().any(is_it))
+                    .is_none_or(|values| values.iter().any(is_value))
             });
             is_met != requirement.is_negated
         })
@@ -63,21 +63,21 @@ impl NodeSelector {
 
 /// Splits at commas outside parentheses. `None` if parentheses are unbalanced or nested.
 fn parts(text: &str) -> Option<Vec<&str>> {
-    let (mut parts, mut start, mut is_within) = (Vec::new(), 0, false);
-    for (place, character) in text.char_indices() {
+    let (mut parts, mut start, mut in_parens) = (Vec::new(), 0, false);
+    for (index, character) in text.char_indices() {
         match character {
-            '(' if !is_within => is_within = true,
-            ')' if is_within => is_within = false,
+            '(' if !in_parens => in_parens = true,
+            ')' if in_parens => in_parens = false,
             '(' | ')' => return None,
-            ',' if !is_within => {
-                parts.push(&text[start..place]);
-                start = place + 1;
+            ',' if !in_parens => {
+                parts.push(&text[start..index]);
+                start = index + 1;
             }
             _ => {}
         }
     }
     parts.push(&text[start..]);
-    (!is_within).then_some(parts)
+    (!in_parens).then_some(parts)
 }
 
 fn requirement(part: &str) -> Result<Requirement, SelectorError> {
@@ -102,9 +102,9 @@ fn requirement(part: &str) -> Result<Requirement, SelectorError> {
         let absent = part.strip_prefix('!');
         (absent.unwrap_or(part), None, absent.is_some())
     };
-    let values = values.map(|values: Vec<&str>| values.into_iter().map(value_of).collect());
+    let values = values.map(|values: Vec<&str>| values.into_iter().map(parse_value).collect());
     Ok(Requirement {
-        key: key_of(key.trim())?,
+        key: parse_key(key.trim())?,
         values: values.transpose()?,
         is_negated,
     })
@@ -114,7 +114,7 @@ fn requirement(part: &str) -> Result<Requirement, SelectorError> {
 ///
 /// # Errors
 /// [`SelectorError::Key`].
-pub fn key_of(key: &str) -> Result<String, SelectorError> {
+pub fn parse_key(key: &str) -> Result<String, SelectorError> {
     let (prefix, name) = key.split_once('/').unzip();
     if is_name(name.unwrap_or(key)) && prefix.is_none_or(is_subdomain) {
         Ok(key.to_owned())
@@ -123,7 +123,7 @@ pub fn key_of(key: &str) -> Result<String, SelectorError> {
     }
 }
 
-fn value_of(value: &str) -> Result<String, SelectorError> {
+fn parse_value(value: &str) -> Result<String, SelectorError> {
     let value = value.trim().to_owned();
     if value.is_empty() || is_name(&value) {
         Ok(value)
@@ -134,11 +134,11 @@ fn value_of(value: &str) -> Result<String, SelectorError> {
 
 /// Whether `text` is an RFC 1123 subdomain.
 pub(super) fn is_subdomain(text: &str) -> bool {
-    text.len() <= 253 && text.split('.').all(is_part)
+    text.len() <= 253 && text.split('.').all(is_dns_label)
 }
 
-/// Whether a text is lower-case letters and digits, with hyphens only between them.
-pub(super) fn is_part(text: &str) -> bool {
+/// Whether `text` is an RFC 1123 label, without checking the maximum length.
+pub(super) fn is_dns_label(text: &str) -> bool {
     let is_inner = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     !text.is_empty() && text.bytes().all(is_inner) && !text.starts_with('-') && !text.ends_with('-')
 }
@@ -159,13 +159,15 @@ pub fn is_name(text: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn takes(selector: &str, labels: &str) -> bool {
+    fn matches(selector: &str, labels: &str) -> bool {
         let labels: Pairs<Box<str>> = serde_json::from_str(labels).unwrap();
-        NodeSelector::parse(selector).unwrap().takes(Some(&labels))
+        NodeSelector::parse(selector)
+            .unwrap()
+            .matches(Some(&labels))
     }
 
     #[test]
-    fn forms_that_kubectl_takes_are_read() {
+    fn kubectl_selector_syntax_is_accepted() {
         let web = r#"{"pool":"web","example.com/tier":"b"}"#;
         for selector in [
             "pool",
@@ -179,7 +181,7 @@ mod tests {
             "pool notin ()",
             "pool=web,example.com/tier in (a,b),!spot",
         ] {
-            assert!(takes(selector, web), "{selector}");
+            assert!(matches(selector, web), "{selector}");
         }
         for selector in [
             "spot",
@@ -189,13 +191,13 @@ mod tests {
             "pool in (api)",
             "pool=web,spot",
         ] {
-            assert!(!takes(selector, web), "{selector}");
+            assert!(!matches(selector, web), "{selector}");
         }
-        assert!(!NodeSelector::parse("pool").unwrap().takes(None));
+        assert!(!NodeSelector::parse("pool").unwrap().matches(None));
     }
 
     #[test]
-    fn what_is_no_selector_is_refused_with_the_part_that_is_none() {
+    fn an_error_quotes_the_invalid_part_of_the_selector() {
         for bad in [
             "", "a,", "a=b c", "a in b", "a in (b", "a=(b)", "a b", "-a", "a=-b", "a>1", "/a",
             "a/", "a..b/c", "A.b/c", "a_b/c", "a/b/c",
@@ -204,7 +206,7 @@ mod tests {
         }
         assert_eq!(
             NodeSelector::parse("a=b c").unwrap_err().to_string(),
-            "\"b c\" is no value of a label"
+            "\"b c\" is not a valid label value"
         );
     }
 }

@@ -37,8 +37,8 @@ pub struct ServiceRecord {
     pub traffic_distribution: Option<TrafficDistribution>,
     /// Set if hints would have no effect.
     pub hints_unused: Option<HintsUnused>,
-    /// Set where a field has an unexpected type: nothing can be decided then.
-    pub odd_field: Option<&'static str>,
+    /// The path of the first malformed field. If set, no decision is possible.
+    pub malformed_field: Option<&'static str>,
 }
 
 impl ServiceRecord {
@@ -55,7 +55,7 @@ impl ServiceRecord {
                 _ => None,
             },
             hints_unused: read_hints_unused(wire),
-            odd_field: wire.odd_field(),
+            malformed_field: wire.malformed_field(),
         }
     }
 }
@@ -68,7 +68,7 @@ fn read_hints_unused(wire: &Service<Box<str>>) -> Option<HintsUnused> {
     } else if labels.is_some_and(|labels| labels.has(SERVICE_PROXY_NAME)) {
         Some(HintsUnused::OtherServiceProxy)
     } else if spec.internal_traffic_policy.text() == Some("Local")
-        && !is_open_from_outside(spec, wire.status.get())
+        && !is_externally_accessible(spec, wire.status.get())
     {
         Some(HintsUnused::InternalTrafficPolicyLocal)
     } else {
@@ -76,9 +76,9 @@ fn read_hints_unused(wire: &Service<Box<str>>) -> Option<HintsUnused> {
     }
 }
 
-/// Whether traffic can come by a node port, a load balancer or an external IP, for which kube-proxy uses hints whatever
-/// the internal traffic policy.
-fn is_open_from_outside(
+/// Whether the Service has a node port, a load balancer IP or an external IP. kube-proxy uses hints for this traffic
+/// regardless of the internal traffic policy.
+fn is_externally_accessible(
     spec: &ServiceSpec<Box<str>>,
     status: Option<&ServiceStatus<Box<str>>>,
 ) -> bool {

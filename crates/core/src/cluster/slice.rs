@@ -3,8 +3,8 @@
 use std::hash::{DefaultHasher, Hasher as _};
 use std::net::{IpAddr, Ipv6Addr};
 
-use super::key::Key;
 use super::loose::{Loose, Pairs, WireText};
+use super::name_hash::NameHash;
 use super::wire::{Endpoint, EndpointSlice, Metadata, Port, Wire};
 
 /// The label that ties a slice to its Service.
@@ -13,7 +13,7 @@ pub const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 /// The label that names the controller of a slice.
 pub const MANAGED_BY_LABEL: &str = "endpointslice.kubernetes.io/managed-by";
 
-/// Who manages a slice, by its label `endpointslice.kubernetes.io/managed-by`.
+/// The controller of a slice, from [`MANAGED_BY_LABEL`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Manager {
     /// The label is absent or empty.
@@ -73,8 +73,8 @@ impl AddressType {
         }
     }
 
-    /// Kubernetes' word for it.
-    pub fn word(self) -> &'static str {
+    /// The value of `addressType`.
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Ipv4 => "IPv4",
             Self::Ipv6 => "IPv6",
@@ -112,13 +112,13 @@ impl std::fmt::Display for Address {
 
 /// The location of an endpoint, according to its slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
-    /// In this zone.
-    Zone(Key),
-    /// On this node, with no zone of its own.
-    Node(Key),
-    /// It does not say.
-    Nowhere,
+pub enum Location {
+    /// The endpoint has a `zone`.
+    Zone(NameHash),
+    /// The endpoint has a `nodeName` but no `zone`.
+    Node(NameHash),
+    /// The endpoint has neither field.
+    Unknown,
 }
 
 /// The zones that an endpoint is hinted for.
@@ -126,20 +126,20 @@ pub enum Place {
 pub enum HintSet {
     /// No zone hints.
     Empty,
-    /// One, as nearly always.
-    One(Key),
-    /// Several, in the order in which they stand.
-    Several(Box<[Key]>),
+    /// One zone: the common case, which needs no allocation.
+    One(NameHash),
+    /// Several zones, in their original order.
+    Several(Box<[NameHash]>),
 }
 
 impl HintSet {
     /// Builds the set from zone names.
     pub fn of<'a>(names: impl Iterator<Item = &'a str>) -> Self {
-        names.map(Key::of).collect()
+        names.map(NameHash::of).collect()
     }
 
     /// The zones.
-    pub fn zones(&self) -> &[Key] {
+    pub fn zones(&self) -> &[NameHash] {
         match self {
             Self::Empty => &[],
             Self::One(zone) => std::slice::from_ref(zone),
@@ -148,8 +148,8 @@ impl HintSet {
     }
 }
 
-impl FromIterator<Key> for HintSet {
-    fn from_iter<I: IntoIterator<Item = Key>>(zones: I) -> Self {
+impl FromIterator<NameHash> for HintSet {
+    fn from_iter<I: IntoIterator<Item = NameHash>>(zones: I) -> Self {
         let mut zones = zones.into_iter();
         match (zones.next(), zones.next()) {
             (None, _) => Self::Empty,
@@ -166,9 +166,9 @@ impl FromIterator<Key> for HintSet {
 pub struct EndpointRecord {
     /// The first address; kube-proxy ignores the others.
     pub address: Address,
-    /// Where it is.
-    pub place: Place,
-    /// Its zone hints.
+    /// The zone, or else the node.
+    pub location: Location,
+    /// The zones in `hints.forZones`.
     pub hints: HintSet,
     /// The `ready` condition; true if absent, as in kube-proxy.
     pub ready: bool,
@@ -198,16 +198,16 @@ pub struct SliceRecord {
     pub port_numbers: Box<[i64]>,
     /// One record per endpoint, in the slice's order.
     pub endpoints: Box<[EndpointRecord]>,
-    /// Its labels: selectors of webhooks go by them.
-    pub labels: Box<[(Key, Key)]>,
-    /// Who manages it.
+    /// Label keys and values, for matching a webhook's `objectSelector`.
+    pub labels: Box<[(NameHash, NameHash)]>,
+    /// The controller that writes the slice.
     pub manager: Manager,
-    /// Its resourceVersion: another one, and it was written.
-    pub version: Key,
-    /// Whether an endpoint has node hints, which no plan gives.
+    /// The hash of the resourceVersion, used to detect writes.
+    pub version: NameHash,
+    /// Whether any endpoint has node hints. zonewise never plans node hints.
     pub has_node_hints: bool,
-    /// The first field of an unexpected type; then the slice is not understood.
-    pub odd_field: Option<&'static str>,
+    /// The path of the first malformed field. If set, the slice can't be planned.
+    pub malformed_field: Option<&'static str>,
 }
 
 impl SliceRecord {
@@ -229,9 +229,9 @@ impl SliceRecord {
             endpoints: endpoints.map(read_endpoint).collect(),
             labels: metadata.map(read_labels).unwrap_or_default(),
             manager: Manager::read(metadata.and_then(|m| m.label(MANAGED_BY_LABEL))),
-            version: Key::of(version.unwrap_or_default()),
+            version: NameHash::of(version.unwrap_or_default()),
             has_node_hints: wire.endpoints().any(Endpoint::has_node_hints),
-            odd_field: wire.odd_field(),
+            malformed_field: wire.malformed_field(),
         }
     }
 
@@ -244,26 +244,26 @@ impl SliceRecord {
             port_numbers: Box::default(),
             endpoints: Box::default(),
             labels: Box::default(),
-            version: Key::of(""),
+            version: NameHash::of(""),
             manager: Manager::default(),
             has_node_hints: false,
-            odd_field: None,
+            malformed_field: None,
         }
     }
 
     /// Whether the slice has the label `key`. If `values` is given, the label must have one of them.
     pub fn has_label(&self, key: &str, values: Option<&[String]>) -> bool {
-        let key = Key::of(key);
+        let key = NameHash::of(key);
         let value = self.labels.iter().find(|(known, _)| *known == key);
         value.is_some_and(|(_, value)| {
-            values.is_none_or(|values| values.iter().any(|one| Key::of(one) == *value))
+            values.is_none_or(|values| values.iter().any(|one| NameHash::of(one) == *value))
         })
     }
 }
 
-fn read_labels<T: WireText>(metadata: &Metadata<T>) -> Box<[(Key, Key)]> {
+fn read_labels<T: WireText>(metadata: &Metadata<T>) -> Box<[(NameHash, NameHash)]> {
     let labels = metadata.labels.get().into_iter().flat_map(Pairs::iter);
-    let labels = labels.filter_map(|(key, value)| Some((Key::of(key), Key::of(value?))));
+    let labels = labels.filter_map(|(key, value)| Some((NameHash::of(key), NameHash::of(value?))));
     labels.collect()
 }
 
@@ -272,7 +272,7 @@ pub fn service_of<T: WireText>(wire: &EndpointSlice<T>) -> Option<String> {
     service_in("", wire)
 }
 
-/// The same for a slice in `namespace`, or in its own where that is empty.
+/// Like [`service_of`], but a non-empty `namespace` overrides the slice's namespace.
 pub fn service_in<T: WireText>(namespace: &str, wire: &EndpointSlice<T>) -> Option<String> {
     let metadata = wire.metadata()?;
     let service = metadata
@@ -307,11 +307,11 @@ fn read_endpoint<T: WireText>(wire: &Loose<Endpoint<T>>) -> EndpointRecord {
     let endpoint = wire.get();
     let zone = endpoint.and_then(|e| e.zone.text());
     let node = endpoint.and_then(|e| e.node_name.text());
-    let place = Key::of_present(zone).map(Place::Zone);
-    let place = place.or_else(|| Key::of_present(node).map(Place::Node));
+    let location = NameHash::of_present(zone).map(Location::Zone);
+    let location = location.or_else(|| NameHash::of_present(node).map(Location::Node));
     EndpointRecord {
         address: Address::of(endpoint.and_then(Endpoint::address).unwrap_or_default()),
-        place: place.unwrap_or(Place::Nowhere),
+        location: location.unwrap_or(Location::Unknown),
         hints: HintSet::of(endpoint.into_iter().flat_map(Endpoint::zone_hints)),
         ready: endpoint.is_some_and(Endpoint::is_ready),
         terminating: endpoint.is_some_and(Endpoint::is_terminating),
@@ -338,9 +338,9 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_zone_or_node_name_says_nothing() {
+    fn an_empty_zone_and_node_name_give_an_unknown_location() {
         let slice = read(r#"{"endpoints":[{"addresses":["10.0.0.1"],"zone":"","nodeName":""}]}"#);
-        assert_eq!(slice.endpoints[0].place, Place::Nowhere);
+        assert_eq!(slice.endpoints[0].location, Location::Unknown);
     }
 
     #[test]

@@ -18,8 +18,7 @@ enum Chunks {
     Many(Box<[Arc<[Arc<SliceRecord>]>]>),
 }
 
-/// How many slices stand together.
-const MOST_IN_CHUNK: usize = 128;
+const MAX_CHUNK_LEN: usize = 128;
 
 impl Default for Slices {
     fn default() -> Self {
@@ -28,14 +27,13 @@ impl Default for Slices {
 }
 
 impl From<Vec<Arc<SliceRecord>>> for Slices {
-    /// Takes them in whatever order.
     fn from(mut slices: Vec<Arc<SliceRecord>>) -> Self {
         slices.sort_by(|a, b| a.name.cmp(&b.name));
-        if slices.len() <= MOST_IN_CHUNK {
+        if slices.len() <= MAX_CHUNK_LEN {
             return Self(Chunks::One(slices.into()));
         }
-        // Half full, since more may come anywhere.
-        let chunks = slices.chunks(MOST_IN_CHUNK / 2).map(Arc::from);
+        // Chunks start half full, so that inserts do not split them at once.
+        let chunks = slices.chunks(MAX_CHUNK_LEN / 2).map(Arc::from);
         Self(Chunks::Many(chunks.collect()))
     }
 }
@@ -66,15 +64,15 @@ impl Slices {
     /// Returns a copy with `record` inserted or updated, or `None` if the list already has an equal record.
     pub fn with(&self, record: SliceRecord) -> Option<Self> {
         let (number, chunk) = self.chunk_for(&record.name);
-        let place = place_in(chunk, &record.name);
-        if place.is_ok_and(|place| *chunk[place] == record) {
+        let index = index_in(chunk, &record.name);
+        if index.is_ok_and(|index| *chunk[index] == record) {
             return None;
         }
         let mut slices = Vec::with_capacity(chunk.len() + 1);
         slices.extend_from_slice(chunk);
-        match place {
-            Ok(place) => slices[place] = Arc::new(record),
-            Err(place) => slices.insert(place, Arc::new(record)),
+        match index {
+            Ok(index) => slices[index] = Arc::new(record),
+            Err(index) => slices.insert(index, Arc::new(record)),
         }
         Some(self.with_chunk(number, slices))
     }
@@ -82,8 +80,8 @@ impl Slices {
     /// Returns a copy without the named slice, or `None` if there is no such slice.
     pub fn without(&self, name: &str) -> Option<Self> {
         let (number, chunk) = self.chunk_for(name);
-        let place = place_in(chunk, name).ok()?;
-        let slices = [&chunk[..place], &chunk[place + 1..]].concat();
+        let index = index_in(chunk, name).ok()?;
+        let slices = [&chunk[..index], &chunk[index + 1..]].concat();
         Some(self.with_chunk(number, slices))
     }
 
@@ -92,8 +90,8 @@ impl Slices {
         match &self.0 {
             Chunks::One(slices) => (0, slices),
             Chunks::Many(chunks) => {
-                let behind = chunks.partition_point(|chunk| *chunk[0].name <= *name);
-                let number = behind.saturating_sub(1);
+                let after = chunks.partition_point(|chunk| *chunk[0].name <= *name);
+                let number = after.saturating_sub(1);
                 (number, &chunks[number])
             }
         }
@@ -103,13 +101,13 @@ impl Slices {
         let Chunks::Many(chunks) = &self.0 else {
             return slices.into();
         };
-        let most = match slices.len() {
-            0..=MOST_IN_CHUNK => MOST_IN_CHUNK,
+        let max = match slices.len() {
+            0..=MAX_CHUNK_LEN => MAX_CHUNK_LEN,
             over => over.div_ceil(2),
         };
         let mut next = Vec::with_capacity(chunks.len() + 1);
         next.extend_from_slice(&chunks[..number]);
-        next.extend(slices.chunks(most).map(Arc::from));
+        next.extend(slices.chunks(max).map(Arc::from));
         next.extend_from_slice(&chunks[number + 1..]);
         match next.as_slice() {
             [] => Self::default(),
@@ -119,7 +117,7 @@ impl Slices {
     }
 }
 
-fn place_in(chunk: &[Arc<SliceRecord>], name: &str) -> Result<usize, usize> {
+fn index_in(chunk: &[Arc<SliceRecord>], name: &str) -> Result<usize, usize> {
     chunk.binary_search_by(|slice| (*slice.name).cmp(name))
 }
 
@@ -147,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn slices_are_in_the_order_of_their_names_however_they_come_change_and_go() {
+    fn slices_stay_sorted_through_inserts_updates_and_removals() {
         let mut slices = Slices::default();
         let mut expected = BTreeMap::new();
         let check = |slices: &Slices, expected: &BTreeMap<Box<str>, AddressType>| {
@@ -178,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_there_or_not_there_already_changes_nothing() {
+    fn redundant_inserts_and_removals_change_nothing() {
         for count in [1, 1000] {
             let all = (0..count).map(|i| Arc::new(record(i, AddressType::Ipv4)));
             let slices = Slices::from(all.rev().collect::<Vec<_>>());
@@ -194,7 +192,7 @@ mod tests {
         let slices = Slices::from(all.collect::<Vec<_>>());
         let changed = slices.with(record(7, AddressType::Ipv6)).unwrap();
         let (Chunks::Many(before), Chunks::Many(after)) = (&slices.0, &changed.0) else {
-            panic!("they are many");
+            panic!("expected several chunks");
         };
         let shared = before.iter().zip(after).filter(|(a, b)| Arc::ptr_eq(a, b));
         assert_eq!(shared.count(), before.len() - 1);

@@ -10,7 +10,7 @@ use strum::IntoStaticStr;
 
 pub use self::writer::{StoreRules, Writer};
 use super::changes::Changes;
-use super::key::Key;
+use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
 use super::service::ServiceRecord;
 use super::slices::Slices;
@@ -41,8 +41,8 @@ impl Resource {
         Self::EndpointSlices,
     ];
 
-    /// The plural in URLs and metrics.
-    pub fn word(self) -> &'static str {
+    /// The plural name, used in URLs and metrics.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
@@ -56,21 +56,25 @@ pub struct MeasuredCapacity {
     pub weights: Box<[u64]>,
     /// Whether capacity is frozen because many nodes are NotReady.
     pub frozen: bool,
-    /// The zones' keys, in zone order.
-    keys: Box<[Key]>,
-    /// Zone numbers by key, sorted.
-    by_key: Box<[(Key, u16)]>,
+    /// The name hash of each zone, in zone order.
+    hashes: Box<[NameHash]>,
+    /// Zone numbers, sorted by name hash.
+    by_hash: Box<[(NameHash, u16)]>,
 }
 
 impl MeasuredCapacity {
     pub(crate) fn new(capacity: Capacity, frozen: bool) -> Self {
-        let keys: Box<[Key]> = capacity.zones.iter().map(|z| Key::of(&z.name)).collect();
-        let mut by_key: Box<[_]> = keys.iter().copied().zip(0u16..).collect();
-        by_key.sort_unstable();
+        let hashes: Box<[_]> = capacity
+            .zones
+            .iter()
+            .map(|z| NameHash::of(&z.name))
+            .collect();
+        let mut by_hash: Box<[_]> = hashes.iter().copied().zip(0u16..).collect();
+        by_hash.sort_unstable();
         Self {
-            keys,
+            hashes,
             weights: capacity.weights().into(),
-            by_key,
+            by_hash,
             frozen,
             capacity,
         }
@@ -79,15 +83,15 @@ impl MeasuredCapacity {
     /// The name hash of a zone with counted capacity.
     ///
     /// # Panics
-    /// For a number that no zone has.
-    pub fn zone_key(&self, number: u16) -> Key {
-        self.keys[usize::from(number)]
+    /// If `number` is out of range.
+    pub fn zone_hash(&self, number: u16) -> NameHash {
+        self.hashes[usize::from(number)]
     }
 
     /// The number of a zone with counted capacity.
-    pub fn zone_number(&self, zone: Key) -> Option<u16> {
-        let place = self.by_key.binary_search_by_key(&zone, |(key, _)| *key);
-        Some(self.by_key[place.ok()?].1)
+    pub fn zone_number(&self, zone: NameHash) -> Option<u16> {
+        let index = self.by_hash.binary_search_by_key(&zone, |(hash, _)| *hash);
+        Some(self.by_hash[index.ok()?].1)
     }
 }
 
@@ -121,7 +125,7 @@ pub struct Cluster {
     services: FastMap<Box<str>, Arc<ServiceState>>,
     /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
-    zones_of_nodes: FastMap<Key, Key>,
+    zones_of_nodes: FastMap<NameHash, NameHash>,
     synced: [AtomicBool; Resource::ALL.len()],
     unreadable: [AtomicU64; Resource::ALL.len()],
     changes: Changes,
@@ -131,8 +135,8 @@ impl Cluster {
     fn note_zone(&self, node: &capacity::CapacityNode) {
         let zones = self.zones_of_nodes.pin();
         match &node.zone {
-            Some(zone) => zones.insert(Key::of(&node.name), Key::of(zone)),
-            None => zones.remove(&Key::of(&node.name)),
+            Some(zone) => zones.insert(NameHash::of(&node.name), NameHash::of(zone)),
+            None => zones.remove(&NameHash::of(&node.name)),
         };
     }
 
@@ -153,9 +157,9 @@ impl Cluster {
 
     /// Whether any Node is in a zone of this name, counted or not.
     pub fn has_zone(&self, zone: &str) -> bool {
-        let key = Key::of(zone);
+        let hash = NameHash::of(zone);
         let zones = self.zones_of_nodes.pin();
-        zones.values().any(|zone| *zone == key)
+        zones.values().any(|zone| *zone == hash)
     }
 
     /// The sorted `namespace/name` of every Service that exists or that a slice refers to.
@@ -165,8 +169,8 @@ impl Cluster {
         names
     }
 
-    /// The zone of a node, where both are known.
-    pub fn zone_of_node(&self, node: Key) -> Option<Key> {
+    /// The zone of a node, if the node is cached and has a zone.
+    pub fn zone_of_node(&self, node: NameHash) -> Option<NameHash> {
         self.zones_of_nodes.pin().get(&node).copied()
     }
 

@@ -1,7 +1,7 @@
 //! Nodes, Namespaces, Services and EndpointSlices as the API server sends them, reduced to the fields that zonewise
 //! uses. A field of an unexpected type does not fail parsing.
 //!
-//! `T` is the type of texts: `Box<str>` for watched objects, [`Text`](super::loose::Text) for those in a request.
+//! `T` is the string type: `Box<str>` for watched objects, [`Text`](super::loose::Text) for objects in a request.
 
 use serde::Deserialize;
 
@@ -204,7 +204,7 @@ pub trait Wire: Field {
     fn metadata(&self) -> Option<&Metadata<Self::Text>>;
 
     /// The path of the first field that has an unexpected type.
-    fn odd_field(&self) -> Option<&'static str> {
+    fn malformed_field(&self) -> Option<&'static str> {
         self.malformed("")
     }
 
@@ -318,19 +318,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_odd_object_keeps_its_name_and_tells_the_field() {
+    fn a_malformed_object_keeps_its_name_and_reports_the_field() {
         let json = r#"{"metadata":{"name":"web-1","namespace":"shop"},"addressType":"IPv4",
             "endpoints":[{"addresses":["10.0.0.1"],"conditions":{"ready":"yes"}}]}"#;
         let slice: EndpointSlice<Box<str>> = serde_json::from_str(json).unwrap();
         assert_eq!(slice.full_name(), "shop/web-1");
-        assert_eq!(slice.odd_field(), Some("endpoints.conditions"));
+        assert_eq!(slice.malformed_field(), Some("endpoints.conditions"));
     }
 
     #[test]
-    fn nulls_and_unknown_fields_are_not_odd() {
+    fn nulls_and_unknown_fields_are_not_malformed() {
         let json = r#"{"kind":"EndpointSlice","metadata":{"name":"x","managedFields":[{"a":1}]},"endpoints":null,"ports":null}"#;
         let slice: EndpointSlice<Box<str>> = serde_json::from_str(json).unwrap();
-        assert_eq!(slice.odd_field(), None);
+        assert_eq!(slice.malformed_field(), None);
         assert!(slice.endpoints.items().is_empty());
     }
 }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use strum::IntoStaticStr;
 
-use super::kept::{EndpointHints, Kept};
-use super::policy::Asked;
+use super::kept::{EndpointHints, KeptHints};
+use super::policy::PlanParams;
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::reason::Reason;
@@ -18,11 +18,11 @@ use crate::words;
 pub struct Decision {
     /// What happens to the hints.
     pub action: Action,
-    /// Why; nothing for [`Action::Hint`].
+    /// `None` only for [`Action::Hint`].
     pub reason: Option<Reason>,
-    /// The request for hints, where there is one.
-    pub asked: Option<Asked>,
-    /// Whether the decision is carried out: by the settings or by an annotation of the Namespace.
+    /// The plan parameters, if the Service is opted in.
+    pub params: Option<PlanParams>,
+    /// Controls whether the decision is applied. It comes from the settings or a Namespace annotation.
     pub mode: Mode,
     /// The capacity used for the decision. Zone numbers index its zones.
     pub capacity: Arc<MeasuredCapacity>,
@@ -35,13 +35,13 @@ pub enum Action {
     Hint(Vec<ZoneSet>),
     /// Every hint is removed.
     Strip,
-    /// No decision is possible: hints stay as they are stored, or else as they are sent.
-    Keep(Kept),
+    /// No decision is possible: use the stored hints, or else the request's hints.
+    Keep(KeptHints),
     /// The slice stays as it is sent.
     Leave,
 }
 
-/// What a decision does to a slice, in one word.
+/// The kind of an [`Action`], without its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr)]
 pub enum Verdict {
     /// [`Action::Hint`].
@@ -58,8 +58,8 @@ impl Verdict {
     /// Every variant.
     pub const ALL: [Self; 4] = [Self::Hints, Self::Strip, Self::Kept, Self::Untouched];
 
-    /// The word for it in JSON, metrics and logs.
-    pub fn word(self) -> &'static str {
+    /// The name used in JSON, metrics and logs.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
@@ -70,7 +70,7 @@ impl Decision {
         Self {
             action: Action::Strip,
             reason: Some(reason),
-            asked: None,
+            params: None,
             mode: Mode::Active,
             capacity: Arc::default(),
         }
@@ -91,9 +91,9 @@ impl Decision {
         match &self.action {
             Action::Hint(hints) => match hints.get(index) {
                 Some(zones) if !zones.is_empty() => EndpointHints::Zones(*zones),
-                _ => EndpointHints::Bare,
+                _ => EndpointHints::Empty,
             },
-            Action::Strip => EndpointHints::Bare,
+            Action::Strip => EndpointHints::Empty,
             Action::Keep(kept) => kept.endpoint(index),
             Action::Leave => EndpointHints::Sent(index),
         }
@@ -115,19 +115,19 @@ impl Decision {
     /// The hints that an endpoint of the stored slice gets.
     fn hints_of(&self, index: usize, stored: &SliceRecord) -> HintSet {
         match self.endpoint(index) {
-            EndpointHints::Bare => HintSet::Empty,
+            EndpointHints::Empty => HintSet::Empty,
             EndpointHints::Zones(zones) => {
-                let keys = zones.zones().iter();
-                keys.map(|zone| self.capacity.zone_key(*zone)).collect()
+                let numbers = zones.zones().iter();
+                numbers.map(|zone| self.capacity.zone_hash(*zone)).collect()
             }
-            EndpointHints::Sent(place) | EndpointHints::Stored(place) => {
-                stored.endpoints[place].hints.clone()
+            EndpointHints::Sent(index) | EndpointHints::Stored(index) => {
+                stored.endpoints[index].hints.clone()
             }
         }
     }
 
-    /// A slice once the decision on it is carried out, where it was decided on as it is stored.
-    pub fn carried_out(&self, stored: &SliceRecord) -> SliceRecord {
+    /// Returns `stored` with the decided hints. The decision must have been made for that slice.
+    pub fn apply(&self, stored: &SliceRecord) -> SliceRecord {
         let endpoints = stored.endpoints.iter().enumerate();
         let endpoints = endpoints.map(|(index, endpoint)| EndpointRecord {
             hints: self.hints_of(index, stored),
@@ -144,9 +144,9 @@ impl Decision {
     /// The zone weights used for the decision, in zone order.
     #[must_use]
     pub fn weights(&self) -> Vec<u64> {
-        self.asked.as_ref().map_or_else(
+        self.params.as_ref().map_or_else(
             || self.capacity.weights.to_vec(),
-            |asked| asked.zones(&self.capacity).weights.into_owned(),
+            |params| params.zones(&self.capacity).weights.into_owned(),
         )
     }
 
@@ -158,9 +158,9 @@ impl Decision {
         }
     }
 
-    /// The word of the reason, empty where there is none.
-    pub fn reason_word(&self) -> &'static str {
-        self.reason.as_ref().map_or("", Reason::word)
+    /// The name of the reason, or `""` if there is none.
+    pub fn reason_str(&self) -> &'static str {
+        self.reason.as_ref().map_or("", Reason::as_str)
     }
 
     /// A human-readable explanation.

@@ -1,4 +1,7 @@
-//! The endpoints of a Service as kube-proxy merges them from its slices.
+//! Merges the endpoints of a Service's slices as kube-proxy does.
+//!
+//! A [`SliceEntry`] is one endpoint in one slice. Entries with the same address are duplicates and merge into one
+//! [`Member`]. A [`Backend`] is a member behind a specific port.
 
 use std::cell::LazyCell;
 use std::cmp::Reverse;
@@ -14,57 +17,56 @@ use crate::planner::zone_set::ZoneSet;
 pub struct Member<'a> {
     /// The entry that represents the member.
     pub record: &'a EndpointRecord,
-    /// Where it stands.
-    pub stand: Stand,
-    /// The number of the slice that has this copy.
+    /// The zone of `record`.
+    pub zone: EndpointZone,
+    /// The index of the slice that contains `record`.
     pub slice: usize,
-    /// Its place in that slice.
-    pub place: usize,
-    /// Whether the request's slice has a ready copy of it, which needs a hint.
+    /// The index of `record` in that slice.
+    pub index: usize,
+    /// Whether the request's slice has a ready entry for this member.
     pub needs_hint: bool,
-    /// The best running copy in another slice, one with hints before one without: kube-proxy may use any of them as well
-    /// as the request's, so they should all say the same.
-    pub elsewhere: Option<&'a EndpointRecord>,
-    /// Whether the copy that counts is in the request's slice.
+    /// The best ready, non-terminating entry in a sibling, preferably with hints. kube-proxy may use it instead of the
+    /// request's entry, so their hints should agree.
+    pub in_sibling: Option<&'a EndpointRecord>,
+    /// Whether `record` is in the request's slice.
     pub in_request: bool,
-    /// Where all copies of its address are.
-    copies: std::ops::Range<usize>,
+    /// The member's range in `EndpointSet::entries`.
+    entries: std::ops::Range<usize>,
 }
 
 /// The zone in which an endpoint runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Stand {
-    /// In a zone with counted capacity, by its number.
-    Zone(u16),
-    /// In a zone without.
-    Homeless,
-    /// Nobody knows.
+pub enum EndpointZone {
+    /// A zone with counted nodes, by zone number.
+    Counted(u16),
+    /// A zone without counted nodes.
+    NoCapacity,
+    /// Neither the endpoint nor its node has a known zone.
     Unknown,
 }
 
 /// An endpoint in one of the slices.
 #[derive(Debug, Clone, Copy)]
-pub struct AddressCopy<'a> {
+pub struct SliceEntry<'a> {
     /// The endpoint.
     pub record: &'a EndpointRecord,
     /// The index of the slice.
     pub slice: usize,
-    /// Its place in that slice.
-    pub place: usize,
-    /// That of its slice: tells apart what has one address and several numbers of a port.
+    /// The index of the endpoint in the slice.
+    pub index: usize,
+    /// Separates entries with the same address but different port numbers. See [`ports::variants`].
     variant: usize,
-    /// Whether that is the request's slice.
     in_request: bool,
 }
 
-impl AddressCopy<'_> {
+impl SliceEntry<'_> {
     fn key(&self) -> (Address, usize) {
         (self.record.address, self.variant)
     }
 
     /// Orders duplicates, best first: non-terminating (as in kube-proxy), then ready, then in the request's slice.
     fn rank(&self) -> (bool, bool, bool) {
-        let (terminating, unready) = self.rank_for_anyone();
+        let (terminating, unready) = self.neutral_rank();
         (terminating, unready, !self.in_request)
     }
 
@@ -72,12 +74,12 @@ impl AddressCopy<'_> {
     /// entry if all terminate.
     fn rank_in_slice(&self) -> (bool, Reverse<usize>, usize) {
         let terminating = self.record.terminating;
-        let last_first = Reverse(if terminating { 0 } else { self.place });
-        (terminating, last_first, self.place)
+        let last_first = Reverse(if terminating { 0 } else { self.index });
+        (terminating, last_first, self.index)
     }
 
-    /// The same whichever slice is the request's.
-    fn rank_for_anyone(&self) -> (bool, bool) {
+    /// Like `rank`, but independent of which slice is in the request.
+    fn neutral_rank(&self) -> (bool, bool) {
         (self.record.terminating, !self.record.ready)
     }
 }
@@ -85,7 +87,7 @@ impl AddressCopy<'_> {
 /// A member behind one port, or behind all ports.
 #[derive(Debug, Clone, Copy)]
 pub struct Backend<'g> {
-    /// The member.
+    /// An index into [`EndpointSet::members`].
     pub member: usize,
     /// The port group and the ID of the port number; `None` for all ports.
     port: Option<(&'g PortGroup<'g>, usize)>,
@@ -106,79 +108,78 @@ impl Backend<'_> {
 
 /// The source of the hint for an endpoint of the request's slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum HintOf {
-    /// Nobody's: it is not ready.
-    Nobody,
-    /// The member that it is.
+enum HintSource {
+    /// The endpoint is not ready and gets no planned hint.
+    NotReady,
+    /// The endpoint gets this member's hint.
     Member(usize),
-    /// Anybody's: it is ready, so that the slice is not complete without, but kube-proxy does not see it.
-    Anybody,
+    /// The endpoint is ready and needs a hint. A duplicate hides it from kube-proxy, so any planned zone works.
+    AnyZone,
 }
 
 /// The merged endpoints, sorted by address so that plans do not depend on the order of slices or endpoints.
 #[derive(Debug)]
 pub struct EndpointSet<'a> {
-    copies: Vec<AddressCopy<'a>>,
+    entries: Vec<SliceEntry<'a>>,
     members: Vec<Member<'a>>,
-    /// For each endpoint of the request's slice, whose hint it gets.
-    of_request: Vec<HintOf>,
-    has_twins: bool,
+    /// One item for each endpoint of the request's slice.
+    sources: Vec<HintSource>,
+    has_duplicates: bool,
 }
 
 impl<'a> EndpointSet<'a> {
     /// Merges the slices that have a usable port. The first slice is the request's.
     ///
-    /// An address that stands twice counts once, by the rank of its copies, and then by where they stand. In slices that
-    /// [`ports::variants`] tells apart it counts once in each kind, since kube-proxy then sends traffic to each number of
-    /// the port. A ready copy in the request's slice counts in any case, since it needs a hint, unless another one in
-    /// there hides it.
+    /// Duplicates count once; rank and then zone select the entry. They count once for each of the [`ports::variants`],
+    /// because kube-proxy sends traffic to each port number. A ready entry in the request's slice needs a hint, so it
+    /// always counts unless a duplicate in the same slice hides it.
     pub fn gather(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         Self::merged(slices, Some(0), snapshot)
     }
 
-    /// The same of slices that are all stored, as kube-proxy has them.
+    /// Like [`Self::gather`], but for stored slices only: there is no request.
     pub fn gather_stored(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         Self::merged(slices, None, snapshot)
     }
 
     fn merged(slices: &[&'a SliceRecord], request: Option<usize>, snapshot: &Snapshot<'_>) -> Self {
         let variants = ports::variants(slices);
-        let mut copies = Vec::with_capacity(slices.iter().map(|s| s.endpoints.len()).sum());
+        let mut entries = Vec::with_capacity(slices.iter().map(|s| s.endpoints.len()).sum());
         for (number, slice) in slices.iter().enumerate() {
             if slice.ports.is_empty() {
                 continue;
             }
-            let copy = |(place, record): (usize, &'a EndpointRecord)| AddressCopy {
+            let entry = |(index, record): (usize, &'a EndpointRecord)| SliceEntry {
                 record,
                 variant: variants.get(number).copied().unwrap_or_default(),
                 slice: number,
-                place,
+                index,
                 in_request: request == Some(number),
             };
-            copies.extend(slice.endpoints.iter().enumerate().map(copy));
+            entries.extend(slice.endpoints.iter().enumerate().map(entry));
         }
-        let hints = |copy: &AddressCopy<'_>| {
-            let zones = copy.record.hints.zones().iter();
+        let hints = |entry: &SliceEntry<'_>| {
+            let zones = entry.record.hints.zones().iter();
             let numbers = zones.map(|zone| snapshot.capacity().zone_number(*zone));
             numbers.collect::<Vec<_>>()
         };
-        copies.sort_unstable_by(|a, b| {
+        entries.sort_unstable_by(|a, b| {
             (a.key(), a.rank())
                 .cmp(&(b.key(), b.rank()))
-                .then_with(|| snapshot.stand(a.record).cmp(&snapshot.stand(b.record)))
+                .then_with(|| snapshot.zone_of(a.record).cmp(&snapshot.zone_of(b.record)))
                 .then_with(|| hints(a).cmp(&hints(b)))
         });
-        let of_request = request.and_then(|number| slices.get(number));
-        let of_request = of_request.map_or(0, |slice| slice.endpoints.len());
-        let hidden = take_hidden(&mut copies);
+        let sent = request.and_then(|number| slices.get(number));
+        let sent_len = sent.map_or(0, |slice| slice.endpoints.len());
+        let hidden = take_hidden(&mut entries);
         let mut set = Self {
-            members: Vec::with_capacity(copies.len()),
-            of_request: vec![HintOf::Nobody; of_request],
-            copies,
-            has_twins: !hidden.is_empty(),
+            members: Vec::with_capacity(entries.len()),
+            sources: vec![HintSource::NotReady; sent_len],
+            entries,
+            has_duplicates: !hidden.is_empty(),
         };
         set.merge(slices, snapshot);
-        set.give_to_hidden(&hidden);
+        set.assign_hidden(&hidden);
         set
     }
 
@@ -186,48 +187,52 @@ impl<'a> EndpointSet<'a> {
         // A Service with too many ports gets no plan anyway.
         let groups = LazyCell::new(|| ports::uneven(slices).unwrap_or_default());
         let mut start = 0;
-        while let Some(first) = self.copies.get(start) {
-            let more = self.copies[start + 1..].iter();
-            let end = start + 1 + more.take_while(|c| c.key() == first.key()).count();
-            let copies = &self.copies[start..end];
-            self.has_twins |= copies.len() > 1;
-            let ours = copies.iter().find(|c| c.in_request && c.record.ready);
-            let runs_elsewhere =
-                |c: &&AddressCopy<'_>| c.record.ready && !c.record.terminating && !c.in_request;
-            let is_bare = |c: &&AddressCopy<'_>| c.record.hints.zones().is_empty();
-            let elsewhere = copies.iter().filter(runs_elsewhere).min_by_key(is_bare);
-            let counting = if first.record.ready {
+        while let Some(first) = self.entries.get(start) {
+            let more = self.entries[start + 1..].iter();
+            let end = start + 1 + more.take_while(|e| e.key() == first.key()).count();
+            let entries = &self.entries[start..end];
+            self.has_duplicates |= entries.len() > 1;
+            let ours = entries.iter().find(|e| e.in_request && e.record.ready);
+            let runs_in_sibling =
+                |e: &&SliceEntry<'_>| e.record.ready && !e.record.terminating && !e.in_request;
+            let is_unhinted = |e: &&SliceEntry<'_>| e.record.hints.zones().is_empty();
+            let in_sibling = entries
+                .iter()
+                .filter(runs_in_sibling)
+                .min_by_key(is_unhinted);
+            let used = if first.record.ready {
                 Some(first)
-            } else if copies.iter().any(|c| c.record.ready) {
-                used_behind_some_port(copies, &groups).or(ours)
+            } else if entries.iter().any(|e| e.record.ready) {
+                used_behind_some_port(entries, &groups).or(ours)
             } else {
                 None
             };
-            if let Some(counting) = counting {
-                for copy in copies.iter().filter(|c| c.in_request && c.record.ready) {
-                    self.of_request[copy.place] = HintOf::Member(self.members.len());
+            if let Some(used) = used {
+                for entry in entries.iter().filter(|e| e.in_request && e.record.ready) {
+                    self.sources[entry.index] = HintSource::Member(self.members.len());
                 }
                 self.members.push(Member {
-                    record: counting.record,
-                    stand: snapshot.stand(counting.record),
-                    slice: counting.slice,
-                    place: counting.place,
-                    in_request: counting.in_request,
+                    record: used.record,
+                    zone: snapshot.zone_of(used.record),
+                    slice: used.slice,
+                    index: used.index,
+                    in_request: used.in_request,
                     needs_hint: ours.is_some(),
-                    elsewhere: elsewhere.map(|copy| copy.record),
-                    copies: start..end,
+                    in_sibling: in_sibling.map(|entry| entry.record),
+                    entries: start..end,
                 });
             }
             start = end;
         }
     }
 
-    /// Hidden copies in the request's slice get the hint of the member that hides them, where that is ready.
-    fn give_to_hidden(&mut self, hidden: &[AddressCopy<'_>]) {
-        for copy in hidden.iter().filter(|c| c.in_request && c.record.ready) {
-            let key_of = |member: &Member<'_>| self.copies[member.copies.start].key();
-            let member = self.members.binary_search_by_key(&copy.key(), key_of);
-            self.of_request[copy.place] = member.map_or(HintOf::Anybody, HintOf::Member);
+    /// Gives each hidden entry of the request's slice the hint of the duplicate that hides it, if that duplicate is
+    /// ready.
+    fn assign_hidden(&mut self, hidden: &[SliceEntry<'_>]) {
+        for entry in hidden.iter().filter(|e| e.in_request && e.record.ready) {
+            let key_of = |member: &Member<'_>| self.entries[member.entries.start].key();
+            let member = self.members.binary_search_by_key(&entry.key(), key_of);
+            self.sources[entry.index] = member.map_or(HintSource::AnyZone, HintSource::Member);
             if let Ok(member) = member {
                 self.members[member].needs_hint = true;
             }
@@ -239,43 +244,43 @@ impl<'a> EndpointSet<'a> {
         &self.members
     }
 
-    /// Whether an address stands more than once.
-    pub fn has_twins(&self) -> bool {
-        self.has_twins
+    /// Whether any address appears more than once.
+    pub fn has_duplicates(&self) -> bool {
+        self.has_duplicates
     }
 
-    /// The copies that kube-proxy may have there, the best first.
-    fn copies(&self, backend: Backend<'_>) -> impl Iterator<Item = &AddressCopy<'a>> + Clone {
-        let copies = self.copies[self.members[backend.member].copies.clone()].iter();
-        copies.filter(move |copy| backend.may_be_in(copy.slice))
+    /// The backend's entries, best first.
+    fn entries(&self, backend: Backend<'_>) -> impl Iterator<Item = &SliceEntry<'a>> + Clone {
+        let entries = self.entries[self.members[backend.member].entries.clone()].iter();
+        entries.filter(move |entry| backend.may_be_in(entry.slice))
     }
 
-    /// The ready copies of which kube-proxy uses one: those that do not terminate, or where all do, all. Each comes with
-    /// whether it is in the request's slice.
-    pub fn usable_copies(
+    /// The ready entries that kube-proxy may pick, as `(in_request, record)`. Terminating entries are included only if
+    /// all terminate.
+    pub fn usable_entries(
         &self,
         backend: Backend<'_>,
     ) -> impl Iterator<Item = (bool, &'a EndpointRecord)> {
-        let ready = self.copies(backend).filter(|copy| copy.record.ready);
-        let some_run = ready.clone().any(|copy| !copy.record.terminating);
+        let ready = self.entries(backend).filter(|entry| entry.record.ready);
+        let any_running = ready.clone().any(|entry| !entry.record.terminating);
         ready
-            .filter(move |copy| !some_run || !copy.record.terminating)
-            .map(|copy| (copy.in_request, copy.record))
+            .filter(move |entry| !any_running || !entry.record.terminating)
+            .map(|entry| (entry.in_request, entry.record))
     }
 
     /// Whether the backend has an unready, non-terminating duplicate. If kube-proxy picks it, the endpoint gets no
     /// traffic.
     pub fn may_be_absent(&self, backend: Backend<'_>) -> bool {
-        let mut copies = self.copies(backend);
-        copies.any(|copy| !copy.record.ready && !copy.record.terminating)
+        let mut entries = self.entries(backend);
+        entries.any(|entry| !entry.record.ready && !entry.record.terminating)
     }
 
-    /// The copy that kube-proxy uses behind a port, the first of several; where it has none there, the one that counts.
-    pub fn used_copy(&self, backend: Backend<'_>) -> &AddressCopy<'a> {
+    /// The best ready entry behind the backend's port, or else the entry that represents the member.
+    pub fn used_entry(&self, backend: Backend<'_>) -> &SliceEntry<'a> {
         let member = &self.members[backend.member];
-        let counts = |copy: &&AddressCopy<'_>| std::ptr::eq(copy.record, member.record);
-        let used = self.copies(backend).find(|copy| copy.record.ready);
-        let all = &self.copies[member.copies.clone()];
+        let counts = |entry: &&SliceEntry<'_>| std::ptr::eq(entry.record, member.record);
+        let used = self.entries(backend).find(|entry| entry.record.ready);
+        let all = &self.entries[member.entries.clone()];
         used.or_else(|| all.iter().find(counts)).unwrap_or(&all[0])
     }
 
@@ -283,8 +288,8 @@ impl<'a> EndpointSet<'a> {
     ///
     /// The result does not depend on which slice is in the request.
     pub fn part_of(&self, member: usize, ports: &[usize]) -> usize {
-        let copies = self.copies[self.members[member].copies.clone()].iter();
-        let by_rank = copies.map(|copy| (copy.rank_for_anyone(), ports[copy.slice]));
+        let entries = self.entries[self.members[member].entries.clone()].iter();
+        let by_rank = entries.map(|entry| (entry.neutral_rank(), ports[entry.slice]));
         by_rank.min().map_or(0, |(_, part)| part)
     }
 
@@ -293,10 +298,10 @@ impl<'a> EndpointSet<'a> {
     pub fn behind<'g>(&self, group: &'g PortGroup<'_>) -> Vec<Backend<'g>> {
         let mut backends = Vec::with_capacity(self.members.len());
         let mut numbers = Vec::new();
-        for (member, copies) in self.members.iter().map(|m| m.copies.clone()).enumerate() {
-            find_numbers(&self.copies[copies], group, &mut numbers);
-            let counting = numbers.iter().filter(|(_, counts)| *counts);
-            backends.extend(counting.map(|&(number, _)| Backend {
+        for (member, entries) in self.members.iter().map(|m| m.entries.clone()).enumerate() {
+            find_numbers(&self.entries[entries], group, &mut numbers);
+            let ready = numbers.iter().filter(|(_, counts)| *counts);
+            backends.extend(ready.map(|&(number, _)| Backend {
                 member,
                 port: Some((group, number)),
             }));
@@ -307,14 +312,17 @@ impl<'a> EndpointSet<'a> {
     /// Links slices that have non-terminating duplicates with the same port and port number.
     pub fn links(&self, slices: usize, groups: &[PortGroup<'_>]) -> Links {
         let mut links = Links::none(slices);
-        let copies = self.members.iter().map(|m| &self.copies[m.copies.clone()]);
-        for copies in copies.filter(|copies| copies.len() > 1) {
+        let entries = self
+            .members
+            .iter()
+            .map(|m| &self.entries[m.entries.clone()]);
+        for entries in entries.filter(|entries| entries.len() > 1) {
             for group in groups {
                 let mut known: BTreeMap<usize, usize> = BTreeMap::new();
-                for copy in copies.iter().filter(|copy| !copy.record.terminating) {
-                    if let Some(number) = group.number_in(copy.slice) {
-                        let first = known.entry(number).or_insert(copy.slice);
-                        links.join(*first, copy.slice);
+                for entry in entries.iter().filter(|entry| !entry.record.terminating) {
+                    if let Some(number) = group.number_in(entry.slice) {
+                        let first = known.entry(number).or_insert(entry.slice);
+                        links.join(*first, entry.slice);
                     }
                 }
             }
@@ -325,67 +333,70 @@ impl<'a> EndpointSet<'a> {
     /// Maps hints from member order to the endpoint order of the request's slice.
     pub fn project(&self, hints: &[ZoneSet]) -> Vec<ZoneSet> {
         let first_zone = |zones: &ZoneSet| zones.zones().first().copied();
-        let anybodys = hints.iter().find_map(first_zone).into();
-        let hint = |of: &HintOf| match *of {
-            HintOf::Nobody => ZoneSet::EMPTY,
-            HintOf::Member(member) => hints[member],
-            HintOf::Anybody => anybodys,
+        let any_zone = hints.iter().find_map(first_zone).into();
+        let hint = |source: &HintSource| match *source {
+            HintSource::NotReady => ZoneSet::EMPTY,
+            HintSource::Member(member) => hints[member],
+            HintSource::AnyZone => any_zone,
         };
-        self.of_request.iter().map(hint).collect()
+        self.sources.iter().map(hint).collect()
     }
 }
 
-/// Takes away the copies that kube-proxy does not see behind another one in the same slice.
-fn take_hidden<'a>(copies: &mut Vec<AddressCopy<'a>>) -> Vec<AddressCopy<'a>> {
-    if copies.windows(2).all(|pair| pair[0].key() != pair[1].key()) {
+/// Removes and returns the entries that a duplicate in the same slice hides from kube-proxy.
+fn take_hidden<'a>(entries: &mut Vec<SliceEntry<'a>>) -> Vec<SliceEntry<'a>> {
+    if entries
+        .windows(2)
+        .all(|pair| pair[0].key() != pair[1].key())
+    {
         return Vec::new();
     }
     let mut seen = BTreeMap::new();
-    for copy in copies.iter() {
+    for entry in entries.iter() {
         let rank = seen
-            .entry((copy.record.address, copy.slice))
-            .or_insert(copy.rank_in_slice());
-        *rank = copy.rank_in_slice().min(*rank);
+            .entry((entry.record.address, entry.slice))
+            .or_insert(entry.rank_in_slice());
+        *rank = entry.rank_in_slice().min(*rank);
     }
-    let is_hidden = |copy: &mut AddressCopy<'_>| {
-        seen[&(copy.record.address, copy.slice)] != copy.rank_in_slice()
+    let is_hidden = |entry: &mut SliceEntry<'_>| {
+        seen[&(entry.record.address, entry.slice)] != entry.rank_in_slice()
     };
-    copies.extract_if(.., is_hidden).collect()
+    entries.extract_if(.., is_hidden).collect()
 }
 
 /// Collects the port number IDs of one address, and whether the address is ready on each. `entries` is sorted best
 /// first.
 fn find_numbers(
-    copies: &[AddressCopy<'_>],
+    entries: &[SliceEntry<'_>],
     group: &PortGroup<'_>,
     numbers: &mut Vec<(usize, bool)>,
 ) {
     numbers.clear();
-    for copy in copies {
-        let Some(number) = group.number_in(copy.slice) else {
+    for entry in entries {
+        let Some(number) = group.number_in(entry.slice) else {
             continue;
         };
         match numbers.iter_mut().find(|(known, _)| *known == number) {
-            Some((_, counts)) => *counts |= copy.in_request && copy.record.ready,
-            None => numbers.push((number, copy.record.ready)),
+            Some((_, counts)) => *counts |= entry.in_request && entry.record.ready,
+            None => numbers.push((number, entry.record.ready)),
         }
     }
 }
 
-/// The best ready copy of an address that no better one hides behind one of its ports.
-fn used_behind_some_port<'c, 'a>(
-    copies: &'c [AddressCopy<'a>],
+/// The best ready entry that kube-proxy uses on at least one port.
+fn used_behind_some_port<'e, 'a>(
+    entries: &'e [SliceEntry<'a>],
     uneven_ports: &[PortGroup<'_>],
-) -> Option<&'c AddressCopy<'a>> {
+) -> Option<&'e SliceEntry<'a>> {
     let used_behind = |group: &PortGroup<'_>| {
         let mut known = Vec::new();
-        copies.iter().position(|copy| {
-            let number = group.number_in(copy.slice);
+        entries.iter().position(|entry| {
+            let number = group.number_in(entry.slice);
             let number = number.filter(|number| !known.contains(number));
             known.extend(number);
-            number.is_some() && copy.record.ready
+            number.is_some() && entry.record.ready
         })
     };
     let used = uneven_ports.iter().filter_map(used_behind);
-    used.min().map(|best| &copies[best])
+    used.min().map(|best| &entries[best])
 }

@@ -5,13 +5,13 @@ mod not_ready;
 mod overloaded;
 mod shared;
 
-pub(super) use not_ready::Named;
+pub(super) use not_ready::ServedZones;
 pub use overloaded::{Overloaded, ShortZone};
 
 use std::collections::BTreeMap;
 
 use super::Snapshot;
-use super::endpoint_set::{Backend, EndpointSet, Member, Stand};
+use super::endpoint_set::{Backend, EndpointSet, EndpointZone, Member};
 use super::ports::{self, PortGroup};
 use super::zones::Zones;
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
@@ -23,12 +23,9 @@ use crate::planner::keep::KeepRules;
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 
-/// What plans follow.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlanRules {
-    /// How hints are planned.
     pub heuristic: Heuristic,
-    /// The overload threshold.
     pub threshold: Threshold,
     /// When better hints replace valid hints.
     pub keep: KeepRules,
@@ -45,38 +42,38 @@ pub(super) fn plan(
     set: &EndpointSet<'_>,
     rules: PlanRules,
 ) -> Result<Vec<ZoneSet>, Reason> {
-    let ground = Ground::new(zones, slices, set, rules)?;
+    let input = PlanInput::new(zones, slices, set, rules)?;
     let hints = match rules.heuristic {
-        _ if set.members().is_empty() => ground.auto(),
-        Heuristic::Auto => ground.auto(),
-        Heuristic::Overlap => shared::overlap(&ground),
-        Heuristic::PreferZone => shared::prefer_zone(&ground),
+        _ if set.members().is_empty() => input.auto(),
+        Heuristic::Auto => input.auto(),
+        Heuristic::Overlap => shared::overlap(&input),
+        Heuristic::PreferZone => shared::prefer_zone(&input),
     };
-    let members = ground.complete(hints?);
-    ground.check_absent(&members)?;
-    if ground.leaves_zones_to_unready(&members) {
-        return Err(ground.siblings_out_of_step());
+    let members = input.complete(hints?);
+    input.check_absent(&members)?;
+    if input.leaves_zones_to_unready(&members) {
+        return Err(input.siblings_out_of_step());
     }
     let mut hints = set.project(&members);
-    ground.hint_not_ready(snapshot, &members, &mut hints);
+    input.hint_not_ready(snapshot, &members, &mut hints);
     Ok(hints)
 }
 
 /// Checks whether the current hints overload an endpoint behind a port of the request's slice.
 ///
 /// # Errors
-/// Why that can't be told.
+/// [`Reason::TooManyPorts`].
 pub(super) fn overloaded(
     zones: &Zones<'_>,
     slices: &[&SliceRecord],
     set: &EndpointSet<'_>,
     rules: PlanRules,
 ) -> Result<Option<Overloaded>, Reason> {
-    Ok(Ground::new(zones, slices, set, rules)?.overloaded())
+    Ok(PlanInput::new(zones, slices, set, rules)?.overloaded())
 }
 
-/// What any heuristic plans for.
-struct Ground<'a> {
+/// The input that all heuristics share.
+struct PlanInput<'a> {
     zones: &'a Zones<'a>,
     slices: &'a [&'a SliceRecord],
     set: &'a EndpointSet<'a>,
@@ -87,16 +84,18 @@ struct Ground<'a> {
     rules: PlanRules,
 }
 
-impl<'a> Ground<'a> {
+impl<'a> PlanInput<'a> {
     fn new(
         zones: &'a Zones<'a>,
         slices: &'a [&'a SliceRecord],
         set: &'a EndpointSet<'a>,
         rules: PlanRules,
     ) -> Result<Self, Reason> {
-        let origin = |member: &Member<'_>| match member.stand {
-            Stand::Zone(zone) if zones.has_weight(zone) => Origin::Zone(zone),
-            Stand::Zone(_) | Stand::Homeless | Stand::Unknown => Origin::Homeless,
+        let origin = |member: &Member<'_>| match member.zone {
+            EndpointZone::Counted(zone) if zones.has_weight(zone) => Origin::Zone(zone),
+            EndpointZone::Counted(_) | EndpointZone::NoCapacity | EndpointZone::Unknown => {
+                Origin::Uncounted
+            }
         };
         Ok(Self {
             zones,
@@ -157,7 +156,7 @@ impl<'a> Ground<'a> {
 
     /// Splits the members into parts. A part holds the members of all slices with the same ports.
     fn parts(&self) -> BTreeMap<usize, Vec<usize>> {
-        let numbers = ports::set_numbers(self.slices);
+        let numbers = ports::port_set_ids(self.slices);
         let mut parts: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for member in 0..self.origins.len() {
             let part = self.set.part_of(member, &numbers);
@@ -172,20 +171,20 @@ impl<'a> Ground<'a> {
         let mut behind = self.behind(self.own_ports());
         behind.all(|(_, backends)| {
             let serves = |backend| self.serves_now(backend, hints);
-            self.holds_for_any_copy(&backends, serves, heuristic)
+            self.holds_on_port(&backends, serves, heuristic)
         })
     }
 
-    /// Whether endpoints that serve these zones keep the guarantee, as `heuristic` checks it.
-    fn holds(&self, serving: &[(Origin, Serves)], heuristic: Heuristic) -> bool {
+    /// Whether the endpoints stay under the ceiling, by the rules of `heuristic`.
+    fn holds(&self, serving: &[(Origin, Coverage)], heuristic: Heuristic) -> bool {
         let is_auto = heuristic == Heuristic::Auto;
-        let zones = |&(origin, serves): &(Origin, Serves)| match serves {
-            // What several zones do to load is not worked out for Auto.
-            Serves::Zones(zones) if is_auto && zones.zones().len() > 1 => None,
-            Serves::Zones(zones) => Some((origin, zones)),
-            // It is counted for no zone.
-            Serves::OneOfSeveral if is_auto => Some((origin, ZoneSet::EMPTY)),
-            Serves::OneOfSeveral | Serves::Unclear => None,
+        let zones = |&(origin, serves): &(Origin, Coverage)| match serves {
+            // Auto does not model the load of multi-zone hints.
+            Coverage::Zones(zones) if is_auto && zones.zones().len() > 1 => None,
+            Coverage::Zones(zones) => Some((origin, zones)),
+            // No zone can rely on this endpoint.
+            Coverage::OneOfSeveral if is_auto => Some((origin, ZoneSet::EMPTY)),
+            Coverage::OneOfSeveral | Coverage::Ambiguous => None,
         };
         let served: Option<Vec<_>> = serving.iter().map(zones).collect();
         let threshold = self.rules.threshold;
@@ -197,9 +196,9 @@ impl<'a> Ground<'a> {
     fn check_absent(&self, hints: &[ZoneSet]) -> Result<(), Reason> {
         for (_, backends) in self.behind(self.own_ports()) {
             let may_be_absent = |backend: &&Backend<'_>| self.set.may_be_absent(**backend);
-            let serves = |backend: Backend<'_>| Some(Serves::Zones(hints[backend.member]));
+            let serves = |backend: Backend<'_>| Some(Coverage::Zones(hints[backend.member]));
             if let Some(absent) = backends.iter().find(may_be_absent)
-                && !self.holds_for_any_copy(&backends, serves, self.rules.heuristic)
+                && !self.holds_on_port(&backends, serves, self.rules.heuristic)
             {
                 let address = self.set.members()[absent.member].record.address;
                 let address = address.to_string().into();
@@ -212,15 +211,15 @@ impl<'a> Ground<'a> {
     /// Whether the ceiling holds on one port, for any duplicates that kube-proxy picks. `serves` returns `None` for an
     /// endpoint without a hint, which makes kube-proxy ignore all hints.
     ///
-    /// An endpoint that may be absent is tried as absent, alone among its like as present, and together with all of them. An absent
-    /// one serves no zone and still counts, so that loads come out too high rather than too low.
-    fn holds_for_any_copy<'g>(
+    /// Endpoints with an unready duplicate may be absent. The check covers three cases: all, exactly one, or none of
+    /// them are present. An absent endpoint serves no zone but still counts in the total, so loads are overestimated.
+    fn holds_on_port<'g>(
         &self,
         backends: &[Backend<'g>],
-        serves: impl Fn(Backend<'g>) -> Option<Serves>,
+        serves: impl Fn(Backend<'g>) -> Option<Coverage>,
         heuristic: Heuristic,
     ) -> bool {
-        const NO_ZONE: Serves = Serves::Zones(ZoneSet::EMPTY);
+        const NO_ZONE: Coverage = Coverage::Zones(ZoneSet::EMPTY);
         let mut serving = Vec::with_capacity(backends.len());
         let mut absent = Vec::new();
         for &backend in backends {
@@ -236,38 +235,38 @@ impl<'a> Ground<'a> {
         if is_followed && !self.holds(&serving, heuristic) {
             return false;
         }
-        for &(place, _) in &absent {
-            serving[place].1 = NO_ZONE;
+        for &(index, _) in &absent {
+            serving[index].1 = NO_ZONE;
         }
-        let mut holds_with = |(place, serves): &(usize, Option<Serves>)| {
+        let mut holds_with = |(index, serves): &(usize, Option<Coverage>)| {
             let Some(serves) = *serves else { return true };
-            serving[*place].1 = serves;
+            serving[*index].1 = serves;
             let holds = self.holds(&serving, heuristic);
-            serving[*place].1 = NO_ZONE;
+            serving[*index].1 = NO_ZONE;
             holds
         };
         absent.iter().all(&mut holds_with) && (absent.is_empty() || self.holds(&serving, heuristic))
     }
 
-    /// What an endpoint serves as it stands now, with `hints` in the request's slice; nothing where it has no hint.
-    fn serves_now(&self, backend: Backend<'_>, hints: &[ZoneSet]) -> Option<Serves> {
+    /// The zones that `backend` serves if only the request's slice gets `hints`; `None` if it has no hint.
+    fn serves_now(&self, backend: Backend<'_>, hints: &[ZoneSet]) -> Option<Coverage> {
         let mut serves = None;
-        for (in_request, copy) in self.set.usable_copies(backend) {
-            let zones = match copy.hints {
+        for (in_request, entry) in self.set.usable_entries(backend) {
+            let zones = match entry.hints {
                 _ if in_request => hints[backend.member],
                 // The sibling gets hints on its next write.
                 HintSet::Empty => continue,
-                _ => self.zone_set(&copy.hints),
+                _ => self.zone_set(&entry.hints),
             };
-            let is_one_of = |zones: &ZoneSet| zones.zones().len() <= 1;
+            let is_single = |zones: &ZoneSet| zones.zones().len() <= 1;
             serves = Some(match serves {
-                None => Serves::Zones(zones),
-                Some(Serves::Zones(others)) if others == zones => Serves::Zones(zones),
-                Some(Serves::Zones(others)) if is_one_of(&others) && is_one_of(&zones) => {
-                    Serves::OneOfSeveral
+                None => Coverage::Zones(zones),
+                Some(Coverage::Zones(others)) if others == zones => Coverage::Zones(zones),
+                Some(Coverage::Zones(others)) if is_single(&others) && is_single(&zones) => {
+                    Coverage::OneOfSeveral
                 }
-                Some(Serves::OneOfSeveral) if is_one_of(&zones) => Serves::OneOfSeveral,
-                Some(_) => Serves::Unclear,
+                Some(Coverage::OneOfSeveral) if is_single(&zones) => Coverage::OneOfSeveral,
+                Some(_) => Coverage::Ambiguous,
             });
         }
         serves
@@ -283,22 +282,23 @@ impl<'a> Ground<'a> {
     ///
     /// Such an endpoint gets a zone that other endpoints already serve. Otherwise it would carry that zone alone.
     fn complete(&self, mut hints: Vec<ZoneSet>) -> Vec<ZoneSet> {
-        let is_lost = |member: &Member<'_>, zones: &ZoneSet| member.needs_hint && zones.is_empty();
+        let is_missing =
+            |member: &Member<'_>, zones: &ZoneSet| member.needs_hint && zones.is_empty();
         let mut members = self.set.members().iter().zip(&hints);
-        if !members.any(|(member, zones)| is_lost(member, zones)) {
+        if !members.any(|(member, zones)| is_missing(member, zones)) {
             return hints;
         }
-        let named = hints
+        let served = hints
             .iter()
             .find_map(|zones| zones.zones().first().copied());
-        let named = named.unwrap_or_else(|| self.zones.first_with_weight());
+        let served = served.unwrap_or_else(|| self.zones.first_with_weight());
         let own = |origin: &Origin| match origin {
             Origin::Zone(zone) if hints.iter().any(|zones| zones.contains(*zone)) => *zone,
-            _ => named,
+            _ => served,
         };
-        let of_lost: Vec<u16> = self.origins.iter().map(own).collect();
-        for ((member, zone), zones) in self.set.members().iter().zip(of_lost).zip(&mut hints) {
-            if is_lost(member, zones) {
+        let fallbacks: Vec<u16> = self.origins.iter().map(own).collect();
+        for ((member, zone), zones) in self.set.members().iter().zip(fallbacks).zip(&mut hints) {
+            if is_missing(member, zones) {
                 *zones = ZoneSet::one(zone);
             }
         }
@@ -308,17 +308,17 @@ impl<'a> Ground<'a> {
 
 /// The zones that a hinted endpoint serves, taking its duplicates into account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Serves {
-    /// These zones; none where its hints name none that has a part of the traffic.
+enum Coverage {
+    /// Empty if none of the hinted zones has traffic.
     Zones(ZoneSet),
     /// Duplicates disagree, and each has at most one zone.
     OneOfSeveral,
-    /// Copies of it say different things, several zones among them.
-    Unclear,
+    /// Duplicates disagree, and at least one has several zones.
+    Ambiguous,
 }
 
-/// The copy in another slice that kube-proxy may use.
-fn elsewhere<'a>(member: &Member<'a>) -> Option<&'a EndpointRecord> {
+/// The member's entry in a sibling, if kube-proxy may use it.
+fn in_sibling<'a>(member: &Member<'a>) -> Option<&'a EndpointRecord> {
     let own = (!member.in_request).then_some(member.record);
-    member.elsewhere.or(own)
+    member.in_sibling.or(own)
 }

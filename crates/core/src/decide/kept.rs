@@ -5,19 +5,19 @@
 
 use std::collections::HashMap;
 
-use super::endpoint_set::Stand;
-use super::hints::Named;
+use super::endpoint_set::EndpointZone;
+use super::hints::ServedZones;
 use super::stored::StoredHints;
 use super::zones::Zones;
-use crate::cluster::key::Key;
-use crate::cluster::slice::{EndpointRecord, HintSet, Place, SliceRecord};
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::slice::{EndpointRecord, HintSet, Location, SliceRecord};
 use crate::planner::zone_set::ZoneSet;
 
 /// The hints that one endpoint of the sent slice gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EndpointHints {
-    /// None.
-    Bare,
+    /// No hints.
+    Empty,
     /// These zones, by their numbers in the decision's capacity; at least one.
     Zones(ZoneSet),
     /// The hints of the endpoint at this index in the sent slice.
@@ -28,90 +28,91 @@ pub enum EndpointHints {
 
 /// The source of each endpoint's hints.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Kept(Vec<EndpointHints>);
+pub struct KeptHints(Vec<EndpointHints>);
 
-/// Where the hints of an endpoint are, and the zones that they name; by its index in the sent slice.
-type Source<'s, 'a> = &'s dyn Fn(usize) -> Option<(EndpointHints, &'a HintSet)>;
+/// Maps an index in the sent slice to the source and the zones of that endpoint's hints.
+type HintLookup<'s, 'a> = &'s dyn Fn(usize) -> Option<(EndpointHints, &'a HintSet)>;
 
-impl Kept {
-    /// The rule for a slice as it is sent, with the zones that plans for its Service know.
+impl KeptHints {
     pub(super) fn of(
         sent: &SliceRecord,
         stored: &StoredHints,
         zones: &Zones<'_>,
-        stand: impl Fn(&EndpointRecord) -> Stand,
+        zone_of: impl Fn(&EndpointRecord) -> EndpointZone,
     ) -> Self {
         let is_hint = |(_, hints): &(EndpointHints, &HintSet)| **hints != HintSet::Empty;
-        let of_stored = |index: usize| match stored {
+        let from_stored = |index: usize| match stored {
             StoredHints::AsSent => None,
             StoredHints::Of(stored) => {
                 let stored = stored.get(index)?.as_ref()?;
-                Some((EndpointHints::Stored(stored.place), &stored.zones)).filter(is_hint)
+                Some((EndpointHints::Stored(stored.index), &stored.zones)).filter(is_hint)
             }
         };
-        let of_sent = |index: usize| {
+        let from_sent = |index: usize| {
             let hints = &sent.endpoints[index].hints;
             Some((EndpointHints::Sent(index), hints)).filter(is_hint)
         };
-        let complete = |source| complete(sent, source, &of_stored, zones, &stand);
-        let kept = complete(&of_stored).or_else(|| complete(&of_sent));
-        Self(kept.unwrap_or_else(|| vec![EndpointHints::Bare; sent.endpoints.len()]))
+        let complete = |source| complete(sent, source, &from_stored, zones, &zone_of);
+        let kept = complete(&from_stored).or_else(|| complete(&from_sent));
+        Self(kept.unwrap_or_else(|| vec![EndpointHints::Empty; sent.endpoints.len()]))
     }
 
     /// The hints of the endpoint at `index` of the sent slice.
     pub(super) fn endpoint(&self, index: usize) -> EndpointHints {
-        self.0.get(index).copied().unwrap_or(EndpointHints::Bare)
+        self.0.get(index).copied().unwrap_or(EndpointHints::Empty)
     }
 }
 
-/// The hints that `source` gives, if it has some for every ready endpoint. One that is not ready has its own, the stored ones first, if
-/// ready endpoints name all of their zones, and else follows [`Named::hint`].
+/// Returns the hints from `source` if they cover every ready endpoint.
+///
+/// An unready endpoint keeps its hint (preferably the stored one) if ready endpoints serve all of its zones. Otherwise
+/// [`ServedZones::hint`] picks one.
 fn complete<'a>(
     sent: &SliceRecord,
-    source: Source<'_, 'a>,
-    stored: Source<'_, 'a>,
+    source: HintLookup<'_, 'a>,
+    stored: HintLookup<'_, 'a>,
     zones: &Zones<'_>,
-    stand: impl Fn(&EndpointRecord) -> Stand,
+    zone_of: impl Fn(&EndpointRecord) -> EndpointZone,
 ) -> Option<Vec<EndpointHints>> {
     let endpoints = || sent.endpoints.iter().enumerate();
     let ready = endpoints().filter(|(_, endpoint)| endpoint.ready);
     let ready = ready.map(|(index, _)| source(index));
     let ready: Vec<(EndpointHints, &HintSet)> = ready.collect::<Option<_>>()?;
-    let mut named: HashMap<Key, EndpointHints> = HashMap::new();
+    let mut served: HashMap<NameHash, EndpointHints> = HashMap::new();
     let mut serving = vec![0; zones.weights.len()];
     for (from, hints) in &ready {
         for zone in hints.zones() {
-            named.entry(*zone).or_insert(*from);
+            served.entry(*zone).or_insert(*from);
             if let Some(number) = zones.number(*zone) {
                 serving[usize::from(number)] += 1;
             }
         }
     }
-    let known = Named::new(&zones.weights, serving);
+    let known = ServedZones::new(&zones.weights, serving);
     let not_ready = |endpoint: &EndpointRecord, own: Option<(EndpointHints, &HintSet)>| {
         let own_zones = own.map_or(&[][..], |(_, hints)| hints.zones());
         if let Some((from, _)) = own
-            && own_zones.iter().all(|zone| named.contains_key(zone))
+            && own_zones.iter().all(|zone| served.contains_key(zone))
         {
             return from;
         }
         let numbers = own_zones.iter().filter_map(|zone| zones.number(*zone));
-        if let Some(zones) = known.hint(numbers.collect(), stand(endpoint)) {
+        if let Some(zones) = known.hint(numbers.collect(), zone_of(endpoint)) {
             return EndpointHints::Zones(zones);
         }
-        // No zone is known while the caches fill: a ready endpoint's hint says the most.
-        let place = match &endpoint.place {
-            Place::Zone(zone) => Some(zone),
-            Place::Node(_) | Place::Nowhere => None,
+        // No zones are known until the caches sync, so reuse the hint of a ready endpoint.
+        let own_zone = match &endpoint.location {
+            Location::Zone(zone) => Some(zone),
+            Location::Node(_) | Location::Unknown => None,
         };
-        let mut wanted = own_zones.iter().chain(place);
-        let alike = wanted.find_map(|zone| named.get(zone).copied());
+        let mut wanted = own_zones.iter().chain(own_zone);
+        let matching = wanted.find_map(|zone| served.get(zone).copied());
         let first = ready.first().map(|(from, _)| *from);
-        alike.or(first).unwrap_or(EndpointHints::Bare)
+        matching.or(first).unwrap_or(EndpointHints::Empty)
     };
     let kept = endpoints().map(|(index, endpoint)| match source(index) {
         Some((from, _)) if endpoint.ready => from,
-        of_source => not_ready(endpoint, stored(index).or(of_source)),
+        hints => not_ready(endpoint, stored(index).or(hints)),
     });
     Some(kept.collect())
 }
@@ -164,15 +165,20 @@ mod tests {
             ..Capacity::default()
         };
         let capacity = Arc::new(MeasuredCapacity::new(capacity, false));
-        let stand = |record: &EndpointRecord| match record.place {
-            Place::Zone(zone) => {
+        let zone_of = |record: &EndpointRecord| match record.location {
+            Location::Zone(zone) => {
                 let number = capacity.zone_number(zone);
-                number.map_or(Stand::Homeless, Stand::Zone)
+                number.map_or(EndpointZone::NoCapacity, EndpointZone::Counted)
             }
-            Place::Node(_) | Place::Nowhere => Stand::Unknown,
+            Location::Node(_) | Location::Unknown => EndpointZone::Unknown,
         };
         let decision = Decision {
-            action: Action::Keep(Kept::of(&sent, &stored, &Zones::of(&capacity, None), stand)),
+            action: Action::Keep(KeptHints::of(
+                &sent,
+                &stored,
+                &Zones::of(&capacity, None),
+                zone_of,
+            )),
             capacity: capacity.clone(),
             ..Decision::bare(Reason::NotSynced)
         };
@@ -180,19 +186,19 @@ mod tests {
             .finish()
             .unwrap_or_default();
         let operations: Vec<Value> = serde_json::from_slice(&patch).unwrap_or_default();
-        let tell = |operation: &Value| {
-            let place = operation["path"]
+        let describe = |operation: &Value| {
+            let path = operation["path"]
                 .as_str()
                 .unwrap()
                 .replace("/endpoints/", "");
             let zones = operation["value"]["forZones"].as_array();
             let Some(zones) = zones else {
-                return format!("-{place}");
+                return format!("-{path}");
             };
             let names = zones.iter().map(|zone| zone["name"].as_str().unwrap());
-            format!("{place} {}", names.collect::<Vec<_>>().join("+"))
+            format!("{path} {}", names.collect::<Vec<_>>().join("+"))
         };
-        operations.iter().map(tell).collect()
+        operations.iter().map(describe).collect()
     }
 
     fn kept(object: &Slice, old: Option<&Slice>) -> Vec<String> {
@@ -200,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn hints_that_are_stored_come_back_where_they_make_the_slice_complete() {
+    fn complete_stored_hints_are_restored() {
         let stored = endpoints(&[(1, true, &["a"]), (2, true, &["b"])]);
         let moved = endpoints(&[(2, true, &[]), (1, true, &["c"])]);
         assert_eq!(kept(&moved, Some(&stored)), ["0/hints b", "1/hints a"]);
@@ -214,15 +220,15 @@ mod tests {
     }
 
     #[test]
-    fn hints_that_no_api_server_stores_are_not_repeated_for_every_copy() {
+    fn stored_hints_with_overlong_names_are_dropped() {
         let stored = |length| endpoints(&[(1, true, &[&"a".repeat(length)])]);
-        let copies = endpoints(&[(1, true, &[]), (1, true, &[])]);
-        assert_eq!(kept(&copies, Some(&stored(253))).len(), 2);
-        assert!(kept(&copies, Some(&stored(254))).is_empty());
+        let duplicates = endpoints(&[(1, true, &[]), (1, true, &[])]);
+        assert_eq!(kept(&duplicates, Some(&stored(253))).len(), 2);
+        assert!(kept(&duplicates, Some(&stored(254))).is_empty());
     }
 
     #[test]
-    fn hints_that_are_sent_stay_where_they_are_complete_and_those_stored_are_not() {
+    fn complete_sent_hints_win_over_incomplete_stored_hints() {
         let sent = endpoints(&[(1, true, &["a"]), (2, true, &["b"])]);
         assert!(kept(&sent, None).is_empty());
         assert!(kept(&sent, Some(&endpoints(&[(1, true, &["b"])]))).is_empty());
@@ -231,16 +237,16 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_that_is_not_ready_keeps_the_zones_that_ready_ones_name() {
-        let sent = |named: &[&str], hints| {
+    fn an_unready_endpoint_keeps_only_served_zones() {
+        let sent = |served: &[&str], hints| {
             endpoints(&[
                 (1, true, &["a"]),
-                (3, true, named),
+                (3, true, served),
                 (4, true, &["a"]),
                 (2, false, hints),
             ])
         };
-        for (named, hints, patch) in [
+        for (served, hints, patch) in [
             (&["b"][..], &["b"][..], &[][..]),
             (&["b"], &["b", "d"], &["3/hints b"]),
             (&["b", "c"], &["b", "c", "d"], &["3/hints b+c"]),
@@ -250,16 +256,16 @@ mod tests {
             (&["b"], &["d"], &["3/hints b"]),
             (&["b", "d"], &[], &["3/hints b"]),
         ] {
-            let sent = sent(named, hints);
-            assert_eq!(kept(&sent, None), patch, "{named:?} {hints:?}");
-            assert_eq!(kept(&sent, Some(&sent)), patch, "{named:?} {hints:?}");
+            let sent = sent(served, hints);
+            assert_eq!(kept(&sent, None), patch, "{served:?} {hints:?}");
+            assert_eq!(kept(&sent, Some(&sent)), patch, "{served:?} {hints:?}");
         }
         let none_ready = endpoints(&[(1, false, &["a"])]);
         assert_eq!(kept(&none_ready, Some(&none_ready)), ["-0/hints"]);
     }
 
     #[test]
-    fn without_known_zones_an_endpoint_that_is_not_ready_has_the_hint_of_a_ready_one() {
+    fn without_known_zones_an_unready_endpoint_reuses_a_ready_hint() {
         let sent = |hints| endpoints(&[(1, true, &["a"]), (3, true, &["b"]), (2, false, hints)]);
         assert_eq!(kept_in(&[], &sent(&["d", "b"]), None), ["2/hints b"]);
         assert_eq!(kept_in(&[], &sent(&["d"]), None), ["2/hints a"]);

@@ -6,9 +6,9 @@
 use std::sync::Arc;
 
 use super::zones::Zones;
-use super::{Refusal, Snapshot};
+use super::{NoPlan, Snapshot};
 use crate::cluster::annotations::{
-    self, AnnotationKey, Annotations, Invalid, Said, TopologyMode, ZONE_WEIGHTS,
+    self, AnnotationKey, Annotations, InvalidValue, ParseResult, TopologyMode, ZONE_WEIGHTS,
 };
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::{HintsUnused, ServiceRecord, TrafficDistribution};
@@ -30,8 +30,7 @@ pub struct Policy {
     /// The source of the opt-in. It is also set for an invalid opt-in, which keeps existing hints. `None` if zonewise
     /// never hints the Service.
     pub source: Option<OptInSource>,
-    /// What decisions follow, or why there is no plan.
-    pub(super) asked: Result<Asked, Refusal>,
+    pub(super) params: Result<PlanParams, NoPlan>,
 }
 
 impl Policy {
@@ -47,32 +46,32 @@ impl Policy {
         let source = match &opt_in {
             Ok(OptIn::Heuristic(source, _)) => Some(*source),
             Ok(_) => None,
-            Err(mistake) => Some(match mistake.owner {
+            Err(error) => Some(match error.owner {
                 Owner::Service => OptInSource::TopologyMode,
                 Owner::Namespace => OptInSource::Namespace,
             }),
         };
-        let asked = obstacle(name, service, namespace)
-            .and_then(|()| asked(name, service, namespace, settings, opt_in));
-        let does_nothing = matches!(&asked, Err(refusal) if !refusal.strips());
+        let params = check_eligible(name, service, namespace)
+            .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
+        let keeps_hints = matches!(&params, Err(no_plan) if !no_plan.strips());
         let mode = mode(namespace, settings);
         let is_reserved = settings.is_reserved(name);
         Self {
             mode: mode.unwrap_or(settings.mode),
             is_reserved,
             source: source.filter(|_| service.hints_unused.is_none() && !is_reserved),
-            asked: match mode {
-                // It may mean that hints are to be left alone.
-                Err(invalid) if !does_nothing => {
+            params: match mode {
+                // The user may have meant `Off` or `Observe`, so keep the hints.
+                Err(invalid) if !keeps_hints => {
                     Err(invalid_annotation(name, Owner::Namespace, invalid))
                 }
-                _ => asked,
+                _ => params,
             },
         }
     }
 
-    /// That of the Service `name` (`namespace/name`), where the zones that its weights name are known too. A Service that is not
-    /// known counts as one that says nothing.
+    /// Like [`Self::resolve`], but also checks that the zones in the weights exist. An unknown Service is treated as
+    /// one without annotations.
     #[must_use]
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
@@ -83,11 +82,11 @@ impl Policy {
         let service = known.unwrap_or(&unknown);
         let policy = Self::resolve(name, service, snapshot.namespace(), settings);
         Self {
-            asked: policy.asked.and_then(|asked| match &asked.zone_weights {
+            params: policy.params.and_then(|params| match &params.zone_weights {
                 Some((owner, weights)) if let Some(invalid) = unknown_zone(snapshot, weights) => {
                     Err(invalid_annotation(name, *owner, &invalid))
                 }
-                _ => Ok(asked),
+                _ => Ok(params),
             }),
             ..policy
         }
@@ -96,13 +95,13 @@ impl Policy {
     /// The reason, if the policy allows no plan.
     #[must_use]
     pub fn reason(&self) -> Option<&Reason> {
-        self.asked.as_ref().err().map(|refusal| &refusal.reason)
+        self.params.as_ref().err().map(|no_plan| &no_plan.reason)
     }
 
     /// The plan parameters, if the policy allows a plan.
     #[must_use]
-    pub fn asked(self) -> Option<Asked> {
-        self.asked.ok()
+    pub fn params(self) -> Option<PlanParams> {
+        self.params.ok()
     }
 }
 
@@ -113,7 +112,7 @@ impl Policy {
 fn mode<'a>(
     namespace: Option<&'a NamespaceRecord>,
     settings: &Settings,
-) -> Result<Mode, &'a Invalid> {
+) -> Result<Mode, &'a InvalidValue> {
     match namespace.and_then(|namespace| namespace.annotations.mode.as_ref()) {
         _ if settings.mode == Mode::Off => Ok(Mode::Off),
         Some(mode) => mode.as_ref().copied().map_err(|invalid| &**invalid),
@@ -123,8 +122,8 @@ fn mode<'a>(
 
 /// The parameters for planning an opted-in Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Asked {
-    /// What asks.
+pub struct PlanParams {
+    /// The source of the opt-in.
     pub source: OptInSource,
     /// How hints are planned.
     pub heuristic: Heuristic,
@@ -134,8 +133,8 @@ pub struct Asked {
     pub zone_weights: Option<(Owner, Arc<ZoneWeights>)>,
 }
 
-impl Asked {
-    /// The zones as its plans see them.
+impl PlanParams {
+    /// The zones with this Service's weights.
     #[must_use]
     pub fn zones<'a>(&self, capacity: &'a MeasuredCapacity) -> Zones<'a> {
         let weights = self.zone_weights.as_ref();
@@ -161,7 +160,7 @@ pub enum OptInSource {
 impl OptInSource {
     /// The name used in JSON and messages.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::TopologyAwareHints => "topology-aware-hints",
             Self::TopologyMode => "topology-mode",
@@ -181,10 +180,8 @@ impl From<AnnotationKey> for OptInSource {
     }
 }
 
-/// What a Service says.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum OptIn {
-    /// It asks for hints.
     Heuristic(OptInSource, Heuristic),
     /// An explicit opt-out.
     Disabled {
@@ -198,17 +195,14 @@ enum OptIn {
     LeftToKubernetes,
     /// `trafficDistribution: PreferSameNode`, which only Kubernetes handles.
     SameNode,
-    /// It says nothing.
-    Nothing,
+    Unset,
 }
 
 /// An invalid annotation and the object that has it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Mistake {
-    /// Whose it is.
+struct AnnotationError {
     owner: Owner,
-    /// The annotation.
-    invalid: Invalid,
+    invalid: InvalidValue,
 }
 
 /// The object that has an annotation.
@@ -226,12 +220,12 @@ pub enum Owner {
 /// flag, the Namespace annotation overrides the field. `--default-mode` never applies to a Service with the field.
 ///
 /// # Errors
-/// [`Mistake`] where the annotation that counts names a heuristic of zonewise's that there is none of.
+/// The effective annotation names an unknown `zonewise.dev/` heuristic.
 fn read(
     service: &ServiceRecord,
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
-) -> Result<OptIn, Mistake> {
+) -> Result<OptIn, AnnotationError> {
     let own = by_annotation(&service.annotations, Owner::Service, service)?;
     if let Some(opt_in) = own {
         return Ok(opt_in);
@@ -245,16 +239,16 @@ fn read(
         let source = OptInSource::TrafficDistribution;
         return Ok(OptIn::Heuristic(source, heuristic));
     }
-    let of_namespace = namespace.map(|n| by_annotation(&n.annotations, Owner::Namespace, service));
-    let of_namespace = of_namespace.transpose()?.flatten();
+    let inherited = namespace.map(|n| by_annotation(&n.annotations, Owner::Namespace, service));
+    let inherited = inherited.transpose()?.flatten();
     if by_distribution.is_some() {
-        let opt_in = of_namespace.filter(|opt_in| !matches!(opt_in, OptIn::Disabled { .. }));
+        let opt_in = inherited.filter(|opt_in| !matches!(opt_in, OptIn::Disabled { .. }));
         return Ok(opt_in.unwrap_or(OptIn::LeftToKubernetes));
     }
-    if let Some(opt_in) = of_namespace {
+    if let Some(opt_in) = inherited {
         return Ok(opt_in);
     }
-    Ok(settings.default_mode.map_or(OptIn::Nothing, |heuristic| {
+    Ok(settings.default_mode.map_or(OptIn::Unset, |heuristic| {
         OptIn::Heuristic(OptInSource::DefaultMode, heuristic)
     }))
 }
@@ -263,9 +257,9 @@ fn by_annotation(
     annotations: &Annotations,
     owner: Owner,
     service: &ServiceRecord,
-) -> Result<Option<OptIn>, Mistake> {
+) -> Result<Option<OptIn>, AnnotationError> {
     if let Some(invalid) = annotations.unknown_heuristic() {
-        return Err(Mistake { owner, invalid });
+        return Err(AnnotationError { owner, invalid });
     }
     let Some((key, mode)) = &annotations.topology_mode else {
         return Ok(None);
@@ -283,25 +277,25 @@ fn by_annotation(
     }))
 }
 
-/// What keeps every Service like this from hints, whatever it says.
-fn obstacle(
+/// Checks for conditions that prevent hints regardless of the opt-in.
+fn check_eligible(
     name: &str,
     service: &ServiceRecord,
     namespace: Option<&NamespaceRecord>,
-) -> Result<(), Refusal> {
-    let odd = |kind, name: &str, field| {
+) -> Result<(), NoPlan> {
+    let malformed = |kind, name: &str, field| {
         let name = name.into();
-        Refusal::kept(Reason::UnreadableObject { kind, name, field })
+        NoPlan::kept(Reason::UnreadableObject { kind, name, field })
     };
-    if let Some(field) = service.odd_field {
-        return Err(odd("Service", name, field));
+    if let Some(field) = service.malformed_field {
+        return Err(malformed("Service", name, field));
     }
     if let Some(unused) = service.hints_unused {
-        return Err(Refusal::untouched(why_unused(unused)));
+        return Err(NoPlan::untouched(why_unused(unused)));
     }
-    if let Some(field) = namespace.and_then(|namespace| namespace.odd_field) {
+    if let Some(field) = namespace.and_then(|namespace| namespace.malformed_field) {
         let namespace = name.split_once('/').map(|(namespace, _)| namespace);
-        return Err(odd("Namespace", namespace.unwrap_or_default(), field));
+        return Err(malformed("Namespace", namespace.unwrap_or_default(), field));
     }
     Ok(())
 }
@@ -314,57 +308,57 @@ fn why_unused(unused: HintsUnused) -> Reason {
     }
 }
 
-fn asked(
+fn plan_params(
     name: &str,
     service: &ServiceRecord,
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
-    opt_in: Result<OptIn, Mistake>,
-) -> Result<Asked, Refusal> {
-    let invalid = |mistake: Mistake| invalid_annotation(name, mistake.owner, &mistake.invalid);
-    let refusal = match opt_in.map_err(invalid)? {
+    opt_in: Result<OptIn, AnnotationError>,
+) -> Result<PlanParams, NoPlan> {
+    let invalid = |error: AnnotationError| invalid_annotation(name, error.owner, &error.invalid);
+    let no_plan = match opt_in.map_err(invalid)? {
         OptIn::Heuristic(source, heuristic) => {
-            return parameters(service, namespace, settings, source, heuristic).map_err(invalid);
+            return merge_params(service, namespace, settings, source, heuristic).map_err(invalid);
         }
         OptIn::Disabled {
             kubernetes_hints: true,
-        } => Refusal::untouched(Reason::OptedOut),
+        } => NoPlan::untouched(Reason::OptedOut),
         OptIn::Disabled {
             kubernetes_hints: false,
-        } => Refusal::strip(Reason::OptedOut),
-        OptIn::Other(value) => Refusal::untouched(Reason::OtherHeuristic { value }),
-        OptIn::LeftToKubernetes => Refusal::untouched(Reason::LeftToKubernetes),
-        OptIn::SameNode => Refusal::untouched(Reason::PreferSameNode),
-        OptIn::Nothing => Refusal::untouched(Reason::NotOptedIn),
+        } => NoPlan::strip(Reason::OptedOut),
+        OptIn::Other(value) => NoPlan::untouched(Reason::OtherHeuristic { value }),
+        OptIn::LeftToKubernetes => NoPlan::untouched(Reason::LeftToKubernetes),
+        OptIn::SameNode => NoPlan::untouched(Reason::PreferSameNode),
+        OptIn::Unset => NoPlan::untouched(Reason::NotOptedIn),
     };
-    Err(refusal)
+    Err(no_plan)
 }
 
-/// What plans follow: what the Service's annotations say, then its Namespace's, then the settings.
-fn parameters(
+/// Takes each parameter from the Service, else from its Namespace, else from the settings.
+fn merge_params(
     record: &ServiceRecord,
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
     source: OptInSource,
     heuristic: Heuristic,
-) -> Result<Asked, Mistake> {
+) -> Result<PlanParams, AnnotationError> {
     let own = &record.annotations;
-    let of_namespace = namespace.map(|namespace| &namespace.annotations);
-    let threshold = first_said([
+    let inherited = namespace.map(|namespace| &namespace.annotations);
+    let threshold = first_set([
         (Owner::Service, own.threshold.as_ref()),
         (
             Owner::Namespace,
-            of_namespace.and_then(|a| a.threshold.as_ref()),
+            inherited.and_then(|a| a.threshold.as_ref()),
         ),
     ])?;
-    let zone_weights = first_said([
+    let zone_weights = first_set([
         (Owner::Service, own.zone_weights.as_ref()),
         (
             Owner::Namespace,
-            of_namespace.and_then(|a| a.zone_weights.as_ref()),
+            inherited.and_then(|a| a.zone_weights.as_ref()),
         ),
     ])?;
-    Ok(Asked {
+    Ok(PlanParams {
         source,
         heuristic,
         threshold: threshold.map_or(settings.threshold, |(_, threshold)| *threshold),
@@ -372,32 +366,34 @@ fn parameters(
     })
 }
 
-/// What the first of two owners says that says anything.
-fn first_said<T>(said: [(Owner, Option<&Said<T>>); 2]) -> Result<Option<(Owner, &T)>, Mistake> {
-    let first = said
+/// The first annotation that is set, with its owner.
+fn first_set<T>(
+    values: [(Owner, Option<&ParseResult<T>>); 2],
+) -> Result<Option<(Owner, &T)>, AnnotationError> {
+    let first = values
         .into_iter()
         .find_map(|(owner, value)| Some((owner, value?)));
     match first {
         None => Ok(None),
         Some((owner, Ok(value))) => Ok(Some((owner, value))),
-        Some((owner, Err(invalid))) => Err(Mistake {
+        Some((owner, Err(invalid))) => Err(AnnotationError {
             owner,
-            invalid: Invalid::clone(invalid),
+            invalid: InvalidValue::clone(invalid),
         }),
     }
 }
 
-/// What is wrong with weights that name a zone which no Node is in, counted or not.
-fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<Invalid> {
+/// Reports a weighted zone that has no Node at all, counted or not.
+fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<InvalidValue> {
     let zones = &snapshot.capacity.capacity.zones;
-    let is_there = |zone: &str| {
+    let exists = |zone: &str| {
         let counts = zones.iter().any(|counted| *counted.name == *zone);
         counts || snapshot.cluster.has_zone(zone)
     };
-    let unknown = zone_weights.names().find(|zone| !is_there(zone))?;
+    let unknown = zone_weights.names().find(|zone| !exists(zone))?;
     let known: Vec<&str> = zones.iter().map(|zone| &*zone.name).collect();
-    let there_are = words::first(&known);
-    let problem = format!("no node is in zone {unknown}; there are {there_are}");
+    let known = words::first(&known);
+    let problem = format!("no node is in zone {unknown}; known zones: {known}");
     Some(annotations::invalid(
         ZONE_WEIGHTS,
         &zone_weights.to_string(),
@@ -405,7 +401,7 @@ fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<I
     ))
 }
 
-fn invalid_annotation(service: &str, owner: Owner, invalid: &Invalid) -> Refusal {
+fn invalid_annotation(service: &str, owner: Owner, invalid: &InvalidValue) -> NoPlan {
     let (kind, name) = match owner {
         Owner::Service => ("Service", service),
         Owner::Namespace => {
@@ -413,7 +409,7 @@ fn invalid_annotation(service: &str, owner: Owner, invalid: &Invalid) -> Refusal
             ("Namespace", namespace.unwrap_or_default())
         }
     };
-    Refusal::kept(Reason::InvalidAnnotation {
+    NoPlan::kept(Reason::InvalidAnnotation {
         kind,
         name: name.into(),
         key: invalid.key,
@@ -446,14 +442,14 @@ mod tests {
             annotations: annotations(mode),
             traffic_distribution,
             hints_unused: None,
-            odd_field: None,
+            malformed_field: None,
         }
     }
 
     fn namespace(mode: TopologyMode) -> NamespaceRecord {
         NamespaceRecord {
             annotations: annotations(Some(mode)),
-            odd_field: None,
+            malformed_field: None,
         }
     }
 
@@ -474,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn the_annotation_comes_before_the_traffic_distribution() {
+    fn the_annotation_overrides_the_traffic_distribution() {
         let auto = service(Some(AUTO), Some(TrafficDistribution::SameNode));
         assert_eq!(
             read(&auto),
@@ -488,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn disabled_leaves_to_kubernetes_what_a_traffic_distribution_asks_of_it() {
+    fn disabled_keeps_the_hints_of_a_traffic_distribution() {
         let disabled = |distribution| read(&service(Some(TopologyMode::Disabled), distribution));
         assert_eq!(
             disabled(None),
@@ -512,7 +508,7 @@ mod tests {
         assert_eq!(with(SAME_ZONE), OptIn::LeftToKubernetes);
         let same_node = Some(TrafficDistribution::SameNode);
         assert_eq!(with(same_node), OptIn::SameNode);
-        assert_eq!(with(None), OptIn::Nothing);
+        assert_eq!(with(None), OptIn::Unset);
     }
 
     #[test]
@@ -527,7 +523,7 @@ mod tests {
     }
 
     #[test]
-    fn the_flag_opts_a_traffic_distribution_in_before_the_namespace() {
+    fn with_the_flag_the_field_overrides_the_namespace() {
         let settings = Settings {
             traffic_distribution: Some(Heuristic::Overlap),
             ..Settings::default()
@@ -546,7 +542,7 @@ mod tests {
     }
 
     #[test]
-    fn without_the_flag_the_namespace_counts_before_the_field() {
+    fn without_the_flag_the_namespace_overrides_the_field() {
         let read = |mode| {
             let namespace = namespace(mode);
             let service = service(None, SAME_ZONE);
@@ -560,7 +556,7 @@ mod tests {
     }
 
     #[test]
-    fn the_namespace_comes_after_what_the_service_says_and_before_the_settings() {
+    fn precedence_is_service_then_namespace_then_settings() {
         let settings = Settings {
             default_mode: Some(Heuristic::PreferZone),
             ..Settings::default()
@@ -573,9 +569,9 @@ mod tests {
                 OptIn::Heuristic(source, heuristic) => (source, heuristic),
                 other => panic!("{other:?}"),
             };
-        let silent = service(None, None);
+        let plain = service(None, None);
         assert_eq!(
-            read(&silent, Some(&overlap)),
+            read(&plain, Some(&overlap)),
             (OptInSource::Namespace, Heuristic::Overlap)
         );
         assert_eq!(
@@ -583,12 +579,12 @@ mod tests {
             (OptInSource::TopologyMode, Heuristic::Auto)
         );
         assert_eq!(
-            read(&silent, None),
+            read(&plain, None),
             (OptInSource::DefaultMode, Heuristic::PreferZone)
         );
         let disabled = namespace(TopologyMode::Disabled);
         assert_eq!(
-            super::read(&silent, Some(&disabled), &settings),
+            super::read(&plain, Some(&disabled), &settings),
             Ok(OptIn::Disabled {
                 kubernetes_hints: false
             })
@@ -596,7 +592,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heuristic_that_there_is_none_of_is_a_mistake_of_whoever_names_it() {
+    fn an_unknown_heuristic_is_reported_on_the_annotated_object() {
         let unknown = || TopologyMode::Other("zonewise.dev/Nothing".into());
         let owner = |service: &ServiceRecord, namespace: Option<&NamespaceRecord>| {
             super::read(service, namespace, &Settings::default()).map_err(|m| m.owner)
@@ -605,11 +601,11 @@ mod tests {
             owner(&service(Some(unknown()), None), None),
             Err(Owner::Service)
         );
-        let of_namespace = namespace(unknown());
+        let inherited = namespace(unknown());
         assert_eq!(
-            owner(&service(None, None), Some(&of_namespace)),
+            owner(&service(None, None), Some(&inherited)),
             Err(Owner::Namespace)
         );
-        assert!(owner(&service(Some(AUTO), None), Some(&of_namespace)).is_ok());
+        assert!(owner(&service(Some(AUTO), None), Some(&inherited)).is_ok());
     }
 }

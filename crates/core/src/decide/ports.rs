@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use crate::cluster::slice::{PortKey, SliceRecord};
 use crate::planner::reason::Reason;
 
-/// How many ports of all slices are looked at one by one; with more of them that are uneven nothing is planned.
-const MOST_PORTS: usize = 100_000;
+/// The limit on uneven ports, summed over all slices. A Service with more gets no plan.
+const MAX_PORTS: usize = 100_000;
 
-/// How many sets of ports are looked at, and numbers of a port: each costs a look at all endpoints.
-const MOST_PORT_GROUPS: usize = 256;
+/// The limit on port groups, and on distinct numbers of one port. Each costs a pass over all endpoints.
+const MAX_PORT_GROUPS: usize = 256;
 
 /// Ports with the same endpoints, and the slices that have them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,25 +37,23 @@ impl<'a> PortGroup<'a> {
     }
 
     fn has_too_many_numbers(&self) -> bool {
-        self.numbers
-            .iter()
-            .any(|&number| number >= MOST_PORT_GROUPS)
+        self.numbers.iter().any(|&number| number >= MAX_PORT_GROUPS)
     }
 }
 
 /// Whether every port has the same endpoints. All slices must have the same ports, and any two slices must agree on all
 /// port numbers or on none.
 pub fn are_even(slices: &[&SliceRecord]) -> bool {
-    if are_alike(slices) {
+    if are_identical(slices) {
         return true;
     }
-    let Some(first) = counting(slices).next() else {
+    let Some(first) = usable(slices).next() else {
         return true;
     };
-    if counting(slices).any(|slice| slice.ports != first.ports) {
+    if usable(slices).any(|slice| slice.ports != first.ports) {
         return false;
     }
-    let mut distinct: Vec<&[i64]> = counting(slices).map(|slice| &*slice.port_numbers).collect();
+    let mut distinct: Vec<&[i64]> = usable(slices).map(|slice| &*slice.port_numbers).collect();
     distinct.sort_unstable();
     distinct.dedup();
     (0..first.ports.len()).all(|port| {
@@ -66,16 +64,16 @@ pub fn are_even(slices: &[&SliceRecord]) -> bool {
     })
 }
 
-/// Whether all slices that count have the same ports with the same numbers, as nearly always.
-fn are_alike(slices: &[&SliceRecord]) -> bool {
-    let mut counting = counting(slices);
-    let first = counting.next();
+/// The common case: all slices have the same ports and port numbers.
+fn are_identical(slices: &[&SliceRecord]) -> bool {
+    let mut usable = usable(slices);
+    let first = usable.next();
     first.is_none_or(|first| {
-        counting.all(|slice| slice.ports == first.ports && slice.port_numbers == first.port_numbers)
+        usable.all(|slice| slice.ports == first.ports && slice.port_numbers == first.port_numbers)
     })
 }
 
-fn counting<'s>(slices: &'s [&SliceRecord]) -> impl Iterator<Item = &'s SliceRecord> {
+fn usable<'s>(slices: &'s [&SliceRecord]) -> impl Iterator<Item = &'s SliceRecord> {
     let slices = slices.iter().copied();
     slices.filter(|slice| !slice.ports.is_empty())
 }
@@ -88,11 +86,11 @@ pub fn uneven<'a>(slices: &[&'a SliceRecord]) -> Result<Vec<PortGroup<'a>>, Reas
     if are_even(slices) {
         return Ok(Vec::new());
     }
-    if total(slices) > MOST_PORTS {
+    if total(slices) > MAX_PORTS {
         return Err(Reason::TooManyPorts);
     }
     let groups = groups(slices);
-    if groups.len() > MOST_PORT_GROUPS || groups.iter().any(PortGroup::has_too_many_numbers) {
+    if groups.len() > MAX_PORT_GROUPS || groups.iter().any(PortGroup::has_too_many_numbers) {
         return Err(Reason::TooManyPorts);
     }
     Ok(groups)
@@ -104,17 +102,17 @@ fn total(slices: &[&SliceRecord]) -> usize {
 
 fn groups<'a>(slices: &[&'a SliceRecord]) -> Vec<PortGroup<'a>> {
     let mut by_port: BTreeMap<&PortKey, Vec<(usize, i64)>> = BTreeMap::new();
-    for (place, slice) in slices.iter().enumerate() {
+    for (index, slice) in slices.iter().enumerate() {
         for (port, number) in slice.ports.iter().zip(&slice.port_numbers) {
-            by_port.entry(port).or_default().push((place, *number));
+            by_port.entry(port).or_default().push((index, *number));
         }
     }
     let mut by_slices: BTreeMap<(Vec<usize>, Vec<usize>), Vec<&PortKey>> = BTreeMap::new();
-    for (port, having) in by_port {
+    for (port, numbers) in by_port {
         let mut known: BTreeMap<i64, usize> = BTreeMap::new();
-        let numbered = having.into_iter().map(|(place, number)| {
+        let numbered = numbers.into_iter().map(|(index, number)| {
             let next = known.len();
-            (place, *known.entry(number).or_insert(next))
+            (index, *known.entry(number).or_insert(next))
         });
         by_slices.entry(numbered.unzip()).or_default().push(port);
     }
@@ -128,8 +126,8 @@ fn groups<'a>(slices: &[&'a SliceRecord]) -> Vec<PortGroup<'a>> {
     groups
 }
 
-/// For each slice a number that says which ports it has: the same for the same ports, whatever the order of slices.
-pub fn set_numbers(slices: &[&SliceRecord]) -> Vec<usize> {
+/// Gives each slice an ID for its set of ports. The IDs do not depend on the order of the slices.
+pub fn port_set_ids(slices: &[&SliceRecord]) -> Vec<usize> {
     let mut distinct: Vec<&[PortKey]> = slices.iter().map(|slice| &*slice.ports).collect();
     distinct.sort_unstable();
     distinct.dedup();
@@ -143,12 +141,12 @@ pub fn set_numbers(slices: &[&SliceRecord]) -> Vec<usize> {
 /// Slices that share a port and its number get the same ID, transitively. Their duplicates are one endpoint behind that
 /// port and need the same hint.
 pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
-    if total(slices) > MOST_PORTS || are_alike(slices) {
+    if total(slices) > MAX_PORTS || are_identical(slices) {
         return Vec::new();
     }
-    let numbered = |(place, slice): (usize, &&'a SliceRecord)| {
+    let numbered = |(index, slice): (usize, &&'a SliceRecord)| {
         let ports = slice.ports.iter().zip(&slice.port_numbers);
-        ports.map(move |(port, number)| (port, number, place))
+        ports.map(move |(port, number)| (port, number, index))
     };
     let mut ports: Vec<(&PortKey, &i64, usize)> =
         slices.iter().enumerate().flat_map(numbered).collect();
@@ -157,8 +155,8 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
     // Order linked slices by their ports, so that the result does not depend on slice order.
     let mut order = Vec::new();
     let mut linked: BTreeMap<usize, Vec<&PortKey>> = BTreeMap::new();
-    for (port, _, place) in ports {
-        let root = links.root(place);
+    for (port, _, index) in ports {
+        let root = links.root(index);
         let ports = linked.entry(root).or_insert_with(|| {
             order.push(root);
             Vec::new()
@@ -174,7 +172,7 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
         variants[root] = variant;
     }
     (0..slices.len())
-        .map(|place| variants[links.root(place)])
+        .map(|index| variants[links.root(index)])
         .collect()
 }
 
@@ -198,13 +196,13 @@ impl Links {
         links
     }
 
-    /// The slice that stands for all that a slice is linked with.
-    pub fn root(&mut self, mut of: usize) -> usize {
-        while self.0[of] != of {
-            self.0[of] = self.0[self.0[of]];
-            of = self.0[of];
+    /// The representative of the slice's set.
+    pub fn root(&mut self, mut slice: usize) -> usize {
+        while self.0[slice] != slice {
+            self.0[slice] = self.0[self.0[slice]];
+            slice = self.0[slice];
         }
-        of
+        slice
     }
 
     /// Links two slices.
@@ -226,14 +224,14 @@ mod tests {
         SliceRecord::read(&serde_json::from_value::<EndpointSlice<Box<str>>>(json).unwrap())
     }
 
-    fn of<T>(slices: &[&[(&str, i64)]], ask: impl Fn(&[&SliceRecord]) -> T) -> T {
+    fn query_slices<T>(slices: &[&[(&str, i64)]], query: impl Fn(&[&SliceRecord]) -> T) -> T {
         let records: Vec<SliceRecord> = slices.iter().map(|ports| slice(ports)).collect();
-        ask(&records.iter().collect::<Vec<_>>())
+        query(&records.iter().collect::<Vec<_>>())
     }
 
     #[test]
-    fn ports_are_even_where_each_has_the_same_endpoints() {
-        let even = |slices: &[&[(&str, i64)]]| of(slices, are_even);
+    fn ports_are_even_if_all_have_the_same_endpoints() {
+        let even = |slices: &[&[(&str, i64)]]| query_slices(slices, are_even);
         assert!(even(&[]));
         assert!(even(&[&[("http", 80)], &[("http", 80)], &[]]));
         assert!(even(&[&[("http", 80)], &[("http", 8080)]]));
@@ -249,8 +247,8 @@ mod tests {
     }
 
     #[test]
-    fn slices_with_other_numbers_of_a_port_are_told_apart_unless_they_are_linked() {
-        let variants = |slices: &[&[(&str, i64)]]| of(slices, variants);
+    fn different_port_numbers_give_different_variants_unless_linked() {
+        let variants = |slices: &[&[(&str, i64)]]| query_slices(slices, variants);
         let (http, other_http): (&[_], &[_]) = (&[("http", 80)], &[("http", 8080)]);
         assert_eq!(variants(&[other_http, http, other_http]), [1, 0, 1]);
         assert_eq!(variants(&[http, &[("grpc", 90)], other_http]), [0, 0, 1]);
@@ -262,12 +260,12 @@ mod tests {
     }
 
     #[test]
-    fn a_port_is_looked_behind_once_for_all_that_the_same_slices_have() {
+    fn ports_with_the_same_endpoints_form_one_group() {
         let slices: [&[_]; 2] = [
             &[("a", 1), ("b", 2), ("c", 3), ("d", 4)],
             &[("a", 1), ("b", 2), ("c", 4), ("d", 5)],
         ];
-        let groups = of(&slices, |slices| {
+        let groups = query_slices(&slices, |slices| {
             let groups = uneven(slices).unwrap();
             let shown = |group: &PortGroup<'_>| {
                 let ports = group.ports.iter().map(|port| port.name.clone());

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::trial::Trial;
-use crate::planner::allocation::{Threshold, fewest_more, least_threshold, most_short};
+use crate::planner::allocation::{Threshold, extra_needed, least_threshold, neediest_zone};
 use crate::planner::counts::ROUNDING;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 
-/// Something that would give a Service hints, or better ones; with what these would come to over the least of its ports, where
-/// that depends on nothing else.
+/// A change that would give a Service hints, or better hints. A [`Quality`] is the expected result on the worst port.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Remedy {
     /// More ready endpoints, as counts indexed by `[port set][zone]`.
@@ -21,17 +20,17 @@ pub enum Remedy {
     Overlap(Quality),
 }
 
-/// The most endpoints that are added to a slice of a trial.
-const MOST_MORE: u32 = 100;
+/// The limit on endpoints added to one slice of a trial.
+const MAX_ADDED: u32 = 100;
 
-/// The same where each costs a search for a plan of heuristic Overlap.
-const MOST_MORE_SHARED: u32 = 20;
+/// The limit is lower for Overlap, because each added endpoint costs a search.
+const MAX_ADDED_OVERLAP: u32 = 20;
 
-/// A threshold that is higher by at most this, in millionths, is worth its gain…
-const SLIGHTLY_HIGHER: u32 = 100_000;
+/// The largest threshold increase to suggest for a hinted Service, in millionths.
+const MAX_INCREASE: u32 = 100_000;
 
-/// …where it keeps more traffic in its zone by this part of all.
-const MUCH_MORE: f64 = 0.1;
+/// The gain in in-zone share that justifies a higher threshold.
+const MIN_GAIN: f64 = 0.1;
 
 const PERCENT: u32 = 10_000;
 
@@ -41,26 +40,26 @@ const PERCENT: u32 = 10_000;
 #[must_use]
 pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     let joined = trial.joined();
-    let Some(asked) = trial.asked().filter(|_| joined.quality().is_none()) else {
+    let Some(params) = trial.params().filter(|_| joined.quality().is_none()) else {
         return Vec::new();
     };
-    let search = Search {
+    let search = RemedySearch {
         trial: &joined,
-        heuristic: asked.heuristic,
-        threshold: asked.threshold,
-        weights: trial.weights(&asked),
+        heuristic: params.heuristic,
+        threshold: params.threshold,
+        weights: trial.weights(&params),
     };
     let found = [search.more_endpoints(), search.threshold()];
     let found = found.into_iter().flatten();
-    // That the joined slices get hints does not tell that those get some which there are.
-    let holds = found.filter_map(|remedy| remedy.held_by(trial));
-    let overlap = (asked.heuristic != Heuristic::Overlap).then(|| overlap(trial));
-    holds.chain(overlap.flatten()).collect()
+    // A remedy for the joined slices may still fail for the real slices.
+    let verified = found.filter_map(|remedy| remedy.verify(trial));
+    let overlap = (params.heuristic != Heuristic::Overlap).then(|| overlap(trial));
+    verified.chain(overlap.flatten()).collect()
 }
 
 impl Remedy {
-    /// The remedy with what it comes to for these slices, if it gives them hints.
-    fn held_by(&self, trial: &Trial<'_>) -> Option<Self> {
+    /// Applies the remedy to `trial` and updates its quality. Returns `None` if the slices get no hints.
+    fn verify(&self, trial: &Trial<'_>) -> Option<Self> {
         let changed = match self {
             Self::Endpoints(more) => trial.with_endpoints(more),
             Self::Threshold(threshold, _) => trial.with_threshold(*threshold),
@@ -87,22 +86,22 @@ pub fn overlap(trial: &Trial<'_>) -> Option<Remedy> {
 #[must_use]
 pub fn higher_threshold(trial: &Trial<'_>, in_zone: f64) -> Option<Remedy> {
     let joined = trial.joined();
-    let threshold = trial.asked()?.threshold;
-    let highest = threshold.millionths().saturating_add(SLIGHTLY_HIGHER);
-    let enough = |percents: u32| {
-        let threshold = Threshold::from_millionths(percents * PERCENT);
+    let threshold = trial.params()?.threshold;
+    let highest = threshold.millionths().saturating_add(MAX_INCREASE);
+    let enough = |percent: u32| {
+        let threshold = Threshold::from_millionths(percent * PERCENT);
         let quality = joined.with_threshold(threshold).quality()?;
-        (quality.in_zone >= in_zone + MUCH_MORE).then_some(Remedy::Threshold(threshold, quality))
+        (quality.in_zone >= in_zone + MIN_GAIN).then_some(Remedy::Threshold(threshold, quality))
     };
     let range =
-        threshold.millionths() / PERCENT..highest.min(Threshold::HIGHEST.millionths()) / PERCENT;
-    let found = least(range, enough)?.held_by(trial)?;
-    matches!(&found, Remedy::Threshold(_, quality) if quality.in_zone >= in_zone + MUCH_MORE)
+        threshold.millionths() / PERCENT..highest.min(Threshold::MAX.millionths()) / PERCENT;
+    let found = bisect(range, enough)?.verify(trial)?;
+    matches!(&found, Remedy::Threshold(_, quality) if quality.in_zone >= in_zone + MIN_GAIN)
         .then_some(found)
 }
 
-/// The last number of a range or the least one for which there is something, given that there is for every higher one.
-fn least<T>(range: std::ops::Range<u32>, found: impl Fn(u32) -> Option<T>) -> Option<T> {
+/// Bisects `range.start + 1..=range.end` for the lowest number at which `found` succeeds. `found` must be monotonic.
+fn bisect<T>(range: std::ops::Range<u32>, found: impl Fn(u32) -> Option<T>) -> Option<T> {
     let (mut too_low, mut enough) = (range.start, range.end);
     if enough <= too_low {
         return None;
@@ -118,71 +117,72 @@ fn least<T>(range: std::ops::Range<u32>, found: impl Fn(u32) -> Option<T>) -> Op
     Some(best)
 }
 
-/// The search for what would give a Service hints.
-struct Search<'a> {
+struct RemedySearch<'a> {
     trial: &'a Trial<'a>,
     heuristic: Heuristic,
     threshold: Threshold,
     weights: Vec<u64>,
 }
 
-impl Search<'_> {
-    /// More endpoints that do: for each set of ports as many as its endpoints need to have hints by themselves, which then hold
-    /// behind every port, whatever addresses the new endpoints get.
-    /// Nothing where an endpoint is behind several sets of ports: its one hint ties them together.
+impl RemedySearch<'_> {
+    /// Adds endpoints until each port set gets hints on its own. The hints then hold on every port, whatever addresses
+    /// the new endpoints get.
+    ///
+    /// Returns `None` if port sets share an endpoint, because its single hint couples them.
     fn more_endpoints(&self) -> Option<Remedy> {
         if self.trial.shares_addresses() {
             return None;
         }
-        let ports = 0..self.trial.with_ports().len();
+        let ports = 0..self.trial.port_sets().len();
         let more = ports.map(|ports| {
-            let alone = self.trial.only(ports);
-            match alone.quality() {
+            let trial = self.trial.only(ports);
+            match trial.quality() {
                 Some(_) => Some(vec![0; self.weights.len()]),
-                None => self.more_of_one(&alone),
+                None => self.more_for_port_set(&trial),
             }
         });
         more.collect::<Option<_>>().map(Remedy::Endpoints)
     }
 
-    /// More endpoints for the only set of ports: one in any zone, or several, each in the zone that has the fewest for its share,
-    /// of all zones or of those that have some.
-    fn more_of_one(&self, alone: &Trial<'_>) -> Option<Vec<u32>> {
-        let own = alone.ready_in_zones(alone.with_ports().next()?);
+    /// Finds the endpoints to add to a trial with one port set. Tries one endpoint in each zone first. Then tries
+    /// several, spread over all zones or only over zones that already have endpoints.
+    fn more_for_port_set(&self, trial: &Trial<'_>) -> Option<Vec<u32>> {
+        let own = trial.ready_in_zones(trial.port_sets().next()?);
         let fewest = match self.heuristic {
-            Heuristic::Auto => fewest_more(&self.weights, alone.ready()?, self.threshold)?,
+            Heuristic::Auto => extra_needed(&self.weights, trial.ready()?, self.threshold)?,
             Heuristic::Overlap | Heuristic::PreferZone => 1,
         };
         if fewest == 1
-            && let Some(one) = self.one_more(alone, &own)
+            && let Some(one) = self.one_more(trial, &own)
         {
             return Some(one);
         }
-        let most = match self.heuristic {
-            Heuristic::Overlap => MOST_MORE_SHARED,
-            Heuristic::Auto | Heuristic::PreferZone => MOST_MORE,
+        let max = match self.heuristic {
+            Heuristic::Overlap => MAX_ADDED_OVERLAP,
+            Heuristic::Auto | Heuristic::PreferZone => MAX_ADDED,
         };
-        let anywhere = several_more(alone, &self.weights, &own, fewest..=most);
+        let anywhere = several_more(trial, &self.weights, &own, fewest..=max);
         let fewer = anywhere
             .as_ref()
-            .map_or(most, |more| more.iter().sum::<u32>() - 1);
-        // A zone without any is served by all, which the first that comes there ends.
-        let inhabited = self.weights.iter().zip(&own);
-        let inhabited: Vec<u64> = inhabited
+            .map_or(max, |more| more.iter().sum::<u32>() - 1);
+        // An empty zone uses all endpoints. Its first endpoint would take all its traffic, so also try leaving it
+        // empty.
+        let occupied = self.weights.iter().zip(&own);
+        let occupied: Vec<u64> = occupied
             .map(|(&weight, &own)| if own > 0 { weight } else { 0 })
             .collect();
-        several_more(alone, &inhabited, &own, fewest..=fewer).or(anywhere)
+        several_more(trial, &occupied, &own, fewest..=fewer).or(anywhere)
     }
 
-    /// The zone in which one more is enough, the first of those that have the fewest for their share.
-    fn one_more(&self, alone: &Trial<'_>, own: &[u32]) -> Option<Vec<u32>> {
+    /// Finds a zone in which one more endpoint is enough. Zones with the fewest endpoints for their share come first.
+    fn one_more(&self, trial: &Trial<'_>, own: &[u32]) -> Option<Vec<u32>> {
         let mut weights = self.weights.clone();
         while weights.iter().any(|weight| *weight > 0) {
-            let zone = most_short(&weights, own);
+            let zone = neediest_zone(&weights, own);
             weights[zone] = 0;
             let mut more = vec![0; own.len()];
             more[zone] = 1;
-            if gets_hints_with(alone, &more) {
+            if gets_hints_with(trial, &more) {
                 return Some(more);
             }
         }
@@ -192,9 +192,9 @@ impl Search<'_> {
     /// Finds the lowest sufficient threshold: exactly if it can be calculated, otherwise in steps of 1%.
     fn threshold(&self) -> Option<Remedy> {
         let exact = match self.heuristic {
-            Heuristic::Auto => self.least_of_auto().into_iter().collect(),
+            Heuristic::Auto => self.auto_threshold().into_iter().collect(),
             Heuristic::Overlap => Vec::new(),
-            Heuristic::PreferZone => self.least_of_own_zones(),
+            Heuristic::PreferZone => self.same_zone_thresholds(),
         };
         let exact = exact
             .into_iter()
@@ -202,32 +202,31 @@ impl Search<'_> {
         exact
             .take(2)
             .find_map(|threshold| self.at(threshold))
-            .or_else(|| self.percents())
+            .or_else(|| self.by_percent())
     }
 
     fn at(&self, threshold: Threshold) -> Option<Remedy> {
-        let within = (threshold <= Threshold::HIGHEST).then_some(threshold)?;
+        let within = (threshold <= Threshold::MAX).then_some(threshold)?;
         let quality = self.trial.with_threshold(within).quality()?;
         Some(Remedy::Threshold(within, quality))
     }
 
-    fn least_of_auto(&self) -> Option<Threshold> {
+    fn auto_threshold(&self) -> Option<Threshold> {
         least_threshold(&self.weights, self.trial.ready()?)
     }
 
-    /// What own zones come to, whatever rounding there is in that.
-    fn least_of_own_zones(&self) -> Vec<Threshold> {
-        let own_zones = self.trial.with_threshold(Threshold::HIGHEST).quality();
+    /// The threshold that same-zone hints need. Returns two candidates to allow for rounding errors.
+    fn same_zone_thresholds(&self) -> Vec<Threshold> {
+        let own_zones = self.trial.with_threshold(Threshold::MAX).quality();
         let overload = own_zones.map_or(f64::INFINITY, |quality| quality.worst_overload);
         let near = [overload - ROUNDING, overload + ROUNDING].into_iter();
         near.filter_map(Threshold::at_least).collect()
     }
 
-    fn percents(&self) -> Option<Remedy> {
-        let range =
-            self.threshold.millionths() / PERCENT..Threshold::HIGHEST.millionths() / PERCENT;
-        least(range, |percents| {
-            self.at(Threshold::from_millionths(percents * PERCENT))
+    fn by_percent(&self) -> Option<Remedy> {
+        let range = self.threshold.millionths() / PERCENT..Threshold::MAX.millionths() / PERCENT;
+        bisect(range, |percent| {
+            self.at(Threshold::from_millionths(percent * PERCENT))
         })
     }
 }
@@ -235,7 +234,7 @@ impl Search<'_> {
 /// Finds the lowest count in `counts` that gives hints. Each new endpoint goes to the zone with the fewest for its
 /// weight.
 fn several_more(
-    alone: &Trial<'_>,
+    trial: &Trial<'_>,
     weights: &[u64],
     own: &[u32],
     counts: std::ops::RangeInclusive<u32>,
@@ -245,15 +244,15 @@ fn several_more(
     }
     let (mut own, mut more) = (own.to_vec(), vec![0; own.len()]);
     (1..=*counts.end()).find_map(|count| {
-        let zone = most_short(weights, &own);
+        let zone = neediest_zone(weights, &own);
         own[zone] += 1;
         more[zone] += 1;
-        (counts.contains(&count) && gets_hints_with(alone, &more)).then(|| more.clone())
+        (counts.contains(&count) && gets_hints_with(trial, &more)).then(|| more.clone())
     })
 }
 
-fn gets_hints_with(alone: &Trial<'_>, more: &[u32]) -> bool {
-    let grown = alone.with_endpoints(&[more.to_vec()]);
+fn gets_hints_with(trial: &Trial<'_>, more: &[u32]) -> bool {
+    let grown = trial.with_endpoints(&[more.to_vec()]);
     grown.quality().is_some()
 }
 
@@ -270,25 +269,25 @@ impl TradeOff {
     /// Derives the threshold from the actual overload, capped at `planned_at`.
     #[must_use]
     pub fn of(quality: Quality, planned_at: Threshold) -> Self {
-        let least = Threshold::at_least(quality.worst_overload - ROUNDING);
-        let threshold = least.map_or(planned_at, |least| {
-            let percents = least.millionths().div_ceil(PERCENT);
-            Threshold::from_millionths(percents * PERCENT).min(planned_at)
+        let lowest = Threshold::at_least(quality.worst_overload - ROUNDING);
+        let threshold = lowest.map_or(planned_at, |lowest| {
+            let percent = lowest.millionths().div_ceil(PERCENT);
+            Threshold::from_millionths(percent * PERCENT).min(planned_at)
         });
         Self { threshold, quality }
     }
 
     /// Whether `self` has at least the in-zone share of `other`, at the same or a lower threshold.
     #[must_use]
-    pub fn beats(&self, other: &Self) -> bool {
+    pub fn dominates(&self, other: &Self) -> bool {
         self.threshold <= other.threshold
             && other.quality.in_zone <= self.quality.in_zone + ROUNDING
     }
 }
 
-/// The most plans for a trade-off, which with what the Service has come to 12 points at most, and how long they may take.
-const MOST_PLANS: u32 = 11;
-const MOST_TIME: Duration = Duration::from_millis(50);
+/// The budget of a trade-off search. With the current point, the result has at most 12 points.
+const MAX_PLANS: u32 = 11;
+const MAX_DURATION: Duration = Duration::from_millis(50);
 
 /// Finds the best in-zone share at thresholds near `threshold`, where the Service has `current`. Returns the
 /// Pareto-optimal points by ascending threshold.
@@ -297,36 +296,36 @@ const MOST_TIME: Duration = Duration::from_millis(50);
 #[must_use]
 pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) -> Vec<TradeOff> {
     let joined = trial.joined();
-    let began = Instant::now();
-    let highest = Threshold::HIGHEST.millionths() / PERCENT;
+    let started = Instant::now();
+    let highest = Threshold::MAX.millionths() / PERCENT;
     let start = threshold.millionths() / PERCENT;
     let distances = (0..10).map(|power| 1 << power).chain(1..=highest);
     let mut outward = distances.flat_map(|distance| {
-        let higher = Some(start + distance).filter(|percents| *percents <= highest);
+        let higher = Some(start + distance).filter(|percent| *percent <= highest);
         [higher, start.checked_sub(distance)].into_iter().flatten()
     });
-    let mut known = Known::default();
+    let mut known = ShareCurve::default();
     known.insert(start, Some(current));
     let mut points = Vec::new();
-    for planned in 0..MOST_PLANS {
-        let Some(percents) = outward.find(|percents| known.may_gain(*percents)) else {
+    for planned in 0..MAX_PLANS {
+        let Some(percent) = outward.find(|percent| known.may_gain(*percent)) else {
             break;
         };
-        let elapsed = began.elapsed();
-        if elapsed + elapsed / planned.max(1) > MOST_TIME {
+        let elapsed = started.elapsed();
+        if elapsed + elapsed / planned.max(1) > MAX_DURATION {
             break;
         }
-        let threshold = Threshold::from_millionths(percents * PERCENT);
+        let threshold = Threshold::from_millionths(percent * PERCENT);
         let quality = joined.with_threshold(threshold).quality();
         let point = quality.map(|quality| TradeOff::of(quality, threshold));
-        known.insert(percents, point);
-        points.extend(point.filter(|point| !current.beats(point)));
+        known.insert(percent, point);
+        points.extend(point.filter(|point| !current.dominates(point)));
     }
     points.sort_by(|one, other| {
         let by_share = other.quality.in_zone.total_cmp(&one.quality.in_zone);
         one.threshold.cmp(&other.threshold).then(by_share)
     });
-    points.dedup_by(|higher, lower| lower.beats(higher));
+    points.dedup_by(|higher, lower| lower.dominates(higher));
     points.push(current);
     points.sort_by_key(|point| point.threshold);
     points
@@ -334,20 +333,20 @@ pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) ->
 
 /// The in-zone shares found so far, by threshold in percent; 0 means no hints. The share grows with the threshold.
 #[derive(Default)]
-struct Known(BTreeMap<u32, f64>);
+struct ShareCurve(BTreeMap<u32, f64>);
 
-impl Known {
-    fn insert(&mut self, percents: u32, point: Option<TradeOff>) {
+impl ShareCurve {
+    fn insert(&mut self, percent: u32, point: Option<TradeOff>) {
         let in_zone = point.map_or(0.0, |point| point.quality.in_zone);
-        let least = point.map(|point| point.threshold.millionths() / PERCENT);
+        let lowest = point.map(|point| point.threshold.millionths() / PERCENT);
         self.0
-            .extend([percents, least.unwrap_or(percents)].map(|percents| (percents, in_zone)));
+            .extend([percent, lowest.unwrap_or(percent)].map(|percent| (percent, in_zone)));
     }
 
-    /// Whether this threshold may keep more in zone than each lower one.
-    fn may_gain(&self, percents: u32) -> bool {
-        let lower = self.0.range(..=percents).next_back();
-        let higher = self.0.range(percents..).next();
+    /// Whether this threshold might give a higher in-zone share than all lower thresholds.
+    fn may_gain(&self, percent: u32) -> bool {
+        let lower = self.0.range(..=percent).next_back();
+        let higher = self.0.range(percent..).next();
         let lower = lower.map_or(0.0, |(_, in_zone)| *in_zone);
         higher.map_or(1.0, |(_, in_zone)| *in_zone) > lower + ROUNDING
     }

@@ -3,15 +3,15 @@
 use super::decision::{Action, Decision};
 use super::policy::OptInSource;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
-use crate::cluster::slice::{EndpointRecord, HintSet, Manager, Place, SliceRecord};
+use crate::cluster::slice::{EndpointRecord, HintSet, Location, Manager, SliceRecord};
 use crate::planner::reason::Reason;
 
 /// Converts an `Untouched` decision to `Strip` if the slice still has hints from an earlier opt-in.
 ///
-/// Where Kubernetes hints the Service, hints that it never writes go: it replaces them only when something else changes, and
-/// writes its own as soon as they are removed. Where nothing is asked for any more, hints go if the slice is `left_behind`: it had
-/// them while the Service was opted in.
-pub fn of_outlived(
+/// - If Kubernetes now hints the Service, hints for other zones are stale. Kubernetes replaces them only on the next
+///   change, but writes its own as soon as they are removed.
+/// - If the Service no longer opts in, hints are stale if the slice had them during the opt-in (`left_behind`).
+pub fn strip_stale(
     service: Option<&ServiceRecord>,
     decision: &Decision,
     slice: &SliceRecord,
@@ -21,7 +21,7 @@ pub fn of_outlived(
         return None;
     };
     let distribution = service.and_then(|service| service.traffic_distribution);
-    let outlives = match reason {
+    let is_stale = match reason {
         Reason::NotOptedIn => left_behind && slice.endpoints.iter().any(is_hinted),
         Reason::LeftToKubernetes | Reason::OptedOut => {
             distribution == Some(TrafficDistribution::SameZone)
@@ -30,7 +30,7 @@ pub fn of_outlived(
         }
         _ => false,
     };
-    outlives.then(|| Decision::bare(reason.clone()))
+    is_stale.then(|| Decision::bare(reason.clone()))
 }
 
 fn is_hinted(endpoint: &EndpointRecord) -> bool {
@@ -40,7 +40,7 @@ fn is_hinted(endpoint: &EndpointRecord) -> bool {
 /// The EndpointSlice controller hints an endpoint only for its own zone (k8s.io/endpointslice/trafficdist).
 fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
     let mut zones = endpoint.hints.zones().iter();
-    zones.any(|zone| endpoint.place != Place::Zone(*zone))
+    zones.any(|zone| endpoint.location != Location::Zone(*zone))
 }
 
 /// What `zonewise strip` does with the hints of a slice.
@@ -55,21 +55,22 @@ pub enum Strip {
 }
 
 impl Strip {
-    /// The rule, given what opts the Service in and whether hints are [as Kubernetes writes them](is_as_kubernetes_writes).
-    pub fn of(source: Option<OptInSource>, is_as_kubernetes_writes: bool) -> Self {
+    /// Chooses the action from the opt-in source and the result of [`has_kubernetes_hints`].
+    pub fn of(source: Option<OptInSource>, has_kubernetes_hints: bool) -> Self {
         match source {
             None => Self::NotOurs,
-            Some(OptInSource::TrafficDistribution) if is_as_kubernetes_writes => Self::Kubernetes,
+            Some(OptInSource::TrafficDistribution) if has_kubernetes_hints => Self::Kubernetes,
             Some(_) => Self::Remove,
         }
     }
 }
 
-/// Whether the EndpointSlice controller manages the slice, and its hints are those that it gives for `PreferSameZone`: the own
-/// zone of each ready endpoint, and nothing else. It leaves the hint of an endpoint that is no longer ready.
-pub fn is_as_kubernetes_writes(slice: &SliceRecord) -> bool {
-    let is_own_zone = |endpoint: &EndpointRecord| match (&endpoint.hints, endpoint.place) {
-        (HintSet::One(zone), Place::Zone(own)) => *zone == own,
+/// Whether the slice belongs to the EndpointSlice controller and has exactly its `PreferSameZone` hints.
+///
+/// The controller hints each ready endpoint for its own zone. It keeps the hint when an endpoint stops being ready.
+pub fn has_kubernetes_hints(slice: &SliceRecord) -> bool {
+    let is_own_zone = |endpoint: &EndpointRecord| match (&endpoint.hints, endpoint.location) {
+        (HintSet::One(zone), Location::Zone(own)) => *zone == own,
         (HintSet::Empty, _) => !endpoint.ready,
         _ => false,
     };

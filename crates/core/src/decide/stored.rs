@@ -23,40 +23,40 @@ pub enum StoredHints {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredHint {
     /// The index of the endpoint in the stored slice.
-    pub place: usize,
+    pub index: usize,
     /// The zones of its hint.
     pub zones: HintSet,
 }
 
-/// The longest name of a zone or a node, in bytes. API servers store no longer one, and a patch would repeat it for every
-/// duplicate of an endpoint.
-const LONGEST_NAME: usize = 253;
+/// The maximum length of a zone or node name, in bytes. The API server stores no longer name. The limit also bounds the
+/// patch, which repeats a name for every duplicate.
+const MAX_NAME_LEN: usize = 253;
 
 impl StoredHints {
     /// Matches endpoints by address and `targetRef.uid`: a new pod that reuses an address is a new endpoint.
     pub fn of<T: WireText>(sent: &EndpointSlice<T>, stored: Option<&EndpointSlice<T>>) -> Self {
         let stored = stored.map_or(&[][..], |stored| stored.endpoints.items());
         let identities: OnceCell<HashMap<(&str, &str), usize>> = OnceCell::new();
-        let before = |(place, endpoint): (usize, Option<&Endpoint<T>>)| {
+        let before = |(index, endpoint): (usize, Option<&Endpoint<T>>)| {
             let wanted = identity(endpoint?)?;
-            let at = |place: usize| stored.get(place)?.get();
-            let is_same = |place: &usize| at(*place).and_then(identity) == Some(wanted);
-            let same = Some(place).filter(is_same).or_else(|| {
+            let at = |index: usize| stored.get(index)?.get();
+            let is_same = |index: &usize| at(*index).and_then(identity) == Some(wanted);
+            let same = Some(index).filter(is_same).or_else(|| {
                 let identities = identities.get_or_init(|| by_identity(stored));
                 identities.get(&wanted).copied()
             });
-            let place = same?;
+            let index = same?;
             Some(StoredHint {
-                place,
-                zones: at(place).map_or(HintSet::Empty, zones),
+                index,
+                zones: at(index).map_or(HintSet::Empty, zones),
             })
         };
         let sent = sent.endpoints.items().iter().map(|endpoint| endpoint.get());
         Self::Of(sent.enumerate().map(before).collect())
     }
 
-    /// The sent slice with the hints that are stored.
-    pub(super) fn on<'a>(&self, sent: &'a SliceRecord) -> Cow<'a, SliceRecord> {
+    /// Returns the sent slice with the stored hints.
+    pub(super) fn apply_to<'a>(&self, sent: &'a SliceRecord) -> Cow<'a, SliceRecord> {
         let Self::Of(stored) = self else {
             return Cow::Borrowed(sent);
         };
@@ -72,7 +72,7 @@ impl StoredHints {
 fn by_identity<T: WireText>(stored: &[Loose<Endpoint<T>>]) -> HashMap<(&str, &str), usize> {
     let stored = stored.iter().enumerate().rev();
     stored
-        .filter_map(|(place, endpoint)| Some((identity(endpoint.get()?)?, place)))
+        .filter_map(|(index, endpoint)| Some((identity(endpoint.get()?)?, index)))
         .collect()
 }
 
@@ -84,7 +84,7 @@ fn identity<T: WireText>(endpoint: &Endpoint<T>) -> Option<(&str, &str)> {
 
 fn zones<T: WireText>(stored: &Endpoint<T>) -> HintSet {
     let mut names = stored.zone_hints().chain(stored.node_hints());
-    if names.any(|name| name.len() > LONGEST_NAME) {
+    if names.any(|name| name.len() > MAX_NAME_LEN) {
         return HintSet::Empty;
     }
     HintSet::of(stored.zone_hints())

@@ -7,28 +7,30 @@ use crate::cluster::store::MeasuredCapacity;
 use crate::planner::capacity::Measure;
 use crate::words;
 
-/// The summary of a Service that gets hints. `slices` are its slices of one address type that are not ignored, each
-/// [as decided](Decision::carried_out); `decision` is the one for any of them.
+/// Summarizes a Service that gets hints.
+///
+/// `slices` are its non-ignored slices of one address type, after [`Decision::apply`]. `decision` may belong to any of
+/// them.
 #[must_use]
 pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceRecord]) -> String {
     let weights = decision.weights();
     let ports = by_port(snapshot, slices, &weights, |_, _| Vec::new());
-    of_ports(&ports, &weights, &decision.capacity)
+    summarize(&ports, &weights, &decision.capacity)
 }
 
-/// The same for traffic that is known, in zones of these weights.
-pub(crate) fn of_ports(
+/// Like [`hinted`], for traffic that is already computed.
+pub(crate) fn summarize(
     ports: &[PortTraffic],
     weights: &[u64],
     capacity: &MeasuredCapacity,
 ) -> String {
     let measure = match capacity.capacity.rules.measure {
-        _ if *weights != *capacity.weights => "weights",
+        _ if *weights != *capacity.weights => "their weights",
         Measure::Cpu => "CPU",
-        Measure::Nodes => "nodes",
+        Measure::Nodes => "node count",
     };
     let zones = weights.iter().filter(|weight| **weight > 0).count();
-    let of_port = |port: &PortTraffic| {
+    let sentence = |port: &PortTraffic| {
         let endpoints = &port.endpoints;
         let serve = if endpoints.len() == 1 {
             "serves"
@@ -36,7 +38,7 @@ pub(crate) fn of_ports(
             "serve"
         };
         format!(
-            "{} {serve} {} by their {measure}, {}; {}.",
+            "{} {serve} {} in proportion to {measure}; {}; {}.",
             words::count(endpoints.len(), "ready endpoint"),
             words::count(zones, "zone"),
             zones_served(port),
@@ -44,10 +46,11 @@ pub(crate) fn of_ports(
         )
     };
     if let [all] = ports {
-        return of_port(all);
+        return sentence(all);
     }
     let used = ports.iter().filter(|port| !port.endpoints.is_empty());
-    let sentences = used.map(|port| format!("Behind {}, {}", behind(&port.ports), of_port(port)));
+    let sentences =
+        used.map(|port| format!("Behind {}, {}", port_list(&port.ports), sentence(port)));
     sentences.collect::<Vec<_>>().join(" ")
 }
 
@@ -56,10 +59,11 @@ fn zones_served(port: &PortTraffic) -> String {
     let several = endpoints.clone().filter(|e| e.hints.len() > 1).count();
     let away = endpoints.filter(|e| e.zone.is_none_or(|zone| !e.hints.contains(&zone)));
     match away.count() {
-        _ if several > 0 => format!("{several} of them several zones"),
-        0 => "each its own".to_owned(),
-        1 => "1 of them another zone than its own".to_owned(),
-        away => format!("{away} of them another zone than their own"),
+        _ if several == 1 => "1 serves several zones".to_owned(),
+        _ if several > 1 => format!("{several} serve several zones"),
+        0 => "each serves its own zone".to_owned(),
+        1 => "1 serves another zone".to_owned(),
+        away => format!("{away} serve another zone"),
     }
 }
 
@@ -70,14 +74,14 @@ pub fn load(overload: f64) -> String {
         return "load is even".to_owned();
     }
     format!(
-        "the busiest carries {:.0}% above the average",
+        "the busiest endpoint carries {:.0}% above the average",
         overload * 100.0
     )
 }
 
 /// Formats ports as `port http` or `ports a, b`.
 #[must_use]
-pub fn behind(ports: &[String]) -> String {
+pub fn port_list(ports: &[String]) -> String {
     let shown = |port: &String| {
         if port.is_empty() {
             "\"\"".to_owned()

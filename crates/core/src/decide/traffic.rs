@@ -1,9 +1,9 @@
 //! Computes how kube-proxy distributes the traffic of each port under the slices' hints.
 
 use super::Snapshot;
-use super::endpoint_set::{Backend, EndpointSet, Stand};
+use super::endpoint_set::{Backend, EndpointSet, EndpointZone};
 use super::ports;
-use crate::cluster::key::Key;
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{PortKey, SliceRecord};
 use crate::planner::keep::Quality;
 use crate::planner::kube_proxy::{RoutedEndpoint, Traffic};
@@ -11,7 +11,7 @@ use crate::planner::kube_proxy::{RoutedEndpoint, Traffic};
 /// Ports with the same endpoints, and where their traffic goes.
 #[derive(Debug)]
 pub struct PortTraffic {
-    /// The ports' names, `""` for one without, and `/UDP` or `/SCTP` behind the name of one that is not TCP.
+    /// Port names, as [`label`] formats them.
     pub ports: Vec<String>,
     /// The ready endpoints behind each port.
     pub endpoints: Vec<RoutedEndpoint>,
@@ -26,19 +26,19 @@ pub fn by_port(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
     weights: &[u64],
-    zones_of_node_hints: impl Fn(usize, usize) -> Vec<Option<Key>>,
+    zones_of_node_hints: impl Fn(usize, usize) -> Vec<Option<NameHash>>,
 ) -> Vec<PortTraffic> {
     let capacity = snapshot.capacity();
-    let number = |zone: &Key| capacity.zone_number(*zone).map(usize::from);
+    let number = |zone: &NameHash| capacity.zone_number(*zone).map(usize::from);
     let set = EndpointSet::gather_stored(slices, snapshot);
     let endpoint = |backend: Backend<'_>| {
-        let copy = set.used_copy(backend);
-        let hints = copy.record.hints.zones();
-        let nodes = zones_of_node_hints(copy.slice, copy.place);
+        let entry = set.used_entry(backend);
+        let hints = entry.record.hints.zones();
+        let nodes = zones_of_node_hints(entry.slice, entry.index);
         RoutedEndpoint {
-            zone: match set.members()[backend.member].stand {
-                Stand::Zone(zone) => Some(usize::from(zone)),
-                Stand::Homeless | Stand::Unknown => None,
+            zone: match set.members()[backend.member].zone {
+                EndpointZone::Counted(zone) => Some(usize::from(zone)),
+                EndpointZone::NoCapacity | EndpointZone::Unknown => None,
             },
             hinted: !hints.is_empty(),
             hints: hints.iter().filter_map(number).collect(),
@@ -57,8 +57,8 @@ pub fn by_port(
     // A Service with too many port groups has no hints, so one entry is enough.
     let groups = ports::uneven(slices).unwrap_or_default();
     if groups.is_empty() {
-        let mut counting = slices.iter().filter(|slice| !slice.ports.is_empty());
-        let ports = counting.next().map(|slice| slice.ports.iter().collect());
+        let mut included = slices.iter().filter(|slice| !slice.ports.is_empty());
+        let ports = included.next().map(|slice| slice.ports.iter().collect());
         let all = (0..set.members().len()).map(Backend::behind_all);
         return vec![traffic(ports.unwrap_or_default(), all.collect())];
     }

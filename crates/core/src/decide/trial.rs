@@ -4,22 +4,22 @@ use std::collections::HashMap;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
 
-use super::endpoint_set::Stand;
-use super::policy::Asked;
+use super::endpoint_set::EndpointZone;
+use super::policy::PlanParams;
 use super::stored::StoredHints;
 use super::traffic::{self, by_port};
-use super::{Snapshot, Verdict, decide, is_ignored, whole};
+use super::{Snapshot, Verdict, decide, is_ignored, service};
 use crate::cluster::annotations::{AnnotationKey, TopologyMode};
 use crate::cluster::service::ServiceRecord;
-use crate::cluster::slice::{Address, EndpointRecord, HintSet, Place, SliceRecord};
+use crate::cluster::slice::{Address, EndpointRecord, HintSet, Location, SliceRecord};
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
 
-/// Slices rest after two rounds, and after four with Overlap.
-const MOST_ROUNDS: u32 = 6;
+/// Slices converge after two rounds, or four with Overlap.
+const MAX_ROUNDS: u32 = 6;
 
 /// A hypothetical version of a Service and its slices of one address type.
 #[derive(Debug, Clone)]
@@ -30,9 +30,9 @@ pub struct Trial<'a> {
     settings: &'a Settings,
     service: ServiceRecord,
     slices: Vec<SliceRecord>,
-    /// For each set of ports the place of the slice that new endpoints come to.
-    with_ports: Vec<usize>,
-    /// Endpoints that were added.
+    /// The index of the first slice of each port set. New endpoints are added to that slice.
+    port_sets: Vec<usize>,
+    /// The number of added endpoints.
     added: u32,
 }
 
@@ -51,14 +51,14 @@ impl<'a> Trial<'a> {
             settings,
             service: ServiceRecord::clone(snapshot.service()?.service.as_deref()?),
             slices: Vec::new(),
-            with_ports: Vec::new(),
+            port_sets: Vec::new(),
             added: 0,
         };
-        let counting = slices.iter().filter(|slice| !slice.ports.is_empty());
-        for slice in counting.filter(|slice| !is_ignored(slice, settings)) {
-            let is_known = |place: &usize| have_same_ports(&trial.slices[*place], slice);
-            if !trial.with_ports.iter().any(is_known) {
-                trial.with_ports.push(trial.slices.len());
+        let included = slices.iter().filter(|slice| !slice.ports.is_empty());
+        for slice in included.filter(|slice| !is_ignored(slice, settings)) {
+            let is_known = |index: &usize| have_same_ports(&trial.slices[*index], slice);
+            if !trial.port_sets.iter().any(is_known) {
+                trial.port_sets.push(trial.slices.len());
             }
             trial.slices.push(SliceRecord::clone(slice));
         }
@@ -71,16 +71,16 @@ impl<'a> Trial<'a> {
     pub fn joined(&self) -> Self {
         let join = |ports: usize| {
             let slices: Vec<&SliceRecord> = self.with_same_ports(ports).collect();
-            let joined = whole::joined(slices[0].address_type, &slices);
+            let joined = service::joined(slices[0].address_type, &slices);
             SliceRecord {
                 name: format!("trial-{ports}").into(),
                 endpoints: without_duplicates(&joined.endpoints),
                 ..joined
             }
         };
-        let slices: Vec<SliceRecord> = (0..self.with_ports.len()).map(join).collect();
+        let slices: Vec<SliceRecord> = (0..self.port_sets.len()).map(join).collect();
         Self {
-            with_ports: (0..slices.len()).collect(),
+            port_sets: (0..slices.len()).collect(),
             slices,
             ..self.clone()
         }
@@ -91,26 +91,26 @@ impl<'a> Trial<'a> {
     pub fn only(&self, ports: usize) -> Self {
         Self {
             slices: self.with_same_ports(ports).cloned().collect(),
-            with_ports: vec![0],
+            port_sets: vec![0],
             ..self.clone()
         }
     }
 
     fn with_same_ports(&self, ports: usize) -> impl Iterator<Item = &SliceRecord> {
-        let first = &self.slices[self.with_ports[ports]];
+        let first = &self.slices[self.port_sets[ports]];
         let slices = self.slices.iter();
         slices.filter(move |slice| have_same_ports(slice, first))
     }
 
-    /// What its decisions follow, where anything opts it in.
-    pub fn asked(&self) -> Option<Asked> {
+    /// The plan parameters, if the Service is opted in.
+    pub fn params(&self) -> Option<PlanParams> {
         let snapshot = self.snapshot.with_service(self.service.clone());
-        super::asked_for(&snapshot, self.name, self.settings)
+        super::params_for(&snapshot, self.name, self.settings)
     }
 
-    /// The weights of the zones that its decisions follow, in zone order.
-    pub fn weights(&self, asked: &Asked) -> Vec<u64> {
-        asked.zones(self.snapshot.capacity()).weights.into_owned()
+    /// The zone weights, in zone order.
+    pub fn weights(&self, params: &PlanParams) -> Vec<u64> {
+        params.zones(self.snapshot.capacity()).weights.into_owned()
     }
 
     /// Sets the annotation `zonewise.dev/overload-threshold`.
@@ -134,11 +134,11 @@ impl<'a> Trial<'a> {
     #[must_use]
     pub fn with_endpoints(&self, more: &[Vec<u32>]) -> Self {
         let mut changed = self.clone();
-        for (&place, more) in self.with_ports.iter().zip(more) {
+        for (&index, more) in self.port_sets.iter().zip(more) {
             let zones = (0..).zip(more);
             let new = zones.flat_map(|(zone, &count)| std::iter::repeat_n(zone, count as usize));
             for zone in new {
-                changed.add(place, zone);
+                changed.add(index, zone);
             }
         }
         changed
@@ -150,7 +150,7 @@ impl<'a> Trial<'a> {
         self.added += 1;
         let new = EndpointRecord {
             address: Address::of(&address.to_string()),
-            place: Place::Zone(self.snapshot.capacity().zone_key(zone)),
+            location: Location::Zone(self.snapshot.capacity().zone_hash(zone)),
             hints: HintSet::Empty,
             ready: true,
             terminating: false,
@@ -160,19 +160,19 @@ impl<'a> Trial<'a> {
         slice.endpoints = endpoints.chain([new]).collect();
     }
 
-    /// Its slices with different ports, the first of each set.
-    pub fn with_ports(&self) -> impl ExactSizeIterator<Item = &SliceRecord> {
-        self.with_ports.iter().map(|&place| &self.slices[place])
+    /// The first slice of each port set.
+    pub fn port_sets(&self) -> impl ExactSizeIterator<Item = &SliceRecord> {
+        self.port_sets.iter().map(|&index| &self.slices[index])
     }
 
     /// Whether slices with different ports have an address in common.
     pub fn shares_addresses(&self) -> bool {
-        let mut places: HashMap<Address, usize> = HashMap::new();
+        let mut first_slice: HashMap<Address, usize> = HashMap::new();
         let mut slices = self.slices.iter().enumerate();
-        slices.any(|(place, slice)| {
+        slices.any(|(index, slice)| {
             let mut endpoints = slice.endpoints.iter();
             endpoints.any(|endpoint| {
-                let first = *places.entry(endpoint.address).or_insert(place);
+                let first = *first_slice.entry(endpoint.address).or_insert(index);
                 !have_same_ports(&self.slices[first], slice)
             })
         })
@@ -193,7 +193,7 @@ impl<'a> Trial<'a> {
         let mut ready = vec![0; self.snapshot.capacity().capacity.zones.len()];
         let endpoints = slice.endpoints.iter();
         for endpoint in endpoints.filter(|endpoint| endpoint.ready) {
-            if let Stand::Zone(zone) = self.snapshot.stand(endpoint) {
+            if let EndpointZone::Counted(zone) = self.snapshot.zone_of(endpoint) {
                 ready[usize::from(zone)] += 1;
             }
         }
@@ -204,29 +204,29 @@ impl<'a> Trial<'a> {
     pub fn quality(&self) -> Option<Quality> {
         let snapshot = self.snapshot.with_service(self.service.clone());
         let mut slices: Vec<Arc<SliceRecord>> = self.slices.iter().cloned().map(Arc::new).collect();
-        for _ in 0..MOST_ROUNDS {
-            let mut rests = true;
-            for place in 0..slices.len() {
+        for _ in 0..MAX_ROUNDS {
+            let mut converged = true;
+            for index in 0..slices.len() {
                 let known = snapshot.with_slices(slices.clone());
                 let decision = decide(
                     &known,
                     Some(self.name),
-                    &slices[place],
+                    &slices[index],
                     &StoredHints::AsSent,
                     self.settings,
                 );
-                let passes = matches!(decision.reason, Some(Reason::SiblingsOutOfStep { .. }));
-                if decision.verdict() != Verdict::Hints && !passes {
+                let waits = matches!(decision.reason, Some(Reason::SiblingsOutOfStep { .. }));
+                if decision.verdict() != Verdict::Hints && !waits {
                     return None;
                 }
-                if passes || decision.differs(&slices[place]) {
-                    slices[place] = Arc::new(decision.carried_out(&slices[place]));
-                    rests = false;
+                if waits || decision.differs(&slices[index]) {
+                    slices[index] = Arc::new(decision.apply(&slices[index]));
+                    converged = false;
                 }
             }
-            if rests {
+            if converged {
                 let records: Vec<&SliceRecord> = slices.iter().map(|slice| &**slice).collect();
-                let weights = self.weights(&self.asked()?);
+                let weights = self.weights(&self.params()?);
                 let ports = by_port(&snapshot, &records, &weights, |_, _| Vec::new());
                 return traffic::quality(&ports);
             }
@@ -241,11 +241,11 @@ fn have_same_ports(one: &SliceRecord, other: &SliceRecord) -> bool {
 
 /// Drops hints and duplicates. Like kube-proxy, it prefers a non-terminating duplicate.
 fn without_duplicates(endpoints: &[EndpointRecord]) -> Box<[EndpointRecord]> {
-    let bare = |endpoint: &EndpointRecord| EndpointRecord {
+    let unhinted = |endpoint: &EndpointRecord| EndpointRecord {
         hints: HintSet::Empty,
         ..endpoint.clone()
     };
-    let mut endpoints: Vec<EndpointRecord> = endpoints.iter().map(bare).collect();
+    let mut endpoints: Vec<EndpointRecord> = endpoints.iter().map(unhinted).collect();
     endpoints.sort_by_key(|endpoint| (endpoint.address, endpoint.terminating, !endpoint.ready));
     endpoints.dedup_by_key(|endpoint| endpoint.address);
     endpoints.into()

@@ -1,13 +1,13 @@
 //! Detects ready endpoints with an unknown zone and finds the cause.
 
 use super::Snapshot;
-use super::endpoint_set::{EndpointSet, Member, Stand};
-use crate::cluster::key::Key;
-use crate::cluster::slice::{Manager, Place, SliceRecord};
+use super::endpoint_set::{EndpointSet, EndpointZone, Member};
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::slice::{Location, Manager, SliceRecord};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::planner::zoneless::{Cause, Zoneless};
-use crate::words::NAMED;
+use crate::words::MAX_LISTED;
 
 /// Auto and PreferZone fail if any ready endpoint lacks a zone, as Kubernetes does. Overlap fails only if all lack one.
 ///
@@ -19,24 +19,24 @@ pub(super) fn check(
     set: &EndpointSet<'_>,
     heuristic: Heuristic,
 ) -> Result<(), Reason> {
-    let is_zoneless = |member: &&Member<'_>| member.stand == Stand::Unknown;
+    let is_zoneless = |member: &&Member<'_>| member.zone == EndpointZone::Unknown;
     let zoneless = || set.members().iter().filter(is_zoneless);
     let count = zoneless().count();
     let all = count == set.members().len();
     if count == 0 || (heuristic == Heuristic::Overlap && !all) {
         return Ok(());
     }
-    let named = zoneless().take(NAMED);
+    let listed = zoneless().take(MAX_LISTED);
     let mut causes = Vec::new();
-    for cause in named.clone().map(|member| cause(snapshot, slices, member)) {
+    for cause in listed.clone().map(|member| cause(snapshot, slices, member)) {
         if !causes.contains(&cause) {
             causes.push(cause);
         }
     }
-    let first = named.map(|member| member.record.address.to_string().into());
+    let first = listed.map(|member| member.record.address.to_string().into());
     let zoneless = Zoneless {
         first: first.collect(),
-        more: count.saturating_sub(NAMED),
+        more: count.saturating_sub(MAX_LISTED),
         causes: causes.into(),
     };
     Err(match heuristic {
@@ -49,8 +49,8 @@ pub(super) fn check(
 
 fn cause(snapshot: &Snapshot<'_>, slices: &[&SliceRecord], member: &Member<'_>) -> Cause {
     let slice = slices[member.slice];
-    match (member.record.place, &slice.manager) {
-        (Place::Node(node), _) => name_of(snapshot, node)
+    match (member.record.location, &slice.manager) {
+        (Location::Node(node), _) => name_of(snapshot, node)
             .map_or(Cause::UnknownNode, |node| Cause::UnlabelledNode { node }),
         (_, Manager::EndpointSliceMirroringController) => Cause::Mirrored,
         (_, manager) => Cause::Slice {
@@ -60,11 +60,11 @@ fn cause(snapshot: &Snapshot<'_>, slices: &[&SliceRecord], member: &Member<'_>) 
     }
 }
 
-/// The name of a Node without a zone: each of these is insufficient or ignored.
-fn name_of(snapshot: &Snapshot<'_>, node: Key) -> Option<Box<str>> {
+/// Looks up the name of a Node without a zone. The capacity lists every such Node as insufficient or ignored.
+fn name_of(snapshot: &Snapshot<'_>, node: NameHash) -> Option<Box<str>> {
     let capacity = &snapshot.capacity().capacity;
     let ignored = capacity.ignored.iter().map(|(name, _)| name);
     let insufficient = capacity.insufficient.iter().map(|node| &node.name);
     let mut names = ignored.chain(insufficient);
-    names.find(|name| Key::of(name) == node).cloned()
+    names.find(|name| NameHash::of(name) == node).cloned()
 }

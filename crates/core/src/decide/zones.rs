@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crate::cluster::key::Key;
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::zone_weights::ZoneWeights;
 
@@ -25,8 +25,8 @@ impl<'a> Zones<'a> {
         Self { capacity, weights }
     }
 
-    /// The number of a zone that has a part of the traffic.
-    pub fn number(&self, zone: Key) -> Option<u16> {
+    /// The zone's number; `None` if the zone is unknown or has no traffic.
+    pub fn number(&self, zone: NameHash) -> Option<u16> {
         let number = self.capacity.zone_number(zone);
         number.filter(|zone| self.has_weight(*zone))
     }

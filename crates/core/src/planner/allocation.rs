@@ -17,9 +17,8 @@ impl Default for Threshold {
 }
 
 impl Threshold {
-    /// What a text that is none is not, for people.
-    pub const FORM: &str =
-        "decimal from 0 to 10 such as 0.35, with at most six digits behind the point";
+    /// Describes the valid format, for error messages.
+    pub const FORM: &str = "decimal from 0 to 10 such as 0.35, with up to six decimal places";
 
     /// Kubernetes' own threshold, `OverloadThreshold` in k8s.io/endpointslice: 20 %.
     pub const KUBERNETES: Self = Self {
@@ -36,23 +35,23 @@ impl Threshold {
         self.millionths
     }
 
-    /// The highest that can be set.
-    pub const HIGHEST: Self = Self {
-        millionths: MOST * MILLION,
+    /// The highest threshold that users can set.
+    pub const MAX: Self = Self {
+        millionths: MAX_THRESHOLD * MILLION,
     };
 
-    /// The least threshold that allows this overload, a fraction of the average; nothing where none does.
+    /// The lowest threshold that allows `overload`, a fraction of the average; `None` if it exceeds [`Self::MAX`].
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     pub fn at_least(overload: f64) -> Option<Self> {
         let millionths = (overload * f64::from(MILLION)).ceil().max(0.0);
-        (millionths <= f64::from(Self::HIGHEST.millionths)).then_some(Self {
+        (millionths <= f64::from(Self::MAX.millionths)).then_some(Self {
             millionths: millionths as u32,
         })
     }
 
     /// Parses a decimal from 0 to 10 with up to six decimal places, such as `0.35`.
     pub fn parse(text: &str) -> Option<Self> {
-        let millionths = u32::try_from(decimal::millionths(text, MOST)?).ok()?;
+        let millionths = u32::try_from(decimal::millionths(text, MAX_THRESHOLD)?).ok()?;
         Some(Self { millionths })
     }
 
@@ -68,8 +67,7 @@ impl Threshold {
 
 pub(super) const MILLION: u32 = 1_000_000;
 
-/// The highest threshold that can be set.
-const MOST: u32 = 10;
+const MAX_THRESHOLD: u32 = 10;
 
 /// Auto has no plan for this number of endpoints.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,14 +80,14 @@ pub struct Shortfall {
     pub threshold: Threshold,
     /// The requirement that failed.
     pub kind: ShortfallKind,
-    /// Which ports have these endpoints.
-    pub behind: Behind,
+    /// The ports that these endpoints serve.
+    pub behind: PortScope,
 }
 
 /// The ports that a shortfall applies to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Behind {
-    /// All of the Service's.
+pub enum PortScope {
+    /// All ports of the Service.
     #[default]
     EveryPort,
     /// One port, whose endpoints differ from the other ports'. The name is empty for an unnamed port.
@@ -122,7 +120,7 @@ pub struct Needs {
     total: u64,
     endpoints: u32,
     minimum: Box<[u32]>,
-    /// `max(desired, minimum)` of each zone, in parts of an endpoint.
+    /// Each zone's `max(desired, minimum)`, scaled by [`Self::unit`].
     targets: Box<[i128]>,
 }
 
@@ -130,7 +128,7 @@ impl Needs {
     /// Computes the targets and minima for `endpoints` ready endpoints.
     ///
     /// # Errors
-    /// [`Shortfall`] when the minima can't be had: fewer endpoints than zones, or more minima than endpoints.
+    /// [`Shortfall`] if the number of zones, or the sum of the minima, exceeds `endpoints`.
     ///
     /// # Panics
     /// If all weights are zero.
@@ -142,7 +140,7 @@ impl Needs {
             weights: weights.into(),
             threshold,
             kind,
-            behind: Behind::EveryPort,
+            behind: PortScope::EveryPort,
         };
         let zones = weights.iter().filter(|&&w| w > 0).count();
         if (endpoints as usize) < zones {
@@ -194,8 +192,7 @@ impl Needs {
         i128::from(self.total)
     }
 
-    /// How far a zone with so many hints is above `max(desired, minimum)`, or below where it is negative, in parts of
-    /// [`Self::unit`].
+    /// `hinted` minus the zone's target, scaled by [`Self::unit`].
     pub(super) fn surplus(&self, zone: usize, hinted: u32) -> i128 {
         i128::from(hinted) * self.unit() - self.targets[zone]
     }
@@ -203,7 +200,7 @@ impl Needs {
     /// The zone that is furthest below its target. The first zone wins a tie.
     pub(super) fn furthest_below(&self, hinted: &[u32]) -> usize {
         let below = (0..self.zones()).map(|zone| (zone, -self.surplus(zone, hinted[zone])));
-        most(below).map_or(0, |(zone, _)| zone)
+        arg_max(below).map_or(0, |(zone, _)| zone)
     }
 
     /// The zone that is furthest below its minimum, if any. The first zone wins a tie.
@@ -211,12 +208,14 @@ impl Needs {
         let zones = self.minimum.iter().zip(hinted).enumerate();
         let missing =
             zones.map(|(zone, (minimum, hinted))| (zone, minimum.saturating_sub(*hinted)));
-        most(missing.filter(|(_, missing)| *missing > 0)).map(|(zone, _)| zone)
+        arg_max(missing.filter(|(_, missing)| *missing > 0)).map(|(zone, _)| zone)
     }
 }
 
-/// The first of the zones with the greatest value.
-pub(super) fn most<T: PartialOrd>(values: impl Iterator<Item = (usize, T)>) -> Option<(usize, T)> {
+/// The zone with the greatest value. The first zone wins a tie.
+pub(super) fn arg_max<T: PartialOrd>(
+    values: impl Iterator<Item = (usize, T)>,
+) -> Option<(usize, T)> {
     values.reduce(|best, next| if next.1 > best.1 { next } else { best })
 }
 
@@ -233,7 +232,7 @@ pub fn minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) ->
     u32::try_from(least).expect("a share of the endpoints is no more than the endpoints")
 }
 
-/// The same where 64 bits hold it, as for every real cluster: division of 128 bits is slow.
+/// The 64-bit fast path of [`minimum`], enough for every real cluster. 128-bit division is slow.
 fn small_minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) -> Option<u64> {
     let numerator = weight
         .checked_mul(u64::from(endpoints))?
@@ -247,13 +246,13 @@ fn small_minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) 
 /// This takes microseconds, so webhook messages can include it. `decide::remedy` starts at this number and also finds
 /// the zones for the new endpoints.
 #[must_use]
-pub fn fewest_more(weights: &[u64], endpoints: u32, threshold: Threshold) -> Option<u32> {
-    const REACH: u32 = 1000;
+pub fn extra_needed(weights: &[u64], endpoints: u32, threshold: Threshold) -> Option<u32> {
+    const MAX_EXTRA: u32 = 1000;
     if weights.iter().all(|weight| *weight == 0) {
         return None;
     }
     let with = |more: u32| Needs::new(weights, endpoints.saturating_add(more), threshold);
-    (1..=REACH).find(|more| with(*more).is_ok())
+    (1..=MAX_EXTRA).find(|more| with(*more).is_ok())
 }
 
 /// The lowest threshold that gives Auto a plan, rounded up to a millionth; `None` with fewer endpoints than zones.
@@ -268,10 +267,10 @@ pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
     // Endpoints in addition to each zone's first.
     let mut more = vec![0_u32; loaded.len()];
     for _ in loaded.len()..endpoints as usize {
-        let busiest = most_short(&loaded, &more);
+        let busiest = neediest_zone(&loaded, &more);
         more[busiest] += 1;
     }
-    let busiest = most_short(&loaded, &more);
+    let busiest = neediest_zone(&loaded, &more);
     let (weight, served_by) = (loaded[busiest], more[busiest] + 1);
     let load = (u128::from(weight) * u128::from(endpoints) * u128::from(MILLION))
         .div_ceil(u128::from(total) * u128::from(served_by));
@@ -280,17 +279,17 @@ pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
     Some(Threshold { millionths })
 }
 
-/// The zone that has the fewest of `own` for its weight, the first of several.
-pub fn most_short(weights: &[u64], own: &[u32]) -> usize {
-    // Cross-multiplied: weight / (own + 1) of both.
+/// The zone with the fewest endpoints in `own` relative to its weight. The first zone wins a tie.
+pub fn neediest_zone(weights: &[u64], own: &[u32]) -> usize {
+    // Compares weight / (own + 1) by cross-multiplying.
     let load = |zone: usize| (u128::from(weights[zone]), u128::from(own[zone]) + 1);
-    let is_shorter = |a: usize, b: usize| {
+    let is_needier = |a: usize, b: usize| {
         let ((weight_a, own_a), (weight_b, own_b)) = (load(a), load(b));
         weight_a * own_b > weight_b * own_a
     };
     let zones = 0..weights.len();
-    let shortest = zones.reduce(|best, zone| if is_shorter(zone, best) { zone } else { best });
-    shortest.unwrap_or_default()
+    let neediest = zones.reduce(|best, zone| if is_needier(zone, best) { zone } else { best });
+    neediest.unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -325,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn minima_that_do_not_fit_are_told_with_numbers() {
+    fn a_shortfall_reports_its_numbers() {
         let short = |endpoints| Needs::new(&[1, 1, 1], endpoints, T).unwrap_err();
         assert_eq!(short(4).kind, ShortfallKind::Minima { needed: 6 });
         assert_eq!(short(2).kind, ShortfallKind::Endpoints);
@@ -333,14 +332,14 @@ mod tests {
     }
 
     #[test]
-    fn as_many_more_as_the_minima_need() {
-        let of_three = |endpoints| fewest_more(&[1, 1, 1], endpoints, T);
+    fn extra_endpoints_satisfy_the_minima() {
+        let of_three = |endpoints| extra_needed(&[1, 1, 1], endpoints, T);
         assert_eq!([1, 3, 4].map(of_three), [Some(2), Some(3), Some(2)]);
-        assert_eq!(fewest_more(&[0, 0], 4, T), None);
+        assert_eq!(extra_needed(&[0, 0], 4, T), None);
     }
 
     #[test]
-    fn the_least_threshold_is_the_least() {
+    fn no_plan_exists_below_the_least_threshold() {
         // 4 endpoints over three equal zones: 2/1/1 loads a zone with 4/3 of the average.
         assert_eq!(
             least_threshold(&[1, 1, 1], 4),
@@ -379,6 +378,6 @@ mod tests {
     fn a_zone_that_weighs_nothing_needs_nothing() {
         let needs = Needs::new(&[3, 0, 1], 4, T).unwrap();
         assert_eq!(needs.minimum(), [3, 0, 1]);
-        assert_eq!(minimum(0, 0, 4, T), 0, "nor does any where none weighs");
+        assert_eq!(minimum(0, 0, 4, T), 0, "all weights are zero");
     }
 }

@@ -4,22 +4,24 @@
 //! name instead of map order. zonewise adds two steps: it first distributes the endpoints of zones without capacity,
 //! and a final repair brings every zone to its minimum.
 
-use super::allocation::{Needs, most};
+use super::allocation::{Needs, arg_max};
 
 /// Where an endpoint runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Origin {
     /// In the zone with this index, which has capacity.
     Zone(u16),
-    /// In a zone that has no counted capacity: no hint may name it.
-    Homeless,
+    /// In a zone without counted capacity. No hint may name that zone.
+    Uncounted,
 }
 
 /// Returns how many free endpoints should serve each zone, so that every zone has at least its minimum.
 ///
-/// `needs` must be for all of these endpoints. Every zone ends with at least its minimum; nothing where the fixed ones
-/// do not allow that, which can't be when there are none.
-pub fn allocate(needs: &Needs, own: &[u32], homeless: u32, fixed: &[u32]) -> Option<Vec<u32>> {
+/// `own` counts the free ready endpoints in each zone, and `uncounted` the ones in zones without capacity. `fixed`
+/// counts each zone's unchangeable hints; the result excludes them. `needs` must cover all three.
+///
+/// Returns `None` only if the fixed hints make a minimum unreachable.
+pub fn allocate(needs: &Needs, own: &[u32], uncounted: u32, fixed: &[u32]) -> Option<Vec<u32>> {
     let mut allocation = Allocation {
         needs,
         fixed,
@@ -29,7 +31,7 @@ pub fn allocate(needs: &Needs, own: &[u32], homeless: u32, fixed: &[u32]) -> Opt
             .map(|(own, fixed)| own + fixed)
             .collect(),
     };
-    for _ in 0..homeless {
+    for _ in 0..uncounted {
         let neediest = needs.furthest_below(&allocation.hinted);
         allocation.hinted[neediest] += 1;
     }
@@ -61,8 +63,9 @@ impl Allocation<'_> {
     fn redistribute(&mut self) {
         let one = self.needs.unit();
         loop {
-            let able = (0..self.needs.zones()).filter(|&zone| self.can_give(zone));
-            let Some((giver, to_give)) = most(able.map(|zone| (zone, self.surplus(zone)))) else {
+            let givers = (0..self.needs.zones()).filter(|&zone| self.can_give(zone));
+            let Some((giver, to_give)) = arg_max(givers.map(|zone| (zone, self.surplus(zone))))
+            else {
                 return;
             };
             let receiver = self.needs.furthest_below(&self.hinted);
@@ -81,9 +84,9 @@ impl Allocation<'_> {
     fn repair(&mut self) -> bool {
         while let Some(receiver) = self.needs.furthest_below_minimum(&self.hinted) {
             let minimum = self.needs.minimum();
-            let able = (0..self.needs.zones())
+            let givers = (0..self.needs.zones())
                 .filter(|&zone| self.hinted[zone] > minimum[zone] && self.can_give(zone));
-            let Some((giver, _)) = most(able.map(|zone| (zone, self.surplus(zone)))) else {
+            let Some((giver, _)) = arg_max(givers.map(|zone| (zone, self.surplus(zone)))) else {
                 return false;
             };
             self.shift(giver, receiver);
@@ -102,15 +105,15 @@ mod tests {
     use super::super::allocation::Threshold;
     use super::*;
 
-    fn counts_beside(
+    fn counts_around(
         weights: &[u64],
         own: &[u32],
-        homeless: u32,
+        uncounted: u32,
         fixed: &[u32],
     ) -> Option<Vec<u32>> {
-        let endpoints = own.iter().chain(fixed).sum::<u32>() + homeless;
+        let endpoints = own.iter().chain(fixed).sum::<u32>() + uncounted;
         let needs = Needs::new(weights, endpoints, Threshold::KUBERNETES).unwrap();
-        let free = allocate(&needs, own, homeless, fixed)?;
+        let free = allocate(&needs, own, uncounted, fixed)?;
         Some(
             free.iter()
                 .zip(fixed)
@@ -119,8 +122,8 @@ mod tests {
         )
     }
 
-    fn counts(weights: &[u64], own: &[u32], homeless: u32) -> Vec<u32> {
-        counts_beside(weights, own, homeless, &vec![0; own.len()]).unwrap()
+    fn counts(weights: &[u64], own: &[u32], uncounted: u32) -> Vec<u32> {
+        counts_around(weights, own, uncounted, &vec![0; own.len()]).unwrap()
     }
 
     #[test]
@@ -143,10 +146,10 @@ mod tests {
     fn fixed_hints_stay_and_the_rest_goes_around_them() {
         // Siblings fix 4 hints. The 5 free endpoints must bring every zone to its minimum of 3.
         assert_eq!(
-            counts_beside(&[1, 1, 1], &[2, 2, 1], 0, &[3, 1, 0]),
+            counts_around(&[1, 1, 1], &[2, 2, 1], 0, &[3, 1, 0]),
             Some(vec![3, 3, 3])
         );
-        assert_eq!(counts_beside(&[1, 1, 1], &[1, 0, 0], 0, &[8, 0, 0]), None);
+        assert_eq!(counts_around(&[1, 1, 1], &[1, 0, 0], 0, &[8, 0, 0]), None);
     }
 
     #[test]

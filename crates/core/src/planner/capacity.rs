@@ -33,15 +33,15 @@ impl Cpu {
 pub struct CapacityNode {
     /// `metadata.name`.
     pub name: Box<str>,
-    /// The value of [`ZONE_LABEL`], where it is not empty.
+    /// The value of [`ZONE_LABEL`], unless it is empty.
     pub zone: Option<Arc<str>>,
     /// Its allocatable CPU.
     pub cpu: Cpu,
     /// Whether its `Ready` condition is `True`.
     pub ready: bool,
-    /// Set where its labels leave it out.
-    pub excluded: Option<Ignored>,
-    /// Whether its cloud may still be giving it a zone: young, or tainted as uninitialized.
+    /// Set if its labels exclude it.
+    pub excluded: Option<Exclusion>,
+    /// Whether the cloud provider may still set its zone: the node is new, or tainted as uninitialized.
     pub settling: bool,
 }
 
@@ -86,8 +86,8 @@ pub enum Missing {
 }
 
 impl Missing {
-    /// The word for it in JSON: `zone` or `cpu`.
-    pub fn word(&self) -> &'static str {
+    /// The name used in JSON: `zone` or `cpu`.
+    pub fn as_str(&self) -> &'static str {
         match self {
             Self::Zone => "zone",
             Self::Cpu | Self::CpuAboveZero | Self::ReadableCpu(_) => "cpu",
@@ -106,8 +106,8 @@ pub struct InsufficientNode {
 
 /// Why a node does not count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
-pub enum Ignored {
-    /// It has a control plane's label.
+pub enum Exclusion {
+    /// It has a control plane label.
     ControlPlane,
     /// It does not match `--capacity-node-selector`.
     NotSelected,
@@ -117,8 +117,8 @@ pub enum Ignored {
     Settling,
 }
 
-impl Ignored {
-    /// All of them.
+impl Exclusion {
+    /// All variants.
     pub const ALL: [Self; 4] = [
         Self::ControlPlane,
         Self::NotSelected,
@@ -126,8 +126,8 @@ impl Ignored {
         Self::Settling,
     ];
 
-    /// The word for it in JSON and metrics.
-    pub fn word(self) -> &'static str {
+    /// The name used in JSON and metrics.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
@@ -135,7 +135,7 @@ impl Ignored {
 /// A zone with counted capacity.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Zone {
-    /// Its name.
+    /// The value of [`ZONE_LABEL`].
     pub name: Arc<str>,
     /// The sum over its counted nodes.
     pub cpu: Millicores,
@@ -150,8 +150,8 @@ pub struct Capacity {
     pub zones: Vec<Zone>,
     /// Counted nodes without zone or CPU, sorted by name.
     pub insufficient: Vec<InsufficientNode>,
-    /// Nodes that do not count, in the order of their names.
-    pub ignored: Vec<(Box<str>, Ignored)>,
+    /// Nodes that do not count, sorted by name.
+    pub ignored: Vec<(Box<str>, Exclusion)>,
     /// How it was measured.
     pub rules: CapacityRules,
 }
@@ -165,7 +165,7 @@ impl Capacity {
         Self::measure_as(nodes.into_iter().map(|node| (node, node.ready)), rules)
     }
 
-    /// The same, where it is said for each node whether it is taken for Ready.
+    /// Like [`Self::measure`], but the caller supplies each node's readiness.
     pub fn measure_as<'a>(
         nodes: impl IntoIterator<Item = (&'a CapacityNode, bool)>,
         rules: CapacityRules,
@@ -182,7 +182,7 @@ impl Capacity {
                     sum.0 = sum.0.saturating_add(cpu.0);
                     *count += 1;
                 }
-                Assessment::Ignored(because) => capacity.ignored.push((node.name.clone(), because)),
+                Assessment::Ignored(cause) => capacity.ignored.push((node.name.clone(), cause)),
                 Assessment::Insufficient(missing) => {
                     let name = node.name.clone();
                     capacity
@@ -238,17 +238,17 @@ impl Capacity {
 /// How a node contributes to capacity.
 pub(crate) enum Assessment<'a> {
     Counts { zone: &'a Arc<str>, cpu: Millicores },
-    Ignored(Ignored),
+    Ignored(Exclusion),
     Insufficient(Vec<Missing>),
 }
 
 /// `ready` overrides the node's own readiness.
 pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Assessment<'_> {
-    if let Some(because) = node.excluded {
-        return Assessment::Ignored(because);
+    if let Some(cause) = node.excluded {
+        return Assessment::Ignored(cause);
     }
     if !ready {
-        return Assessment::Ignored(Ignored::NotReady);
+        return Assessment::Ignored(Exclusion::NotReady);
     }
     let cpu = match &node.cpu {
         Cpu::Millicores(cpu) if measure == Measure::Nodes => Ok(*cpu),
@@ -260,7 +260,7 @@ pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Asse
     };
     match (&node.zone, cpu) {
         (Some(zone), Ok(cpu)) => Assessment::Counts { zone, cpu },
-        _ if node.settling => Assessment::Ignored(Ignored::Settling),
+        _ if node.settling => Assessment::Ignored(Exclusion::Settling),
         (zone, cpu) => {
             let zone = zone.is_none().then_some(Missing::Zone);
             Assessment::Insufficient(zone.into_iter().chain(cpu.err()).collect())
@@ -270,7 +270,7 @@ pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Asse
 
 /// The number of nodes that are ignored because they are NotReady.
 pub fn not_ready(capacity: &Capacity) -> u64 {
-    let not_ready = |(_, because): &&(Box<str>, Ignored)| *because == Ignored::NotReady;
+    let not_ready = |(_, cause): &&(Box<str>, Exclusion)| *cause == Exclusion::NotReady;
     capacity.ignored.iter().filter(not_ready).count() as u64
 }
 
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_lack_something_are_tolerated_up_to_a_part_of_those_that_count() {
+    fn nodes_without_zone_or_cpu_are_allowed_up_to_the_tolerance() {
         let mut nodes: Vec<CapacityNode> = (0..18)
             .map(|i| node(&format!("n{i}"), ["a", "b"][i % 2], 1))
             .collect();
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn zones_can_be_measured_by_their_nodes_which_then_need_no_cpu() {
+    fn measuring_by_node_count_needs_no_cpu() {
         let nodes = [
             node("n1", "a", 8000),
             node("n2", "b", 1000),
@@ -334,14 +334,14 @@ mod tests {
     }
 
     #[test]
-    fn nodes_without_the_labels_that_are_asked_for_do_not_count() {
+    fn nodes_outside_the_selector_do_not_count() {
         let other = CapacityNode {
-            excluded: Some(Ignored::NotSelected),
+            excluded: Some(Exclusion::NotSelected),
             zone: None,
             ..node("gpu", "c", 1)
         };
         let capacity = measure(&[other, node("n1", "a", 1), node("n2", "b", 1)]);
-        assert_eq!(capacity.ignored, [("gpu".into(), Ignored::NotSelected)]);
+        assert_eq!(capacity.ignored, [("gpu".into(), Exclusion::NotSelected)]);
         assert_eq!(capacity.obstacle(), None);
     }
 
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn cpu_is_summed_by_zone_and_zones_go_by_name() {
+    fn cpu_is_summed_by_zone_and_zones_are_sorted_by_name() {
         let nodes = [
             node("n3", "b", 500),
             node("n1", "a", 1000),
@@ -377,7 +377,7 @@ mod tests {
     #[test]
     fn control_plane_and_not_ready_nodes_are_left_out() {
         let control_plane = CapacityNode {
-            excluded: Some(Ignored::ControlPlane),
+            excluded: Some(Exclusion::ControlPlane),
             zone: None,
             ..node("cp", "a", 1)
         };
@@ -394,8 +394,8 @@ mod tests {
         assert_eq!(
             capacity.ignored,
             [
-                ("cp".into(), Ignored::ControlPlane),
-                ("nr".into(), Ignored::NotReady)
+                ("cp".into(), Exclusion::ControlPlane),
+                ("nr".into(), Exclusion::NotReady)
             ]
         );
         assert_eq!(capacity.obstacle(), None);
@@ -423,6 +423,6 @@ mod tests {
         };
         let capacity = measure(&[new, node("n2", "a", 1), node("n3", "b", 1)]);
         assert_eq!(capacity.obstacle(), None);
-        assert_eq!(capacity.ignored, [("n1".into(), Ignored::Settling)]);
+        assert_eq!(capacity.ignored, [("n1".into(), Exclusion::Settling)]);
     }
 }

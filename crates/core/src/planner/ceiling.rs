@@ -5,8 +5,8 @@ use super::counts::ROUNDING;
 
 /// The load limit for a Service's endpoints: `1 + threshold` times the average.
 ///
-/// What an endpoint carries is the sum of `weight / total · endpoints / served by` over the zones that it serves. Floats
-/// decide unless they are so near to the ceiling that rounding could; then [`sum_is_at_most`] does.
+/// An endpoint's load is the sum of `weight / total · endpoints / served_by` over the zones that it serves. The check
+/// uses floats, and falls back to [`sum_is_at_most`] if the load is within rounding error of the ceiling.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ceiling {
     total: u64,
@@ -24,8 +24,8 @@ impl Ceiling {
         }
     }
 
-    /// The ceiling itself, where 1 is the average.
-    pub(super) fn most(&self) -> f64 {
+    /// The ceiling as a multiple of the average load.
+    pub(super) fn limit(&self) -> f64 {
         1.0 + self.threshold.as_fraction()
     }
 
@@ -41,9 +41,9 @@ impl Ceiling {
     /// Whether an endpoint stays under the ceiling. `load` is its approximate load. `zones` yields `(weight,
     /// served_by)` for each zone that it serves.
     pub(super) fn allows(&self, load: f64, zones: impl Iterator<Item = (u64, u32)>) -> bool {
-        let most = self.most();
-        if (load - most).abs() > ROUNDING * most {
-            return load < most;
+        let limit = self.limit();
+        if (load - limit).abs() > ROUNDING * limit {
+            return load < limit;
         }
         let scale = u128::from(self.endpoints) * u128::from(MILLION);
         let fractions = zones.map(|(weight, served_by)| (u128::from(weight) * scale, served_by));
@@ -58,18 +58,18 @@ impl Ceiling {
 /// `n / 2 + 1` digits distinguish equality from a near miss.
 fn sum_is_at_most(fractions: impl Iterator<Item = (u128, u32)>, limit: u128) -> bool {
     let mut left = signed(limit);
-    let mut rests: Vec<(u128, u128)> = Vec::new();
+    let mut remainders: Vec<(u128, u128)> = Vec::new();
     for (numerator, denominator) in fractions {
         let denominator = u128::from(denominator);
         left -= signed(numerator / denominator);
-        rests.push((numerator % denominator, denominator));
+        remainders.push((numerator % denominator, denominator));
     }
-    for _ in 0..rests.len() / 2 + 2 {
-        if left < 0 || left >= signed(rests.len() as u128) {
+    for _ in 0..remainders.len() / 2 + 2 {
+        if left < 0 || left >= signed(remainders.len() as u128) {
             break;
         }
         left <<= 64;
-        for (rest, denominator) in &mut rests {
+        for (rest, denominator) in &mut remainders {
             let shifted = *rest << 64;
             left -= signed(shifted / *denominator);
             *rest = shifted % *denominator;
@@ -105,11 +105,11 @@ mod tests {
         // For adjacent p and q near 2^32, 1/p - 1/q is about 2^-64. Floats lose that next to integers near 2^119.
         let (p, q) = (u32::MAX, u32::MAX - 1);
         let below = |denominator: u32| u128::from(denominator) - 1;
-        let whole = 1 << 86;
-        let above = [(whole * u128::from(p) + below(p), p), (1, q)];
-        let under = [(whole * u128::from(q) + below(q), q), (1, p)];
-        assert!(!at_most(&above, whole + 1));
-        assert!(at_most(&under, whole + 1));
+        let integer = 1 << 86;
+        let above = [(integer * u128::from(p) + below(p), p), (1, q)];
+        let under = [(integer * u128::from(q) + below(q), q), (1, p)];
+        assert!(!at_most(&above, integer + 1));
+        assert!(at_most(&under, integer + 1));
     }
 
     #[test]

@@ -14,10 +14,10 @@ pub const ROUNDING: f64 = 1e-9;
 
 /// `part / total` as a float; 0 if `total` is 0.
 #[expect(clippy::cast_precision_loss)]
-pub fn ratio(part: u64, whole: u64) -> f64 {
-    if whole == 0 {
+pub fn ratio(part: u64, total: u64) -> f64 {
+    if total == 0 {
         0.0
     } else {
-        part as f64 / whole as f64
+        part as f64 / total as f64
     }
 }

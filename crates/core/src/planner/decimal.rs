@@ -1,17 +1,17 @@
 //! Parses decimals into integer millionths, which avoids rounding.
 
-/// A decimal of digits and at most one point, with at most six digits behind it, in millionths; nothing for other texts and
-/// for more than `most` (whole units).
-pub fn millionths(text: &str, most: u32) -> Option<u64> {
+/// Parses an unsigned decimal with up to six decimal places into millionths. Returns `None` if the text is invalid or
+/// the decimal exceeds `max`.
+pub fn millionths(text: &str, max: u32) -> Option<u64> {
     const PLACES: usize = 6;
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let (integer, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_decimal = !whole.is_empty() && digits(whole) && digits(fraction);
-    if !is_decimal || whole.len() > 9 || fraction.len() > PLACES {
+    let is_decimal = !integer.is_empty() && digits(integer) && digits(fraction);
+    if !is_decimal || integer.len() > 9 || fraction.len() > PLACES {
         return None;
     }
-    let millionths: u64 = format!("{whole}{fraction:0<PLACES$}").parse().ok()?;
-    (millionths <= u64::from(most) * 1_000_000).then_some(millionths)
+    let millionths: u64 = format!("{integer}{fraction:0<PLACES$}").parse().ok()?;
+    (millionths <= u64::from(max) * 1_000_000).then_some(millionths)
 }
 
 #[cfg(test)]
@@ -19,7 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn six_digits_behind_the_point_are_kept_and_a_seventh_is_refused() {
+    fn accepts_six_decimal_places_but_not_seven() {
         assert_eq!(millionths("0.333334", 10), Some(333_334));
         assert_eq!(millionths("1000000", 1_000_000), Some(1_000_000_000_000));
         assert_eq!(millionths("2.", 10), Some(2_000_000));

@@ -187,7 +187,7 @@ impl<'a> Evaluation<'a> {
     }
 }
 
-/// [`Evaluation::quality`] of hints for one zone each, from counts alone: plans are compared before endpoints get their hints.
+/// Computes [`Evaluation::quality`] of single-zone hints from counts, to compare plans before hints are assigned.
 ///
 /// `zones` yields two counts per zone: its hinted endpoints, and how many of them run in the zone. Every zone with
 /// weight must have a hinted endpoint.
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_give_the_quality_that_endpoints_give() {
+    fn quality_from_counts_equals_quality_from_endpoints() {
         let weights = [3, 2, 0];
         let hints = [(0, 0), (1, 0), (1, 1), (2, 1), (0, 0)];
         let endpoints = hints.map(|(home, zone)| (Origin::Zone(home), ZoneSet::one(zone)));

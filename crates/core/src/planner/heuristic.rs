@@ -17,8 +17,8 @@ impl Heuristic {
     /// All heuristics.
     pub const ALL: [Self; 3] = [Self::Auto, Self::Overlap, Self::PreferZone];
 
-    /// Its word, in JSON, flags and for people.
-    pub fn word(self) -> &'static str {
+    /// The name used in JSON, flags and messages.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 

@@ -30,8 +30,8 @@ pub struct Quality {
 }
 
 impl KeepRules {
-    /// Whether hints that are kept give way to fresh ones.
-    pub fn give_way(&self, kept: &Quality, fresh: &Quality) -> bool {
+    /// Whether `fresh` beats `kept` by one of the margins.
+    pub fn prefers_fresh(&self, kept: &Quality, fresh: &Quality) -> bool {
         kept.worst_overload - fresh.worst_overload > self.overload + ROUNDING
             || fresh.in_zone - kept.in_zone > self.in_zone + ROUNDING
     }

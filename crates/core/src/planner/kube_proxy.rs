@@ -12,8 +12,8 @@ use super::zone_set::ZoneSet;
 
 /// How an endpoint's zone hints, or its node hints, match one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Naming {
-    /// There are none.
+pub enum HintMatch {
+    /// The endpoint has no such hints.
     Nothing,
     /// The hints name only other nodes or zones.
     Others,
@@ -21,7 +21,7 @@ pub enum Naming {
     This,
 }
 
-impl Naming {
+impl HintMatch {
     fn of(hinted: bool, names_this: bool) -> Self {
         match (hinted, names_this) {
             (_, true) => Self::This,
@@ -35,9 +35,9 @@ impl Naming {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadyEndpoint {
     /// Its node hints.
-    pub nodes: Naming,
+    pub nodes: HintMatch,
     /// Its zone hints.
-    pub zones: Naming,
+    pub zones: HintMatch,
 }
 
 /// Which endpoints kube-proxy spreads its node's traffic over.
@@ -47,14 +47,14 @@ pub enum TrafficMode {
     PreferSameNode,
     /// The endpoints hinted for the zone.
     PreferSameZone,
-    /// All ready ones, and why.
-    Cluster(ClusterBecause),
+    /// All ready endpoints.
+    Cluster(FallbackCause),
 }
 
 /// Why kube-proxy ignores hints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ClusterBecause {
-    /// There is nothing to choose from.
+pub enum FallbackCause {
+    /// No endpoint is ready.
     NoReadyEndpoint,
     /// A ready endpoint has no zone hint, which disables all zone hints.
     EndpointWithoutHint,
@@ -63,8 +63,8 @@ pub enum ClusterBecause {
 }
 
 impl TrafficMode {
-    /// Kubernetes' word for it; the empty word of kube-proxy's code is `Cluster` here.
-    pub fn word(self) -> &'static str {
+    /// Kubernetes' name for the mode. `Cluster` is the empty string in kube-proxy's code.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 
@@ -72,11 +72,11 @@ impl TrafficMode {
     pub fn because(self) -> Option<&'static str> {
         match self {
             Self::PreferSameNode | Self::PreferSameZone => None,
-            Self::Cluster(ClusterBecause::NoReadyEndpoint) => Some("no endpoint is ready"),
-            Self::Cluster(ClusterBecause::EndpointWithoutHint) => {
+            Self::Cluster(FallbackCause::NoReadyEndpoint) => Some("no endpoint is ready"),
+            Self::Cluster(FallbackCause::EndpointWithoutHint) => {
                 Some("a ready endpoint has no zone hint")
             }
-            Self::Cluster(ClusterBecause::ZoneNotNamed) => Some("no endpoint names the zone"),
+            Self::Cluster(FallbackCause::ZoneNotNamed) => Some("no endpoint names the zone"),
         }
     }
 }
@@ -87,15 +87,15 @@ pub fn mode(endpoints: impl IntoIterator<Item = ReadyEndpoint>) -> TrafficMode {
     let any_nodes = |naming| endpoints.iter().any(|endpoint| endpoint.nodes == naming);
     let any_zones = |naming| endpoints.iter().any(|endpoint| endpoint.zones == naming);
     if endpoints.is_empty() {
-        TrafficMode::Cluster(ClusterBecause::NoReadyEndpoint)
-    } else if !any_nodes(Naming::Nothing) && any_nodes(Naming::This) {
+        TrafficMode::Cluster(FallbackCause::NoReadyEndpoint)
+    } else if !any_nodes(HintMatch::Nothing) && any_nodes(HintMatch::This) {
         TrafficMode::PreferSameNode
-    } else if any_zones(Naming::Nothing) {
-        TrafficMode::Cluster(ClusterBecause::EndpointWithoutHint)
-    } else if any_zones(Naming::This) {
+    } else if any_zones(HintMatch::Nothing) {
+        TrafficMode::Cluster(FallbackCause::EndpointWithoutHint)
+    } else if any_zones(HintMatch::This) {
         TrafficMode::PreferSameZone
     } else {
-        TrafficMode::Cluster(ClusterBecause::ZoneNotNamed)
+        TrafficMode::Cluster(FallbackCause::ZoneNotNamed)
     }
 }
 
@@ -118,7 +118,7 @@ impl RoutedEndpoint {
     /// The endpoint as seen from a hinted node in `zone`. Any node hint within the zone counts as a match.
     fn on_named_node(&self, zone: usize) -> ReadyEndpoint {
         ReadyEndpoint {
-            nodes: Naming::of(self.node_hinted, self.node_hints.contains(&zone)),
+            nodes: HintMatch::of(self.node_hinted, self.node_hints.contains(&zone)),
             ..self.on_other_node(zone)
         }
     }
@@ -126,16 +126,16 @@ impl RoutedEndpoint {
     /// The endpoint as seen from a node in `zone` that appears in no node hint.
     fn on_other_node(&self, zone: usize) -> ReadyEndpoint {
         ReadyEndpoint {
-            nodes: Naming::of(self.node_hinted, false),
-            zones: Naming::of(self.hinted, self.hints.contains(&zone)),
+            nodes: HintMatch::of(self.node_hinted, false),
+            zones: HintMatch::of(self.hinted, self.hints.contains(&zone)),
         }
     }
 }
 
 /// Where each zone's traffic goes, assuming that traffic is proportional to the zones' weights.
 ///
-/// How much traffic a single node has, zones' weights do not tell: with [`TrafficMode::PreferSameNode`] in any zone there are
-/// modes and no loads.
+/// Zone weights do not give the traffic of a single node. So the loads are unknown if any zone uses
+/// [`TrafficMode::PreferSameNode`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Traffic {
     /// kube-proxy's mode, by zone. If node hints name nodes of a zone, this is the mode on those nodes.
@@ -180,7 +180,7 @@ pub fn evaluate<'a>(weights: &'a [u64], endpoints: &[RoutedEndpoint]) -> Evaluat
         let origin = endpoint.zone.and_then(number);
         let hints = endpoint.hints.iter().filter(|_| is_followed);
         (
-            origin.map_or(Origin::Homeless, Origin::Zone),
+            origin.map_or(Origin::Uncounted, Origin::Zone),
             hints.filter_map(|zone| number(*zone)).collect::<ZoneSet>(),
         )
     };
@@ -196,20 +196,20 @@ mod tests {
     use super::*;
 
     const BARE: ReadyEndpoint = ReadyEndpoint {
-        nodes: Naming::Nothing,
-        zones: Naming::Nothing,
+        nodes: HintMatch::Nothing,
+        zones: HintMatch::Nothing,
     };
     const OTHERS: ReadyEndpoint = ReadyEndpoint {
-        zones: Naming::Others,
+        zones: HintMatch::Others,
         ..BARE
     };
     const OURS: ReadyEndpoint = ReadyEndpoint {
-        zones: Naming::This,
+        zones: HintMatch::This,
         ..BARE
     };
 
     #[test]
-    fn hints_are_followed_when_all_have_one_and_one_names_the_zone() {
+    fn complete_zone_hints_are_followed_in_a_hinted_zone() {
         assert_eq!(mode([OURS, OTHERS]), TrafficMode::PreferSameZone);
     }
 
@@ -217,44 +217,44 @@ mod tests {
     fn one_endpoint_without_a_hint_turns_hints_off() {
         assert_eq!(
             mode([OURS, BARE]),
-            TrafficMode::Cluster(ClusterBecause::EndpointWithoutHint)
+            TrafficMode::Cluster(FallbackCause::EndpointWithoutHint)
         );
     }
 
     #[test]
-    fn a_zone_that_nobody_names_uses_all() {
+    fn a_zone_without_hints_uses_all_endpoints() {
         assert_eq!(
             mode([OTHERS]),
-            TrafficMode::Cluster(ClusterBecause::ZoneNotNamed)
+            TrafficMode::Cluster(FallbackCause::ZoneNotNamed)
         );
         assert_eq!(
             mode([]),
-            TrafficMode::Cluster(ClusterBecause::NoReadyEndpoint)
+            TrafficMode::Cluster(FallbackCause::NoReadyEndpoint)
         );
     }
 
-    fn with_nodes(endpoint: ReadyEndpoint, nodes: Naming) -> ReadyEndpoint {
+    fn with_nodes(endpoint: ReadyEndpoint, nodes: HintMatch) -> ReadyEndpoint {
         ReadyEndpoint { nodes, ..endpoint }
     }
 
     #[test]
-    fn node_hints_come_first_where_all_have_one_and_one_names_the_node() {
+    fn complete_node_hints_take_precedence_on_a_hinted_node() {
         let on_named = [
-            with_nodes(OURS, Naming::This),
-            with_nodes(OTHERS, Naming::Others),
+            with_nodes(OURS, HintMatch::This),
+            with_nodes(OTHERS, HintMatch::Others),
         ];
         assert_eq!(mode(on_named), TrafficMode::PreferSameNode);
-        let elsewhere = on_named.map(|endpoint| with_nodes(endpoint, Naming::Others));
+        let elsewhere = on_named.map(|endpoint| with_nodes(endpoint, HintMatch::Others));
         assert_eq!(mode(elsewhere), TrafficMode::PreferSameZone);
         assert_eq!(mode([on_named[0], OTHERS]), TrafficMode::PreferSameZone);
         assert_eq!(
-            mode([with_nodes(BARE, Naming::This), BARE]),
-            TrafficMode::Cluster(ClusterBecause::EndpointWithoutHint)
+            mode([with_nodes(BARE, HintMatch::This), BARE]),
+            TrafficMode::Cluster(FallbackCause::EndpointWithoutHint)
         );
     }
 
     #[test]
-    fn with_node_hints_there_are_modes_and_no_loads() {
+    fn loads_are_unknown_with_node_hints() {
         let on_node_of = |zone| RoutedEndpoint {
             zone: Some(zone),
             node_hinted: true,
@@ -262,7 +262,7 @@ mod tests {
             ..RoutedEndpoint::default()
         };
         let traffic = Traffic::follow(&[1, 1, 1], &[on_node_of(0), on_node_of(2)]);
-        let without = TrafficMode::Cluster(ClusterBecause::EndpointWithoutHint);
+        let without = TrafficMode::Cluster(FallbackCause::EndpointWithoutHint);
         assert_eq!(
             traffic.modes,
             [
@@ -306,7 +306,7 @@ mod tests {
         let traffic = Traffic::follow(&[3, 1], &[bare(0), bare(1)]);
         assert_eq!(
             traffic.modes,
-            [TrafficMode::Cluster(ClusterBecause::EndpointWithoutHint); 2]
+            [TrafficMode::Cluster(FallbackCause::EndpointWithoutHint); 2]
         );
         assert_eq!(traffic.worst_overload, Some(0.0));
         assert!((traffic.in_zone_share.unwrap() - 0.5).abs() < 1e-9);

@@ -20,10 +20,10 @@
 
 mod assignment;
 mod choice;
-mod crowd;
 mod frontier;
 mod packing;
 mod planner;
+mod population;
 mod search;
 mod single;
 
@@ -35,9 +35,8 @@ use super::keep::KeepRules;
 use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
 
-/// For so many endpoints there should be plans at most. Auto has one for more, with nearly as much traffic in its zone, and
-/// takes less time.
-pub const MOST_ENDPOINTS: usize = 1000;
+/// Callers should use Auto above this size. It is faster and reaches nearly the same in-zone share.
+pub const MAX_ENDPOINTS: usize = 1000;
 
 /// A ready endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +65,7 @@ pub struct Plan {
 
 /// Why there is no plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Refusal {
+pub enum PlanError {
     /// More zones have weight than one hint can name.
     TooManyZones {
         /// How many have weight.
@@ -97,12 +96,12 @@ pub fn gains(
 /// better by the `keep` margins. Planning is deterministic and idempotent.
 ///
 /// # Errors
-/// A [`Refusal`] where there is no plan that is better than no hints.
+/// [`PlanError`] if no plan raises the in-zone share.
 pub fn plan(
     weights: &[u64],
     threshold: Threshold,
     keep: KeepRules,
     endpoints: &[OverlapEndpoint],
-) -> Result<Plan, Refusal> {
+) -> Result<Plan, PlanError> {
     OverlapPlanner::new(weights, threshold, endpoints)?.plan(keep)
 }

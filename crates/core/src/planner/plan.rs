@@ -77,7 +77,7 @@ pub struct Planner<'a> {
 }
 
 #[derive(Debug)]
-enum Way {
+enum Draft {
     Kept(Hints),
     /// How many of the free endpoints serve each zone.
     Fresh(Vec<u32>),
@@ -87,7 +87,7 @@ impl<'a> Planner<'a> {
     /// Prepares to plan the `free` endpoints around the `fixed` ones.
     ///
     /// # Errors
-    /// [`Shortfall`] when the minima can't be had whoever serves which zone.
+    /// [`Shortfall`] if there are too few endpoints for the minima.
     pub fn new(
         weights: &[u64],
         threshold: Threshold,
@@ -117,22 +117,22 @@ impl<'a> Planner<'a> {
     pub fn plans(&self) -> impl Iterator<Item = Hints> + '_ {
         let fresh = self.fresh();
         let quality = fresh.as_ref().map(|counts| self.quality_of_fresh(counts));
-        let most = quality.map_or(f64::INFINITY, |fresh| fresh.worst_overload);
-        let kept = self.kept(most + self.keep.overload + ROUNDING);
+        let worst = quality.map_or(f64::INFINITY, |fresh| fresh.worst_overload);
+        let kept = self.kept(worst + self.keep.overload + ROUNDING);
         let fresh_first = match (&quality, &kept) {
             (Some(fresh), Some(kept)) => self.is_better(fresh, kept),
             _ => true,
         };
-        let fresh = fresh.map(Way::Fresh);
-        let kept = kept.map(Way::Kept);
-        let ways = if fresh_first {
+        let fresh = fresh.map(Draft::Fresh);
+        let kept = kept.map(Draft::Kept);
+        let drafts = if fresh_first {
             [fresh, kept]
         } else {
             [kept, fresh]
         };
-        ways.into_iter().flatten().map(|way| match way {
-            Way::Kept(hints) => hints,
-            Way::Fresh(counts) => self.assign(counts),
+        drafts.into_iter().flatten().map(|draft| match draft {
+            Draft::Kept(hints) => hints,
+            Draft::Fresh(counts) => self.assign(counts),
         })
     }
 
@@ -141,20 +141,20 @@ impl<'a> Planner<'a> {
     }
 
     fn fresh(&self) -> Option<Vec<u32>> {
-        let homeless = to_count(self.free.len()) - self.own.iter().sum::<u32>();
-        auto::allocate(&self.needs, &self.own, homeless, &self.fixed.hinted)
+        let uncounted = to_count(self.free.len()) - self.own.iter().sum::<u32>();
+        auto::allocate(&self.needs, &self.own, uncounted, &self.fixed.hinted)
     }
 
     /// Gives each zone `counts[zone]` free endpoints. It maximizes first the endpoints that serve their own zone, then
     /// the endpoints that keep their hint.
     fn assign(&self, counts: Vec<u32>) -> Hints {
-        let mut room = counts;
+        let mut open = counts;
         let mut staying = vec![0; self.zones()];
         let mut leaving = vec![0; self.zones()];
         for (zone, &own) in self.own.iter().enumerate() {
-            staying[zone] = own.min(room[zone]);
+            staying[zone] = own.min(open[zone]);
             leaving[zone] = own - staying[zone];
-            room[zone] -= staying[zone];
+            open[zone] -= staying[zone];
         }
         let mut hints: Vec<Option<u16>> = vec![None; self.free.len()];
         for (endpoint, given) in self.free.iter().zip(&mut hints) {
@@ -162,15 +162,15 @@ impl<'a> Planner<'a> {
                 Origin::Zone(home) if home == hint => take(&mut staying[usize::from(home)]),
                 Origin::Zone(home) => {
                     leaving[usize::from(home)] > 0
-                        && take(&mut room[usize::from(hint)])
+                        && take(&mut open[usize::from(hint)])
                         && take(&mut leaving[usize::from(home)])
                 }
-                Origin::Homeless => take(&mut room[usize::from(hint)]),
+                Origin::Uncounted => take(&mut open[usize::from(hint)]),
             });
         }
         let mut next = 0;
         let mut anywhere = || {
-            while !take(&mut room[next]) {
+            while !take(&mut open[next]) {
                 next += 1;
             }
             to_zone(next)
@@ -198,7 +198,7 @@ impl<'a> Planner<'a> {
         }
         let counts = count(kept.iter().copied(), self.zones());
         let kept = self.quality(&counts, home.into_iter());
-        self.keep.give_way(&kept, fresh)
+        self.keep.prefers_fresh(&kept, fresh)
     }
 
     /// The quality of a plan in which `counts` free endpoints serve each zone, and `at_home` of them run in that zone.
@@ -214,7 +214,7 @@ impl<'a> Planner<'a> {
 /// Runs the Auto heuristic for endpoints that have no hints yet.
 ///
 /// # Errors
-/// [`Shortfall`] when the minima can't be had.
+/// [`Shortfall`] if there are too few endpoints for the minima.
 pub fn auto(weights: &[u64], threshold: Threshold, origins: &[Origin]) -> Result<Hints, Shortfall> {
     let bare = |&origin: &Origin| Endpoint { origin, hint: None };
     let free: Vec<Endpoint> = origins.iter().map(bare).collect();
@@ -226,9 +226,9 @@ pub fn auto(weights: &[u64], threshold: Threshold, origins: &[Origin]) -> Result
 
 /// Decrements `count`. Returns false if it is already zero.
 fn take(count: &mut u32) -> bool {
-    let there = *count > 0;
-    *count -= u32::from(there);
-    there
+    let available = *count > 0;
+    *count -= u32::from(available);
+    available
 }
 
 fn to_count(endpoints: usize) -> u32 {
@@ -243,13 +243,13 @@ pub(super) fn to_zone(zone: usize) -> u16 {
 mod tests {
     use super::*;
 
-    const HOMELESS: u16 = u16::MAX;
+    const UNCOUNTED: u16 = u16::MAX;
 
     /// Endpoints of the zones `origins`, hinted for `hints`.
     fn endpoints(origins: &[u16], hints: &[Option<u16>]) -> Vec<Endpoint> {
         let endpoint = |(&origin, &hint): (&u16, &Option<u16>)| Endpoint {
-            origin: if origin == HOMELESS {
-                Origin::Homeless
+            origin: if origin == UNCOUNTED {
+                Origin::Uncounted
             } else {
                 Origin::Zone(origin)
             },
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn without_hints_endpoints_that_stay_come_first() {
+    fn the_first_endpoints_of_a_zone_serve_their_own_zone() {
         let hints = planned(&[1, 1, 1], &[0, 0, 0, 0, 1, 1, 1, 1, 2], &[None; 9]);
         assert_eq!(hints, [0, 0, 0, 2, 1, 1, 1, 2, 2]);
     }
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn endpoints_come_home_when_that_keeps_much_traffic_in_its_zone() {
+    fn endpoints_return_to_their_own_zone_for_a_large_in_zone_gain() {
         let now = [Some(0), Some(1), Some(1), Some(0)];
         assert_eq!(planned(&[1, 1], &[0, 0, 1, 1], &now), [0, 0, 1, 1]);
     }
@@ -329,9 +329,9 @@ mod tests {
     }
 
     #[test]
-    fn endpoints_without_a_zone_of_capacity_keep_their_hint() {
-        let origins = [0, 0, 0, HOMELESS, 1, 1];
-        let now = |homeless| [Some(0), Some(0), Some(0), homeless, Some(1), Some(1)];
+    fn endpoints_in_uncounted_zones_keep_their_hint() {
+        let origins = [0, 0, 0, UNCOUNTED, 1, 1];
+        let now = |uncounted| [Some(0), Some(0), Some(0), uncounted, Some(1), Some(1)];
         assert_eq!(
             planned(&[1, 1], &origins, &now(Some(1))),
             [0, 0, 0, 1, 1, 1]
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_fits_beside_hints_that_leave_a_zone_too_little() {
+    fn no_plan_exists_if_fixed_hints_make_a_minimum_unreachable() {
         let mut fixed = Fixed::none(2);
         for _ in 0..3 {
             fixed.add(Origin::Zone(1), Some(1));

@@ -1,7 +1,7 @@
 //! The PreferZone heuristic: each endpoint serves its own zone. It equals Kubernetes' `PreferSameZone`, but applies
 //! only if it overloads no endpoint.
 
-use super::allocation::most_short;
+use super::allocation::neediest_zone;
 use super::auto::Origin;
 use super::zone_set::ZoneSet;
 
@@ -15,7 +15,7 @@ pub fn hints(
 ) -> Vec<ZoneSet> {
     let zone = |(origin, hint): (Origin, Option<u16>)| match origin {
         Origin::Zone(zone) => Some(zone),
-        Origin::Homeless => hint,
+        Origin::Uncounted => hint,
     };
     let zones: Vec<Option<u16>> = endpoints.into_iter().map(zone).collect();
     let mut serving = vec![0_u32; weights.len()];
@@ -23,7 +23,7 @@ pub fn hints(
         serving[usize::from(*zone)] += 1;
     }
     let mut neediest = || {
-        let zone = most_short(weights, &serving);
+        let zone = neediest_zone(weights, &serving);
         serving[zone] += 1;
         u16::try_from(zone).unwrap_or_default()
     };
@@ -36,14 +36,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_stands_in_no_zone_keeps_its_hint_or_serves_where_the_load_is_the_highest() {
-        use Origin::{Homeless, Zone};
+    fn an_endpoint_in_an_uncounted_zone_keeps_its_hint_or_serves_the_busiest_zone() {
+        use Origin::{Uncounted, Zone};
         let endpoints = [
             (Zone(0), Some(1)),
-            (Homeless, None),
-            (Homeless, Some(1)),
+            (Uncounted, None),
+            (Uncounted, Some(1)),
             (Zone(1), None),
-            (Homeless, None),
+            (Uncounted, None),
         ];
         let planned = hints(&[3, 1], endpoints);
         assert_eq!(planned, [0, 0, 1, 1, 0].map(ZoneSet::one));

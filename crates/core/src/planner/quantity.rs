@@ -7,8 +7,8 @@ pub struct Millicores(pub u64);
 impl Millicores {
     /// The cap for one node: 10^12 millicores, a billion cores.
     ///
-    /// Above every machine, and low enough that the exact arithmetic over a cluster never overflows.
-    pub const MOST: Self = Self(1_000_000_000_000);
+    /// It exceeds any real machine, and is low enough that exact arithmetic over a cluster never overflows.
+    pub const MAX: Self = Self(1_000_000_000_000);
 }
 
 /// An invalid quantity. The variants match apimachinery's three errors.
@@ -32,7 +32,7 @@ enum Scale {
     Binary(u32),
 }
 
-/// Parses a CPU quantity into whole millicores, rounded up, at most [`Millicores::MOST`]; zero and less give zero.
+/// Parses a CPU quantity into millicores, rounded up and capped at [`Millicores::MAX`]. Negative values give zero.
 ///
 /// Follows `Quantity.UnmarshalJSON` of apimachinery 0.37, which trims white space except control characters: it
 /// receives them as JSON escapes and does not unescape them.
@@ -52,7 +52,7 @@ pub fn parse_cpu(text: &str) -> Result<Millicores, QuantityError> {
     if parts.negative {
         return Ok(Millicores(0));
     }
-    let digits = parts.whole.bytes().chain(parts.fraction.bytes());
+    let digits = parts.integer.bytes().chain(parts.fraction.bytes());
     let mut digits: Vec<u8> = digits.map(|digit| digit - b'0').collect();
     let fraction = signed(parts.fraction.len());
     let exponent = match scale {
@@ -75,8 +75,8 @@ fn signed(length: usize) -> i64 {
 struct Parts<'a> {
     negative: bool,
     /// Digits before the point without leading zeros.
-    whole: &'a str,
-    /// Digits behind the point.
+    integer: &'a str,
+    /// Digits after the point.
     fraction: &'a str,
     suffix: &'a str,
     /// Whether the numeric part has any digit, leading zeros included.
@@ -89,7 +89,7 @@ fn split(text: &str) -> Result<Parts<'_>, QuantityError> {
         b'+' => (false, &text[1..]),
         _ => (false, text),
     };
-    let (all_whole, rest) = take_digits(unsigned);
+    let (padded, rest) = take_digits(unsigned);
     let (fraction, suffix) = rest.strip_prefix('.').map_or(("", rest), take_digits);
     let exponent = suffix.trim_start_matches(|c| "eEinumkKMGTP".contains(c));
     let exponent = exponent.strip_prefix(['-', '+']).unwrap_or(exponent);
@@ -98,11 +98,11 @@ fn split(text: &str) -> Result<Parts<'_>, QuantityError> {
     }
     Ok(Parts {
         negative,
-        whole: all_whole.trim_start_matches('0'),
+        integer: padded.trim_start_matches('0'),
         fraction,
         suffix,
         // A lone sign is read as zero.
-        has_digits: !all_whole.is_empty() || !fraction.is_empty() || unsigned.is_empty(),
+        has_digits: !padded.is_empty() || !fraction.is_empty() || unsigned.is_empty(),
     })
 }
 
@@ -151,7 +151,7 @@ fn double(digits: &mut Vec<u8>) {
     }
 }
 
-/// As many digits as the cap has.
+/// The number of digits in [`Millicores::MAX`].
 const CAP_DIGITS: usize = 13;
 
 /// `digits × 10^exponent`, rounded up and capped.
@@ -160,19 +160,19 @@ fn round_up(digits: &[u8], exponent: i64) -> u64 {
         return 0;
     };
     let digits = &digits[first..];
-    let whole_digits = signed(digits.len()).saturating_add(exponent);
-    if whole_digits <= 0 {
+    let int_digits = signed(digits.len()).saturating_add(exponent);
+    if int_digits <= 0 {
         return 1;
     }
-    let whole_digits = usize::try_from(whole_digits).unwrap_or(usize::MAX);
-    if whole_digits > CAP_DIGITS {
-        return Millicores::MOST.0;
+    let int_digits = usize::try_from(int_digits).unwrap_or(usize::MAX);
+    if int_digits > CAP_DIGITS {
+        return Millicores::MAX.0;
     }
-    let whole = (0..whole_digits).fold(0, |sum, i| {
+    let integer = (0..int_digits).fold(0, |sum, i| {
         sum * 10 + u64::from(digits.get(i).copied().unwrap_or(0))
     });
-    let rest = digits.iter().skip(whole_digits).any(|&digit| digit != 0);
-    (whole + u64::from(rest)).min(Millicores::MOST.0)
+    let rest = digits.iter().skip(int_digits).any(|&digit| digit != 0);
+    (integer + u64::from(rest)).min(Millicores::MAX.0)
 }
 
 #[cfg(test)]
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn quantities_of_the_design_parse_as_stated() {
+    fn parses_common_quantities() {
         assert_eq!(milli("4"), Some(4000));
         assert_eq!(milli("3920m"), Some(3920));
         assert_eq!(milli("0.5"), Some(500));
@@ -192,11 +192,11 @@ mod tests {
         assert_eq!(milli("2k"), Some(2_000_000));
         assert_eq!(milli("5."), Some(5000));
         assert_eq!(milli("100u"), Some(1));
-        assert_eq!(milli("1Ei"), Some(Millicores::MOST.0));
+        assert_eq!(milli("1Ei"), Some(Millicores::MAX.0));
     }
 
     #[test]
-    fn what_kubernetes_refuses_is_refused() {
+    fn rejects_the_same_quantities_as_kubernetes() {
         assert_eq!(parse_cpu("1e3m"), Err(QuantityError::Format));
         assert_eq!(parse_cpu("12e"), Err(QuantityError::Suffix));
         assert_eq!(parse_cpu("1m5"), Err(QuantityError::Suffix));

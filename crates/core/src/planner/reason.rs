@@ -6,13 +6,13 @@ use std::sync::Arc;
 use strum::{IntoStaticStr, VariantNames};
 
 use super::allocation::{
-    Behind, Shortfall, ShortfallKind, Threshold, fewest_more, least_threshold,
+    PortScope, Shortfall, ShortfallKind, Threshold, extra_needed, least_threshold,
 };
 use super::capacity::{Capacity, InsufficientNode, Missing, ZONE_LABEL};
 use super::heuristic::Heuristic;
 use super::zone_set::ZoneSet;
 use super::zoneless::Zoneless;
-use crate::words::{self, NAMED, and_more};
+use crate::words::{self, MAX_LISTED, and_more};
 
 impl Shortfall {
     /// The number of zones with weight.
@@ -28,9 +28,9 @@ impl Shortfall {
         let ready = words::count(self.endpoints as usize, "ready endpoint");
         let zones = self.zones();
         let behind = match &self.behind {
-            Behind::EveryPort => String::new(),
-            Behind::Port(port) => format!(" behind port {port:?}"),
-            Behind::SomePort => " behind ports that differ".to_owned(),
+            PortScope::EveryPort => String::new(),
+            PortScope::Port(port) => format!(" behind port {port:?}"),
+            PortScope::SomePort => " behind ports that differ".to_owned(),
         };
         let problem = match self.kind {
             ShortfallKind::Endpoints => {
@@ -44,18 +44,18 @@ impl Shortfall {
         };
         // Advice for one port may not be enough for another port.
         let advice = match self.behind {
-            Behind::EveryPort => self.advice(),
-            Behind::Port(_) | Behind::SomePort => String::new(),
+            PortScope::EveryPort => self.advice(),
+            PortScope::Port(_) | PortScope::SomePort => String::new(),
         };
         problem + &advice + "."
     }
 
     /// The fewest additional ready endpoints and the lowest threshold that give Auto a plan.
     fn advice(&self) -> String {
-        let endpoints = fewest_more(&self.weights, self.endpoints, self.threshold)
-            .map(|more| words::count(more as usize, "more ready endpoint") + " would do");
+        let endpoints = extra_needed(&self.weights, self.endpoints, self.threshold)
+            .map(|more| format!("add {}", words::count(more as usize, "ready endpoint")));
         let threshold = least_threshold(&self.weights, self.endpoints)
-            .map(|threshold| format!("a threshold of {} would", percent(threshold)));
+            .map(|threshold| format!("raise the threshold to {}", percent(threshold)));
         match (endpoints, threshold) {
             (Some(endpoints), Some(threshold)) => format!("; {endpoints}, or {threshold}"),
             (Some(help), None) | (None, Some(help)) => format!("; {help}"),
@@ -131,8 +131,8 @@ pub enum Reason {
     NoZoneSpecified(Zoneless),
     /// The plan for all endpoints leaves a zone below its minimum on one port.
     #[error(
-        "Of the endpoints behind port {port:?}, {hinted} would serve zone {zone}, which needs {minimum}: they are not those of \
-         the Service's other ports; give the port more, or a Service of its own."
+        "Zone {zone} would get {hinted} of the endpoints behind port {port:?} but needs {minimum}, because the Service's ports \
+         have different endpoints; add endpoints to the port, or move it to its own Service."
     )]
     PortBelowMinimum {
         /// The port's name; empty for an unnamed port.
@@ -146,15 +146,15 @@ pub enum Reason {
     },
     /// The slices have too many different sets of ports to check them all.
     #[error(
-        "The Service's EndpointSlices have more than 256 different sets of ports; give groups of \
-            ports Services of their own."
+        "The Service's EndpointSlices have more than 256 different sets of ports; split the ports \
+         over several Services."
     )]
     TooManyPorts,
     /// An address is ready in one slice and not ready in another. kube-proxy may drop it, and hints would then break
     /// the guarantee.
     #[error(
-        "{address} is ready in one slice and not ready in another, and kube-proxy uses either; without it the other endpoints \
-         would carry too much, so there are no hints until the slices agree."
+        "{address} is ready in one slice and not ready in another, so kube-proxy may drop it and overload the other \
+         endpoints; there are no hints until the slices agree."
     )]
     DuplicatesDisagree {
         /// The duplicate address.
@@ -174,7 +174,7 @@ pub enum Reason {
     OptedOut,
     /// The Service has not opted in.
     #[error(
-        "Nothing asks for hints; annotate the Service with \
+        "Not opted in; annotate the Service with \
             service.kubernetes.io/topology-mode: zonewise.dev/Overlap."
     )]
     NotOptedIn,
@@ -187,7 +187,7 @@ pub enum Reason {
     /// `trafficDistribution: PreferSameZone`, and nothing opts the Service in.
     #[error(
         "Kubernetes writes the hints for the Service's trafficDistribution, with no ceiling on the load of \
-            an endpoint; for a ceiling annotate the Service with \
+            an endpoint; for a ceiling, annotate the Service with \
             service.kubernetes.io/topology-mode: zonewise.dev/Overlap."
     )]
     LeftToKubernetes,
@@ -200,7 +200,7 @@ pub enum Reason {
     PreferSameNode,
     /// kube-proxy uses only endpoints on its own node.
     #[error(
-        "internalTrafficPolicy is Local and nothing comes from outside, so \
+        "internalTrafficPolicy is Local and the Service has no external traffic, so \
             kube-proxy uses only endpoints on its own node; set \
             internalTrafficPolicy: Cluster to use hints."
     )]
@@ -213,12 +213,12 @@ pub enum Reason {
     Headless,
     /// The label `service.kubernetes.io/service-proxy-name` hands the Service to another proxy.
     #[error(
-        "The label service.kubernetes.io/service-proxy-name gives the Service to another \
-            proxy than kube-proxy; to use hints, remove the label."
+        "The label service.kubernetes.io/service-proxy-name assigns the Service to a proxy \
+         other than kube-proxy; to use hints, remove the label."
     )]
     OtherServiceProxy,
-    /// Address type FQDN, or one that is unknown.
-    #[error("kube-proxy uses hints for address types IPv4 and IPv6 alone.")]
+    /// The address type is FQDN or unknown.
+    #[error("kube-proxy uses hints only for address types IPv4 and IPv6.")]
     UnsupportedAddressType,
     /// The slice names no Service, or one that is not in the cache.
     #[error("{}", if *has_label { UNKNOWN_SERVICE } else { NO_SERVICE_NAME })]
@@ -228,13 +228,13 @@ pub enum Reason {
     },
     /// The slices of `default/kubernetes` and of zonewise itself.
     #[error(
-        "zonewise never changes the EndpointSlices of default/kubernetes and of itself, since the \
+        "zonewise never changes the EndpointSlices of default/kubernetes or its own, since the \
             API server must reach both when zonewise fails; no setting changes that."
     )]
     ReservedService,
     /// `--ignored-slice-managers` names the manager of the slice.
     #[error(
-        "{manager} manages the slice, and --ignored-slice-managers leaves its slices out: zonewise neither hints nor counts them."
+        "{manager} manages the slice, and --ignored-slice-managers excludes its slices: zonewise neither hints nor counts them."
     )]
     IgnoredManager {
         /// The value of `endpointslice.kubernetes.io/managed-by`.
@@ -248,8 +248,8 @@ pub enum Reason {
     ModeOff,
     /// An annotation that applies to the Service is invalid.
     #[error(
-        "{kind} {name} has the annotation {key}: {value:?}, which can't be used: {problem}; until it is corrected, the hints \
-         that the slice had are kept."
+        "{kind} {name} has the annotation {key}: {value:?}, which can't be used: {problem}; until it is corrected, the \
+         slice keeps its hints."
     )]
     InvalidAnnotation {
         /// `Service` or `Namespace`.
@@ -267,7 +267,7 @@ pub enum Reason {
     #[error(
         "There are {zones} zones, and an endpoint's hint can name {} at most; give the Service enough endpoints for heuristic \
          Auto.",
-        ZoneSet::MOST
+        ZoneSet::MAX
     )]
     TooManyZones {
         /// Zones with weight.
@@ -289,8 +289,8 @@ pub enum Reason {
     },
     /// Hinting every endpoint for its own zone would overload an endpoint.
     #[error(
-        "With every endpoint for its own zone the busiest would carry {} above the average, and {} is allowed; spread \
-         endpoints over the zones by their shares, or let heuristic Overlap share them.",
+        "If every endpoint served its own zone, the busiest would carry {} above the average (the limit is {}); spread \
+         endpoints over the zones by their shares, or use the Overlap heuristic.",
         worst_overload.percent(),
         percent(*threshold)
     )]
@@ -302,8 +302,8 @@ pub enum Reason {
     },
     /// The plan for all endpoints overloads an endpoint on one port.
     #[error(
-        "Of the endpoints behind port {port:?} the busiest would carry {} above the average, and {} is allowed: they are not \
-         those of the Service's other ports; give the port more, or a Service of its own.",
+        "The busiest endpoint behind port {port:?} would carry {} above the average (the limit is {}), because the Service's \
+         ports have different endpoints; add endpoints to the port, or move it to its own Service.",
         worst_overload.percent(),
         percent(*threshold)
     )]
@@ -317,20 +317,20 @@ pub enum Reason {
     },
     /// No zone in `zonewise.dev/zone-weights` has counted capacity.
     #[error(
-        "No zone that the annotation zonewise.dev/zone-weights names has a node that \
-            counts; name zones that have one, or remove the annotation."
+        "No zone in the annotation zonewise.dev/zone-weights has a counted node; \
+         list zones with counted nodes, or remove the annotation."
     )]
     WeighedZonesWithoutCapacity,
     /// The caches have not synced yet.
     #[error(
-        "The caches of Nodes, Services and EndpointSlices are still filling, so the hints that the \
-            slice had are kept."
+        "The caches of Nodes, Services and EndpointSlices have not synced yet, so the slice \
+         keeps its hints."
     )]
     NotSynced,
     /// The Service or one of its slices is malformed.
     #[error(
         "The field {field} of {kind} {name} has an unexpected type or more items than the API allows; until it is corrected, \
-         the hints that the slice had are kept."
+         the slice keeps its hints."
     )]
     UnreadableObject {
         /// `Service` or `EndpointSlice`.
@@ -343,10 +343,10 @@ pub enum Reason {
 }
 
 impl Reason {
-    /// [`Reason::InsufficientNodeInfo`] for these nodes, which are in the order of their names.
+    /// Builds [`Reason::InsufficientNodeInfo`] from nodes that are sorted by name.
     #[must_use]
     pub fn insufficient_node_info(nodes: &[InsufficientNode]) -> Self {
-        let named = nodes.len().min(NAMED);
+        let named = nodes.len().min(MAX_LISTED);
         Self::InsufficientNodeInfo {
             first: nodes[..named].into(),
             more: nodes.len() - named,
@@ -355,16 +355,16 @@ impl Reason {
 
     /// The name used in JSON, metrics and logs.
     #[must_use]
-    pub fn word(&self) -> &'static str {
+    pub fn as_str(&self) -> &'static str {
         match self {
             Self::Shortfall(shortfall) => shortfall.kind.into(),
             _ => self.into(),
         }
     }
 
-    /// All words: the fixed set of the metrics' label.
-    pub fn words() -> impl Iterator<Item = &'static str> {
-        let own = Self::VARIANTS.iter().filter(|word| **word != "Shortfall");
+    /// All possible values of [`Self::as_str`].
+    pub fn names() -> impl Iterator<Item = &'static str> {
+        let own = Self::VARIANTS.iter().filter(|name| **name != "Shortfall");
         own.chain(ShortfallKind::VARIANTS).copied()
     }
 
@@ -375,17 +375,15 @@ impl Reason {
     }
 }
 
-const NONE_READY: &str = "No endpoint is ready, of those behind a port; there is nothing to hint.";
-const UNKNOWN_SERVICE: &str = "The slice's label kubernetes.io/service-name names no Service that exists; create the \
+const NONE_READY: &str = "No endpoint is ready on any port; there is nothing to hint.";
+const UNKNOWN_SERVICE: &str = "The slice's label kubernetes.io/service-name names a Service that does not exist; create the \
                                Service, or correct the label.";
 const NO_SERVICE_NAME: &str =
     "The slice has no label kubernetes.io/service-name, so it belongs to no Service.";
 
 fn no_better_than_none(zoneless: Option<&Zoneless>) -> String {
     match zoneless {
-        None => {
-            "No hints under the ceiling would keep more traffic in its zone than none do.".into()
-        }
+        None => "Hints can't keep more traffic in its zone without overloading an endpoint.".into(),
         Some(zoneless) => format!(
             "Hints need a ready endpoint in a known zone. {}",
             zoneless.message()
@@ -411,33 +409,33 @@ fn one_zone_only(zone: &str, nodes: u32) -> String {
 
 fn siblings_out_of_step(siblings: usize) -> String {
     let others = match siblings {
-        1 => "the Service's other EndpointSlice has".to_owned(),
-        count => format!("the Service's {count} other EndpointSlices have"),
+        1 => "the Service's other EndpointSlice".to_owned(),
+        count => format!("the Service's {count} other EndpointSlices"),
     };
     format!(
-        "No hints for this EndpointSlice keep every endpoint under the ceiling beside those that {others} now; it gets \
-         its own once they are written again and leave room for them."
+        "Given the current hints of {others}, any hints for this slice would overload an endpoint; it gets \
+         hints once the other hints are updated."
     )
 }
 
 fn other_heuristic(value: &str) -> String {
     let own = value.strip_prefix("zonewise.dev/");
-    let who = match own {
-        Some(_) => "is no heuristic of this version",
+    let remark = match own {
+        Some(_) => "this version does not support",
         None => "another implementation may act on",
     };
-    let words = Heuristic::ALL.map(Heuristic::word).into_iter();
-    let meant = words::nearest(own.unwrap_or(value), words.chain(["Disabled"]));
+    let names = Heuristic::ALL.map(Heuristic::as_str).into_iter();
+    let meant = words::nearest(own.unwrap_or(value), names.chain(["Disabled"]));
     let value = shortened(value);
-    let says = format!(
-        "The topology annotation of the Service, or of its Namespace, says {value:?}, which {who}"
+    let problem = format!(
+        "The topology annotation of the Service, or of its Namespace, says {value:?}, which {remark}"
     );
     let Some(meant) = meant else {
-        return format!("{says}; zonewise.dev/Overlap and Auto ask zonewise for hints.");
+        return format!("{problem}; to opt in, set it to zonewise.dev/Overlap or Auto.");
     };
-    let heuristic = Heuristic::ALL.into_iter().find(|h| h.word() == meant);
+    let heuristic = Heuristic::ALL.into_iter().find(|h| h.as_str() == meant);
     let meant = heuristic.map_or(meant, Heuristic::annotation);
-    format!("{says}; if {meant} is meant, write it exactly so.")
+    format!("{problem}; if you mean {meant}, use that exact value.")
 }
 
 fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> String {
@@ -459,7 +457,7 @@ fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> String {
     }
     let _ = write!(
         text,
-        "{}; zones' shares of capacity can't be known without it. Set it, or leave such nodes out with \
+        "{}; zonewise needs this to compute the zones' shares. Set it, or exclude such nodes with \
          --capacity-node-selector.",
         and_more(more)
     );
@@ -468,9 +466,9 @@ fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> String {
 
 /// Truncates untrusted text for use in a message.
 fn shortened(text: &str) -> &str {
-    const MOST: usize = 100;
+    const MAX_CHARS: usize = 100;
     text.char_indices()
-        .nth(MOST)
+        .nth(MAX_CHARS)
         .map_or(text, |(end, _)| &text[..end])
 }
 
@@ -479,7 +477,7 @@ fn describe(missing: &Missing) -> String {
         Missing::Zone => format!("no label {ZONE_LABEL}"),
         Missing::Cpu => "no allocatable CPU".into(),
         Missing::CpuAboveZero => "allocatable CPU of zero".into(),
-        Missing::ReadableCpu(text) => format!("allocatable CPU {text:?}, which is no quantity"),
+        Missing::ReadableCpu(text) => format!("allocatable CPU {text:?}, which is not a quantity"),
     }
 }
 
@@ -520,41 +518,43 @@ mod tests {
     /// searches for remedies.
     fn advice(reason: &Reason) -> &'static str {
         match reason {
-            Reason::InsufficientNodeInfo { .. } => "Set it, or leave such nodes out",
+            Reason::InsufficientNodeInfo { .. } => "Set it, or exclude such nodes",
             Reason::NodesReadyInOneZoneOnly { .. } => "hints need Ready nodes in at least two",
-            Reason::Shortfall(_) => "1 more ready endpoint would do",
+            Reason::Shortfall(_) => "add 1 ready endpoint",
             Reason::NoZoneSpecified(_) => "correct nodeName",
-            Reason::PortBelowMinimum { .. } | Reason::PortOverloaded { .. } => "give the port more",
-            Reason::TooManyPorts => "give groups of ports Services of their own",
+            Reason::PortBelowMinimum { .. } | Reason::PortOverloaded { .. } => {
+                "add endpoints to the port"
+            }
+            Reason::TooManyPorts => "split the ports over several Services",
             Reason::DuplicatesDisagree { .. } => "until the slices agree",
-            Reason::SiblingsOutOfStep { .. } => "it gets its own once they are written",
+            Reason::SiblingsOutOfStep { .. } => "once the other hints are updated",
             Reason::OptedOut | Reason::NotOptedIn | Reason::PreferSameNode => {
                 "zonewise.dev/Overlap"
             }
-            Reason::OtherHeuristic { .. } => "if Auto is meant, write it exactly so",
-            Reason::LeftToKubernetes => "for a ceiling annotate the Service",
+            Reason::OtherHeuristic { .. } => "if you mean Auto, use that exact value",
+            Reason::LeftToKubernetes => "for a ceiling, annotate the Service",
             Reason::InternalTrafficPolicyLocal => "set internalTrafficPolicy: Cluster",
             Reason::Headless => "create the Service again with a cluster IP",
             Reason::OtherServiceProxy => "remove the label",
-            Reason::UnsupportedAddressType => "IPv4 and IPv6 alone",
+            Reason::UnsupportedAddressType => "only for address types IPv4 and IPv6",
             Reason::UnknownService { .. } => "create the Service",
             Reason::ReservedService => "no setting changes that",
-            Reason::IgnoredManager { .. } => "--ignored-slice-managers leaves its slices out",
+            Reason::IgnoredManager { .. } => "--ignored-slice-managers excludes its slices",
             Reason::ModeOff => "set that to Active",
             Reason::InvalidAnnotation { .. } | Reason::UnreadableObject { .. } => {
                 "until it is corrected"
             }
             Reason::TooManyZones { .. } => "give the Service enough endpoints",
-            Reason::NoBetterThanNone { .. } => "No hints under the ceiling would keep more",
+            Reason::NoBetterThanNone { .. } => "Hints can't keep more traffic in its zone",
             Reason::NoOverlap { .. } => "can't be shared between the zones",
-            Reason::OwnZonesOverloaded { .. } => "let heuristic Overlap share them",
+            Reason::OwnZonesOverloaded { .. } => "use the Overlap heuristic",
             Reason::WeighedZonesWithoutCapacity => "remove the annotation",
-            Reason::NotSynced => "are still filling",
+            Reason::NotSynced => "have not synced yet",
         }
     }
 
     #[test]
-    #[expect(clippy::too_many_lines, reason = "each reason has its lines")]
+    #[expect(clippy::too_many_lines, reason = "it lists every reason")]
     fn every_reason_has_a_remedy_or_says_why_there_is_none() {
         let (threshold, worst_overload) = (Threshold::KUBERNETES, Overload::of(0.5));
         let shortfall = |endpoints| {
@@ -632,8 +632,8 @@ mod tests {
                 field: "spec",
             },
         ];
-        let words: BTreeSet<_> = reasons.iter().map(Reason::word).collect();
-        assert_eq!(words, Reason::words().collect());
+        let names: BTreeSet<_> = reasons.iter().map(Reason::as_str).collect();
+        assert_eq!(names, Reason::names().collect());
         for reason in &reasons {
             let message = reason.message();
             assert!(message.contains(advice(reason)), "{message}");
@@ -641,7 +641,7 @@ mod tests {
     }
 
     #[test]
-    fn one_node_is_not_several() {
+    fn the_one_zone_message_has_singular_and_plural() {
         let one_zone = |nodes| {
             Reason::NodesReadyInOneZoneOnly {
                 zone: "a".into(),
@@ -659,23 +659,23 @@ mod tests {
     }
 
     #[test]
-    fn a_heuristic_that_may_be_meant_is_named_by_its_annotation() {
+    fn a_mistyped_heuristic_gets_a_suggestion() {
         for (value, end) in [
             (
                 "auto",
-                "another implementation may act on; if Auto is meant, write it exactly so.",
+                "another implementation may act on; if you mean Auto, use that exact value.",
             ),
             (
                 "Overlap",
-                "another implementation may act on; if zonewise.dev/Overlap is meant, write it exactly so.",
+                "another implementation may act on; if you mean zonewise.dev/Overlap, use that exact value.",
             ),
             (
                 "zonewise.dev/overlp",
-                "is no heuristic of this version; if zonewise.dev/Overlap is meant, write it exactly so.",
+                "this version does not support; if you mean zonewise.dev/Overlap, use that exact value.",
             ),
             (
                 "zonewise.dev/Nearest",
-                "is no heuristic of this version; zonewise.dev/Overlap and Auto ask zonewise for hints.",
+                "this version does not support; to opt in, set it to zonewise.dev/Overlap or Auto.",
             ),
         ] {
             let value = value.into();
@@ -685,20 +685,20 @@ mod tests {
     }
 
     #[test]
-    fn a_threshold_of_nothing_has_no_sign() {
+    fn thresholds_are_formatted_as_unsigned_percentages() {
         assert_eq!(percent(Threshold::from_millionths(0)), "0%");
         assert_eq!(percent(Threshold::from_millionths(333_334)), "33.4%");
     }
 
     #[test]
-    fn a_refusal_says_what_would_do() {
+    fn a_shortfall_suggests_remedies() {
         let weights = [1, 1, 1];
         let needs = Needs::new(&weights, 4, Threshold::KUBERNETES);
         let reason = Reason::Shortfall(needs.unwrap_err());
         assert_eq!(
             reason.message(),
             "4 ready endpoints over 3 zones can't keep every endpoint within 20% above the average: the zones need \
-             at least 6; 2 more ready endpoints would do, or a threshold of 33.4% would."
+             at least 6; add 2 ready endpoints, or raise the threshold to 33.4%."
         );
     }
 }

@@ -4,37 +4,37 @@
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ZoneSet {
     len: u8,
-    zones: [u16; Self::MOST],
+    zones: [u16; Self::MAX],
 }
 
 impl ZoneSet {
     /// How many zones a hint may name (`maxZoneHints` of k8s.io/kubernetes/pkg/apis/discovery/validation).
-    pub const MOST: usize = 8;
+    pub const MAX: usize = 8;
 
     /// The empty set, which means no hint.
     pub const EMPTY: Self = Self {
         len: 0,
-        zones: [0; Self::MOST],
+        zones: [0; Self::MAX],
     };
 
     /// One zone.
     pub const fn one(zone: u16) -> Self {
-        let mut zones = [0; Self::MOST];
+        let mut zones = [0; Self::MAX];
         zones[0] = zone;
         Self { len: 1, zones }
     }
 
     /// Adds a zone. Returns false if the zone is new and the set is full.
     pub fn insert(&mut self, zone: u16) -> bool {
-        let Err(place) = self.zones().binary_search(&zone) else {
+        let Err(index) = self.zones().binary_search(&zone) else {
             return true;
         };
         let len = usize::from(self.len);
-        if len == Self::MOST {
+        if len == Self::MAX {
             return false;
         }
-        self.zones.copy_within(place..len, place + 1);
-        self.zones[place] = zone;
+        self.zones.copy_within(index..len, index + 1);
+        self.zones[index] = zone;
         self.len += 1;
         true
     }
@@ -64,7 +64,7 @@ impl ZoneSet {
 }
 
 impl FromIterator<u16> for ZoneSet {
-    /// The first [`ZoneSet::MOST`] of these zones.
+    /// Keeps the first [`ZoneSet::MAX`] distinct zones.
     fn from_iter<I: IntoIterator<Item = u16>>(zones: I) -> Self {
         let mut set = Self::EMPTY;
         for zone in zones {
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zones_are_in_order_and_stand_once() {
+    fn zones_are_sorted_and_distinct() {
         let mut set = ZoneSet::one(5);
         for zone in [9, 1, 5, 7] {
             assert!(set.insert(zone));
@@ -95,15 +95,15 @@ mod tests {
     }
 
     #[test]
-    fn a_ninth_zone_has_no_room() {
+    fn a_ninth_zone_does_not_fit() {
         let mut set = ZoneSet::EMPTY;
         assert!((0..8).all(|zone| set.insert(zone)));
         assert!(!set.insert(8) && set.insert(3));
-        assert_eq!(set.zones().len(), ZoneSet::MOST);
+        assert_eq!(set.zones().len(), ZoneSet::MAX);
     }
 
     #[test]
-    fn only_one_zone_is_the_only_one() {
+    fn only_requires_exactly_one_zone() {
         let mut set = ZoneSet::one(3);
         assert_eq!(set.only(), Some(3));
         set.insert(4);

@@ -13,23 +13,21 @@ pub struct ZoneWeights {
 /// Invalid zone weights. The message is a lowercase clause.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WeightsError {
-    /// There are more than `MOST_ZONES`.
-    #[error("it names more than {MOST_ZONES} zones")]
+    /// The list has more than `MAX_ZONES` entries.
+    #[error("it names more than {MAX_ZONES} zones")]
     TooMany,
     /// An entry is not `ZONE=WEIGHT`.
     #[error("{0:?} is not ZONE=WEIGHT, such as zone-a=3")]
-    Form(String),
+    Syntax(String),
     /// A weight is not a number in range.
-    #[error(
-        "the weight {0:?} is no decimal above 0 and up to 1000000 of at most six digits behind its point"
-    )]
+    #[error("the weight {0:?} must be above 0 and at most 1000000, with up to six decimal places")]
     Weight(String),
-    /// A name is longer than `LONGEST_NAME`.
-    #[error("a zone's name has at most {LONGEST_NAME} characters")]
+    /// A name is longer than `MAX_NAME_LEN`.
+    #[error("a zone's name has at most {MAX_NAME_LEN} characters")]
     LongName,
     /// A zone has two weights.
-    #[error("zone {0} stands twice")]
-    Twice(String),
+    #[error("zone {0} is listed twice")]
+    Duplicate(String),
 }
 
 impl ZoneWeights {
@@ -38,23 +36,23 @@ impl ZoneWeights {
     /// # Errors
     /// [`WeightsError`].
     pub fn parse(text: &str) -> Result<Self, WeightsError> {
-        if text.split(',').count() > MOST_ZONES {
+        if text.split(',').count() > MAX_ZONES {
             return Err(WeightsError::TooMany);
         }
         let mut by_name: Vec<(Box<str>, u64)> = Vec::new();
         for item in text.split(',').map(str::trim) {
             let (name, weight) = match item.split_once('=') {
                 Some((name, weight)) if !name.trim().is_empty() => (name.trim(), weight.trim()),
-                _ => return Err(WeightsError::Form(item.to_owned())),
+                _ => return Err(WeightsError::Syntax(item.to_owned())),
             };
-            let weight = decimal::millionths(weight, MOST)
+            let weight = decimal::millionths(weight, MAX_WEIGHT)
                 .filter(|weight| *weight > 0)
                 .ok_or_else(|| WeightsError::Weight(weight.to_owned()))?;
-            if name.len() > LONGEST_NAME {
+            if name.len() > MAX_NAME_LEN {
                 return Err(WeightsError::LongName);
             }
             if by_name.iter().any(|(other, _)| **other == *name) {
-                return Err(WeightsError::Twice(name.to_owned()));
+                return Err(WeightsError::Duplicate(name.to_owned()));
             }
             by_name.push((name.into(), weight));
         }
@@ -76,13 +74,13 @@ impl ZoneWeights {
 
 impl fmt::Display for ZoneWeights {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, (name, weight)) in self.by_name.iter().enumerate() {
-            let comma = if place == 0 { "" } else { "," };
-            let (whole, fraction) = (weight / MILLION, weight % MILLION);
+        for (index, (name, weight)) in self.by_name.iter().enumerate() {
+            let comma = if index == 0 { "" } else { "," };
+            let (integer, fraction) = (weight / MILLION, weight % MILLION);
             let fraction = format!(".{fraction:06}");
             write!(
                 f,
-                "{comma}{name}={whole}{}",
+                "{comma}{name}={integer}{}",
                 fraction.trim_end_matches(['0', '.'])
             )?;
         }
@@ -91,11 +89,11 @@ impl fmt::Display for ZoneWeights {
 }
 
 const MILLION: u64 = 1_000_000;
-/// What a label's value may have (`LabelValueMaxLength` of k8s.io/apimachinery/pkg/util/validation).
-const LONGEST_NAME: usize = 63;
-const MOST: u32 = 1_000_000;
-/// More than any cluster has: each is compared with all before it.
-const MOST_ZONES: usize = 100;
+/// The limit for label values (`LabelValueMaxLength` in k8s.io/apimachinery/pkg/util/validation).
+const MAX_NAME_LEN: usize = 63;
+const MAX_WEIGHT: u32 = 1_000_000;
+/// Bounds the quadratic check for duplicates. No real cluster has this many zones.
+const MAX_ZONES: usize = 100;
 
 #[cfg(test)]
 mod tests {
@@ -111,9 +109,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn errors_name_the_invalid_part() {
         let long = format!("{}=1", "z".repeat(64));
-        for (text, told) in [
+        for (text, expected) in [
             (&*long, "a zone's name has at most 63"),
             ("", "\"\" is not ZONE=WEIGHT"),
             ("a=1,", "\"\" is not ZONE=WEIGHT"),
@@ -122,10 +120,10 @@ mod tests {
             ("a=0", "the weight \"0\""),
             ("a=1000001", "the weight \"1000001\""),
             ("a=-1", "the weight \"-1\""),
-            ("a=1,a=2", "zone a stands twice"),
+            ("a=1,a=2", "zone a is listed twice"),
         ] {
             let error = ZoneWeights::parse(text).unwrap_err().to_string();
-            assert!(error.starts_with(told), "{text}: {error}");
+            assert!(error.starts_with(expected), "{text}: {error}");
         }
     }
 }

@@ -46,8 +46,8 @@ impl Zoneless {
         };
         let (first, more) = (self.first.join(", "), and_more(self.more));
         let mut text = format!("{endpoints} {first}{more} {have} no known zone");
-        for (place, cause) in self.causes.iter().enumerate() {
-            let separator = if place == 0 { ": " } else { "; " };
+        for (index, cause) in self.causes.iter().enumerate() {
+            let separator = if index == 0 { ": " } else { "; " };
             let _ = write!(text, "{separator}{}", cause.remedy());
         }
         text + "."
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn endpoints_without_a_zone_are_one_or_several() {
+    fn the_message_has_singular_and_plural() {
         assert_eq!(
             message(1, &[Cause::UnknownNode]),
             "Endpoint 10.0.0.1 has no known zone: nodeName names a Node that does not exist, so correct nodeName or set zone."

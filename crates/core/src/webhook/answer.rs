@@ -2,7 +2,7 @@
 
 use strum::IntoStaticStr;
 
-use super::decided::Decided;
+use super::decision_log::DecisionLogEntry;
 use super::review::Operation;
 
 /// A response body, with its metric labels and log entries.
@@ -16,9 +16,9 @@ pub struct Answer {
     pub decision: &'static str,
     /// The `reason` label; empty if the slice gets hints.
     pub reason: &'static str,
-    /// What the log is to be told once the answer goes out; nothing of a dry run, which leaves no trace.
-    pub decided: Option<Decided>,
-    /// The warning or refusal that a person got, to be logged likewise.
+    /// The decision to log when the response is sent. `None` for a dry run.
+    pub log_entry: Option<DecisionLogEntry>,
+    /// The warning or denial to log when the response is sent.
     pub notice: Option<ValidationNotice>,
 }
 
@@ -34,8 +34,8 @@ pub enum ValidationVerdict {
 }
 
 impl ValidationVerdict {
-    /// Its word in metrics and logs.
-    pub fn word(self) -> &'static str {
+    /// The name used in metrics and logs.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }

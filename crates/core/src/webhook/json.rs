@@ -1,28 +1,27 @@
 //! A JSON pull parser that builds only the values that the caller requests.
 //!
-//! A [`Reader`] accepts what `serde_json` accepts and refuses what it refuses, whether a value is used or skipped. What a
-//! body can make it hold is bounded: nesting by [`DEEPEST`], lists and decoded texts by an [allowance](Reader::afford)
-//! that their readers draw on.
+//! A [`Reader`] accepts the same input as `serde_json`, whether a value is used or skipped. Its memory use is bounded:
+//! [`MAX_DEPTH`] limits nesting, and a [budget](Reader::reserve) limits lists and decoded strings.
 
 use std::borrow::Cow;
 
 /// How deep lists and objects may be nested, as in `serde_json`.
-pub const DEEPEST: u8 = 127;
+pub const MAX_DEPTH: u8 = 127;
 
-/// How many bytes may be held beside the text itself. Two slices of 1,000 endpoints with 100 addresses each take six
-/// million.
-const ALLOWANCE: usize = 8 << 20;
+/// The bytes that parsing may allocate in addition to the input. Two slices of 1,000 endpoints with 100 addresses each
+/// need 6 MB.
+const MEMORY_BUDGET: usize = 8 << 20;
 
 const DIGITS: &[u8] = b"0123456789";
 
-/// What a decoded text takes beside its bytes: its place in the heap.
-const HEAP_ENTRY: usize = 32;
+/// The allocator's overhead per decoded string, in bytes.
+const HEAP_OVERHEAD: usize = 32;
 
 /// Why parsing failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Problem {
+pub enum ErrorKind {
     /// A byte that is not UTF-8.
-    #[error("a byte that is no UTF-8")]
+    #[error("invalid UTF-8")]
     NotUtf8,
     /// The input ends too early.
     #[error("EOF while parsing")]
@@ -48,14 +47,14 @@ pub enum Problem {
     /// A string has a control character.
     #[error("a control character in a string")]
     Control,
-    /// There are more levels than [`DEEPEST`].
+    /// There are more levels than [`MAX_DEPTH`].
     #[error("too many levels of lists and objects")]
     Depth,
     /// The input continues after the top-level value.
     #[error("trailing characters")]
     Trailing,
-    /// There is more to decode than may be held.
-    #[error("more escapes and lists than there is room for")]
+    /// A decoded string would exceed the memory budget.
+    #[error("escapes and lists exceed the memory budget")]
     Memory,
     /// A field has the wrong type. Holds the field's name and the expected type.
     #[error("{0} is not {1}")]
@@ -64,18 +63,18 @@ pub enum Problem {
 
 /// A parse error with a byte offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Fault {
-    problem: Problem,
-    at: usize,
+pub struct RawError {
+    kind: ErrorKind,
+    offset: usize,
 }
 
-impl Fault {
-    /// The fault as people look for it in `text`. No piece of the text is repeated.
+impl RawError {
+    /// Converts the offset to a line and column in `text`. The error never quotes the input.
     pub fn locate(self, text: &[u8]) -> Error {
-        let before = &text[..self.at.min(text.len())];
+        let before = &text[..self.offset.min(text.len())];
         let line_start = memchr::memrchr(b'\n', before).map_or(0, |newline| newline + 1);
         Error {
-            problem: self.problem,
+            kind: self.kind,
             line: memchr::memchr_iter(b'\n', before).count() + 1,
             column: before.len() - line_start + 1,
         }
@@ -84,24 +83,24 @@ impl Fault {
 
 /// A parse error with a line and column, both starting at 1.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{problem} at line {line} column {column}")]
+#[error("{kind} at line {line} column {column}")]
 pub struct Error {
-    problem: Problem,
+    kind: ErrorKind,
     line: usize,
     column: usize,
 }
 
-/// What reading gives.
-pub type Result<T> = std::result::Result<T, Fault>;
+/// The result of a [`Reader`] method.
+pub type Result<T> = std::result::Result<T, RawError>;
 
 /// A cursor over JSON text.
 #[derive(Debug)]
 pub struct Reader<'a> {
     text: &'a str,
-    at: usize,
+    offset: usize,
     depth: u8,
     member: usize,
-    allowance: usize,
+    budget: usize,
 }
 
 impl<'a> Reader<'a> {
@@ -109,10 +108,10 @@ impl<'a> Reader<'a> {
     pub fn new(text: &'a str) -> Self {
         Self {
             text,
-            at: 0,
+            offset: 0,
             depth: 0,
             member: 0,
-            allowance: ALLOWANCE,
+            budget: MEMORY_BUDGET,
         }
     }
 
@@ -121,16 +120,16 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// If the bytes are not UTF-8.
     pub fn of_bytes(bytes: &'a [u8]) -> Result<Self> {
-        let text = std::str::from_utf8(bytes).map_err(|error| Fault {
-            problem: Problem::NotUtf8,
-            at: error.valid_up_to(),
+        let text = std::str::from_utf8(bytes).map_err(|error| RawError {
+            kind: ErrorKind::NotUtf8,
+            offset: error.valid_up_to(),
         })?;
         Ok(Self::new(text))
     }
 
-    /// Where it is, in bytes from the beginning.
-    pub fn at(&self) -> usize {
-        self.at
+    /// The current position, in bytes.
+    pub fn offset(&self) -> usize {
+        self.offset
     }
 
     /// The offset of the most recently read object key.
@@ -140,27 +139,27 @@ impl<'a> Reader<'a> {
 
     /// The text from `start` to the current position.
     pub fn since(&self, start: usize) -> &'a str {
-        &self.text[start..self.at]
+        &self.text[start..self.offset]
     }
 
-    /// The bytes that may still be held.
-    pub fn allowance(&self) -> usize {
-        self.allowance
+    /// The remaining memory budget, in bytes.
+    pub fn budget(&self) -> usize {
+        self.budget
     }
 
-    /// Whether so many bytes more may be held; they are taken from the allowance.
-    pub fn afford(&mut self, bytes: usize) -> bool {
-        let left = self.allowance.checked_sub(bytes);
-        self.allowance = left.unwrap_or(self.allowance);
+    /// Takes `bytes` from the memory budget. Returns false, and takes nothing, if too little remains.
+    pub fn reserve(&mut self, bytes: usize) -> bool {
+        let left = self.budget.checked_sub(bytes);
+        self.budget = left.unwrap_or(self.budget);
         left.is_some()
     }
 
     /// An error at the current position.
     #[cold]
-    pub fn fault(&self, problem: Problem) -> Fault {
-        Fault {
-            problem,
-            at: self.at,
+    pub fn error(&self, kind: ErrorKind) -> RawError {
+        RawError {
+            kind,
+            offset: self.offset,
         }
     }
 
@@ -170,13 +169,13 @@ impl<'a> Reader<'a> {
     /// At the end of the input.
     #[inline]
     pub fn peek(&mut self) -> Result<u8> {
-        while let Some(&byte) = self.text.as_bytes().get(self.at) {
+        while let Some(&byte) = self.text.as_bytes().get(self.offset) {
             if !matches!(byte, b' ' | b'\n' | b'\t' | b'\r') {
                 return Ok(byte);
             }
-            self.at += 1;
+            self.offset += 1;
         }
-        Err(self.fault(Problem::End))
+        Err(self.error(ErrorKind::End))
     }
 
     /// Expects the end of the input.
@@ -185,7 +184,7 @@ impl<'a> Reader<'a> {
     /// If anything but whitespace remains.
     pub fn end(&mut self) -> Result<()> {
         match self.peek() {
-            Ok(_) => Err(self.fault(Problem::Trailing)),
+            Ok(_) => Err(self.error(ErrorKind::Trailing)),
             Err(_) => Ok(()),
         }
     }
@@ -207,8 +206,8 @@ impl<'a> Reader<'a> {
         self.members(member)
     }
 
-    /// Reads on in an object from the end of a value, which must be that of a member read as such by another
-    /// `object` of the same text at the same depth, and which `prefix` (from the opening bracket on) repeats.
+    /// Skips `prefix` and reads the rest of an object. `prefix` runs from the opening brace to the end of a member. It
+    /// is not validated, so [`Self::object`] must have read the same text at the same depth before.
     ///
     /// # Errors
     /// As [`Self::object`].
@@ -219,10 +218,10 @@ impl<'a> Reader<'a> {
         member: impl FnMut(&mut Self, Cow<'a, str>) -> Result<()>,
     ) -> Result<()> {
         debug_assert!(
-            self.goes_on_with(prefix),
+            self.continues_with(prefix),
             "the text is what was read before"
         );
-        self.at += prefix.len();
+        self.offset += prefix.len();
         self.depth += 1;
         if self.comma_or(b'}')? {
             self.members(member)?;
@@ -230,10 +229,9 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Whether the text goes on with `prefix` and then a comma or the end of an object: no value in `prefix` could be
-    /// read as a part of a longer one.
-    pub fn goes_on_with(&self, prefix: &str) -> bool {
-        let rest = &self.text.as_bytes()[self.at..];
+    /// Whether the input continues with `prefix` and then `,` or `}`. The delimiter keeps `1` from matching `12`.
+    pub fn continues_with(&self, prefix: &str) -> bool {
+        let rest = &self.text.as_bytes()[self.offset..];
         matches!(rest.get(prefix.len()), Some(b',' | b'}')) && rest.starts_with(prefix.as_bytes())
     }
 
@@ -241,9 +239,9 @@ impl<'a> Reader<'a> {
     /// before.
     #[inline]
     pub fn repeat(&mut self, value: &str) -> bool {
-        let repeats = self.goes_on_with(value);
+        let repeats = self.continues_with(value);
         if repeats {
-            self.at += value.len();
+            self.offset += value.len();
         }
         repeats
     }
@@ -287,7 +285,7 @@ impl<'a> Reader<'a> {
     /// If the next value is not a valid string.
     #[inline]
     pub fn string(&mut self) -> Result<Option<Cow<'a, str>>> {
-        let (raw, escaped) = self.raw_string(Problem::Value)?;
+        let (raw, escaped) = self.raw_string(ErrorKind::Value)?;
         if !escaped {
             return Ok(Some(Cow::Borrowed(raw)));
         }
@@ -300,20 +298,20 @@ impl<'a> Reader<'a> {
     /// If the next value is not a valid number.
     pub fn number(&mut self) -> Result<&'a str> {
         self.peek()?;
-        let start = self.at;
-        self.takes(b"-");
-        if !self.takes(b"0") {
+        let start = self.offset;
+        self.accept(b"-");
+        if !self.accept(b"0") {
             self.digits()?;
         }
-        if self.takes(b".") {
+        if self.accept(b".") {
             self.digits()?;
         }
-        if self.takes(b"eE") {
-            self.takes(b"+-");
+        if self.accept(b"eE") {
+            self.accept(b"+-");
             self.digits()?;
         }
         if self.next().is_some_and(|byte| byte.is_ascii_digit()) {
-            return Err(self.fault(Problem::Number));
+            return Err(self.error(ErrorKind::Number));
         }
         Ok(self.since(start))
     }
@@ -325,7 +323,7 @@ impl<'a> Reader<'a> {
     #[inline]
     pub fn bool(&mut self) -> Result<bool> {
         let value = self.peek()? == b't';
-        self.word(if value { "true" } else { "false" })?;
+        self.literal(if value { "true" } else { "false" })?;
         Ok(value)
     }
 
@@ -335,7 +333,7 @@ impl<'a> Reader<'a> {
     /// If the next value is not `null`.
     pub fn null(&mut self) -> Result<()> {
         self.peek()?;
-        self.word("null")
+        self.literal("null")
     }
 
     /// Validates and discards the next value.
@@ -346,7 +344,7 @@ impl<'a> Reader<'a> {
         match self.peek()? {
             b'{' => self.object(|reader, _| reader.skip()),
             b'[' => self.list(Self::skip),
-            b'"' => self.raw_string(Problem::Value).map(drop),
+            b'"' => self.raw_string(ErrorKind::Value).map(drop),
             b'-' | b'0'..=b'9' => self.number().map(drop),
             b't' | b'f' => self.bool().map(drop),
             _ => self.null(),
@@ -358,26 +356,25 @@ impl<'a> Reader<'a> {
     #[inline]
     fn key(&mut self) -> Result<Cow<'a, str>> {
         self.peek()?;
-        self.member = self.at;
-        let (raw, escaped) = self.raw_string(Problem::Key)?;
+        self.member = self.offset;
+        let (raw, escaped) = self.raw_string(ErrorKind::Key)?;
         if self.peek()? != b':' {
-            return Err(self.fault(Problem::Colon));
+            return Err(self.error(ErrorKind::Colon));
         }
-        self.at += 1;
+        self.offset += 1;
         let decoded = if escaped { self.decode(raw) } else { None };
         Ok(decoded.map_or(Cow::Borrowed(raw), Cow::Owned))
     }
 
-    /// Reads an opening bracket.
     #[inline]
     fn open(&mut self, bracket: u8) -> Result<()> {
         if self.peek()? != bracket {
-            return Err(self.fault(Problem::Value));
+            return Err(self.error(ErrorKind::Value));
         }
-        if self.depth == DEEPEST {
-            return Err(self.fault(Problem::Depth));
+        if self.depth == MAX_DEPTH {
+            return Err(self.error(ErrorKind::Depth));
         }
-        self.at += 1;
+        self.offset += 1;
         self.depth += 1;
         Ok(())
     }
@@ -385,7 +382,7 @@ impl<'a> Reader<'a> {
     /// Reads the closing bracket that was peeked.
     #[inline]
     fn close(&mut self) {
-        self.at += 1;
+        self.offset += 1;
         self.depth -= 1;
     }
 
@@ -394,11 +391,11 @@ impl<'a> Reader<'a> {
     fn comma_or(&mut self, bracket: u8) -> Result<bool> {
         let byte = self.peek()?;
         if byte == b',' {
-            self.at += 1;
+            self.offset += 1;
             return Ok(true);
         }
         if byte != bracket {
-            return Err(self.fault(Problem::CommaOrEnd));
+            return Err(self.error(ErrorKind::CommaOrEnd));
         }
         self.close();
         Ok(false)
@@ -406,19 +403,19 @@ impl<'a> Reader<'a> {
 
     /// Returns the text between the quotes, and whether it has escapes.
     #[inline]
-    fn raw_string(&mut self, expected: Problem) -> Result<(&'a str, bool)> {
+    fn raw_string(&mut self, expected: ErrorKind) -> Result<(&'a str, bool)> {
         if self.peek()? != b'"' {
-            return Err(self.fault(expected));
+            return Err(self.error(expected));
         }
-        self.at += 1;
-        let start = self.at;
-        self.at += plain_bytes(&self.text.as_bytes()[start..]);
+        self.offset += 1;
+        let start = self.offset;
+        self.offset += plain_bytes(&self.text.as_bytes()[start..]);
         let escaped = self.next() != Some(b'"');
         if escaped {
             self.escapes()?;
         }
         let raw = self.since(start);
-        self.at += 1;
+        self.offset += 1;
         Ok((raw, escaped))
     }
 
@@ -429,89 +426,94 @@ impl<'a> Reader<'a> {
             match self.next() {
                 Some(b'"') => return Ok(()),
                 Some(b'\\') => self.escape()?,
-                Some(_) => return Err(self.fault(Problem::Control)),
-                None => return Err(self.fault(Problem::End)),
+                Some(_) => return Err(self.error(ErrorKind::Control)),
+                None => return Err(self.error(ErrorKind::End)),
             }
-            self.at += plain_bytes(&self.text.as_bytes()[self.at..]);
+            self.offset += plain_bytes(&self.text.as_bytes()[self.offset..]);
         }
     }
 
     fn escape(&mut self) -> Result<()> {
-        self.at += 1;
+        self.offset += 1;
         let digits = if self.next() == Some(b'u') { 4 } else { 0 };
-        self.one_of(b"\"\\/bfnrtu", Problem::Escape)?;
-        (0..digits).try_for_each(|_| self.one_of(b"0123456789abcdefABCDEF", Problem::Escape))
+        self.one_of(b"\"\\/bfnrtu", ErrorKind::Escape)?;
+        (0..digits).try_for_each(|_| self.one_of(b"0123456789abcdefABCDEF", ErrorKind::Escape))
     }
 
     #[cold]
     fn decode(&mut self, raw: &str) -> Option<String> {
-        self.afford(raw.len() + HEAP_ENTRY).then(|| unescape(raw))
+        self.reserve(raw.len() + HEAP_OVERHEAD)
+            .then(|| unescape(raw))
     }
 
     fn digits(&mut self) -> Result<()> {
-        self.one_of(DIGITS, Problem::Number)?;
-        while self.takes(DIGITS) {}
+        self.one_of(DIGITS, ErrorKind::Number)?;
+        while self.accept(DIGITS) {}
         Ok(())
     }
 
-    /// Reads a byte that must be one of these.
-    fn one_of(&mut self, bytes: &[u8], otherwise: Problem) -> Result<()> {
-        if self.takes(bytes) {
+    /// Consumes the next byte, which must be in `bytes`.
+    fn one_of(&mut self, bytes: &[u8], otherwise: ErrorKind) -> Result<()> {
+        if self.accept(bytes) {
             return Ok(());
         }
-        Err(self.fault(self.next().map_or(Problem::End, |_| otherwise)))
+        Err(self.error(self.next().map_or(ErrorKind::End, |_| otherwise)))
     }
 
     fn next(&self) -> Option<u8> {
-        self.text.as_bytes().get(self.at).copied()
+        self.text.as_bytes().get(self.offset).copied()
     }
 
-    /// Reads a byte if it is one of these; whether it was.
-    fn takes(&mut self, bytes: &[u8]) -> bool {
-        let takes = self.next().is_some_and(|byte| bytes.contains(&byte));
-        self.at += usize::from(takes);
-        takes
+    /// Consumes the next byte if it is in `bytes`, and returns whether it did.
+    fn accept(&mut self, bytes: &[u8]) -> bool {
+        let accept = self.next().is_some_and(|byte| bytes.contains(&byte));
+        self.offset += usize::from(accept);
+        accept
     }
 
     #[inline]
-    fn word(&mut self, word: &str) -> Result<()> {
-        if !self.text.as_bytes()[self.at..].starts_with(word.as_bytes()) {
-            let ended = word.starts_with(&self.text[self.at..]);
-            return Err(self.fault(if ended { Problem::End } else { Problem::Value }));
+    fn literal(&mut self, word: &str) -> Result<()> {
+        if !self.text.as_bytes()[self.offset..].starts_with(word.as_bytes()) {
+            let ended = word.starts_with(&self.text[self.offset..]);
+            return Err(self.error(if ended {
+                ErrorKind::End
+            } else {
+                ErrorKind::Value
+            }));
         }
-        self.at += word.len();
+        self.offset += word.len();
         Ok(())
     }
 }
 
-const EACH: u64 = 0x0101_0101_0101_0101;
+const LOW_BITS: u64 = 0x0101_0101_0101_0101;
 
 /// Sets the high bit of each byte that is a quote, a backslash or a control character. False positives occur only after
 /// the first real match.
 #[inline]
 fn special_bytes(word: u64) -> u64 {
-    let zeros = |word: u64| word.wrapping_sub(EACH) & !word;
-    let quotes = zeros(word ^ (EACH * u64::from(b'"')));
-    let backslashes = zeros(word ^ (EACH * u64::from(b'\\')));
-    let controls = word.wrapping_sub(EACH * 0x20) & !word;
-    (quotes | backslashes | controls) & (EACH << 7)
+    let zeros = |word: u64| word.wrapping_sub(LOW_BITS) & !word;
+    let quotes = zeros(word ^ (LOW_BITS * u64::from(b'"')));
+    let backslashes = zeros(word ^ (LOW_BITS * u64::from(b'\\')));
+    let controls = word.wrapping_sub(LOW_BITS * 0x20) & !word;
+    (quotes | backslashes | controls) & (LOW_BITS << 7)
 }
 
 /// The number of bytes before the first quote, backslash or control character.
 #[inline]
 fn plain_bytes(bytes: &[u8]) -> usize {
-    let mut at = 0;
-    while let Some(eight) = bytes[at..].first_chunk() {
+    let mut offset = 0;
+    while let Some(eight) = bytes[offset..].first_chunk() {
         let special = special_bytes(u64::from_le_bytes(*eight));
         if special != 0 {
-            return at + special.trailing_zeros() as usize / 8;
+            return offset + special.trailing_zeros() as usize / 8;
         }
-        at += 8;
+        offset += 8;
     }
-    at + last_plain_bytes(&bytes[at..])
+    offset + last_plain_bytes(&bytes[offset..])
 }
 
-/// The same for the last few bytes of a text.
+/// Like [`plain_bytes`], for a tail of fewer than eight bytes.
 #[cold]
 #[inline(never)]
 fn last_plain_bytes(bytes: &[u8]) -> usize {
@@ -552,7 +554,7 @@ fn unescape(raw: &str) -> String {
 /// Appends `text` as a JSON string.
 pub fn write_string(json: &mut Vec<u8>, text: &str) {
     if plain_bytes(text.as_bytes()) < text.len() {
-        serde_json::to_writer(json, text).expect("memory takes all writes");
+        serde_json::to_writer(json, text).expect("writing to a Vec can't fail");
         return;
     }
     json.reserve(text.len() + 2);
@@ -571,7 +573,7 @@ mod tests {
         reader.end()
     }
 
-    fn told(text: &[u8]) -> String {
+    fn message(text: &[u8]) -> String {
         let read = Reader::of_bytes(text).and_then(|mut reader| {
             reader.skip()?;
             reader.end()
@@ -585,8 +587,8 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_told_with_its_place() {
-        for (text, sentence) in [
+    fn an_error_has_a_line_and_a_column() {
+        for (text, expected) in [
             ("", "EOF while parsing at line 1 column 1"),
             ("[1,\n 2,\n  x]", "expected value at line 3 column 3"),
             (
@@ -604,14 +606,14 @@ mod tests {
             ("{} []", "trailing characters at line 1 column 4"),
             ("\u{feff}{}", "expected value at line 1 column 1"),
         ] {
-            assert_eq!(told(text.as_bytes()), sentence, "{text:?}");
+            assert_eq!(message(text.as_bytes()), expected, "{text:?}");
         }
-        let no_utf8 = told(b"[\n\"a\xffb\"]");
-        assert_eq!(no_utf8, "a byte that is no UTF-8 at line 2 column 3");
+        let no_utf8 = message(b"[\n\"a\xffb\"]");
+        assert_eq!(no_utf8, "invalid UTF-8 at line 2 column 3");
     }
 
     #[test]
-    fn numbers_are_those_of_json() {
+    fn numbers_follow_the_json_grammar() {
         for number in ["0", "-0", "7", "-12.50", "1e5", "1E+5", "0.1e-07", "1e400"] {
             assert_eq!(Reader::new(number).number(), Ok(number));
             assert_eq!(skip(number), Ok(()), "{number}");
@@ -624,7 +626,7 @@ mod tests {
     }
 
     #[test]
-    fn escapes_are_decoded_as_gos_decoder_does() {
+    fn escapes_are_decoded_as_in_go() {
         assert_eq!(string(r#""\"\\\/\b\f\n\r\t""#), "\"\\/\u{8}\u{c}\n\r\t");
         assert_eq!(string(r#""a\u00e9\u20AC\u0000z""#), "aé€\0z");
         assert_eq!(string(r#""\ud83d\ude00!""#), "😀!");
@@ -649,15 +651,15 @@ mod tests {
     }
 
     #[test]
-    fn a_special_byte_is_found_wherever_it_stands() {
+    fn a_special_byte_is_found_at_any_offset() {
         for special in ['"', '\\', '\u{1f}', '\0'] {
-            for place in 0..40 {
+            for index in 0..40 {
                 let text = format!(
                     "{}{special}\u{7f}é\"\\\0{}",
-                    "é".repeat(place),
-                    "x".repeat(place)
+                    "é".repeat(index),
+                    "x".repeat(index)
                 );
-                assert_eq!(plain_bytes(text.as_bytes()), 2 * place, "{text:?}");
+                assert_eq!(plain_bytes(text.as_bytes()), 2 * index, "{text:?}");
             }
         }
         let plain = " !#[]~\u{7f}é€😀".repeat(3);
@@ -665,39 +667,39 @@ mod tests {
     }
 
     #[test]
-    fn nesting_ends_where_serde_json_ends_it() {
-        let levels = usize::from(DEEPEST);
+    fn the_depth_limit_matches_serde_json() {
+        let levels = usize::from(MAX_DEPTH);
         let nested = |levels| "[".repeat(levels) + &"]".repeat(levels);
         for levels in [levels, levels + 1] {
             let accepts = serde_json::from_str::<serde_json::Value>(&nested(levels)).is_ok();
             assert_eq!(skip(&nested(levels)).is_ok(), accepts, "{levels} levels");
         }
         assert_eq!(
-            skip(&"[[],".repeat(100_000)).unwrap_err().problem,
-            Problem::Depth
+            skip(&"[[],".repeat(100_000)).unwrap_err().kind,
+            ErrorKind::Depth
         );
         assert_eq!(
-            skip(&"{\"a\":".repeat(100_000)).unwrap_err().problem,
-            Problem::Depth
+            skip(&"{\"a\":".repeat(100_000)).unwrap_err().kind,
+            ErrorKind::Depth
         );
     }
 
     #[test]
-    fn what_can_not_be_held_is_read_all_the_same() {
-        let text = format!("\"{}\"", "\\n".repeat(ALLOWANCE / 2 + 1));
+    fn a_string_over_the_budget_is_skipped() {
+        let text = format!("\"{}\"", "\\n".repeat(MEMORY_BUDGET / 2 + 1));
         let mut reader = Reader::new(&text);
         assert_eq!(reader.string(), Ok(None));
         assert_eq!(reader.end(), Ok(()));
-        assert_eq!(reader.allowance(), ALLOWANCE);
+        assert_eq!(reader.budget(), MEMORY_BUDGET);
     }
 
     #[test]
     fn a_prefix_is_repeated_only_up_to_the_end_of_a_value() {
-        let goes_on = |text, prefix| Reader::new(text).goes_on_with(prefix);
-        assert!(goes_on(r#"{"a":1}"#, r#"{"a":1"#));
-        assert!(goes_on(r#"{"a":1,"b":2}"#, r#"{"a":1"#));
-        assert!(!goes_on(r#"{"a":12}"#, r#"{"a":1"#));
-        assert!(!goes_on(r#"{"a":1"#, r#"{"a":1"#));
-        assert!(!goes_on(r#"{"b":1}"#, r#"{"a":1"#));
+        let continues = |text, prefix| Reader::new(text).continues_with(prefix);
+        assert!(continues(r#"{"a":1}"#, r#"{"a":1"#));
+        assert!(continues(r#"{"a":1,"b":2}"#, r#"{"a":1"#));
+        assert!(!continues(r#"{"a":12}"#, r#"{"a":1"#));
+        assert!(!continues(r#"{"a":1"#, r#"{"a":1"#));
+        assert!(!continues(r#"{"b":1}"#, r#"{"a":1"#));
     }
 }

@@ -2,12 +2,12 @@
 
 use super::json::{Reader, Result};
 
-/// The longest list, in bytes of JSON, that is compared. An API server's have a few hundred.
-const LONGEST: usize = 256 << 10;
+/// The largest list to compare, as JSON. Typical lists have a few hundred bytes.
+const MAX_BYTES: usize = 256 << 10;
 
 /// Whether two lists are equal, ignoring timestamps and the ownership of `annotation`. Always false above 256 KiB.
 pub fn agree(one: &str, other: &str, annotation: Option<&str>) -> bool {
-    if one.len().max(other.len()) > LONGEST {
+    if one.len().max(other.len()) > MAX_BYTES {
         return false;
     }
     let field = annotation.map(|annotation| format!("f:{annotation}"));
@@ -15,22 +15,22 @@ pub fn agree(one: &str, other: &str, annotation: Option<&str>) -> bool {
         .iter()
         .flat_map(|field| ["fieldsV1", "f:metadata", "f:annotations", field]);
     let path: Vec<&str> = path.collect();
-    let said = |list: &str| said(list, &path).ok();
-    said(one).is_some_and(|one| said(other) == Some(one))
+    let text = |list: &str| normalize(list, &path).ok();
+    text(one).is_some_and(|one| text(other) == Some(one))
 }
 
-/// What a list says without times and without what is at `path` in its entries.
-fn said(list: &str, path: &[&str]) -> Result<String> {
-    let mut said = String::with_capacity(list.len());
+/// Returns comparable text for a list, without timestamps and without the field at `path` in each entry.
+fn normalize(list: &str, path: &[&str]) -> Result<String> {
+    let mut text = String::with_capacity(list.len());
     let mut reader = Reader::new(list);
     reader.list(|reader| {
-        said.push('\n');
+        text.push('\n');
         reader.object(|reader, key| match &*key {
             "time" => reader.skip(),
-            key => copy_member(reader, key, path, &mut said),
+            key => copy_member(reader, key, path, &mut text),
         })
     })?;
-    Ok(said)
+    Ok(text)
 }
 
 /// Copies an object member. Omits the field at `path`, and any parent that this leaves empty.
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn who_manages_the_annotation_counts_where_it_is_not_taken_along() {
+    fn the_manager_of_an_annotation_matters_unless_it_is_ignored() {
         let alone = entry("m", "1", r#""f:annotations":{".":{},"f:trigger":{}},"#);
         let two = format!(
             "{alone},{}",
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_does() {
+    fn other_differences_matter() {
         let stored = entry("m", "1", "");
         assert!(!agree_on_trigger(&stored, &entry("alice", "1", "")));
         let two = format!("{stored},{}", entry("alice", "1", ""));
@@ -112,8 +112,8 @@ mod tests {
     }
 
     #[test]
-    fn lists_without_end_are_not_looked_at() {
-        let long = format!("[{}{{}}]", "{},".repeat(LONGEST / 3));
+    fn oversized_lists_never_agree() {
+        let long = format!("[{}{{}}]", "{},".repeat(MAX_BYTES / 3));
         assert!(!agree(&long, &long, None));
     }
 }

@@ -1,8 +1,8 @@
 //! `/mutate`: sets the hints of a slice. It reads the cache and makes no API calls.
 
 use super::answer::Answer;
-use super::asked;
-use super::decided::Decided;
+use super::decision_log::DecisionLogEntry;
+use super::probe;
 use super::review::{self, BadReview, Operation, Request};
 use super::trigger_time;
 use super::warnings::warning;
@@ -16,7 +16,7 @@ use crate::settings::{Mode, Settings, Validation};
 /// Answers an AdmissionReview.
 ///
 /// # Errors
-/// [`BadReview`] for a body that is none. Everything else is allowed.
+/// [`BadReview`] if the body is not a valid review. Every valid request is allowed.
 ///
 /// # Panics
 /// Only because of a bug. The caller catches the panic.
@@ -29,7 +29,7 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
     // Use the request's namespace, because the object may omit it.
     let service = slice::service_in(request.namespace(), object);
     if let Some(service) = &service {
-        settings.panic_where_asked(service);
+        settings.inject_panic(service);
     }
     let snapshot = Snapshot::take(cluster, service.as_deref());
     let sent = SliceRecord::read(object);
@@ -39,24 +39,24 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
         Mode::Active => {
             let old = request.stored();
             let mut patch = patch(&decision, object, old, None);
-            trigger_time::restore(&mut patch, &decision, object, old, || request.idle());
+            trigger_time::restore(&mut patch, &decision, object, old, || request.no_op());
             patch.finish()
         }
         Mode::Observe | Mode::Off => None,
     };
     let state = snapshot.service().filter(|_| !request.is_dry_run());
     let is_replaced =
-        patch.is_some() && decision.differs(&sent) && is_handmade(&request, &sent, settings);
-    let warnings = asked::warning(&request, &settings.replica).into_iter();
+        patch.is_some() && decision.differs(&sent) && is_manual_edit(&request, &sent, settings);
+    let warnings = probe::warning(&request, &settings.replica).into_iter();
     let warnings: Vec<String> = warnings
         .chain(is_replaced.then(|| warning(REPLACED)))
         .collect();
     Ok(Answer {
         body: review::allow(&request, patch.as_deref(), &warnings),
         operation,
-        decision: decision.verdict().word(),
-        reason: decision.reason_word(),
-        decided: state.zip(service).map(|(state, service)| Decided {
+        decision: decision.verdict().as_str(),
+        reason: decision.reason_str(),
+        log_entry: state.zip(service).map(|(state, service)| DecisionLogEntry {
             state: state.clone(),
             service,
             slice: sent.name,
@@ -69,10 +69,11 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
 
 /// The warning for a person whose hints are overridden.
 const REPLACED: &str =
-    "zonewise decides on the hints of this slice; those that were sent are not stored";
+    "zonewise manages the hints of this slice and overrides the hints that you sent";
 
-/// Whether a person who is to be warned wrote these hints: others than are stored, on the same endpoints or on a new slice.
-fn is_handmade(request: &Request<'_>, sent: &SliceRecord, settings: &Settings) -> bool {
+/// Whether a person created a slice with hints, or changed only the hints of its endpoints. Always false if validation
+/// is off.
+fn is_manual_edit(request: &Request<'_>, sent: &SliceRecord, settings: &Settings) -> bool {
     let is_hinted = || sent.endpoints.iter().any(|e| !e.hints.zones().is_empty());
     settings.validation != Validation::Off
         && request.user.is_person()
@@ -87,14 +88,14 @@ fn untouched(request: &Request<'_>, reason: &'static str) -> Answer {
     Answer {
         body: review::allow(request, None, &[]),
         operation: request.operation(),
-        decision: Verdict::Untouched.word(),
+        decision: Verdict::Untouched.as_str(),
         reason,
-        decided: None,
+        log_entry: None,
         notice: None,
     }
 }
 
-/// The answer when a decision failed in a way that should never be: allowed, untouched.
+/// Allows the write unchanged after [`mutate`] panicked. `None` if the body is not a valid review.
 pub fn allow_untouched(body: &[u8]) -> Option<Answer> {
     let request = review::parse(body).ok()?;
     Some(Answer {

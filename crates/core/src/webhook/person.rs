@@ -9,25 +9,25 @@ use super::json::{Reader, Result};
 pub struct User<'a> {
     /// The authenticated username.
     pub name: Cow<'a, str>,
-    /// Whether a group says that it is a service account or a node.
-    pub in_group_of_programs: bool,
+    /// Whether the user's groups identify a service account or a node.
+    pub in_system_group: bool,
 }
 
-/// What names of Kubernetes' own users begin with: service accounts, nodes and components of the control plane.
-const OF_KUBERNETES: &str = "system:";
+/// The username prefix of service accounts, nodes and control plane components.
+const SYSTEM_PREFIX: &str = "system:";
 
 /// The only `system:` name that people use: the administrator of k3s and OpenShift.
 const ADMINISTRATOR: &str = "system:admin";
 
 /// Groups whose members are programs, whatever their names.
-const GROUPS_OF_PROGRAMS: [&str; 2] = ["system:serviceaccounts", "system:nodes"];
+const SYSTEM_GROUPS: [&str; 2] = ["system:serviceaccounts", "system:nodes"];
 
 impl User<'_> {
     /// Whether the user appears to be a person: a named user other than a system user, service account or node.
     /// Members of `system:masters` can be people.
     pub fn is_person(&self) -> bool {
-        let is_of_kubernetes = self.name.starts_with(OF_KUBERNETES) && self.name != ADMINISTRATOR;
-        !self.name.is_empty() && !is_of_kubernetes && !self.in_group_of_programs
+        let is_system = self.name.starts_with(SYSTEM_PREFIX) && self.name != ADMINISTRATOR;
+        !self.name.is_empty() && !is_system && !self.in_system_group
     }
 }
 
@@ -36,7 +36,7 @@ impl User<'_> {
 /// # Errors
 /// If the JSON is invalid.
 pub fn read_groups(reader: &mut Reader<'_>) -> Result<bool> {
-    let mut of_programs = false;
+    let mut is_system = false;
     if reader.peek()? != b'[' {
         return reader.skip().map(|()| false);
     }
@@ -45,10 +45,10 @@ pub fn read_groups(reader: &mut Reader<'_>) -> Result<bool> {
             return reader.skip();
         }
         let group = reader.string()?;
-        of_programs |= group.is_some_and(|group| GROUPS_OF_PROGRAMS.contains(&&*group));
+        is_system |= group.is_some_and(|group| SYSTEM_GROUPS.contains(&&*group));
         Ok(())
     })?;
-    Ok(of_programs)
+    Ok(is_system)
 }
 
 #[cfg(test)]
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn people_are_whoever_has_a_name_of_their_own() {
+    fn users_with_non_system_names_are_people() {
         assert!(named("jane@example.com", &["system:authenticated"]));
         assert!(named(
             "kubernetes-admin",
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_of_the_cluster_are_no_people() {
+    fn system_users_are_not_people() {
         for name in [
             "system:serviceaccount:kube-system:endpointslice-controller",
             "system:serviceaccount:shop:deployer",
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_not_known_is_no_person() {
+    fn a_user_without_a_name_is_not_a_person() {
         for user in [json!(null), json!({}), json!({"username": ""})] {
             assert!(!is_person(&user), "{user}");
         }

@@ -6,26 +6,26 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use strum::IntoStaticStr;
 
-use super::json::{self, Fault, Problem, Reader};
+use super::json::{self, ErrorKind, RawError, Reader};
 use super::person::{self, User};
 use super::sent::SentSlice;
-use super::trigger_time::Idle;
+use super::trigger_time::NoOp;
 use crate::cluster::loose::{Loose, Text};
 use crate::cluster::wire::{EndpointSlice, Metadata};
 
 /// Why a body is not a valid review. The client receives the message.
 #[derive(Debug, thiserror::Error)]
 pub enum BadReview {
-    /// It is not JSON, or a field has the wrong type.
-    #[error("the body is no AdmissionReview: {0}")]
+    /// The body is not JSON, or a field has the wrong type.
+    #[error("the body is not an AdmissionReview: {0}")]
     Json(#[from] json::Error),
     /// `request` is missing.
     #[error(
         "the AdmissionReview has no request; this endpoint answers reviews that an API server sends"
     )]
     NoRequest,
-    /// The request can't be answered.
-    #[error("the request of the AdmissionReview has no uid, so there is nothing to answer to")]
+    /// `request.uid` is missing, and a response must repeat it.
+    #[error("the request of the AdmissionReview has no uid")]
     NoUid,
 }
 
@@ -69,8 +69,8 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// Its word in metrics.
-    pub fn word(self) -> &'static str {
+    /// The label value in metrics.
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
@@ -81,14 +81,14 @@ const V1: &str = "admission.k8s.io/v1";
 /// Parses an AdmissionReview and returns its request.
 ///
 /// # Errors
-/// [`BadReview`] for a body that asks nothing.
+/// [`BadReview`] if the body is malformed, or has no request or uid.
 pub fn parse(body: &[u8]) -> Result<Request<'_>, BadReview> {
     let read = || {
         let mut reader = Reader::of_bytes(body)?;
         let review = read_review(&mut reader)?;
         reader.end().map(|()| review)
     };
-    let (api_version, request) = read().map_err(|fault: Fault| fault.locate(body))?;
+    let (api_version, request) = read().map_err(|error: RawError| error.locate(body))?;
     let request = request.ok_or(BadReview::NoRequest)?;
     if request.uid.is_empty() {
         return Err(BadReview::NoUid);
@@ -103,7 +103,7 @@ pub fn parse(body: &[u8]) -> Result<Request<'_>, BadReview> {
 fn read_review<'a>(reader: &mut Reader<'a>) -> json::Result<(Cow<'a, str>, Option<Request<'a>>)> {
     let (mut api_version, mut request) = (Cow::default(), None);
     if reader.peek()? != b'{' {
-        return Err(other_type(reader, "it", "an object"));
+        return Err(type_error(reader, "it", "an object"));
     }
     reader.object(|reader, key| {
         match &*key {
@@ -118,7 +118,7 @@ fn read_review<'a>(reader: &mut Reader<'a>) -> json::Result<(Cow<'a, str>, Optio
 
 fn read_request<'a>(reader: &mut Reader<'a>) -> json::Result<Option<Request<'a>>> {
     let mut request = Request::default();
-    let there = object_or_null(reader, "request", |reader, key| {
+    let is_present = object_or_null(reader, "request", |reader, key| {
         match key {
             "uid" => request.uid = text(reader, "request.uid")?,
             "kind" => request.kind = read_kind(reader)?,
@@ -137,7 +137,7 @@ fn read_request<'a>(reader: &mut Reader<'a>) -> json::Result<Option<Request<'a>>
         }
         Ok(())
     })?;
-    Ok(there.then_some(request))
+    Ok(is_present.then_some(request))
 }
 
 fn read_object<'a>(
@@ -145,7 +145,7 @@ fn read_object<'a>(
     other: &SentSlice<'a>,
 ) -> json::Result<(SentSlice<'a>, &'a str)> {
     reader.peek()?;
-    let start = reader.at();
+    let start = reader.offset();
     Ok((SentSlice::read(reader, other)?, reader.since(start)))
 }
 
@@ -154,7 +154,7 @@ fn read_user<'a>(reader: &mut Reader<'a>) -> json::Result<User<'a>> {
     object_or_null(reader, "request.userInfo", |reader, key| {
         match key {
             "username" => user.name = text(reader, "request.userInfo.username")?,
-            "groups" => user.in_group_of_programs = person::read_groups(reader)?,
+            "groups" => user.in_system_group = person::read_groups(reader)?,
             _ => reader.skip()?,
         }
         Ok(())
@@ -187,15 +187,15 @@ fn object_or_null<'a>(
             .object(|reader, key| member(reader, &key))
             .map(|()| true),
         b'n' => reader.null().map(|()| false),
-        _ => Err(other_type(reader, name, "an object")),
+        _ => Err(type_error(reader, name, "an object")),
     }
 }
 
 fn text<'a>(reader: &mut Reader<'a>, name: &'static str) -> json::Result<Cow<'a, str>> {
     match reader.peek()? {
-        b'"' => reader.string()?.ok_or(reader.fault(Problem::Memory)),
+        b'"' => reader.string()?.ok_or(reader.error(ErrorKind::Memory)),
         b'n' => reader.null().map(|()| Cow::default()),
-        _ => Err(other_type(reader, name, "a string")),
+        _ => Err(type_error(reader, name, "a string")),
     }
 }
 
@@ -203,14 +203,14 @@ fn flag(reader: &mut Reader<'_>, name: &'static str) -> json::Result<bool> {
     match reader.peek()? {
         b't' | b'f' => reader.bool(),
         b'n' => reader.null().map(|()| false),
-        _ => Err(other_type(reader, name, "true or false")),
+        _ => Err(type_error(reader, name, "true or false")),
     }
 }
 
-/// That the next value has another type than it must have, or is none at all.
-fn other_type(reader: &mut Reader<'_>, name: &'static str, wanted: &'static str) -> Fault {
-    let fault = reader.fault(Problem::Type(name, wanted));
-    reader.skip().err().unwrap_or(fault)
+/// The error for a value of the wrong type. A syntax error in the value takes precedence.
+fn type_error(reader: &mut Reader<'_>, name: &'static str, wanted: &'static str) -> RawError {
+    let error = reader.error(ErrorKind::Type(name, wanted));
+    reader.skip().err().unwrap_or(error)
 }
 
 impl<'a> Request<'a> {
@@ -253,16 +253,16 @@ impl<'a> Request<'a> {
         self.object.slice.get().filter(|_| is_slice)
     }
 
-    /// The texts of the object that is created or updated and of the stored one, if it is a v1 object of this `kind` in the
-    /// core group.
-    pub fn core(&self, kind: &str) -> Option<[&'a str; 2]> {
+    /// The raw JSON of the new and the stored object, if the request creates or updates a core/v1 object of this
+    /// `kind`.
+    pub fn core_json(&self, kind: &str) -> Option<[&'a str; 2]> {
         self.writes("", kind).then_some(self.texts)
     }
 
     /// Whether the request creates or updates a v1 object of this kind. Subresources do not count.
     fn writes(&self, group: &str, kind: &str) -> bool {
-        let whole = self.sub_resource.is_empty();
-        self.is_about(group, kind) && whole && self.operation() != Operation::Other
+        let is_main = self.sub_resource.is_empty();
+        self.is_about(group, kind) && is_main && self.operation() != Operation::Other
     }
 
     fn is_about(&self, group: &str, kind: &str) -> bool {
@@ -280,8 +280,8 @@ impl<'a> Request<'a> {
         format!("{}/{name}", self.namespace)
     }
 
-    /// Whether the object is being deleted.
-    pub fn is_of_deleted(&self) -> bool {
+    /// Whether the object has a deletionTimestamp.
+    pub fn is_being_deleted(&self) -> bool {
         let metadata = self.metadata();
         metadata.is_some_and(|metadata| metadata.deletion_timestamp != Loose::Absent)
     }
@@ -295,9 +295,9 @@ impl<'a> Request<'a> {
         self.old_object.slice.get()
     }
 
-    /// See [`SentSlice::idle`].
-    pub fn idle(&self) -> Option<Idle<'a>> {
-        self.object.idle(&self.old_object)
+    /// See [`SentSlice::no_op`].
+    pub fn no_op(&self) -> Option<NoOp<'a>> {
+        self.object.no_op(&self.old_object)
     }
 }
 
@@ -330,8 +330,8 @@ pub fn deny(request: &Request<'_>, message: &str, warnings: &[String]) -> Vec<u8
 
 /// Writes the response up to its uid, and reserves `length` bytes for the patch or message.
 fn begin(request: &Request<'_>, length: usize) -> Vec<u8> {
-    const ROOM: usize = 256;
-    let mut answer = Vec::with_capacity(ROOM + length);
+    const OVERHEAD: usize = 256;
+    let mut answer = Vec::with_capacity(OVERHEAD + length);
     answer.extend_from_slice(br#"{"apiVersion":"#);
     json::write_string(&mut answer, request.api_version());
     answer.extend_from_slice(br#","kind":"AdmissionReview","response":{"uid":"#);
@@ -342,8 +342,8 @@ fn begin(request: &Request<'_>, length: usize) -> Vec<u8> {
 fn end(mut answer: Vec<u8>, warnings: &[String]) -> Vec<u8> {
     if !warnings.is_empty() {
         answer.extend_from_slice(br#","warnings":"#);
-        for (place, warning) in warnings.iter().enumerate() {
-            answer.push(if place == 0 { b'[' } else { b',' });
+        for (index, warning) in warnings.iter().enumerate() {
+            answer.push(if index == 0 { b'[' } else { b',' });
             json::write_string(&mut answer, warning);
         }
         answer.push(b']');
@@ -356,23 +356,23 @@ fn end(mut answer: Vec<u8>, warnings: &[String]) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    fn sentence(body: &str) -> String {
+    fn message(body: &str) -> String {
         parse(body.as_bytes()).unwrap_err().to_string()
     }
 
     #[test]
-    fn what_is_no_review_is_told_so() {
-        assert!(sentence("{").starts_with("the body is no AdmissionReview: EOF"));
-        assert!(sentence("[]").ends_with("it is not an object at line 1 column 1"));
-        assert!(sentence("{}").contains("no request"));
-        assert!(sentence(r#"{"request":null}"#).contains("no request"));
-        assert!(sentence(r#"{"request":{"operation":"CREATE"}}"#).contains("no uid"));
-        assert!(sentence(r#"{"request":{"uid":null}}"#).contains("no uid"));
+    fn an_invalid_review_is_rejected_with_the_cause() {
+        assert!(message("{").starts_with("the body is not an AdmissionReview: EOF"));
+        assert!(message("[]").ends_with("it is not an object at line 1 column 1"));
+        assert!(message("{}").contains("no request"));
+        assert!(message(r#"{"request":null}"#).contains("no request"));
+        assert!(message(r#"{"request":{"operation":"CREATE"}}"#).contains("no uid"));
+        assert!(message(r#"{"request":{"uid":null}}"#).contains("no uid"));
     }
 
     #[test]
     fn a_field_of_another_type_is_named() {
-        for (request, told) in [
+        for (request, expected) in [
             (
                 r#"{"uid":7}"#,
                 "request.uid is not a string at line 1 column 19",
@@ -386,15 +386,15 @@ mod tests {
             (r#"{"dryRun":"yes"}"#, "request.dryRun is not true or false"),
             ("7", "request is not an object"),
         ] {
-            let sentence = sentence(&format!(r#"{{"request":{request}}}"#));
-            assert!(sentence.contains(told), "{sentence}");
+            let message = message(&format!(r#"{{"request":{request}}}"#));
+            assert!(message.contains(expected), "{message}");
         }
-        let invalid = sentence(r#"{"request":{"uid":[01]}}"#);
+        let invalid = message(r#"{"request":{"uid":[01]}}"#);
         assert!(invalid.contains("invalid number"), "{invalid}");
     }
 
     #[test]
-    fn no_sentence_repeats_the_body() {
+    fn errors_do_not_quote_the_body() {
         let long = "x".repeat(100_000);
         for body in [
             format!(r#"{{"request":{{"uid":["{long}"]}}}}"#),
@@ -403,12 +403,12 @@ mod tests {
             long.clone(),
             format!("\"{long}\""),
         ] {
-            assert!(sentence(&body).len() < 200);
+            assert!(message(&body).len() < 200);
         }
     }
 
     #[test]
-    fn of_a_key_that_stands_twice_the_last_counts() {
+    fn the_last_duplicate_key_wins() {
         let body = r#"{"request":{"uid":"1","uid":"2","dryRun":true,"dryRun":null,
             "object":{"addressType":"IPv4"},"object":{"addressType":"IPv6"}}}"#;
         let request = parse(body.as_bytes()).unwrap();
@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn only_slices_that_are_written_are_slices() {
+    fn slice_requires_a_create_or_update_of_an_endpoint_slice() {
         let slice = |kind: &str, operation: &str| {
             let body = format!(
                 r#"{{"request":{{"uid":"u","kind":{{"group":"discovery.k8s.io","version":"v1","kind":"{kind}"}},
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_of_the_kind_that_is_wanted_and_of_no_part_of_one() {
+    fn core_json_requires_the_kind_and_no_subresource() {
         let written = |kind: &str, part: &str| {
             format!(
                 r#"{{"request":{{"uid":"u","kind":{{"version":"v1","kind":"{kind}"}},"subResource":"{part}",
@@ -478,11 +478,11 @@ mod tests {
         for (kind, name) in [("Service", "shop/web"), ("Namespace", "web")] {
             let body = written(kind, "");
             let request = parse(body.as_bytes()).unwrap();
-            assert_eq!(request.core(kind), Some([object, "null"]));
-            assert_eq!(request.core("Pod"), None);
+            assert_eq!(request.core_json(kind), Some([object, "null"]));
+            assert_eq!(request.core_json("Pod"), None);
             assert_eq!(request.object_name(), name);
             let body = written(kind, "status");
-            assert_eq!(parse(body.as_bytes()).unwrap().core(kind), None);
+            assert_eq!(parse(body.as_bytes()).unwrap().core_json(kind), None);
         }
     }
 }

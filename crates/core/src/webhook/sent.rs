@@ -7,65 +7,65 @@ use std::borrow::Cow;
 
 use super::json::{Reader, Result};
 use super::managers;
-use super::trigger_time::{Idle, TRIGGER_TIME};
+use super::trigger_time::{NoOp, TRIGGER_TIME};
 use crate::cluster::loose::{Loose, Pairs, Text};
 use crate::cluster::wire::{
     Conditions, Endpoint, EndpointSlice, HintName, Hints, Metadata, Port, TargetRef,
 };
 
-// What Kubernetes 1.37 validates slices by (pkg/apis/discovery/validation).
-const MOST_ENDPOINTS: usize = 1000;
-const MOST_PORTS: usize = 20_000;
-const MOST_ADDRESSES: usize = 100;
-const MOST_HINTS: usize = 8;
+// The limits of Kubernetes 1.37 (pkg/apis/discovery/validation).
+const MAX_ENDPOINTS: usize = 1000;
+const MAX_PORTS: usize = 20_000;
+const MAX_ADDRESSES: usize = 100;
+const MAX_HINTS: usize = 8;
 
-/// Labels or annotations. Kubernetes sets no number, but all keys and values of annotations may have 256 KiB.
-const MOST_PAIRS: usize = 10_000;
+/// The limit for labels or annotations. Kubernetes does not limit their number, only the size of annotations (256 KiB).
+const MAX_PAIRS: usize = 10_000;
 
-/// Members of a slice, or of its metadata, that are compared by their text. There are about half a dozen of each.
-const MOST_MEMBERS: usize = 64;
+/// How many JSON members of a slice, or of its metadata, are compared. Each normally has about six.
+const MAX_MEMBERS: usize = 64;
 
 /// The `object` or `oldObject` of a request.
 #[derive(Debug, Default)]
 pub struct SentSlice<'a> {
     /// The parsed fields.
     pub slice: Loose<EndpointSlice<Text<'a>>>,
-    rest: Rest<'a>,
+    raw: RawFields<'a>,
 }
 
-/// A slice's text, apart from what may differ between one that is sent and one that is stored if nothing changes.
+/// The raw JSON that [`SentSlice::no_op`] compares.
 #[derive(Debug, Default)]
-struct Rest<'a> {
+struct RawFields<'a> {
     managed_fields: Option<&'a str>,
-    endpoints: Vec<HintsApart<'a>>,
-    /// Those of the slice except metadata and endpoints.
+    endpoints: Vec<EndpointText<'a>>,
+    /// Top-level members except metadata and endpoints.
     members: Vec<&'a str>,
     /// Metadata members except annotations, managedFields, generation and resourceVersion.
     metadata: Vec<&'a str>,
 }
 
-/// Notes a member of an object with its key, up to one more than are compared.
-fn note<'a>(members: &mut Vec<&'a str>, member: &'a str) {
-    if members.len() <= MOST_MEMBERS {
+/// Keeps one member more than the limit, so that [`are_same`] can detect the overflow.
+fn push_member<'a>(members: &mut Vec<&'a str>, member: &'a str) {
+    if members.len() <= MAX_MEMBERS {
         members.push(member);
     }
 }
 
 fn are_same(members: &[&str], others: &[&str]) -> bool {
-    members.len() <= MOST_MEMBERS && members == others
+    members.len() <= MAX_MEMBERS && members == others
 }
 
 /// An endpoint's JSON before and after its hints. Both are empty if the JSON can't be split.
 #[derive(Debug, Default, Clone, Copy)]
-struct HintsApart<'a> {
+struct EndpointText<'a> {
     before: &'a str,
-    behind: &'a str,
-    /// What the endpoint took from the reader's allowance.
+    after: &'a str,
+    /// The bytes that the endpoint used from the reader's memory budget.
     cost: usize,
 }
 
-impl<'a> HintsApart<'a> {
-    /// `text` is the endpoint's, `hints` are the bounds of the member with its hints.
+impl<'a> EndpointText<'a> {
+    /// `text` is the endpoint's JSON. `hints` is the byte range of its `hints` member.
     fn new(text: &'a str, hints: Option<(usize, usize)>, cost: usize) -> Self {
         let (begin, end) = hints.unwrap_or((text.len() - 1, text.len() - 1));
         let before = text[..begin].trim_ascii_end();
@@ -75,7 +75,7 @@ impl<'a> HintsApart<'a> {
         }
         Self {
             before,
-            behind: &text[end..],
+            after: &text[end..],
             cost,
         }
     }
@@ -86,12 +86,12 @@ impl<'a> HintsApart<'a> {
 
     /// Whether the reader's next endpoint starts with all of this endpoint's members, except for trailing hints.
     fn is_next(&self, reader: &Reader<'_>) -> bool {
-        self.is_known() && self.behind == "}" && reader.goes_on_with(self.before)
+        self.is_known() && self.after == "}" && reader.continues_with(self.before)
     }
 
     fn equals(&self, other: &Self) -> bool {
-        let texts = |apart: &Self| (apart.before, apart.behind);
-        let bytes = |apart: &Self| apart.before.bytes().chain(apart.behind.bytes());
+        let texts = |text: &Self| (text.before, text.after);
+        let bytes = |text: &Self| text.before.bytes().chain(text.after.bytes());
         self.is_known() && (texts(self) == texts(other) || bytes(self).eq(bytes(other)))
     }
 }
@@ -102,43 +102,43 @@ impl<'a> SentSlice<'a> {
     /// # Errors
     /// If the JSON is invalid.
     pub fn read(reader: &mut Reader<'a>, other: &Self) -> Result<Self> {
-        let mut rest = Rest::default();
+        let mut raw = RawFields::default();
         let slice = record(reader, |reader, slice: &mut EndpointSlice<_>, key| {
             let start = reader.member();
             match key {
-                "metadata" => slice.metadata = metadata(reader, &mut rest)?,
-                "endpoints" => slice.endpoints = endpoints(reader, &mut rest.endpoints, other)?,
+                "metadata" => slice.metadata = metadata(reader, &mut raw)?,
+                "endpoints" => slice.endpoints = endpoints(reader, &mut raw.endpoints, other)?,
                 "addressType" => slice.address_type = text(reader)?,
-                "ports" => slice.ports = list(reader, MOST_PORTS, port)?,
+                "ports" => slice.ports = list(reader, MAX_PORTS, port)?,
                 _ => reader.skip()?,
             }
             if !matches!(key, "metadata" | "endpoints") {
-                note(&mut rest.members, reader.since(start));
+                push_member(&mut raw.members, reader.since(start));
             }
             Ok(())
         })?;
-        Ok(Self { slice, rest })
+        Ok(Self { slice, raw })
     }
 
     /// Returns `Some` if this slice differs from `stored` only in hints, the trigger time and related metadata.
     ///
-    /// Texts are compared, not values: an API server writes both in one way.
-    pub fn idle(&self, stored: &Self) -> Option<Idle<'a>> {
-        let (rest, stored_rest) = (&self.rest, &stored.rest);
-        // Where the annotation only changes, whoever begins to manage it must find that stored, and the value too.
+    /// Comparing raw JSON is enough, because the API server serializes both slices the same way.
+    pub fn no_op(&self, stored: &Self) -> Option<NoOp<'a>> {
+        let (raw, stored_raw) = (&self.raw, &stored.raw);
+        // If both slices have the annotation, a new manager is a real change: the manager and its value must be stored.
         let only_changes = self.has_trigger_time() && stored.has_trigger_time();
-        let taken_along = (!only_changes).then_some(TRIGGER_TIME);
-        let same_managers = match (rest.managed_fields, stored_rest.managed_fields) {
-            (Some(sent), Some(stored)) => managers::agree(sent, stored, taken_along),
+        let ignored = (!only_changes).then_some(TRIGGER_TIME);
+        let same_managers = match (raw.managed_fields, stored_raw.managed_fields) {
+            (Some(sent), Some(stored)) => managers::agree(sent, stored, ignored),
             (sent, stored) => sent == stored,
         };
-        let idle = are_same(&rest.members, &stored_rest.members)
-            && are_same(&rest.metadata, &stored_rest.metadata)
+        let no_op = are_same(&raw.members, &stored_raw.members)
+            && are_same(&raw.metadata, &stored_raw.metadata)
             && self.has_endpoints_of(stored)
             && self.other_annotations()? == stored.other_annotations()?
             && same_managers;
-        idle.then_some(Idle {
-            managed_fields: stored_rest.managed_fields,
+        no_op.then_some(NoOp {
+            managed_fields: stored_raw.managed_fields,
         })
     }
 
@@ -160,9 +160,9 @@ impl<'a> SentSlice<'a> {
         let is_read = |sent: &Self| {
             sent.slice
                 .get()
-                .is_some_and(|slice| !slice.endpoints.is_odd())
+                .is_some_and(|slice| !slice.endpoints.is_malformed())
         };
-        let (ours, theirs) = (&self.rest.endpoints, &stored.rest.endpoints);
+        let (ours, theirs) = (&self.raw.endpoints, &stored.raw.endpoints);
         let mut pairs = ours.iter().zip(theirs);
         is_read(self)
             && is_read(stored)
@@ -179,7 +179,7 @@ impl<'a> SentSlice<'a> {
     /// All annotations except the trigger time, or `None` if any is malformed.
     fn other_annotations(&self) -> Option<Vec<(&str, Option<&str>)>> {
         let annotations = &self.slice.get()?.metadata.get()?.annotations;
-        if annotations.is_odd() || annotations.get().is_some_and(Pairs::has_odd) {
+        if annotations.is_malformed() || annotations.get().is_some_and(Pairs::has_malformed) {
             return None;
         }
         let all = annotations.get().into_iter().flat_map(Pairs::iter);
@@ -187,12 +187,15 @@ impl<'a> SentSlice<'a> {
     }
 }
 
-fn metadata<'a>(reader: &mut Reader<'a>, rest: &mut Rest<'a>) -> Result<Loose<Metadata<Text<'a>>>> {
-    rest.managed_fields = None;
+fn metadata<'a>(
+    reader: &mut Reader<'a>,
+    raw: &mut RawFields<'a>,
+) -> Result<Loose<Metadata<Text<'a>>>> {
+    raw.managed_fields = None;
     record(reader, |reader, metadata: &mut Metadata<_>, key| {
         let start = reader.member();
         match key {
-            "managedFields" => rest.managed_fields = raw(reader)?,
+            "managedFields" => raw.managed_fields = raw_value(reader)?,
             "annotations" => metadata.annotations = pairs(reader)?,
             "resourceVersion" => metadata.resource_version = text(reader)?,
             "name" => metadata.name = text(reader)?,
@@ -210,7 +213,7 @@ fn metadata<'a>(reader: &mut Reader<'a>, rest: &mut Rest<'a>) -> Result<Loose<Me
             "generation",
         ];
         if !may_change.contains(&key) {
-            note(&mut rest.metadata, reader.since(start));
+            push_member(&mut raw.metadata, reader.since(start));
         }
         Ok(())
     })
@@ -220,16 +223,16 @@ type Endpoints<'a> = Loose<Vec<Loose<Endpoint<Text<'a>>>>>;
 
 fn endpoints<'a>(
     reader: &mut Reader<'a>,
-    parts: &mut Vec<HintsApart<'a>>,
+    parts: &mut Vec<EndpointText<'a>>,
     other: &SentSlice<'a>,
 ) -> Result<Endpoints<'a>> {
     parts.clear();
     let mut conditions = LastConditions::default();
-    list(reader, MOST_ENDPOINTS, |reader| {
-        let place = parts.len();
-        let twin = other.endpoints().get(place).and_then(Loose::get);
-        let twin = twin.zip(other.rest.endpoints.get(place));
-        endpoint(reader, parts, twin, &mut conditions)
+    list(reader, MAX_ENDPOINTS, |reader| {
+        let index = parts.len();
+        let peer = other.endpoints().get(index).and_then(Loose::get);
+        let peer = peer.zip(other.raw.endpoints.get(index));
+        endpoint(reader, parts, peer, &mut conditions)
     })
 }
 
@@ -237,21 +240,21 @@ fn endpoints<'a>(
 /// its text matches.
 fn endpoint<'a>(
     reader: &mut Reader<'a>,
-    parts: &mut Vec<HintsApart<'a>>,
-    twin: Option<(&Endpoint<Text<'a>>, &HintsApart<'a>)>,
+    parts: &mut Vec<EndpointText<'a>>,
+    peer: Option<(&Endpoint<Text<'a>>, &EndpointText<'a>)>,
     last_conditions: &mut LastConditions<'a>,
 ) -> Result<Loose<Endpoint<Text<'a>>>> {
     if reader.peek()? != b'{' {
-        parts.push(HintsApart::default());
-        return absent_or_odd(reader);
+        parts.push(EndpointText::default());
+        return absent_or_malformed(reader);
     }
-    let (start, allowance) = (reader.at(), reader.allowance());
-    let twin = twin.filter(|(_, parts)| parts.is_next(reader) && reader.afford(parts.cost));
-    let mut endpoint = twin.map_or_else(Endpoint::default, |(twin, _)| twin.without_hints());
+    let (start, budget) = (reader.offset(), reader.budget());
+    let peer = peer.filter(|(_, parts)| parts.is_next(reader) && reader.reserve(parts.cost));
+    let mut endpoint = peer.map_or_else(Endpoint::default, |(peer, _)| peer.without_hints());
     let (mut hints_at, mut hints_members) = (None, 0);
     let member = |reader: &mut Reader<'a>, key: Cow<'a, str>| {
         match &*key {
-            "addresses" => endpoint.addresses = list(reader, MOST_ADDRESSES, text)?,
+            "addresses" => endpoint.addresses = list(reader, MAX_ADDRESSES, text)?,
             "conditions" => endpoint.conditions = last_conditions.read(reader)?,
             "targetRef" => endpoint.target_ref = target_ref(reader)?,
             "nodeName" => endpoint.node_name = text(reader)?,
@@ -259,21 +262,21 @@ fn endpoint<'a>(
             "hints" => {
                 let begin = reader.member() - start;
                 endpoint.hints = hints(reader)?;
-                hints_at = Some((begin, reader.at() - start));
+                hints_at = Some((begin, reader.offset() - start));
                 hints_members += 1;
             }
             _ => reader.skip()?,
         }
         Ok(())
     };
-    match twin {
+    match peer {
         Some((_, parts)) => reader.object_after(parts.before, member)?,
         None => reader.object(member)?,
     }
-    let cost = allowance - reader.allowance();
+    let cost = budget - reader.budget();
     parts.push(match hints_members {
-        0 | 1 => HintsApart::new(reader.since(start), hints_at, cost),
-        _ => HintsApart::default(),
+        0 | 1 => EndpointText::new(reader.since(start), hints_at, cost),
+        _ => EndpointText::default(),
     });
     Ok(Loose::Value(endpoint))
 }
@@ -289,7 +292,7 @@ impl<'a> LastConditions<'a> {
     fn read(&mut self, reader: &mut Reader<'a>) -> Result<Loose<Conditions>> {
         reader.peek()?;
         if self.text.is_empty() || !reader.repeat(self.text) {
-            let start = reader.at();
+            let start = reader.offset();
             self.conditions = conditions(reader)?;
             self.text = reader.since(start);
         }
@@ -323,7 +326,7 @@ fn target_ref<'a>(reader: &mut Reader<'a>) -> Result<Loose<TargetRef<Text<'a>>>>
 }
 
 fn hints<'a>(reader: &mut Reader<'a>) -> Result<Loose<Hints<Text<'a>>>> {
-    let names = |reader: &mut Reader<'a>| list(reader, MOST_HINTS, hint_name);
+    let names = |reader: &mut Reader<'a>| list(reader, MAX_HINTS, hint_name);
     record!(reader, Hints<_>, {
         "forZones" => for_zones = names,
         "forNodes" => for_nodes = names,
@@ -349,7 +352,7 @@ fn record<'a, T: Default>(
     mut member: impl FnMut(&mut Reader<'a>, &mut T, &str) -> Result<()>,
 ) -> Result<Loose<T>> {
     if reader.peek()? != b'{' {
-        return absent_or_odd(reader);
+        return absent_or_malformed(reader);
     }
     let mut record = T::default();
     reader.object(|reader, key| member(reader, &mut record, &key))?;
@@ -360,85 +363,85 @@ fn record<'a, T: Default>(
 #[inline]
 fn list<'a, T>(
     reader: &mut Reader<'a>,
-    most: usize,
+    max: usize,
     mut item: impl FnMut(&mut Reader<'a>) -> Result<Loose<T>>,
 ) -> Result<Loose<Vec<Loose<T>>>> {
     if reader.peek()? != b'[' {
-        return absent_or_odd(reader);
+        return absent_or_malformed(reader);
     }
     let mut items = Some(Vec::new());
     reader.list(|reader| {
-        items.take_if(|items| items.len() == most || !reader.afford(size_of::<Loose<T>>()));
+        items.take_if(|items| items.len() == max || !reader.reserve(size_of::<Loose<T>>()));
         let Some(items) = &mut items else {
             return reader.skip();
         };
         items.push(item(reader)?);
         Ok(())
     })?;
-    Ok(items.map_or(Loose::Odd, Loose::Value))
+    Ok(items.map_or(Loose::Malformed, Loose::Value))
 }
 
-/// The same for an object from texts to texts.
+/// Like [`list`], for a map of strings.
 fn pairs<'a>(reader: &mut Reader<'a>) -> Result<Loose<Pairs<Text<'a>>>> {
     const PAIR: usize = size_of::<(Text<'_>, Loose<Text<'_>>)>();
     if reader.peek()? != b'{' {
-        return absent_or_odd(reader);
+        return absent_or_malformed(reader);
     }
     let mut pairs = Some(Vec::new());
     reader.object(|reader, key| {
-        pairs.take_if(|pairs| pairs.len() == MOST_PAIRS || !reader.afford(PAIR));
+        pairs.take_if(|pairs| pairs.len() == MAX_PAIRS || !reader.reserve(PAIR));
         let Some(pairs) = &mut pairs else {
             return reader.skip();
         };
         pairs.push((Text(key), text(reader)?));
         Ok(())
     })?;
-    Ok(pairs.map_or(Loose::Odd, |pairs| Loose::Value(pairs.into())))
+    Ok(pairs.map_or(Loose::Malformed, |pairs| Loose::Value(pairs.into())))
 }
 
 #[inline]
 fn text<'a>(reader: &mut Reader<'a>) -> Result<Loose<Text<'a>>> {
     if reader.peek()? != b'"' {
-        return absent_or_odd(reader);
+        return absent_or_malformed(reader);
     }
     let text = reader.string()?;
-    Ok(text.map_or(Loose::Odd, |text| Loose::Value(Text(text))))
+    Ok(text.map_or(Loose::Malformed, |text| Loose::Value(Text(text))))
 }
 
 #[inline]
 fn flag(reader: &mut Reader<'_>) -> Result<Loose<bool>> {
     match reader.peek()? {
         b't' | b'f' => reader.bool().map(Loose::Value),
-        _ => absent_or_odd(reader),
+        _ => absent_or_malformed(reader),
     }
 }
 
 fn integer(reader: &mut Reader<'_>) -> Result<Loose<i64>> {
     if !matches!(reader.peek()?, b'-' | b'0'..=b'9') {
-        return absent_or_odd(reader);
+        return absent_or_malformed(reader);
     }
     let number = reader.number()?;
     // serde_json, which parses watched objects, treats -0 as a float. Both parsers must agree.
     let integer = number.parse().ok().filter(|_| number != "-0");
-    Ok(integer.map_or(Loose::Odd, Loose::Value))
+    Ok(integer.map_or(Loose::Malformed, Loose::Value))
 }
 
-/// Reads `null`, or a value that is not of the type that it should be.
-fn absent_or_odd<T>(reader: &mut Reader<'_>) -> Result<Loose<T>> {
+/// Consumes `null` or a value of an unexpected type.
+fn absent_or_malformed<T>(reader: &mut Reader<'_>) -> Result<Loose<T>> {
     if reader.peek()? == b'n' {
         reader.null()?;
         return Ok(Loose::Absent);
     }
     reader.skip()?;
-    Ok(Loose::Odd)
+    Ok(Loose::Malformed)
 }
 
-/// The text of a value that is not `null`.
-fn raw<'a>(reader: &mut Reader<'a>) -> Result<Option<&'a str>> {
-    let there = reader.peek()? != b'n';
-    let start = reader.at();
+/// The JSON of the next value, or `None` for `null`.
+fn raw_value<'a>(reader: &mut Reader<'a>) -> Result<Option<&'a str>> {
+    let is_present = reader.peek()? != b'n';
+    let start = reader.offset();
     reader.skip()?;
-    Ok(there.then(|| reader.since(start)))
+    Ok(is_present.then(|| reader.since(start)))
 }
 
 #[cfg(test)]
@@ -465,94 +468,89 @@ mod tests {
         (slices.pop().unwrap(), stored)
     }
 
-    fn is_idle(sent: &str, stored: &str) -> bool {
+    fn is_no_op(sent: &str, stored: &str) -> bool {
         let text = format!("[{sent},{stored}]");
         let (sent, stored) = read_both(&mut Reader::new(&text));
-        sent.idle(&stored).is_some()
+        sent.no_op(&stored).is_some()
     }
 
     #[test]
-    fn lists_are_held_up_to_what_the_api_allows() {
+    fn lists_are_accepted_up_to_the_api_limits() {
         let repeated = |item: &str, times: usize| vec![item; times].join(",");
-        let odd = |field: &str, item: &str, times: usize| {
+        let bad = |field: &str, item: &str, times: usize| {
             let json = format!(r#"{{"{field}":[{}]}}"#, repeated(item, times));
-            read(&json).slice.get().unwrap().odd_field()
+            read(&json).slice.get().unwrap().malformed_field()
         };
-        assert_eq!(
-            odd("endpoints", r#"{"addresses":[]}"#, MOST_ENDPOINTS),
-            None
-        );
-        assert_eq!(
-            odd("endpoints", "{}", MOST_ENDPOINTS + 1),
-            Some("endpoints")
-        );
-        assert_eq!(odd("ports", "{}", MOST_PORTS), None);
-        assert_eq!(odd("ports", "{}", MOST_PORTS + 1), Some("ports"));
+        assert_eq!(bad("endpoints", r#"{"addresses":[]}"#, MAX_ENDPOINTS), None);
+        assert_eq!(bad("endpoints", "{}", MAX_ENDPOINTS + 1), Some("endpoints"));
+        assert_eq!(bad("ports", "{}", MAX_PORTS), None);
+        assert_eq!(bad("ports", "{}", MAX_PORTS + 1), Some("ports"));
         let endpoint = |field: String| {
             let json = format!(r#"{{"endpoints":[{{"addresses":[],{field}}}]}}"#);
-            read(&json).slice.get().unwrap().odd_field()
+            read(&json).slice.get().unwrap().malformed_field()
         };
         let addresses = |times| endpoint(format!(r#""addresses":[{}]"#, repeated("\"a\"", times)));
-        assert_eq!(addresses(MOST_ADDRESSES), None);
-        assert_eq!(addresses(MOST_ADDRESSES + 1), Some("endpoints.addresses"));
+        assert_eq!(addresses(MAX_ADDRESSES), None);
+        assert_eq!(addresses(MAX_ADDRESSES + 1), Some("endpoints.addresses"));
         let hints = |times| {
             endpoint(format!(
                 r#""hints":{{"forZones":[{}]}}"#,
                 repeated("{}", times)
             ))
         };
-        assert_eq!(hints(MOST_HINTS), None);
-        assert_eq!(hints(MOST_HINTS + 1), Some("endpoints.hints.forZones"));
+        assert_eq!(hints(MAX_HINTS), None);
+        assert_eq!(hints(MAX_HINTS + 1), Some("endpoints.hints.forZones"));
         let labels = |times| {
             let json = format!(
                 r#"{{"metadata":{{"labels":{{{}}}}}}}"#,
                 repeated("\"a\":\"b\"", times)
             );
-            read(&json).slice.get().unwrap().odd_field()
+            read(&json).slice.get().unwrap().malformed_field()
         };
-        assert_eq!(labels(MOST_PAIRS), None);
-        assert_eq!(labels(MOST_PAIRS + 1), Some("metadata.labels"));
+        assert_eq!(labels(MAX_PAIRS), None);
+        assert_eq!(labels(MAX_PAIRS + 1), Some("metadata.labels"));
     }
 
     #[test]
-    fn what_is_beyond_a_limit_must_be_json_too() {
+    fn items_beyond_a_limit_must_still_be_valid_json() {
         let json = format!(
             r#"{{"endpoints":[{}{{]}}]}}"#,
-            "{},".repeat(2 * MOST_ENDPOINTS)
+            "{},".repeat(2 * MAX_ENDPOINTS)
         );
         assert!(SentSlice::read(&mut Reader::new(&json), &SentSlice::default()).is_err());
     }
 
     #[test]
     fn all_lists_together_are_bounded_too() {
-        let addresses = vec!["0"; MOST_ADDRESSES].join(",");
+        let addresses = vec!["0"; MAX_ADDRESSES].join(",");
         let endpoint = format!(r#"{{"addresses":[{addresses}]}}"#);
         let slice = format!(
             r#"{{"endpoints":[{}]}}"#,
-            vec![endpoint; MOST_ENDPOINTS].join(",")
+            vec![endpoint; MAX_ENDPOINTS].join(",")
         );
         let text = format!("[{}]", [&*slice; 8].join(","));
         let mut reader = Reader::new(&text);
-        let mut odd = Vec::new();
+        let mut bad = Vec::new();
         let mut last = SentSlice::default();
         reader
             .list(|reader| {
                 last = SentSlice::read(reader, &last)?;
                 let endpoints = &last.slice.get().unwrap().endpoints;
-                let whole = |e: &Loose<Endpoint<_>>| e.get().is_some_and(|e| !e.addresses.is_odd());
-                odd.push(endpoints.items().is_empty() || !endpoints.items().iter().all(whole));
+                let ok =
+                    |e: &Loose<Endpoint<_>>| e.get().is_some_and(|e| !e.addresses.is_malformed());
+                bad.push(endpoints.items().is_empty() || !endpoints.items().iter().all(ok));
                 Ok(())
             })
             .unwrap();
-        assert_eq!(odd[..2], [false, false]);
-        assert!(odd[7]);
+        assert_eq!(bad[..2], [false, false]);
+        assert!(bad[7]);
     }
 
     const ENDPOINT: &str =
         r#"{"addresses":["10.0.0.1"],"targetRef":{"name":"a","uid":"1"},"weight":1"#;
 
     #[test]
-    fn an_endpoint_that_stands_in_both_slices_is_read_as_if_it_did_not() {
+    fn reusing_an_endpoint_of_the_other_slice_gives_the_same_result() {
         for (sent, stored) in [
             (
                 format!("{ENDPOINT}}}"),
@@ -601,13 +599,13 @@ mod tests {
         format!(r#"{{"metadata":{{"name":"web"{metadata}}},"endpoints":[{endpoints}]{more}}}"#)
     }
 
-    fn idle(sent: [&str; 3], stored: [&str; 3]) -> bool {
+    fn no_op(sent: [&str; 3], stored: [&str; 3]) -> bool {
         let of = |[metadata, endpoints, more]: [&str; 3]| slice(metadata, endpoints, more);
-        is_idle(&of(sent), &of(stored))
+        is_no_op(&of(sent), &of(stored))
     }
 
     #[test]
-    fn a_write_is_idle_whatever_hints_trigger_time_and_managed_times_it_has() {
+    fn a_no_op_may_differ_in_hints_and_timestamps() {
         let bare = format!("{ENDPOINT}}}");
         let hinted = format!(r#"{ENDPOINT},"hints":{{"forZones":[{{"name":"a"}}]}}}}"#);
         let metadata = |time: &str, version: &str| {
@@ -617,19 +615,19 @@ mod tests {
             )
         };
         let (sent, stored) = (metadata("2", "7"), metadata("1", "6"));
-        assert!(idle([&sent, &bare, ""], [&stored, &hinted, ""]));
-        assert!(idle([&sent, &hinted, ""], [&stored, &bare, ""]));
-        assert!(idle(["", "", ""], ["", "", ""]), "no endpoints");
+        assert!(no_op([&sent, &bare, ""], [&stored, &hinted, ""]));
+        assert!(no_op([&sent, &hinted, ""], [&stored, &bare, ""]));
+        assert!(no_op(["", "", ""], ["", "", ""]), "no endpoints");
         let sorted = r#"{"addresses":["10.0.0.1"],"hints":{},"zone":"a"}"#;
         let without = r#"{"addresses":["10.0.0.1"],"zone":"a"}"#;
-        assert!(idle(["", without, ""], ["", sorted, ""]));
-        assert!(idle(["", sorted, ""], ["", without, ""]));
+        assert!(no_op(["", without, ""], ["", sorted, ""]));
+        assert!(no_op(["", sorted, ""], ["", without, ""]));
     }
 
     #[test]
-    fn a_write_that_changes_anything_else_is_not_idle() {
+    fn any_other_change_is_not_a_no_op() {
         let bare = format!("{ENDPOINT}}}");
-        let busy = |metadata: &str, endpoints: &str, more: &str| {
+        let changes = |metadata: &str, endpoints: &str, more: &str| {
             let stored = [
                 r#","labels":{"a":"b"},"annotations":{"c":"d"}"#,
                 &bare,
@@ -646,9 +644,9 @@ mod tests {
                 endpoints
             };
             let more = if more.is_empty() { stored[2] } else { more };
-            !idle([metadata, endpoints, more], stored)
+            !no_op([metadata, endpoints, more], stored)
         };
-        assert!(!busy("", "", ""));
+        assert!(!changes("", "", ""));
         for metadata in [
             r#","labels":{"a":"c"},"annotations":{"c":"d"}"#,
             r#","labels":{"a":"b"},"annotations":{"c":"e"}"#,
@@ -657,7 +655,7 @@ mod tests {
             r#","labels":{"a":"b"},"annotations":{"c":1}"#,
             r#","labels":{"a":"b"},"annotations":[]"#,
         ] {
-            assert!(busy(metadata, "", ""), "{metadata}");
+            assert!(changes(metadata, "", ""), "{metadata}");
         }
         for endpoint in [
             r#"{"addresses":["10.0.0.1"],"targetRef":{"name":"b","uid":"1"},"weight":1}"#,
@@ -667,34 +665,34 @@ mod tests {
             &format!("{bare},{bare}"),
             "7",
         ] {
-            assert!(busy("", endpoint, ""), "{endpoint}");
+            assert!(changes("", endpoint, ""), "{endpoint}");
         }
         for more in [
             r#","ports":[{}]"#,
             r#","ports":[],"addressType":"IPv4""#,
             r#","ports":[],"x":1"#,
         ] {
-            assert!(busy("", "", more), "{more}");
+            assert!(changes("", "", more), "{more}");
         }
         assert!(
-            !idle(["", "7", ""], ["", "7", ""]),
-            "odd endpoints are never known to be the same"
+            !no_op(["", "7", ""], ["", "7", ""]),
+            "malformed endpoints never compare equal"
         );
     }
 
     #[test]
-    fn a_member_of_the_slice_is_none_of_its_metadata() {
+    fn top_level_members_and_metadata_members_are_distinct() {
         let member = r#""zones":["a"]"#;
         let inside = format!(r#"{{"metadata":{{{member}}},"endpoints":[]}}"#);
         let outside = format!(r#"{{"metadata":{{}},{member},"endpoints":[]}}"#);
-        assert!(is_idle(&inside, &inside) && is_idle(&outside, &outside));
-        assert!(!is_idle(&inside, &outside) && !is_idle(&outside, &inside));
+        assert!(is_no_op(&inside, &inside) && is_no_op(&outside, &outside));
+        assert!(!is_no_op(&inside, &outside) && !is_no_op(&outside, &inside));
     }
 
     #[test]
-    fn a_write_with_more_members_than_are_compared_is_not_idle() {
+    fn a_write_with_too_many_members_is_not_a_no_op() {
         let members = |count| r#","m":1"#.repeat(count);
-        assert!(idle([&members(60), "", ""], [&members(60), "", ""]));
-        assert!(!idle([&members(65), "", ""], [&members(65), "", ""]));
+        assert!(no_op([&members(60), "", ""], [&members(60), "", ""]));
+        assert!(!no_op([&members(65), "", ""], [&members(65), "", ""]));
     }
 }

@@ -12,27 +12,27 @@ const PATH: &str = "/metadata/annotations/endpoints.kubernetes.io~1last-change-t
 
 /// A write that changes only hints, the trigger time and the timestamps in managedFields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Idle<'a> {
+pub struct NoOp<'a> {
     /// The JSON of `metadata.managedFields` as stored.
     pub managed_fields: Option<&'a str>,
 }
 
-/// Adds to the patch what makes the trigger time that of the `stored` slice, where `stored` has the hints that were decided and the
-/// write is idle. That is asked only where it matters.
+/// Extends the patch to restore the stored trigger time, if `stored` already has the decided hints and the write is a
+/// [`NoOp`]. `no_op` is called only if all other conditions hold.
 pub fn restore<'a, T: WireText>(
     patch: &mut Patch,
     decision: &Decision,
     sent: &EndpointSlice<T>,
     stored: Option<&EndpointSlice<T>>,
-    idle: impl FnOnce() -> Option<Idle<'a>>,
+    no_op: impl FnOnce() -> Option<NoOp<'a>>,
 ) {
     if !matches!(decision.action, Action::Leave)
         && let Some(stored) = stored
         && trigger_time(sent) != trigger_time(stored)
         && is_stored(decision, sent, stored)
-        && let Some(idle) = idle()
+        && let Some(no_op) = no_op()
     {
-        add_operations(patch, sent, stored, idle);
+        add_operations(patch, sent, stored, no_op);
     }
 }
 
@@ -42,11 +42,11 @@ fn add_operations<T: WireText>(
     patch: &mut Patch,
     sent: &EndpointSlice<T>,
     stored: &EndpointSlice<T>,
-    idle: Idle<'_>,
+    no_op: NoOp<'_>,
 ) {
     let time = trigger_time(stored);
     if (trigger_time(sent).is_none() || time.is_none())
-        && let Some(managed_fields) = idle.managed_fields
+        && let Some(managed_fields) = no_op.managed_fields
     {
         patch.add("add", "/metadata/managedFields", Some(managed_fields));
     }
@@ -88,15 +88,15 @@ mod tests {
     const HINTED: &str = r#","hints":{"forZones":[{"name":"a"}]}"#;
     const ONE: &str = r#"{"endpoints.kubernetes.io/last-change-trigger-time":"1"}"#;
     const TWO: &str = r#"{"endpoints.kubernetes.io/last-change-trigger-time":"2"}"#;
-    const IDLE: Option<Idle<'_>> = Some(Idle {
+    const NO_OP: Option<NoOp<'_>> = Some(NoOp {
         managed_fields: Some(r#"[{"manager":"m"}]"#),
     });
 
-    /// The patch where every hint is to go, and the write is idle or not.
-    fn stripped(sent: &Slice, stored: &Slice, idle: Option<Idle<'_>>) -> String {
+    /// The patch for a decision that removes all hints.
+    fn stripped(sent: &Slice, stored: &Slice, no_op: Option<NoOp<'_>>) -> String {
         let bare = Decision::bare(Reason::OptedOut);
         let mut patch = patch(&bare, sent, Some(stored), None);
-        restore(&mut patch, &bare, sent, Some(stored), || idle);
+        restore(&mut patch, &bare, sent, Some(stored), || no_op);
         let patch = patch.finish().unwrap_or_default();
         String::from_utf8(patch).unwrap()
     }
@@ -104,47 +104,47 @@ mod tests {
     #[test]
     fn the_trigger_time_is_put_back_when_nothing_else_changes() {
         let (sent, stored) = (slice(TWO, HINTED), slice(ONE, ""));
-        let patch = stripped(&sent, &stored, IDLE);
+        let patch = stripped(&sent, &stored, NO_OP);
         let operation = format!(r#"{{"op":"add","path":"{PATH}","value":"1"}}"#);
         assert!(patch.contains("/endpoints/0/hints"), "{patch}");
         assert!(patch.contains(&operation), "{patch}");
         assert!(!patch.contains("managedFields"), "{patch}");
-        let changes_hints = stripped(&sent, &slice(ONE, HINTED), IDLE);
+        let changes_hints = stripped(&sent, &slice(ONE, HINTED), NO_OP);
         assert!(!changes_hints.contains("trigger-time"), "{changes_hints}");
-        let busy = stripped(&sent, &stored, None);
-        assert!(!busy.contains("trigger-time"), "{busy}");
+        let changes = stripped(&sent, &stored, None);
+        assert!(!changes.contains("trigger-time"), "{changes}");
     }
 
     #[test]
-    fn a_slice_that_is_left_keeps_its_trigger_time() {
+    fn an_untouched_slice_keeps_its_trigger_time() {
         let leave = Decision {
             action: Action::Leave,
             ..Decision::bare(Reason::NotOptedIn)
         };
         let (sent, stored) = (slice(TWO, ""), slice(ONE, ""));
         let mut patch = Patch::default();
-        restore(&mut patch, &leave, &sent, Some(&stored), || IDLE);
+        restore(&mut patch, &leave, &sent, Some(&stored), || NO_OP);
         assert_eq!(patch.finish(), None);
     }
 
     #[test]
-    fn a_trigger_time_that_comes_back_or_goes_takes_its_manager_along() {
+    fn adding_or_removing_the_trigger_time_restores_managed_fields() {
         const MANAGED: &str =
             r#"{"op":"add","path":"/metadata/managedFields","value":[{"manager":"m"}]}"#;
-        let back = stripped(&slice("null", ""), &slice(ONE, ""), IDLE);
+        let back = stripped(&slice("null", ""), &slice(ONE, ""), NO_OP);
         let operation = format!(r#"{{"op":"add","path":"/metadata/annotations","value":{ONE}}}"#);
         assert_eq!(back, format!("[{MANAGED},{operation}]"));
-        let gone = stripped(&slice(ONE, ""), &slice("{}", ""), IDLE);
+        let gone = stripped(&slice(ONE, ""), &slice("{}", ""), NO_OP);
         let operation = format!(r#"{{"op":"remove","path":"{PATH}"}}"#);
         assert_eq!(gone, format!("[{MANAGED},{operation}]"));
     }
 
     #[test]
-    fn a_trigger_time_comes_back_where_nobody_manages_fields() {
-        let idle = Some(Idle {
+    fn the_trigger_time_is_restored_without_managed_fields() {
+        let no_op = Some(NoOp {
             managed_fields: None,
         });
-        let back = stripped(&slice("{}", ""), &slice(ONE, ""), idle);
+        let back = stripped(&slice("{}", ""), &slice(ONE, ""), no_op);
         let operation = format!(r#"{{"op":"add","path":"{PATH}","value":"1"}}"#);
         assert_eq!(back, format!("[{operation}]"));
     }

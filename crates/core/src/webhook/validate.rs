@@ -19,73 +19,72 @@ use crate::settings::{Mode, Settings, Validation};
 /// A problem that validation found in an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Fault {
-    /// Its word in metrics.
-    word: &'static str,
-    /// What is wrong, without a full stop.
+    /// The `reason` label in metrics.
+    reason: &'static str,
+    /// The message, without a final period.
     sentence: String,
-    /// Whether this write makes it, and does not find it there.
-    made_now: bool,
+    /// Whether this write introduces the fault.
+    is_new: bool,
 }
 
 /// Why an object is not validated, as the `reason` label in metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct NotJudged(&'static str);
+struct SkipReason(&'static str);
 
 /// Answers an AdmissionReview.
 ///
 /// # Errors
-/// [`BadReview`] for a body that is none.
+/// [`BadReview`] if the body is not a valid review.
 ///
 /// # Panics
 /// Only because of a bug. The caller catches the panic.
 pub fn validate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Answer, BadReview> {
     let request = review::parse(body)?;
-    let faults = match judge(&request, cluster, settings) {
+    let faults = match find_faults(&request, cluster, settings) {
         Ok(faults) => faults,
-        Err(NotJudged(reason)) => {
+        Err(SkipReason(reason)) => {
             return Ok(answer(&request, ValidationVerdict::Allowed, reason, &[]));
         }
     };
     let enforces = settings.validation == Validation::Enforce;
-    let denying = |fault: &&Fault| enforces && fault.made_now;
+    let denying = |fault: &&Fault| enforces && fault.is_new;
     let denied = faults.iter().find(denying);
     let (verdict, first) = match denied {
         Some(fault) => (ValidationVerdict::Denied, Some(fault)),
         None if faults.is_empty() => (ValidationVerdict::Allowed, None),
         None => (ValidationVerdict::Warned, faults.first()),
     };
-    let reason = first.map_or("", |fault| fault.word);
+    let reason = first.map_or("", |fault| fault.reason);
     Ok(answer(&request, verdict, reason, &faults))
 }
 
-/// The answer when judging failed in a way that should never be: allowed.
-pub fn allow_unjudged(body: &[u8]) -> Option<Answer> {
+/// Allows the write after [`validate`] panicked. `None` if the body is not a valid review.
+pub fn allow_unvalidated(body: &[u8]) -> Option<Answer> {
     let request = review::parse(body).ok()?;
     Some(answer(&request, ValidationVerdict::Allowed, "Panic", &[]))
 }
 
-/// What is wrong with the object that is written.
-fn judge(
+fn find_faults(
     request: &Request<'_>,
     cluster: &Cluster,
     settings: &Settings,
-) -> Result<Vec<Fault>, NotJudged> {
+) -> Result<Vec<Fault>, SkipReason> {
     if settings.validation == Validation::Off {
-        return Err(NotJudged("ValidationOff"));
+        return Err(SkipReason("ValidationOff"));
     }
     if !request.user.is_person() {
-        return Err(NotJudged("NotAPerson"));
+        return Err(SkipReason("NotAPerson"));
     }
-    if request.is_of_deleted() {
-        return Err(NotJudged("BeingDeleted"));
+    if request.is_being_deleted() {
+        return Err(SkipReason("BeingDeleted"));
     }
-    if let Some(texts) = request.core("Service") {
+    if let Some(texts) = request.core_json("Service") {
         return service::faults(request, texts, cluster, settings);
     }
-    if let Some(texts) = request.core("Namespace") {
+    if let Some(texts) = request.core_json("Namespace") {
         return namespace::faults(texts, settings);
     }
-    let slice = request.slice().ok_or(NotJudged("OtherKind"))?;
+    let slice = request.slice().ok_or(SkipReason("OtherKind"))?;
     slice::faults(request, slice, cluster, settings)
 }
 
@@ -94,18 +93,18 @@ fn snapshot<'a>(
     cluster: &'a Cluster,
     service: &str,
     settings: &Settings,
-) -> Result<Snapshot<'a>, NotJudged> {
-    settings.panic_where_asked(service);
+) -> Result<Snapshot<'a>, SkipReason> {
+    settings.inject_panic(service);
     let snapshot = Snapshot::take(cluster, Some(service));
     let policy = Policy::of(&snapshot, service, settings);
     if policy.is_reserved {
-        return Err(NotJudged("ReservedService"));
+        return Err(SkipReason("ReservedService"));
     }
     if policy.mode == Mode::Off {
-        return Err(NotJudged("ModeOff"));
+        return Err(SkipReason("ModeOff"));
     }
     if !snapshot.is_synced() {
-        return Err(NotJudged("NotSynced"));
+        return Err(SkipReason("NotSynced"));
     }
     Ok(snapshot)
 }
@@ -119,7 +118,7 @@ fn answer(
 ) -> Answer {
     let (refused, warned): (Vec<&Fault>, Vec<&Fault>) = faults
         .iter()
-        .partition(|fault| verdict == ValidationVerdict::Denied && fault.made_now);
+        .partition(|fault| verdict == ValidationVerdict::Denied && fault.is_new);
     let warnings = warned.iter().map(|fault| warning(&fault.sentence));
     let warnings: Vec<String> = warnings.collect();
     let body = if refused.is_empty() {
@@ -132,9 +131,9 @@ fn answer(
     Answer {
         body,
         operation: request.operation(),
-        decision: verdict.word(),
+        decision: verdict.as_str(),
         reason,
-        decided: None,
+        log_entry: None,
         notice: is_logged.then(|| ValidationNotice {
             verdict,
             user: request.user.name.to_string(),
@@ -145,8 +144,8 @@ fn answer(
     }
 }
 
-/// Whoever is refused something may want to know who decided that.
-const ENFORCED: &str = " (zonewise refuses this since it runs with --validation enforce)";
+/// Appended to a denial, so that the user can find the setting behind it.
+const ENFORCED: &str = " (denied because zonewise runs with --validation enforce)";
 
 fn sentences(faults: &[&Fault]) -> String {
     let sentences: Vec<&str> = faults.iter().map(|fault| &*fault.sentence).collect();

@@ -2,17 +2,17 @@
 
 use crate::words;
 
-/// The most characters of a warning: what Kubernetes recommends. Its API server cuts each to 256 when all of an answer
-/// together have more than 4,096 (`truncateItemRunes` of k8s.io/apiserver/pkg/endpoints/filters).
-pub const MOST: usize = 120;
+/// The length limit that Kubernetes recommends. If the warnings of a response exceed 4,096 characters in total, the API
+/// server truncates each to 256 (`truncateItemRunes` in k8s.io/apiserver/pkg/endpoints/filters).
+pub const MAX_CHARS: usize = 120;
 
-/// Whoever reads a warning is not told which webhook it comes from.
-const BY: &str = "zonewise: ";
+/// The API server does not show which webhook sent a warning.
+const PREFIX: &str = "zonewise: ";
 
 /// Adds the prefix, truncates, and escapes control characters. The API server drops a warning that contains a control
 /// character (`NewWarningHeader` in k8s.io/apimachinery/pkg/util/net).
 pub fn warning(sentence: &str) -> String {
-    BY.to_owned() + &words::at_most(&words::printable(sentence), MOST - BY.len())
+    PREFIX.to_owned() + &words::truncate(&words::printable(sentence), MAX_CHARS - PREFIX.len())
 }
 
 #[cfg(test)]
@@ -20,10 +20,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_warning_fits_and_says_who_warns() {
+    fn a_warning_is_truncated_and_prefixed() {
         let long = warning(&"zone-a has not enough endpoints, ".repeat(20));
         let length = long.chars().count();
-        assert!(length > 100 && length <= MOST, "{long}");
+        assert!(length > 100 && length <= MAX_CHARS, "{long}");
         assert!(
             long.starts_with("zonewise: zone-a") && long.ends_with("..."),
             "{long}"
@@ -32,8 +32,8 @@ mod tests {
     }
 
     #[test]
-    fn nothing_in_it_makes_the_api_server_drop_it() {
-        let odd = warning("a\nb\t\u{1b}[31m\u{85}");
-        assert!(!odd.contains(char::is_control), "{odd:?}");
+    fn control_characters_are_escaped() {
+        let escaped = warning("a\nb\t\u{1b}[31m\u{85}");
+        assert!(!escaped.contains(char::is_control), "{escaped:?}");
     }
 }

@@ -49,7 +49,7 @@ impl Vector {
             let number = zones
                 .iter()
                 .position(|z| *z == zone)
-                .expect("endpoints stand in zones with CPU");
+                .expect("endpoints are in zones with CPU");
             std::iter::repeat_n(
                 Origin::Zone(u16::try_from(number).unwrap()),
                 *count as usize,
@@ -130,7 +130,7 @@ fn all_two_thousand_vectors_hold() {
 }
 
 #[test]
-fn minima_are_those_of_exact_arithmetic() {
+fn minima_match_exact_arithmetic() {
     for vector in vectors().iter().filter(|vector| vector.decision == "Hints") {
         let endpoints = vector.endpoints.values().sum();
         let needs = Needs::new(

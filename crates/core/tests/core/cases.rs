@@ -59,7 +59,7 @@ impl Case {
         let decided = stored.map(|slice| {
             let stored = StoredHints::AsSent;
             let decision = decide(&snapshot, Some(service), slice, &stored, &self.settings);
-            (decision.carried_out(slice), decision)
+            (decision.apply(slice), decision)
         });
         let (slices, decisions): (Vec<_>, Vec<_>) = decided.unzip();
         summary::hinted(&snapshot, &decisions[0], &slices.iter().collect::<Vec<_>>())
@@ -89,7 +89,7 @@ fn rounded(part: Option<f64>) -> i64 {
 }
 
 #[test]
-fn figures_are_of_each_port_where_ports_have_different_endpoints() {
+fn figures_are_per_port_if_ports_have_different_endpoints() {
     let case = Case::read("two-apps-overlap");
     let service = case.service();
     assert_eq!(verdict(&service), "Hints ");
@@ -102,8 +102,8 @@ fn figures_are_of_each_port_where_ports_have_different_endpoints() {
     assert_eq!(figures, [(port("a"), 3, (100, 0)), (port("b"), 2, (67, 0))]);
     assert_eq!(
         service.message,
-        "Behind port a, 3 ready endpoints serve 3 zones by their CPU, each its own; load is even. Behind port b, 2 ready \
-         endpoints serve 3 zones by their CPU, each its own; load is even."
+        "Behind port a, 3 ready endpoints serve 3 zones in proportion to CPU; each serves its own zone; load is even. \
+         Behind port b, 2 ready endpoints serve 3 zones in proportion to CPU; each serves its own zone; load is even."
     );
     assert_eq!(case.summary("app/lb1"), service.message);
     assert_eq!(
@@ -113,10 +113,7 @@ fn figures_are_of_each_port_where_ports_have_different_endpoints() {
         ),
         (67, 0)
     );
-    assert!(
-        service.zones.is_empty(),
-        "those of all ports together mean nothing"
-    );
+    assert!(service.zones.is_empty(), "zone figures are per port");
     let uses_all: Vec<&str> = service.ports[1]
         .zones
         .iter()
@@ -196,7 +193,7 @@ fn the_remedy_for_a_missing_zone_fits_its_cause() {
 }
 
 #[test]
-fn one_endpoint_without_a_zone_stops_auto_and_not_overlap() {
+fn one_endpoint_without_a_zone_blocks_auto_but_not_overlap() {
     let auto = Case::read("one-endpoint-without-zone").service();
     assert_eq!(verdict(&auto), "Strip NoZoneSpecified");
     let manager = "endpointslice-mesh-controller.cilium.io";
@@ -224,7 +221,7 @@ fn one_endpoint_without_a_zone_stops_auto_and_not_overlap() {
         (13, 0)
     );
     assert!(
-        overlap.notes[0].starts_with("Cilium follows no hint"),
+        overlap.notes[0].starts_with("Cilium ignores all hints"),
         "{:?}",
         overlap.notes
     );
@@ -249,7 +246,7 @@ fn one_endpoint_without_a_zone_stops_auto_and_not_overlap() {
 }
 
 #[test]
-fn a_slice_without_the_label_is_not_said_to_have_one() {
+fn a_missing_service_name_label_is_reported() {
     let report = Case::read("slice-without-service-name").report();
     let orphan = &report.services[0];
     assert_eq!(verdict(orphan), "Untouched UnknownService");
@@ -260,12 +257,12 @@ fn a_slice_without_the_label_is_not_said_to_have_one() {
 }
 
 #[test]
-fn cordoned_nodes_count_and_are_named() {
+fn cordoned_nodes_count_and_are_reported() {
     let report = Case::read("cordoned-zone").report();
     assert_eq!(
         report.capacity.notes,
         [
-            "The CPU of cordoned nodes counts: n-a1, n-a2. To keep no endpoints for eu-1a, annotate Services with \
+            "Cordoned nodes still count as capacity: n-a1, n-a2. To reserve no endpoints for eu-1a, annotate Services with \
           zonewise.dev/zone-weights: \"eu-1b=1,eu-1c=1\"."
         ]
     );
@@ -301,7 +298,7 @@ fn an_endpoint_that_is_not_ready_keeps_a_hint() {
 }
 
 #[test]
-fn misspelt_annotations_and_zones_are_named() {
+fn misspelt_annotations_and_zones_are_reported() {
     let mut case = Case::read("two-apps-overlap");
     let namespace = r#"{"kind": "Namespace", "metadata": {"name": "app",
         "annotations": {"zonewise.dev/zone-weight": "eu-1a=1"}}}"#;
@@ -320,10 +317,10 @@ fn misspelt_annotations_and_zones_are_named() {
     assert_eq!(
         case.service().notes,
         [
-            "The zone of endpoint 10.1.0.1 (and 1 more), \"EU1A\", differs from zone eu-1a of Nodes in case or punctuation alone: \
-             if they are one zone, write it as the Nodes have it.",
-            "Service lb1: zonewise.dev/mode is for Namespaces; on a Service it does nothing.",
-            "Namespace app: there is no annotation zonewise.dev/zone-weight; zonewise.dev/zone-weights may be meant.",
+            "The zone of endpoint 10.1.0.1 (and 1 more), \"EU1A\", differs from the Node zone eu-1a only in case or punctuation. \
+             If they are the same zone, use the value of the Node label.",
+            "Service lb1: zonewise.dev/mode applies to Namespaces and has no effect on a Service.",
+            "Namespace app: unknown annotation zonewise.dev/zone-weight; the closest is zonewise.dev/zone-weights.",
         ]
     );
 }

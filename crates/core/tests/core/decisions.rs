@@ -15,35 +15,32 @@ use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::{Mode, Settings};
 
 /// A cluster in which each of zones a, b and c has one node of four cores.
-struct World {
+struct Fixture {
     objects: Objects,
     settings: Settings,
 }
 
-impl World {
+impl Fixture {
     fn new(service: Value) -> Self {
-        let mut world = Self {
+        let mut env = Self {
             objects: Objects::default(),
             settings: Settings::default(),
         };
         for zone in ["a", "b", "c"] {
-            world.add(node(&format!("node-{zone}"), Some(zone), "4"));
+            env.add(node(&format!("node-{zone}"), Some(zone), "4"));
         }
-        let mut whole = json!({"kind": "Service", "metadata": {"name": "web", "namespace": "shop"},
+        let mut object = json!({"kind": "Service", "metadata": {"name": "web", "namespace": "shop"},
             "spec": {"clusterIP": "10.96.0.1", "ports": [{"port": 80}]}});
-        merge(&mut whole, service);
-        world.add(whole);
-        world
+        merge(&mut object, service);
+        env.add(object);
+        env
     }
 
     fn auto() -> Self {
         Self::new(annotated("Auto"))
     }
 
-    #[expect(
-        clippy::needless_pass_by_value,
-        reason = "reads better where it is called"
-    )]
+    #[expect(clippy::needless_pass_by_value, reason = "keeps call sites short")]
     fn add(&mut self, object: Value) -> &mut Self {
         self.objects
             .add_text(Path::new("test"), &object.to_string())
@@ -76,7 +73,7 @@ impl World {
     /// Verdict and reason, such as `Strip OptedOut`.
     fn verdict(&self, slice: &Value) -> String {
         let decision = self.decide(slice, None);
-        format!("{} {}", decision.verdict().word(), decision.reason_word())
+        format!("{} {}", decision.verdict().as_str(), decision.reason_str())
             .trim()
             .to_owned()
     }
@@ -122,7 +119,6 @@ fn merge(into: &mut Value, from: Value) {
     }
 }
 
-/// Gives an object an annotation.
 pub fn annotate(object: &mut Value, key: &str, value: &str) {
     merge(object, json!({"metadata": {"annotations": {key: value}}}));
 }
@@ -176,75 +172,75 @@ fn hinted(mut slice: Value, hints: &str) -> Value {
 #[test]
 fn every_ready_endpoint_gets_one_hint_in_proportion_to_cpu() {
     assert_eq!(
-        World::auto().stored_hints(&slice("aaaabbbbc"), None),
+        Fixture::auto().stored_hints(&slice("aaaabbbbc"), None),
         "a a a c b b b c c"
     );
 }
 
 #[test]
-fn an_endpoint_that_is_not_ready_has_a_hint_for_a_zone_that_a_ready_one_names() {
-    let world = World::auto();
+fn an_unready_endpoint_is_hinted_for_a_served_zone() {
+    let env = Fixture::auto();
     let hints = |stored: &str| {
         let stored = hinted(slice("aabbccC"), stored);
-        world.stored_hints(&slice("aabbccC"), Some(&stored))
+        env.stored_hints(&slice("aabbccC"), Some(&stored))
     };
     assert_eq!(hints("a a b b c c b"), "a a b b c c b", "the stored one");
     assert_eq!(hints("a a b b c c x"), "a a b b c c c", "its own zone");
-    assert_eq!(world.stored_hints(&slice("aabbccX"), None), "a a b b c c a");
+    assert_eq!(env.stored_hints(&slice("aabbccX"), None), "a a b b c c a");
     assert_eq!(
-        world.stored_hints(&slice("aaabbccX"), None),
+        env.stored_hints(&slice("aaabbccX"), None),
         "a a a b b c c b",
         "the zone with the highest load"
     );
     let none_ready = hinted(slice("ABC"), "a b c");
-    assert_eq!(world.stored_hints(&none_ready, Some(&none_ready)), "- - -");
+    assert_eq!(env.stored_hints(&none_ready, Some(&none_ready)), "- - -");
 }
 
 #[test]
-fn an_endpoint_that_is_not_ready_names_no_zone_that_ready_ones_name_behind_another_port_alone() {
-    let mut world = World::auto();
+fn unready_endpoints_get_served_zones_when_ports_differ() {
+    let mut env = Fixture::auto();
     let mut grpc = slice_from("web-2", "abc", 11);
     grpc["ports"][0]["name"] = "grpc".into();
-    world.add(hinted(grpc, "a b c"));
+    env.add(hinted(grpc, "a b c"));
     let mut both = slice("aabbccC");
     let port = json!({"name": "grpc", "protocol": "TCP", "port": 9090});
     both["ports"].as_array_mut().expect("ports").push(port);
     let stored = hinted(both.clone(), "a a b b c c b");
-    assert_eq!(world.stored_hints(&both, Some(&stored)), "a a b b c c b");
+    assert_eq!(env.stored_hints(&both, Some(&stored)), "a a b b c c b");
     // Only the other slice has ready endpoints, behind the other port.
     let waiting = slice("C");
-    assert_eq!(world.stored_hints(&waiting, Some(&waiting)), "c");
+    assert_eq!(env.stored_hints(&waiting, Some(&waiting)), "c");
 }
 
 #[test]
-fn no_write_leaves_a_zone_to_an_endpoint_that_is_not_ready() {
-    let mut world = World::new(annotated("zonewise.dev/PreferZone"));
-    world.add(hinted(slice_from("web-2", "A", 11), "a"));
+fn no_write_leaves_a_zone_with_only_unready_endpoints() {
+    let mut env = Fixture::new(annotated("zonewise.dev/PreferZone"));
+    env.add(hinted(slice_from("web-2", "A", 11), "a"));
     let stored = hinted(slice("c"), "a");
-    let decision = world.decide(&slice("c"), Some(&stored));
-    assert_eq!(decision.reason_word(), "SiblingsOutOfStep");
-    let mut world = World::new(annotated("zonewise.dev/PreferZone"));
-    world.add(slice_from("web-2", "A", 11));
-    assert_eq!(world.stored_hints(&slice("c"), Some(&stored)), "c");
+    let decision = env.decide(&slice("c"), Some(&stored));
+    assert_eq!(decision.reason_str(), "SiblingsOutOfStep");
+    let mut env = Fixture::new(annotated("zonewise.dev/PreferZone"));
+    env.add(slice_from("web-2", "A", 11));
+    assert_eq!(env.stored_hints(&slice("c"), Some(&stored)), "c");
 }
 
 #[test]
-fn too_few_endpoints_leave_no_hint() {
-    let world = World::auto();
+fn too_few_endpoints_get_no_hints() {
+    let env = Fixture::auto();
     assert_eq!(
-        world.verdict(&slice("ab")),
+        env.verdict(&slice("ab")),
         "Strip InsufficientNumberOfEndpoints"
     );
     assert_eq!(
-        world.verdict(&slice("abca")),
+        env.verdict(&slice("abca")),
         "Strip MinAllocationExceedsOverloadThreshold"
     );
-    assert_eq!(world.stored_hints(&hinted(slice("ab"), "a b"), None), "- -");
+    assert_eq!(env.stored_hints(&hinted(slice("ab"), "a b"), None), "- -");
 }
 
 #[test]
-fn each_service_says_whether_it_wants_hints() {
-    let verdict = |service: Value| World::new(service).verdict(&slice("abc"));
+fn the_opt_in_determines_the_verdict() {
+    let verdict = |service: Value| Fixture::new(service).verdict(&slice("abc"));
     assert_eq!(verdict(json!({})), "Untouched NotOptedIn");
     assert_eq!(verdict(annotated("auto")), "Hints");
     assert_eq!(verdict(annotated("Disabled")), "Strip OptedOut");
@@ -274,11 +270,11 @@ fn each_service_says_whether_it_wants_hints() {
 }
 
 #[test]
-fn services_for_which_kube_proxy_uses_no_hints_are_left_alone() {
+fn services_are_untouched_if_kube_proxy_ignores_their_hints() {
     let verdict = |more: Value| {
         let mut service = annotated("Auto");
         merge(&mut service, more);
-        World::new(service).verdict(&slice("abc"))
+        Fixture::new(service).verdict(&slice("abc"))
     };
     assert_eq!(
         verdict(json!({"spec": {"clusterIP": "None"}})),
@@ -293,31 +289,31 @@ fn services_for_which_kube_proxy_uses_no_hints_are_left_alone() {
 }
 
 #[test]
-fn slices_of_nobody_and_of_reserved_services_are_left_alone() {
-    let mut world = World::auto();
+fn orphaned_and_reserved_slices_are_untouched() {
+    let mut env = Fixture::auto();
     let mut orphan = slice("abc");
     orphan["metadata"]["labels"] = json!({});
-    assert_eq!(world.verdict(&orphan), "Untouched UnknownService");
-    let mut stranger = slice("abc");
-    stranger["metadata"]["labels"]["kubernetes.io/service-name"] = "nobody".into();
-    assert_eq!(world.verdict(&stranger), "Untouched UnknownService");
-    let mut names = slice("abc");
-    names["addressType"] = "FQDN".into();
-    assert_eq!(world.verdict(&names), "Untouched UnsupportedAddressType");
-    world.settings.own_service = Some("shop/web".into());
-    assert_eq!(world.verdict(&slice("abc")), "Untouched ReservedService");
-    world.settings.mode = Mode::Off;
-    assert_eq!(world.verdict(&slice("abc")), "Untouched ModeOff");
+    assert_eq!(env.verdict(&orphan), "Untouched UnknownService");
+    let mut unknown = slice("abc");
+    unknown["metadata"]["labels"]["kubernetes.io/service-name"] = "missing".into();
+    assert_eq!(env.verdict(&unknown), "Untouched UnknownService");
+    let mut fqdn = slice("abc");
+    fqdn["addressType"] = "FQDN".into();
+    assert_eq!(env.verdict(&fqdn), "Untouched UnsupportedAddressType");
+    env.settings.own_service = Some("shop/web".into());
+    assert_eq!(env.verdict(&slice("abc")), "Untouched ReservedService");
+    env.settings.mode = Mode::Off;
+    assert_eq!(env.verdict(&slice("abc")), "Untouched ModeOff");
 }
 
 #[test]
-fn an_endpoint_without_a_zone_takes_that_of_its_node() {
-    let world = World::auto();
+fn an_endpoint_without_a_zone_uses_the_node_zone() {
+    let env = Fixture::auto();
     let mut sent = slice("ab?");
     sent["endpoints"][2]["nodeName"] = "node-c".into();
-    assert_eq!(world.stored_hints(&sent, None), "a b c");
+    assert_eq!(env.stored_hints(&sent, None), "a b c");
     sent["endpoints"][2]["nodeName"] = "node-x".into();
-    let decision = world.decide(&sent, None);
+    let decision = env.decide(&sent, None);
     assert_eq!(decision.verdict(), Verdict::Strip);
     assert!(
         decision.message().contains("10.0.0.3"),
@@ -327,30 +323,30 @@ fn an_endpoint_without_a_zone_takes_that_of_its_node() {
 }
 
 #[test]
-fn only_a_ready_endpoint_can_lack_a_zone() {
+fn an_unready_endpoint_needs_no_zone() {
     let mut sent = slice("abc?");
     sent["endpoints"][3]["conditions"]["ready"] = false.into();
-    assert_eq!(World::auto().stored_hints(&sent, None), "a b c a");
+    assert_eq!(Fixture::auto().stored_hints(&sent, None), "a b c a");
 }
 
 #[test]
-fn an_endpoint_in_a_zone_without_capacity_is_hinted_for_one_that_has() {
+fn an_endpoint_in_a_zone_without_capacity_serves_another_zone() {
     let mut sent = slice("abx");
-    assert_eq!(World::auto().stored_hints(&sent, None), "a b c");
+    assert_eq!(Fixture::auto().stored_hints(&sent, None), "a b c");
     sent["endpoints"][2]["zone"] = "No label value! Ever.".into();
-    assert_eq!(World::auto().stored_hints(&sent, None), "a b c");
+    assert_eq!(Fixture::auto().stored_hints(&sent, None), "a b c");
 }
 
 #[test]
-fn one_node_without_a_zone_strips_and_is_named() {
-    let mut world = World::auto();
-    world.add(node("node-x", None, "4"));
-    let decision = world.decide(&slice("abc"), None);
+fn a_node_without_a_zone_strips_hints_and_is_reported() {
+    let mut env = Fixture::auto();
+    env.add(node("node-x", None, "4"));
+    let decision = env.decide(&slice("abc"), None);
     assert_eq!(
         decision
             .reason
             .as_ref()
-            .map(zonewise_core::planner::reason::Reason::word),
+            .map(zonewise_core::planner::reason::Reason::as_str),
         Some("InsufficientNodeInfo")
     );
     assert!(
@@ -362,116 +358,116 @@ fn one_node_without_a_zone_strips_and_is_named() {
 
 #[test]
 fn an_address_in_two_slices_counts_once() {
-    let mut world = World::auto();
-    // While it moves, 10.0.0.3 stands in both slices: three endpoints for three zones, not four.
-    world.add(hinted(slice_from("web-2", "c", 3), "c"));
-    assert_eq!(world.stored_hints(&slice("abc"), None), "a b c");
+    let mut env = Fixture::auto();
+    // While it moves, 10.0.0.3 is in both slices. That makes three endpoints, not four.
+    env.add(hinted(slice_from("web-2", "c", 3), "c"));
+    assert_eq!(env.stored_hints(&slice("abc"), None), "a b c");
     let mut twice = slice("abcc");
     twice["endpoints"][3]["addresses"][0] = "10.0.0.3".into();
-    assert_eq!(world.stored_hints(&twice, None), "a b c c");
+    assert_eq!(env.stored_hints(&twice, None), "a b c c");
 }
 
 #[test]
-fn no_node_follows_hints_while_another_has_a_copy_without() {
+fn slices_with_shared_endpoints_are_stripped_together() {
     for mode in ["zonewise.dev/Overlap", "zonewise.dev/PreferZone"] {
         let annotations = json!({"service.kubernetes.io/topology-mode": mode});
-        let mut world = World::new(json!({"metadata": {"annotations": annotations}}));
-        world.objects.nodes.clear();
-        world.add(node("node-a", Some("a"), "4"));
-        world.add(node("node-b", Some("b"), "4"));
-        // Nothing fits behind its second port, so it stays without.
+        let mut env = Fixture::new(json!({"metadata": {"annotations": annotations}}));
+        env.objects.nodes.clear();
+        env.add(node("node-a", Some("a"), "4"));
+        env.add(node("node-b", Some("b"), "4"));
+        // No plan fits the second port, so this slice gets no hints.
         let mut both = slice("aab");
         both["metadata"]["name"] = "web-both".into();
         let grpc = json!({"name": "grpc", "protocol": "TCP", "port": 9090});
         both["ports"].as_array_mut().expect("ports").push(grpc);
-        world.add(both.clone());
+        env.add(both.clone());
         let http = slice("aabb");
-        assert_eq!(world.verdict(&http), "Strip PortOverloaded", "{mode}");
-        world.add(hinted(http, "a a b b"));
-        assert_eq!(world.verdict(&both), "Strip PortOverloaded", "{mode}");
+        assert_eq!(env.verdict(&http), "Strip PortOverloaded", "{mode}");
+        env.add(hinted(http, "a a b b"));
+        assert_eq!(env.verdict(&both), "Strip PortOverloaded", "{mode}");
     }
 }
 
 #[test]
-fn of_one_address_in_one_slice_kube_proxy_sees_the_last_copy_that_does_not_end() {
-    let world = World::auto();
-    let copies = |zones: &str, unready: &[usize], ending: &[usize]| {
+fn the_last_non_terminating_duplicate_in_a_slice_counts() {
+    let env = Fixture::auto();
+    let duplicated = |zones: &str, unready: &[usize], terminating: &[usize]| {
         let mut slice = slice(zones);
         slice["endpoints"][3]["addresses"][0] = "10.0.0.1".into();
-        for &place in unready {
-            slice["endpoints"][place]["conditions"] = json!({"ready": false});
+        for &index in unready {
+            slice["endpoints"][index]["conditions"] = json!({"ready": false});
         }
-        for &place in ending {
-            slice["endpoints"][place]["conditions"] = json!({"ready": true, "terminating": true});
+        for &index in terminating {
+            slice["endpoints"][index]["conditions"] = json!({"ready": true, "terminating": true});
         }
         slice
     };
     // The hidden duplicate does not count. That leaves two endpoints for three zones.
     assert_eq!(
-        world.verdict(&copies("abca", &[3], &[])),
+        env.verdict(&duplicated("abca", &[3], &[])),
         "Strip InsufficientNumberOfEndpoints"
     );
     assert_eq!(
-        world.stored_hints(&copies("abca", &[0], &[]), None),
+        env.stored_hints(&duplicated("abca", &[0], &[]), None),
         "a b c a"
     );
     // Every ready endpoint gets a hint, even a hidden duplicate.
     assert_eq!(
-        world.stored_hints(&copies("bbca", &[], &[]), None),
+        env.stored_hints(&duplicated("bbca", &[], &[]), None),
         "a b c a"
     );
     assert_eq!(
-        world.stored_hints(&copies("abcaa", &[3], &[]), None),
+        env.stored_hints(&duplicated("abcaa", &[3], &[]), None),
         "b b c a a"
     );
     // A non-terminating duplicate wins. If all terminate, the first wins.
     assert_eq!(
-        world.stored_hints(&copies("abcc", &[], &[0, 3]), None),
+        env.stored_hints(&duplicated("abcc", &[], &[0, 3]), None),
         "a b c a"
     );
     assert_eq!(
-        world.stored_hints(&copies("abcc", &[], &[3]), None),
+        env.stored_hints(&duplicated("abcc", &[], &[3]), None),
         "a b c a"
     );
 }
 
 #[test]
-fn a_slice_without_a_usable_port_counts_nowhere_and_has_no_hints() {
-    let mut world = World::auto();
+fn a_slice_without_a_usable_port_is_not_counted_or_hinted() {
+    let mut env = Fixture::auto();
     let mut portless = hinted(slice_from("web-2", "ccc", 11), "c c c");
     portless["ports"] = Value::Null;
-    world.add(portless.clone());
+    env.add(portless.clone());
     assert_eq!(
-        world.verdict(&slice("ab")),
+        env.verdict(&slice("ab")),
         "Strip InsufficientNumberOfEndpoints"
     );
-    world.add(slice("abc"));
-    assert_eq!(world.stored_hints(&portless, None), "- - -");
+    env.add(slice("abc"));
+    assert_eq!(env.stored_hints(&portless, None), "- - -");
 }
 
 #[test]
-fn each_port_by_itself_must_meet_the_minima() {
-    let mut world = World::auto();
+fn each_port_must_meet_the_minima() {
+    let mut env = Fixture::auto();
     let mut metrics = slice_from("web-2", "abc", 11);
     metrics["ports"] = json!([{"name": "metrics", "protocol": "TCP", "port": 9090}]);
-    world.add(metrics.clone());
-    assert_eq!(world.verdict(&slice("abc")), "Hints");
+    env.add(metrics.clone());
+    assert_eq!(env.verdict(&slice("abc")), "Hints");
     let mut in_one_zone = slice_from("web-2", "aaa", 11);
     in_one_zone["ports"] = metrics["ports"].clone();
-    let mut world = World::auto();
-    world.add(in_one_zone.clone());
-    assert_eq!(world.stored_hints(&slice("abbbcc"), None), "a b b a c c");
-    assert_eq!(world.stored_hints(&in_one_zone, None), "a b c");
+    let mut env = Fixture::auto();
+    env.add(in_one_zone.clone());
+    assert_eq!(env.stored_hints(&slice("abbbcc"), None), "a b b a c c");
+    assert_eq!(env.stored_hints(&in_one_zone, None), "a b c");
     let mut too_few = slice_from("web-2", "aa", 11);
     too_few["ports"] = metrics["ports"].clone();
-    let mut world = World::auto();
-    world.add(too_few);
-    assert_eq!(world.verdict(&slice("abbbcca")), "Strip PortBelowMinimum");
-    // The same name with another number is the same set.
+    let mut env = Fixture::auto();
+    env.add(too_few);
+    assert_eq!(env.verdict(&slice("abbbcca")), "Strip PortBelowMinimum");
+    // A port with the same name but another number belongs to the same port set.
     let mut renumbered = slice_from("web-4", "c", 31);
     renumbered["ports"][0]["port"] = 8081.into();
     assert_eq!(
-        World::auto()
+        Fixture::auto()
             .add(renumbered)
             .stored_hints(&slice("ab"), None),
         "a b"
@@ -479,12 +475,12 @@ fn each_port_by_itself_must_meet_the_minima() {
 }
 
 #[test]
-fn siblings_with_hints_of_another_plan_are_planned_around() {
-    let mut world = World::auto();
-    // Stored alone, web-2 serves a and b more than its part of any plan for both would.
-    world.add(hinted(slice_from("web-2", "aabb", 11), "a a b b"));
-    assert_eq!(world.stored_hints(&slice("aabbcc"), None), "a c b b c c");
-    let hints = world.stored_hints(&slice("ccaaab"), None);
+fn a_slice_is_planned_around_its_siblings_hints() {
+    let mut env = Fixture::auto();
+    // web-2 has more hints for a and b than a plan for both slices would give it.
+    env.add(hinted(slice_from("web-2", "aabb", 11), "a a b b"));
+    assert_eq!(env.stored_hints(&slice("aabbcc"), None), "a c b b c c");
+    let hints = env.stored_hints(&slice("ccaaab"), None);
     assert_eq!(
         hints.matches('c').count(),
         3,
@@ -493,147 +489,144 @@ fn siblings_with_hints_of_another_plan_are_planned_around() {
 }
 
 #[test]
-fn a_slice_that_no_hints_fit_beside_its_siblings_goes_without_until_they_are_written() {
+fn a_slice_is_stripped_until_conflicting_siblings_are_written() {
     let in_b = slice_from("web-2", "bbbbbb", 11);
-    let mut world = World::auto();
-    world.add(hinted(in_b.clone(), "b b b b b b"));
-    assert_eq!(world.verdict(&slice("abc")), "Strip SiblingsOutOfStep");
-    let mut world = World::auto();
-    world.add(slice("abc"));
-    let mended = world.stored_hints(&in_b, Some(&hinted(in_b.clone(), "b b b b b b")));
-    assert_eq!(mended, "c a c b b b");
-    world.add(hinted(in_b, &mended));
-    assert_eq!(world.stored_hints(&slice("abc"), None), "a a c");
+    let mut env = Fixture::auto();
+    env.add(hinted(in_b.clone(), "b b b b b b"));
+    assert_eq!(env.verdict(&slice("abc")), "Strip SiblingsOutOfStep");
+    let mut env = Fixture::auto();
+    env.add(slice("abc"));
+    let replanned = env.stored_hints(&in_b, Some(&hinted(in_b.clone(), "b b b b b b")));
+    assert_eq!(replanned, "c a c b b b");
+    env.add(hinted(in_b, &replanned));
+    assert_eq!(env.stored_hints(&slice("abc"), None), "a a c");
 }
 
 #[test]
-fn one_address_with_two_numbers_of_a_port_counts_twice() {
-    let mut world = World::auto();
-    // As two rollouts of pods in the host's network: kube-proxy sends traffic to each number.
-    world.add(hinted(
+fn an_address_with_two_port_numbers_counts_twice() {
+    let mut env = Fixture::auto();
+    // This happens in a rollout of hostNetwork pods. kube-proxy sends traffic to each port number.
+    env.add(hinted(
         slice_from("web-2", "aaabbbccc", 1),
         "a a a b b b c c c",
     ));
     let mut renumbered = slice("aaa");
     renumbered["ports"][0]["port"] = 8081.into();
-    let hints = world.stored_hints(&renumbered, None);
+    let hints = env.stored_hints(&renumbered, None);
     let mut zones: Vec<&str> = hints.split(' ').collect();
     zones.sort_unstable();
     assert_eq!(zones, ["a", "b", "c"]);
 }
 
 #[test]
-fn a_copy_without_a_hint_behind_another_port_hides_none_behind_this() {
-    let mut world = World::auto();
-    world.add(hinted(slice_from("web-2", "bbbbbb", 11), "b b b b b b"));
-    let mut bare = slice_from("web-3", "bbbbbb", 11);
-    bare["ports"] = json!([{"name": "metrics", "protocol": "TCP", "port": 9090}]);
-    world.add(bare);
-    assert_eq!(world.verdict(&slice("abc")), "Strip SiblingsOutOfStep");
+fn an_unhinted_duplicate_on_another_port_does_not_hide_a_conflict() {
+    let mut env = Fixture::auto();
+    env.add(hinted(slice_from("web-2", "bbbbbb", 11), "b b b b b b"));
+    let mut unhinted = slice_from("web-3", "bbbbbb", 11);
+    unhinted["ports"] = json!([{"name": "metrics", "protocol": "TCP", "port": 9090}]);
+    env.add(unhinted);
+    assert_eq!(env.verdict(&slice("abc")), "Strip SiblingsOutOfStep");
 }
 
 #[test]
 fn a_slice_does_not_wait_for_ports_that_it_does_not_have() {
     let mut others = hinted(slice_from("web-2", "bbbbbb", 11), "b b b b b b");
     others["ports"] = json!([{"name": "metrics", "protocol": "TCP", "port": 9090}]);
-    let mut world = World::auto();
-    world.add(others);
-    assert_eq!(world.stored_hints(&slice("abc"), None), "a b c");
+    let mut env = Fixture::auto();
+    env.add(others);
+    assert_eq!(env.stored_hints(&slice("abc"), None), "a b c");
 }
 
 #[test]
 fn an_endpoint_that_moves_to_another_slice_keeps_its_hint() {
-    let mut world = World::auto();
-    world.add(hinted(
+    let mut env = Fixture::auto();
+    env.add(hinted(
         slice_from("web-2", "aaaaabbbbccccc", 11),
         "c a a a a b b b b c c c c c",
     ));
     let mut moving = slice("a");
     moving["endpoints"][0]["addresses"] = json!(["10.0.0.11"]);
-    assert_eq!(world.stored_hints(&moving, None), "c");
-    // kube-proxy takes one of the two for the address, and nobody knows which: both must say the same.
+    assert_eq!(env.stored_hints(&moving, None), "c");
+    // kube-proxy may pick either duplicate, so their hints must agree.
     let stored = hinted(moving.clone(), "a");
-    assert_eq!(world.stored_hints(&moving, Some(&stored)), "c");
+    assert_eq!(env.stored_hints(&moving, Some(&stored)), "c");
 }
 
 #[test]
-fn a_slice_without_ready_endpoints_leaves_what_the_others_have() {
-    let mut world = World::auto();
-    world.add(hinted(slice_from("web-2", "aaab", 11), "a a a b"));
+fn a_slice_without_ready_endpoints_gets_no_hints_if_no_plan_exists() {
+    let mut env = Fixture::auto();
+    env.add(hinted(slice_from("web-2", "aaab", 11), "a a a b"));
     assert_eq!(
-        world.stored_hints(&slice("BBB"), Some(&hinted(slice("BBB"), "b b b"))),
+        env.stored_hints(&slice("BBB"), Some(&hinted(slice("BBB"), "b b b"))),
         "- - -"
     );
 }
 
 #[test]
-fn a_slice_whose_siblings_have_hints_of_another_heuristic_waits_for_them() {
+fn auto_waits_for_siblings_with_multi_zone_hints() {
     let mut several = hinted(slice_from("web-2", "abc", 11), "a b c");
     several["endpoints"][0]["hints"]["forZones"] = json!([{"name": "a"}, {"name": "b"}]);
-    let mut world = World::auto();
-    world.add(several.clone());
-    assert_eq!(world.verdict(&slice("abc")), "Strip SiblingsOutOfStep");
-    let mut world = World::auto();
-    world.add(slice("abc"));
-    assert_eq!(world.stored_hints(&several, Some(&several)), "a b c");
+    let mut env = Fixture::auto();
+    env.add(several.clone());
+    assert_eq!(env.verdict(&slice("abc")), "Strip SiblingsOutOfStep");
+    let mut env = Fixture::auto();
+    env.add(slice("abc"));
+    assert_eq!(env.stored_hints(&several, Some(&several)), "a b c");
 }
 
 #[test]
-fn a_zone_that_is_gone_costs_nobody_else_their_hints() {
-    let mut world = World::auto();
+fn a_sibling_hint_for_a_removed_zone_does_not_strip_the_slice() {
+    let mut env = Fixture::auto();
     // The zone of the third endpoint has no node any more.
-    world.add(hinted(slice_from("web-2", "abx", 11), "a b x"));
-    assert_eq!(world.stored_hints(&slice("abcabcc"), None), "a b c a b c c");
+    env.add(hinted(slice_from("web-2", "abx", 11), "a b x"));
+    assert_eq!(env.stored_hints(&slice("abcabcc"), None), "a b c a b c c");
 }
 
 #[test]
-fn hints_that_were_stored_stay_though_the_controller_leaves_them_out() {
-    let world = World::auto();
+fn stored_hints_survive_an_update_that_omits_them() {
+    let env = Fixture::auto();
     let sent = slice("aaaaaaaabbbbbbbccccccc");
     let (fresh, kept) = (
         "a a a a a a a a b b b b b b b c c c c c c c",
         "c a a a a a a a b b b b b b b c c c c c c c",
     );
     let stored = hinted(sent.clone(), kept);
-    assert_eq!(world.stored_hints(&sent, None), fresh);
-    assert_eq!(world.stored_hints(&sent, Some(&stored)), kept);
-    // Another pod on the address is another endpoint.
+    assert_eq!(env.stored_hints(&sent, None), fresh);
+    assert_eq!(env.stored_hints(&sent, Some(&stored)), kept);
+    // A new pod that reuses the address is a new endpoint.
     let mut replaced = sent;
     replaced["endpoints"][0]["targetRef"] = json!({"kind": "Pod", "uid": "new"});
-    assert_eq!(world.stored_hints(&replaced, Some(&stored)), fresh);
+    assert_eq!(env.stored_hints(&replaced, Some(&stored)), fresh);
 }
 
 #[test]
-fn only_a_slice_with_the_hints_that_are_decided_is_as_decided() {
-    let world = World::auto();
-    let is_carried_out = |slice: &Value| {
+fn differs_detects_every_deviation_from_the_decision() {
+    let env = Fixture::auto();
+    let is_applied = |slice: &Value| {
         let record = SliceRecord::read(&typed_slice(slice).unwrap());
-        !world.decide(slice, Some(slice)).differs(&record)
+        !env.decide(slice, Some(slice)).differs(&record)
     };
     let right = hinted(slice("abcA"), "a b c a");
-    assert!(is_carried_out(&right));
-    assert!(!is_carried_out(&slice("abcA")), "no hints");
-    let abroad = hinted(slice("abcA"), "a b c x");
+    assert!(is_applied(&right));
+    assert!(!is_applied(&slice("abcA")), "no hints");
+    let unserved = hinted(slice("abcA"), "a b c x");
     assert!(
-        !is_carried_out(&abroad),
-        "a zone that no ready endpoint names"
+        !is_applied(&unserved),
+        "a zone that no ready endpoint serves"
     );
     let mut for_node = right.clone();
     for_node["endpoints"][0]["hints"]["forNodes"] = json!([{"name": "node-a"}]);
-    assert!(!is_carried_out(&for_node), "a hint for a node");
+    assert!(!is_applied(&for_node), "a hint for a node");
+    assert!(is_applied(&slice("ab")), "too few endpoints, and no hints");
     assert!(
-        is_carried_out(&slice("ab")),
-        "too few endpoints, and no hints"
-    );
-    assert!(
-        !is_carried_out(&hinted(slice("ab"), "a b")),
+        !is_applied(&hinted(slice("ab"), "a b")),
         "too few endpoints"
     );
 }
 
 #[test]
-fn many_uneven_ports_are_not_all_looked_at() {
-    let mut world = World::auto();
+fn the_number_of_port_groups_is_limited() {
+    let mut env = Fixture::auto();
     let ports = |range: std::ops::Range<u32>| -> Value {
         let port = |n| json!({"name": format!("p{n}"), "protocol": "TCP", "port": 1});
         range.map(port).collect()
@@ -641,34 +634,34 @@ fn many_uneven_ports_are_not_all_looked_at() {
     for n in 0..257 {
         let mut sibling = slice_from(&format!("web-{}", n + 2), "", 11);
         sibling["ports"] = ports(n..n + 1);
-        world.add(sibling);
+        env.add(sibling);
     }
-    assert_eq!(world.verdict(&slice("abc")), "Strip TooManyPorts");
-    let mut world = World::auto();
+    assert_eq!(env.verdict(&slice("abc")), "Strip TooManyPorts");
+    let mut env = Fixture::auto();
     let mut wide = slice_from("web-2", "abc", 11);
     wide["ports"] = ports(0..20_000);
-    world.add(wide);
+    env.add(wide);
     let mut other = slice("abc");
     other["ports"] = ports(10_000..30_000);
-    assert_eq!(world.verdict(&other), "Hints", "three sets of ports");
+    assert_eq!(env.verdict(&other), "Hints", "three sets of ports");
 }
 
 #[test]
-fn without_a_decision_the_stored_hints_come_back() {
-    let mut world = World::auto();
-    let mut odd = slice_from("web-2", "abc", 11);
-    odd["endpoints"][0]["conditions"]["ready"] = "yes".into();
-    world.add(odd);
+fn without_a_decision_the_stored_hints_are_restored() {
+    let mut env = Fixture::auto();
+    let mut malformed = slice_from("web-2", "abc", 11);
+    malformed["endpoints"][0]["conditions"]["ready"] = "yes".into();
+    env.add(malformed);
     let stored = hinted(slice("abc"), "b c a");
-    assert_eq!(world.verdict(&slice("abc")), "Kept UnreadableObject");
-    assert_eq!(world.stored_hints(&slice("abc"), Some(&stored)), "b c a");
-    assert_eq!(world.stored_hints(&slice("abcA"), Some(&stored)), "b c a a");
-    // A new endpoint would be left without a hint, and one is enough for kube-proxy to ignore all.
-    assert_eq!(world.stored_hints(&slice("abca"), Some(&stored)), "- - - -");
+    assert_eq!(env.verdict(&slice("abc")), "Kept UnreadableObject");
+    assert_eq!(env.stored_hints(&slice("abc"), Some(&stored)), "b c a");
+    assert_eq!(env.stored_hints(&slice("abcA"), Some(&stored)), "b c a a");
+    // The new endpoint would have no hint, which makes kube-proxy ignore all hints.
+    assert_eq!(env.stored_hints(&slice("abca"), Some(&stored)), "- - - -");
 }
 
 #[test]
-fn a_replica_that_has_not_synced_keeps_what_is_stored() {
+fn an_unsynced_replica_keeps_the_stored_hints() {
     let cluster = Writer::new(StoreRules::default()).cluster();
     let sent = typed_slice(&slice("abc")).unwrap();
     let snapshot = Snapshot::take(&cluster, Some("shop/web"));
@@ -680,7 +673,7 @@ fn a_replica_that_has_not_synced_keeps_what_is_stored() {
         &Settings::default(),
     );
     assert_eq!(
-        (decision.verdict(), decision.reason.map(|r| r.word())),
+        (decision.verdict(), decision.reason.map(|r| r.as_str())),
         (Verdict::Kept, Some("NotSynced"))
     );
 }

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::decide::{Snapshot, Verdict, asked_for};
+use zonewise_core::decide::{Snapshot, Verdict, params_for};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::report::{Filter, Report};
@@ -30,8 +30,7 @@ use crate::now;
 
 const BATCHES: usize = 100;
 const REVIEWS: usize = 100;
-/// How many reviews are about one cluster.
-const REVIEWS_OF_A_WORLD: usize = 4;
+const REVIEWS_PER_CLUSTER: usize = 4;
 
 /// Set this variable to a batch number to print its reviews and responses instead of comparing.
 const BATCH: &str = "GOLDEN_BATCH";
@@ -42,7 +41,7 @@ const WRITE: &str = "GOLDEN_WRITE";
 type Coverage = BTreeMap<String, u32>;
 
 #[test]
-fn ten_thousand_reviews_have_the_effects_that_they_had() {
+fn ten_thousand_reviews_match_the_golden_hashes() {
     if let Some(number) = std::env::var_os(BATCH) {
         let number = number.to_str().and_then(|number| number.parse().ok());
         let number = number.filter(|number| (1..=BATCHES).contains(number));
@@ -61,30 +60,30 @@ fn ten_thousand_reviews_have_the_effects_that_they_had() {
         .collect::<Vec<_>>()
         .join("\n");
     let covered = covered + "\n";
-    if is_to_be_written("hashes.txt", &lines) {
-        is_to_be_written("coverage.txt", &covered);
+    if update_golden("hashes.txt", &lines) {
+        update_golden("coverage.txt", &covered);
     } else {
         compare(&batches, include_str!("../golden/hashes.txt"));
         assert_eq!(
             covered,
             include_str!("../golden/coverage.txt"),
-            "the hashes agree, but what the reviews cover does not; {}",
-            rewriting()
+            "the hashes agree, but the coverage differs; {}",
+            update_help()
         );
     }
     check_coverage(&coverage);
 }
 
 #[test]
-fn the_report_of_the_example_is_what_it_was() {
+fn the_example_report_matches_the_golden_file() {
     let objects = Objects::read(&["../../examples/cluster.yaml"]).expect("the example can be read");
     let cluster = objects.load(StoreRules::default(), now()).cluster();
     let settings = Settings::default();
     let report = Report::new(&cluster, &settings, &objects, &Filter::default());
     let mut report = serde_json::to_value(report).expect("a report is JSON");
-    remove_sentences(&mut report);
+    remove_messages(&mut report);
     let text = serde_json::to_string_pretty(&report).expect("a report is JSON") + "\n";
-    if is_to_be_written("cluster.json", &text) {
+    if update_golden("cluster.json", &text) {
         return;
     }
     let parse = |text: &str| -> Value { serde_json::from_str(text).expect("it is JSON") };
@@ -92,25 +91,25 @@ fn the_report_of_the_example_is_what_it_was() {
     if let Some(difference) = difference("", &golden, &ours) {
         panic!(
             "`explain -o json` of examples/cluster.yaml differs at {difference}; {}",
-            rewriting()
+            update_help()
         );
     }
 }
 
-/// Removes what is written for people, whose wording may change.
-fn remove_sentences(json: &mut Value) {
+/// Messages may be reworded, so they are not compared.
+fn remove_messages(json: &mut Value) {
     match json {
         Value::Object(members) => {
             members.retain(|key, _| key != "message");
-            members.values_mut().for_each(remove_sentences);
+            members.values_mut().for_each(remove_messages);
         }
-        Value::Array(items) => items.iter_mut().for_each(remove_sentences),
+        Value::Array(items) => items.iter_mut().for_each(remove_messages),
         _ => {}
     }
 }
 
-/// The first place at which two values differ.
-fn difference(place: &str, golden: &Value, ours: &Value) -> Option<String> {
+/// Describes the first difference, with its JSON pointer.
+fn difference(path: &str, golden: &Value, ours: &Value) -> Option<String> {
     match (golden, ours) {
         (Value::Object(golden), Value::Object(ours)) => {
             let keys: BTreeSet<&String> = golden.keys().chain(ours.keys()).collect();
@@ -119,19 +118,19 @@ fn difference(place: &str, golden: &Value, ours: &Value) -> Option<String> {
                 object.get(key).unwrap_or(&null).clone()
             };
             keys.into_iter().find_map(|key| {
-                let place = format!("{place}/{key}");
+                let path = format!("{path}/{key}");
                 if golden.contains_key(key) != ours.contains_key(key) {
-                    return Some(format!("{place}: only one has it"));
+                    return Some(format!("{path}: only one has it"));
                 }
-                difference(&place, &member(golden, key), &member(ours, key))
+                difference(&path, &member(golden, key), &member(ours, key))
             })
         }
         (Value::Array(golden), Value::Array(ours)) if golden.len() == ours.len() => {
             let mut pairs = golden.iter().zip(ours).enumerate();
-            pairs.find_map(|(i, (golden, ours))| difference(&format!("{place}/{i}"), golden, ours))
+            pairs.find_map(|(i, (golden, ours))| difference(&format!("{path}/{i}"), golden, ours))
         }
         _ if golden == ours => None,
-        _ => Some(format!("{place}: was {golden}, is {ours}")),
+        _ => Some(format!("{path}: was {golden}, is {ours}")),
     }
 }
 
@@ -152,16 +151,16 @@ impl Batch {
             checks: String::new(),
         };
         let mut world: Option<(World, Arc<Cluster>)> = None;
-        for place in 0..REVIEWS {
-            let seed = (number as u64) << 32 | place as u64;
+        for index in 0..REVIEWS {
+            let seed = (number as u64) << 32 | index as u64;
             let mut dice = Dice(seed);
-            if place % REVIEWS_OF_A_WORLD == 0 {
+            if index % REVIEWS_PER_CLUSTER == 0 {
                 let mut new = World::random(&mut dice);
                 if dice.one_in(3) {
                     new.settle();
                 }
                 for object in &new.objects {
-                    show(&format!("{number}/{place} cluster {object}"));
+                    show(&format!("{number}/{index} cluster {object}"));
                 }
                 let cluster = new.load(&[]).cluster();
                 world = Some((new, cluster));
@@ -174,22 +173,22 @@ impl Batch {
                 stored => world.load(stored).cluster(),
             };
             let body = String::from_utf8_lossy(&review.body);
-            show(&format!("{number}/{place} settings {:?}", review.settings));
+            show(&format!("{number}/{index} settings {:?}", review.settings));
             for stored in with_stored {
-                show(&format!("{number}/{place} stored {stored}"));
+                show(&format!("{number}/{index} stored {stored}"));
             }
             show(&format!(
-                "{number}/{place} review {}",
+                "{number}/{index} review {}",
                 body.replace('\n', " ")
             ));
             let line = answer(&review, &cluster, coverage);
             for line in line.lines() {
-                show(&format!("{number}/{place} {line}"));
+                show(&format!("{number}/{index} {line}"));
             }
             batch.hash = fnv(batch.hash, line.as_bytes());
             let check = fnv(FNV_OFFSET, line.as_bytes()).to_be_bytes();
             let check = check.into_iter().fold(0, |all, byte| all ^ byte);
-            write!(batch.checks, "{check:02x}").expect("a String takes everything");
+            write!(batch.checks, "{check:02x}").expect("a String can grow");
         }
         batch
     }
@@ -208,9 +207,9 @@ impl Batch {
         let first = pairs.position(|(golden, ours)| golden != ours);
         let first = first.map_or_else(
             || "which review differs is not known".to_owned(),
-            |place| {
-                let seed = (self.number as u64) << 32 | place as u64;
-                format!("the first review that differs is number {place}, of seed {seed:#x}")
+            |index| {
+                let seed = (self.number as u64) << 32 | index as u64;
+                format!("the first review that differs is number {index}, of seed {seed:#x}")
             },
         );
         Some(format!("batch {}: {first}", self.number))
@@ -222,11 +221,10 @@ fn answer(review: &Review, cluster: &Cluster, coverage: &mut Coverage) -> String
     let mut count = |outcome: String| *coverage.entry(outcome).or_default() += 1;
     let mutated = of_mutate(&review.body, cluster, &review.settings);
     count(format!("mutate {} {}", mutated.verdict, mutated.reason));
-    if mutated.verdict == Verdict::Hints.word() {
+    if mutated.verdict == Verdict::Hints.as_str() {
         let snapshot = Snapshot::take(cluster, Some("shop/web"));
-        let asked =
-            asked_for(&snapshot, "shop/web", &review.settings).expect("hints are asked for");
-        count(format!("heuristic {:?}", asked.heuristic));
+        let policy = params_for(&snapshot, "shop/web", &review.settings).expect("it is opted in");
+        count(format!("heuristic {:?}", policy.heuristic));
     }
     let validated = of_validate(&review.body, cluster, &review.settings);
     count(format!(
@@ -258,16 +256,16 @@ fn compare(batches: &[Batch], golden: &str) {
         "{} of {BATCHES} batches are answered differently.\n{first}.\nTo see it, run this before and after the change and \
          compare the lines: {BATCH}={batch} cargo test -p zonewise-core --test core golden -- --nocapture | grep ^{batch}/\n{}",
         differences.len(),
-        rewriting()
+        update_help()
     );
 }
 
-fn rewriting() -> String {
-    format!("if the change is meant: {WRITE}=1 cargo test -p zonewise-core --test core golden")
+fn update_help() -> String {
+    format!("if the change is intended: {WRITE}=1 cargo test -p zonewise-core --test core golden")
 }
 
-/// Writes a file of `tests/golden` where that is asked for.
-fn is_to_be_written(name: &str, text: &str) -> bool {
+/// Rewrites a golden file if `GOLDEN_WRITE=1`, and returns whether it did.
+fn update_golden(name: &str, text: &str) -> bool {
     if std::env::var_os(WRITE).is_none_or(|value| value != "1") {
         return false;
     }
@@ -278,7 +276,7 @@ fn is_to_be_written(name: &str, text: &str) -> bool {
 
 /// The reviews reach every verdict, heuristic and operation, and every reason.
 fn check_coverage(coverage: &Coverage) {
-    let verdicts = Verdict::ALL.map(|verdict| format!("mutate {} ", verdict.word()));
+    let verdicts = Verdict::ALL.map(|verdict| format!("mutate {} ", verdict.as_str()));
     let validations = ["Allowed", "Warned", "Denied"].map(|v| format!("validate {v} "));
     let heuristics = Heuristic::ALL.map(|heuristic| format!("heuristic {heuristic:?}"));
     let operations = ["CREATE", "UPDATE", "OTHER", "no review"].map(|o| format!("operation {o}"));
@@ -289,12 +287,12 @@ fn check_coverage(coverage: &Coverage) {
         assert!(times > 50, "{outcome}: {times}");
     }
     let is_reached = |word: &&str| {
-        let is_it = |outcome: &String| {
+        let matches = |outcome: &String| {
             outcome.starts_with("mutate ") && outcome.ends_with(&format!(" {word}"))
         };
-        coverage.keys().any(is_it)
+        coverage.keys().any(matches)
     };
-    let unreached = Reason::words().filter(|word| !is_reached(word));
+    let unreached = Reason::names().filter(|word| !is_reached(word));
     let unreached: Vec<&str> = unreached.collect();
     assert_eq!(unreached, Vec::<&str>::new());
 }

@@ -7,27 +7,27 @@ use std::path::Path;
 
 type Module = Vec<String>;
 type Uses = BTreeMap<Module, BTreeSet<Module>>;
-/// The arrows between modules of one folder, each with the arrows that it stands for.
-type Arrows = BTreeMap<(Module, Module), Vec<String>>;
+/// Dependencies between sibling modules, each with the imports that cause it.
+type Edges = BTreeMap<(Module, Module), Vec<String>>;
 
 #[test]
-fn modules_form_no_circle() {
+fn modules_form_no_cycle() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     for source in ["src", "crates/core/src"] {
         let mut texts = BTreeMap::new();
         read(&root.join(source), &Vec::new(), &mut texts);
         assert!(texts.len() > 50, "{source} has {} modules", texts.len());
-        let circles = circles(&uses(&texts));
+        let cycles = cycles(&uses(&texts));
         assert!(
-            circles.is_empty(),
+            cycles.is_empty(),
             "in {source} these use each other:\n{}",
-            circles.join("\n")
+            cycles.join("\n")
         );
     }
 }
 
 #[test]
-fn a_circle_is_found_with_each_of_its_arrows() {
+fn a_cycle_is_found_with_each_of_its_edges() {
     let texts = [
         ("a", "use super::b::{C, d::E};"),
         ("b", "fn f() { crate::c::g() } // crate::d::h()"),
@@ -38,12 +38,12 @@ fn a_circle_is_found_with_each_of_its_arrows() {
         ("d", "use super::{a, c::x};"),
     ];
     let texts = texts.map(|(name, text)| (vec![name.to_owned()], text.to_owned()));
-    let circles = circles(&uses(&texts.into_iter().collect()));
-    assert_eq!(circles, ["a -> b", "b -> c", "c -> a"]);
+    let cycles = cycles(&uses(&texts.into_iter().collect()));
+    assert_eq!(cycles, ["a -> b", "b -> c", "c -> a"]);
 }
 
 #[test]
-fn a_circle_between_folders_is_found() {
+fn a_cycle_between_folders_is_found() {
     let texts = [
         ("a", "use x::T;"),
         ("a::x", "use crate::b::{*, c::D};"),
@@ -52,8 +52,8 @@ fn a_circle_between_folders_is_found() {
     ];
     let path = |name: &str| name.split("::").map(str::to_owned).collect();
     let texts = texts.map(|(name, text)| (path(name), text.to_owned()));
-    let circles = circles(&uses(&texts.into_iter().collect()));
-    assert_eq!(circles, ["a::x -> b", "b -> a::y"]);
+    let cycles = cycles(&uses(&texts.into_iter().collect()));
+    assert_eq!(cycles, ["a::x -> b", "b -> a::y"]);
 }
 
 /// The modules under a folder and their text, without tests.
@@ -141,27 +141,27 @@ fn tree(before: &Module, rest: &mut &str, paths: &mut Vec<Module>) {
             *rest = inner.strip_prefix('}').unwrap_or(inner);
             return;
         }
-        if let Some(behind) = rest.strip_prefix('*') {
-            *rest = behind;
+        if let Some(after) = rest.strip_prefix('*') {
+            *rest = after;
             return paths.push(path);
         }
         let end = rest.find(|c: char| !(c.is_alphanumeric() || c == '_'));
-        let (name, behind) = rest.split_at(end.unwrap_or(rest.len()));
+        let (name, after) = rest.split_at(end.unwrap_or(rest.len()));
         if name.is_empty() {
             return;
         }
         path.push(name.to_owned());
-        *rest = behind;
-        match behind.strip_prefix("::") {
+        *rest = after;
+        match after.strip_prefix("::") {
             Some(inner) => *rest = inner,
             None => return paths.push(path),
         }
     }
 }
 
-/// The arrows that are part of a circle.
-fn circles(uses: &Uses) -> Vec<String> {
-    let arrows = between_siblings(uses);
+/// The imports that are part of a cycle.
+fn cycles(uses: &Uses) -> Vec<String> {
+    let edges = between_siblings(uses);
     let leads_back = |from: &Module, to: &Module| {
         let (mut seen, mut next) = (BTreeSet::new(), vec![to]);
         while let Some(module) = next.pop() {
@@ -169,26 +169,26 @@ fn circles(uses: &Uses) -> Vec<String> {
                 return true;
             }
             if seen.insert(module) {
-                let onward = arrows.keys().filter(|(start, _)| start == module);
+                let onward = edges.keys().filter(|(start, _)| start == module);
                 next.extend(onward.map(|(_, end)| end));
             }
         }
         false
     };
-    let in_circles = arrows.iter().filter(|((from, to), _)| leads_back(from, to));
-    in_circles.flat_map(|(_, uses)| uses.clone()).collect()
+    let in_cycles = edges.iter().filter(|((from, to), _)| leads_back(from, to));
+    in_cycles.flat_map(|(_, uses)| uses.clone()).collect()
 }
 
-/// Where `a::b` uses `a::c::d`, `a::b` uses its sibling `a::c`.
-fn between_siblings(uses: &Uses) -> Arrows {
-    let mut arrows = Arrows::new();
+/// Lifts imports to siblings: if `a::b` uses `a::c::d`, it depends on `a::c`.
+fn between_siblings(uses: &Uses) -> Edges {
+    let mut edges = Edges::new();
     for (from, used) in uses {
         for to in used {
             let common = from.iter().zip(to).take_while(|(a, b)| a == b).count();
             let siblings = (from[..=common].to_vec(), to[..=common].to_vec());
-            let arrow = format!("{} -> {}", from.join("::"), to.join("::"));
-            arrows.entry(siblings).or_default().push(arrow);
+            let edge = format!("{} -> {}", from.join("::"), to.join("::"));
+            edges.entry(siblings).or_default().push(edge);
         }
     }
-    arrows
+    edges
 }

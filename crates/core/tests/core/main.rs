@@ -1,7 +1,7 @@
 //! Tests of the library that need no process, no network and no clock.
 //!
 //! `CASES` scales how many random cases the properties try (`tests/support/for_all.rs`).
-#![allow(clippy::too_many_lines, reason = "a scene reads best in one piece")]
+#![allow(clippy::too_many_lines, reason = "a scenario reads best in one piece")]
 
 mod auto_vectors;
 mod cases;

@@ -145,7 +145,7 @@ fn block() -> String {
                  |--:|--:|--:|--:|--:|\n",
                 (100 + zones / 2) / zones
             )
-            .expect("a text takes any");
+            .expect("a String can grow");
         }
         block += &replicas.row();
     }
@@ -153,7 +153,7 @@ fn block() -> String {
 }
 
 #[test]
-fn the_replica_table_of_the_documentation_is_what_the_library_computes() {
+fn the_documented_replica_table_is_up_to_date() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../..")
         .join(DOCUMENT);

@@ -19,7 +19,7 @@ use crate::certs::trust;
 use crate::controller::certificates::contents::{
     BUNDLE, CA_KEY, CERTIFICATE, Data, KEY, NEXT_CA_KEY,
 };
-use crate::controller::certificates::state::Overlap;
+use crate::controller::certificates::state::TrustTimes;
 use crate::for_all::for_all;
 
 const NAME: &str = "zonewise.zonewise.svc";
@@ -51,39 +51,39 @@ fn start() -> OffsetDateTime {
     OffsetDateTime::from_unix_timestamp(1_800_000_000).unwrap()
 }
 
-fn alone(now: OffsetDateTime) -> Circumstances<'static> {
-    static NOTHING: LazyLock<Remembered> = LazyLock::new(Remembered::default);
-    Circumstances {
+fn context_at(now: OffsetDateTime) -> RenewalContext<'static> {
+    static NOTHING: LazyLock<LastGoodBundle> = LazyLock::new(LastGoodBundle::default);
+    RenewalContext {
         now,
         next_is_trusted: false,
-        remembered: &NOTHING,
+        last_good: &NOTHING,
     }
 }
 
-/// What a replica remembers that has seen this Secret.
-fn remembering(data: &Data) -> Remembered {
-    let mut remembered = Remembered::default();
-    remembered.note(&Contents::read(data), start(), |_| true);
-    remembered
+/// The state of a replica that has read this Secret.
+fn last_good_of(data: &Data) -> LastGoodBundle {
+    let mut last_good = LastGoodBundle::default();
+    last_good.record(&Contents::read(data), start(), |_| true);
+    last_good
 }
 
-/// What is due in these circumstances, done.
-fn done(
+/// Returns the plan and the Secret's data after applying it.
+fn sync(
     data: &Data,
     rules: &CertificateRules,
-    circumstances: &Circumstances<'_>,
+    context: &RenewalContext<'_>,
 ) -> (CertificatePlan, Data) {
     let contents = Contents::read(data);
-    let due = plan(&contents, rules, circumstances);
-    let after = carry_out(&due, &contents, rules, circumstances).unwrap();
-    (due, after.in_place_in(data))
+    let due = plan(&contents, rules, context);
+    let after = apply(&due, &contents, rules, context).unwrap();
+    (due, after.merged_into(data))
 }
 
 /// Reconciles until nothing is due. That takes two steps if the promoted CA is itself due for rotation.
 fn settled(data: &Data, rules: &CertificateRules, now: OffsetDateTime) -> Data {
-    let mut data = done(data, rules, &alone(now)).1;
-    let (due, after) = done(&data, rules, &alone(now));
-    if due.ca == CaStep::MakeNext {
+    let mut data = sync(data, rules, &context_at(now)).1;
+    let (due, after) = sync(&data, rules, &context_at(now));
+    if due.ca == CaStep::CreateNext {
         data = after;
     }
     data
@@ -100,7 +100,7 @@ fn trusts(
     now: OffsetDateTime,
 ) -> Result<(), CertificateError> {
     let (cas, _) = read::certificates(bundle);
-    trust::check_by(server.serving.chain(), &cas, NAME, now)
+    trust::verify_chain(server.serving.chain(), &cas, NAME, now)
 }
 
 /// Asserts the invariants of a healthy Secret.
@@ -108,34 +108,34 @@ fn assert_good(data: &Data, rules: &CertificateRules, now: OffsetDateTime) {
     let contents = Contents::read(data);
     let (ca, server) = (contents.signing.unwrap(), contents.server.unwrap());
     assert!(ca.is_valid(now));
-    assert!(server.is_good(&ca, rules, now));
+    assert!(server.is_usable(&ca, rules, now));
     assert!(server.leaf.validity.until <= ca.certificate.validity.until);
     assert_eq!(trusts(&data[BUNDLE], &server, now), Ok(()));
-    assert!(contents.bundle.len() <= MOST_OTHERS + 2);
-    let (due, after) = done(data, rules, &alone(now));
-    assert_eq!(due, IDLE, "what was just done is due no more");
+    assert!(contents.bundle.len() <= MAX_OTHER_CAS + 2);
+    let (due, after) = sync(data, rules, &context_at(now));
+    assert_eq!(due, IDLE, "reconciling is idempotent");
     assert_eq!(&after, data);
 }
 
 // === Histories ===
 
-/// A Secret, a webhook configuration that follows it, and what was handed out of late.
-struct History {
+/// A simulated Secret and webhook configuration, with their recent certificates and bundles.
+struct SecretHistory {
     rules: CertificateRules,
     now: OffsetDateTime,
     clock: Instant,
     secret: Data,
     configured: Vec<u8>,
-    overlap: Overlap,
-    /// Each with the moment from which another took its place.
+    trust: TrustTimes,
+    /// Each entry has the time at which it was replaced.
     certificates: VecDeque<(ServerCertificate, Option<OffsetDateTime>)>,
     bundles: VecDeque<(Vec<u8>, Option<OffsetDateTime>)>,
-    took_over: usize,
+    rotations: usize,
 }
 
-impl History {
+impl SecretHistory {
     fn begin(rules: CertificateRules) -> Self {
-        let secret = done(&Data::new(), &rules, &alone(start())).1;
+        let secret = sync(&Data::new(), &rules, &context_at(start())).1;
         let configured = secret[BUNDLE].clone();
         let server = Contents::read(&secret).server.unwrap();
         Self {
@@ -144,55 +144,56 @@ impl History {
             clock: Instant::now(),
             configured: configured.clone(),
             secret,
-            overlap: Overlap::default(),
+            trust: TrustTimes::default(),
             certificates: [(server, None)].into(),
             bundles: [(configured, None)].into(),
-            took_over: 0,
+            rotations: 0,
         }
     }
 
-    fn pass(&mut self, time: StdDuration) {
+    fn advance(&mut self, time: StdDuration) {
         self.now += time;
         self.clock += time;
     }
 
-    /// A look of the leader; `puts` says whether it comes to put the bundle in too.
-    fn look(&mut self, puts: bool) {
+    /// Runs one reconciliation of the leader. With `write_bundle`, it also updates the webhook configuration.
+    fn step(&mut self, write_bundle: bool) {
         let contents = Contents::read(&self.secret);
         let cas = crate::certs::read::certificates(&self.configured).0;
         let next = contents.next.as_ref().map(|next| &next.certificate);
         let seen = next.filter(|next| cas.contains(next));
         let seen = seen.map(|next| next.public_key.as_slice());
-        self.overlap.note(seen, self.clock);
+        self.trust.record(seen, self.clock);
         let next_is_trusted = next.is_some_and(|next| {
             let overlap = self.rules.overlap();
-            self.overlap.is_over(&next.public_key, overlap, self.clock)
+            self.trust
+                .trusted_for(&next.public_key, overlap, self.clock)
         });
-        let circumstances = Circumstances {
+        let context = RenewalContext {
             next_is_trusted,
-            ..alone(self.now)
+            ..context_at(self.now)
         };
-        let (due, after) = done(&self.secret, &self.rules, &circumstances);
-        self.took_over += usize::from(due.ca == CaStep::UseNext);
+        let (due, after) = sync(&self.secret, &self.rules, &context);
+        self.rotations += usize::from(due.ca == CaStep::PromoteNext);
         if due.server.is_some() {
             let server = Contents::read(&after).server.unwrap();
-            hand_out(&mut self.certificates, server, self.now);
+            publish(&mut self.certificates, server, self.now);
         }
         self.secret = after;
-        if puts && self.configured != self.secret[BUNDLE] {
+        if write_bundle && self.configured != self.secret[BUNDLE] {
             self.configured = self.secret[BUNDLE].clone();
-            hand_out(&mut self.bundles, self.configured.clone(), self.now);
+            publish(&mut self.bundles, self.configured.clone(), self.now);
         }
     }
 
     /// Asserts that every recent bundle trusts every recent certificate.
     fn assert_trusted(&mut self) {
         let since = self.now - self.rules.overlap();
-        let is_late = |until: &Option<OffsetDateTime>| until.is_none_or(|until| until > since);
-        self.certificates.retain(|(_, until)| is_late(until));
-        self.bundles.retain(|(_, until)| is_late(until));
+        let is_recent = |until: &Option<OffsetDateTime>| until.is_none_or(|until| until > since);
+        self.certificates.retain(|(_, until)| is_recent(until));
+        self.bundles.retain(|(_, until)| is_recent(until));
         for (server, _) in &self.certificates {
-            if !server.leaf.validity.holds(self.now) {
+            if !server.leaf.validity.contains(self.now) {
                 continue;
             }
             for (bundle, _) in &self.bundles {
@@ -207,38 +208,34 @@ impl History {
     }
 }
 
-fn hand_out<T>(
-    handed_out: &mut VecDeque<(T, Option<OffsetDateTime>)>,
-    next: T,
-    now: OffsetDateTime,
-) {
-    if let Some((_, until)) = handed_out.back_mut() {
+fn publish<T>(published: &mut VecDeque<(T, Option<OffsetDateTime>)>, next: T, now: OffsetDateTime) {
+    if let Some((_, until)) = published.back_mut() {
         *until = Some(now);
     }
-    handed_out.push_back((next, None));
+    published.push_back((next, None));
 }
 
 /// A quarter of the usual number. The environment variable `CASES` overrides it.
 const CASES: u32 = 64;
 
 #[test]
-fn whatever_of_late_was_handed_out_is_trusted_by_whatever_of_late_was() {
+fn every_recent_bundle_trusts_every_recent_certificate() {
     let any_case = (lifetimes(), vec((0.2_f64..1.5, any::<Index>()), 50));
-    for_all(CASES, any_case, |(lifetimes, turns)| {
-        let mut history = History::begin(rules(lifetimes));
+    for_all(CASES, any_case, |(lifetimes, steps)| {
+        let mut history = SecretHistory::begin(rules(lifetimes));
         let end = start() + history.rules.ca_lifetime() * 3;
-        let mut turns = turns.iter().cycle();
+        let mut steps = steps.iter().cycle();
         while history.now < end {
-            let (stretch, chance) = turns.next().unwrap();
+            let (factor, chance) = steps.next().unwrap();
             let step = if history.is_rotating() {
                 history.rules.interval()
             } else {
                 StdDuration::from_secs(lifetimes.0) / 15
             };
-            history.pass(step.mul_f64(*stretch));
-            // One look in five puts nothing in: the API server is away, or another wrote first.
+            history.advance(step.mul_f64(*factor));
+            // One bundle write in five fails, as in an outage or a conflict.
             let before = history.secret.clone();
-            history.look(chance.index(5) > 0);
+            history.step(chance.index(5) > 0);
             if history.secret != before {
                 assert_good(&history.secret, &history.rules, history.now);
             }
@@ -247,22 +244,22 @@ fn whatever_of_late_was_handed_out_is_trusted_by_whatever_of_late_was() {
             }
         }
         prop_assert!(
-            history.took_over >= 3,
+            history.rotations >= 3,
             "{} CAs took over",
-            history.took_over
+            history.rotations
         );
         Ok(())
     });
 }
 
 #[test]
-fn a_leader_that_was_away_for_however_long_begins_where_it_can() {
+fn the_secret_recovers_after_any_time_without_a_leader() {
     let any_case = (lifetimes(), vec(0.0_f64..1.3, 1..8));
     for_all(CASES, any_case, |(lifetimes, absences)| {
-        let mut history = History::begin(rules(lifetimes));
+        let mut history = SecretHistory::begin(rules(lifetimes));
         for absence in absences {
-            history.pass(StdDuration::from_secs(lifetimes.1).mul_f64(absence));
-            history.look(true);
+            history.advance(StdDuration::from_secs(lifetimes.1).mul_f64(absence));
+            history.step(true);
             history.secret = settled(&history.secret, &history.rules, history.now);
             assert_good(&history.secret, &history.rules, history.now);
         }
@@ -271,25 +268,25 @@ fn a_leader_that_was_away_for_however_long_begins_where_it_can() {
 }
 
 #[test]
-fn from_anything_that_may_stand_in_the_secret_it_comes_to_a_good_state() {
+fn any_corrupt_secret_is_repaired() {
     let any_case = (
         lifetimes(),
         any::<bool>(),
-        vec((any::<Index>(), spoil()), 0..6),
+        vec((any::<Index>(), damage()), 0..6),
         -30_i64..30,
     );
-    for_all(CASES, any_case, |(lifetimes, rotating, spoils, hours)| {
+    for_all(CASES, any_case, |(lifetimes, rotating, damages, hours)| {
         let rules = rules(lifetimes);
-        let mut data = done(&Data::new(), &rules, &alone(start())).1;
+        let mut data = sync(&Data::new(), &rules, &context_at(start())).1;
         if rotating {
             let late = start() + rules.ca_lifetime() * 7 / 10;
-            data = done(&data, &rules, &alone(late)).1;
+            data = sync(&data, &rules, &context_at(late)).1;
             prop_assert!(data.contains_key(NEXT_CA_KEY));
         }
         let good = data.clone();
-        for (key, spoil) in &spoils {
+        for (key, damage) in &damages {
             let keys = [BUNDLE, CA_KEY, NEXT_CA_KEY, CERTIFICATE, KEY];
-            spoil.apply(&mut data, keys[key.index(keys.len())], &good);
+            damage.apply(&mut data, keys[key.index(keys.len())], &good);
         }
         let now = start() + Duration::hours(hours);
         let before = Contents::read(&data);
@@ -299,7 +296,7 @@ fn from_anything_that_may_stand_in_the_secret_it_comes_to_a_good_state() {
         let lost = before
             .bundle
             .iter()
-            .find(|ca| !ca.has_ended(now) && !bundle.contains(ca));
+            .find(|ca| !ca.is_expired(now) && !bundle.contains(ca));
         prop_assert!(lost.is_none(), "{lost:?}");
         Ok(())
     });
@@ -307,31 +304,31 @@ fn from_anything_that_may_stand_in_the_secret_it_comes_to_a_good_state() {
 
 /// Damage to one entry of the Secret.
 #[derive(Debug, Clone)]
-enum Spoil {
+enum Damage {
     Remove,
     Empty,
     Cut(Index),
     Flip(Index),
     Garbage(Vec<u8>),
     Twice,
-    OfAnother(Index),
-    OfAStranger,
+    OtherEntry(Index),
+    OtherSecret,
 }
 
-fn spoil() -> impl Strategy<Value = Spoil> {
+fn damage() -> impl Strategy<Value = Damage> {
     prop_oneof![
-        Just(Spoil::Remove),
-        Just(Spoil::Empty),
-        any::<Index>().prop_map(Spoil::Cut),
-        any::<Index>().prop_map(Spoil::Flip),
-        vec(any::<u8>(), 0..200).prop_map(Spoil::Garbage),
-        Just(Spoil::Twice),
-        any::<Index>().prop_map(Spoil::OfAnother),
-        Just(Spoil::OfAStranger),
+        Just(Damage::Remove),
+        Just(Damage::Empty),
+        any::<Index>().prop_map(Damage::Cut),
+        any::<Index>().prop_map(Damage::Flip),
+        vec(any::<u8>(), 0..200).prop_map(Damage::Garbage),
+        Just(Damage::Twice),
+        any::<Index>().prop_map(Damage::OtherEntry),
+        Just(Damage::OtherSecret),
     ]
 }
 
-impl Spoil {
+impl Damage {
     fn apply(&self, data: &mut Data, key: &str, good: &Data) {
         let value = data.remove(key).unwrap_or_default();
         let value = match self {
@@ -346,12 +343,12 @@ impl Spoil {
             }
             Self::Garbage(bytes) => bytes.clone(),
             Self::Twice => value.repeat(2),
-            Self::OfAnother(index) => {
+            Self::OtherEntry(index) => {
                 let values: Vec<_> = good.values().collect();
                 (*index.get(&values)).clone()
             }
-            Self::OfAStranger => {
-                let other = done(&Data::new(), &rules((60, 120)), &alone(start())).1;
+            Self::OtherSecret => {
+                let other = sync(&Data::new(), &rules((60, 120)), &context_at(start())).1;
                 other.get(key).cloned().unwrap_or_default()
             }
         };
@@ -361,16 +358,16 @@ impl Spoil {
 
 // === Single cases ===
 
-/// A Secret as it was first made, and the same with its rules.
-fn first() -> (CertificateRules, Data) {
+/// The rules and the data of a new Secret.
+fn new_secret() -> (CertificateRules, Data) {
     let rules = rules((3600, 7200));
-    let data = done(&Data::new(), &rules, &alone(start())).1;
+    let data = sync(&Data::new(), &rules, &context_at(start())).1;
     (rules, data)
 }
 
 #[test]
-fn the_first_certificate_begins_an_hour_ago_and_lasts_as_long_as_was_said() {
-    let (rules, data) = first();
+fn the_first_certificate_is_backdated_and_has_the_configured_lifetime() {
+    let (rules, data) = new_secret();
     assert_good(&data, &rules, start());
     let contents = Contents::read(&data);
     let of = |from, until| Validity {
@@ -388,11 +385,14 @@ fn the_first_certificate_begins_an_hour_ago_and_lasts_as_long_as_was_said() {
 
 #[test]
 fn a_certificate_is_renewed_after_two_thirds_of_its_lifetime_and_ca_and_bundle_stay() {
-    let (rules, data) = first();
-    let at = |minutes| alone(start() + Duration::minutes(minutes));
-    assert_eq!(done(&data, &rules, &at(39)).0, IDLE);
-    let (due, after) = done(&data, &rules, &at(41));
-    assert_eq!((due.ca, due.server), (CaStep::Keep, Some("it ends soon")));
+    let (rules, data) = new_secret();
+    let at = |minutes| context_at(start() + Duration::minutes(minutes));
+    assert_eq!(sync(&data, &rules, &at(39)).0, IDLE);
+    let (due, after) = sync(&data, &rules, &at(41));
+    assert_eq!(
+        (due.ca, due.server),
+        (CaStep::Keep, Some("it expires soon"))
+    );
     assert_eq!(
         (&after[BUNDLE], &after[CA_KEY]),
         (&data[BUNDLE], &data[CA_KEY])
@@ -401,32 +401,32 @@ fn a_certificate_is_renewed_after_two_thirds_of_its_lifetime_and_ca_and_bundle_s
 
 #[test]
 fn a_clock_that_is_wrong_by_less_than_an_hour_changes_nothing() {
-    let (rules, data) = first();
+    let (rules, data) = new_secret();
     for minutes in [-59, 39] {
         let at = start() + Duration::minutes(minutes);
-        assert_eq!(done(&data, &rules, &alone(at)).0, IDLE, "{minutes}");
+        assert_eq!(sync(&data, &rules, &context_at(at)).0, IDLE, "{minutes}");
         let server = Contents::read(&data).server.unwrap();
         assert_eq!(trusts(&data[BUNDLE], &server, at), Ok(()));
     }
 }
 
 #[test]
-fn a_ca_is_followed_in_two_steps_and_goes_at_the_next_one_but_one() {
-    let (rules, mut data) = first();
+fn a_ca_is_rotated_in_two_steps_and_removed_by_the_next_rotation() {
+    let (rules, mut data) = new_secret();
     let mut now = start();
     let mut signing = Vec::new();
     for _ in 0..3 {
         now += Duration::minutes(81);
-        let circumstances = alone(now);
-        let (due, made) = done(&data, &rules, &circumstances);
-        assert_eq!(due.ca, CaStep::MakeNext);
+        let context = context_at(now);
+        let (due, made) = sync(&data, &rules, &context);
+        assert_eq!(due.ca, CaStep::CreateNext);
         assert_eq!(made[CA_KEY], data[CA_KEY], "nothing is signed by it yet");
-        let trusted = Circumstances {
+        let trusted = RenewalContext {
             next_is_trusted: true,
-            ..circumstances
+            ..context
         };
-        let (due, used) = done(&made, &rules, &trusted);
-        assert_eq!(due.ca, CaStep::UseNext);
+        let (due, used) = sync(&made, &rules, &trusted);
+        assert_eq!(due.ca, CaStep::PromoteNext);
         assert_eq!(used[CA_KEY], made[NEXT_CA_KEY]);
         assert!(!used.contains_key(NEXT_CA_KEY));
         assert_good(&used, &rules, now);
@@ -443,69 +443,69 @@ fn a_ca_is_followed_in_two_steps_and_goes_at_the_next_one_but_one() {
 }
 
 #[test]
-fn a_secret_that_is_gone_is_made_anew_and_the_cas_before_are_trusted_for_a_while() {
-    let (rules, data) = first();
-    let remembered = remembering(&data);
-    let circumstances = Circumstances {
-        remembered: &remembered,
-        ..alone(start())
+fn a_deleted_secret_is_recreated_and_previous_cas_stay_trusted() {
+    let (rules, data) = new_secret();
+    let last_good = last_good_of(&data);
+    let context = RenewalContext {
+        last_good: &last_good,
+        ..context_at(start())
     };
-    let (due, after) = done(&Data::new(), &rules, &circumstances);
-    assert_eq!(due.ca, CaStep::StartAfresh);
+    let (due, after) = sync(&Data::new(), &rules, &context);
+    assert_eq!(due.ca, CaStep::Bootstrap);
     let contents = Contents::read(&after);
     assert_eq!(contents.bundle.len(), 2);
-    assert_eq!(contents.bundle[1..], *remembered.bundle());
+    assert_eq!(contents.bundle[1..], *last_good.bundle());
     let before = Contents::read(&data).server.unwrap();
     assert_eq!(trusts(&after[BUNDLE], &before, start()), Ok(()));
 }
 
 #[test]
-fn a_secret_that_is_put_back_to_an_older_one_keeps_the_ca_of_what_replicas_serve() {
-    let (rules, older) = first();
-    let newer = done(&Data::new(), &rules, &alone(start())).1;
+fn a_restored_secret_keeps_the_serving_certificates_ca() {
+    let (rules, older) = new_secret();
+    let newer = sync(&Data::new(), &rules, &context_at(start())).1;
     let served = Contents::read(&newer).server.unwrap();
-    let mut remembered = remembering(&newer);
-    remembered.note(&Contents::read(&older), start(), |_| true);
-    let circumstances = Circumstances {
-        remembered: &remembered,
-        ..alone(start())
+    let mut last_good = last_good_of(&newer);
+    last_good.record(&Contents::read(&older), start(), |_| true);
+    let context = RenewalContext {
+        last_good: &last_good,
+        ..context_at(start())
     };
-    let (due, after) = done(&older, &rules, &circumstances);
+    let (due, after) = sync(&older, &rules, &context);
     assert_eq!(due, IDLE, "the older CA and its certificate are good");
     assert_eq!(after[CERTIFICATE], older[CERTIFICATE]);
     let offered = Contents::read(&after).server.unwrap();
     for server in [&served, &offered] {
         assert_eq!(trusts(&after[BUNDLE], server, start()), Ok(()));
     }
-    let (due, again) = done(&after, &rules, &circumstances);
+    let (due, again) = sync(&after, &rules, &context);
     assert_eq!((due, again), (IDLE, after.clone()), "once is enough");
     let over = start() + rules.ca_lifetime();
-    let circumstances = Circumstances {
+    let context = RenewalContext {
         now: over,
-        ..circumstances
+        ..context
     };
-    let later = done(&after, &rules, &circumstances).1;
+    let later = sync(&after, &rules, &context).1;
     assert_eq!(
         Contents::read(&later).bundle.len(),
         1,
-        "all has ended but one"
+        "all other CAs have expired"
     );
 }
 
 #[test]
-fn a_stranger_with_many_cas_does_not_drive_out_the_ca_of_what_replicas_serve() {
-    let (rules, data) = first();
-    let mut stranger = Data::new();
-    for _ in 0..=MOST_OTHERS {
-        stranger.remove(CA_KEY);
-        stranger = done(&stranger, &rules, &alone(start())).1;
+fn many_foreign_cas_do_not_evict_the_serving_certificates_ca() {
+    let (rules, data) = new_secret();
+    let mut foreign = Data::new();
+    for _ in 0..=MAX_OTHER_CAS {
+        foreign.remove(CA_KEY);
+        foreign = sync(&foreign, &rules, &context_at(start())).1;
     }
-    let remembered = remembering(&data);
-    let circumstances = Circumstances {
-        remembered: &remembered,
-        ..alone(start())
+    let last_good = last_good_of(&data);
+    let context = RenewalContext {
+        last_good: &last_good,
+        ..context_at(start())
     };
-    let after = done(&stranger, &rules, &circumstances).1;
+    let after = sync(&foreign, &rules, &context).1;
     let served = Contents::read(&data).server.unwrap();
     assert_eq!(trusts(&after[BUNDLE], &served, start()), Ok(()));
     assert_good(&after, &rules, start());
@@ -513,32 +513,32 @@ fn a_stranger_with_many_cas_does_not_drive_out_the_ca_of_what_replicas_serve() {
 
 #[test]
 fn a_shorter_lifetime_takes_effect_at_once() {
-    let (_, data) = first();
+    let (_, data) = new_secret();
     let day = rules((24 * 3600, 365 * 24 * 3600));
-    let long = done(&Data::new(), &day, &alone(start())).1;
-    let (due, _) = done(&long, &rules((3600, 7200)), &alone(start()));
-    assert_eq!(due.ca, CaStep::MakeNext);
-    assert_eq!(due.server, Some("it lasts longer than it should"));
-    let (due, _) = done(&data, &day, &alone(start()));
+    let long = sync(&Data::new(), &day, &context_at(start())).1;
+    let (due, _) = sync(&long, &rules((3600, 7200)), &context_at(start()));
+    assert_eq!(due.ca, CaStep::CreateNext);
+    assert_eq!(due.server, Some("its lifetime is too long"));
+    let (due, _) = sync(&data, &day, &context_at(start()));
     assert_eq!(
         due.ca,
-        CaStep::MakeNext,
-        "a longer one too: this one ends soon by its measure"
+        CaStep::CreateNext,
+        "relative to a longer lifetime, the CA expires soon"
     );
 }
 
 #[test]
-fn keys_that_are_not_ours_stay() {
-    let (rules, mut data) = first();
+fn unrelated_entries_of_the_secret_stay() {
+    let (rules, mut data) = new_secret();
     data.insert("note.txt".to_owned(), b"ask Ada".to_vec());
     data.remove(KEY);
-    let after = done(&data, &rules, &alone(start())).1;
+    let after = sync(&data, &rules, &context_at(start())).1;
     assert_eq!(after["note.txt"], b"ask Ada");
     assert_good(&after, &rules, start());
 }
 
-/// A CA that somebody made for another purpose, PEM, and its key.
-fn made_with(change: impl FnOnce(&mut CertificateParams)) -> [Vec<u8>; 2] {
+/// A foreign CA and its key, in PEM.
+fn foreign_ca(change: impl FnOnce(&mut CertificateParams)) -> [Vec<u8>; 2] {
     let mut ca = CertificateParams::default();
     ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     change(&mut ca);
@@ -546,9 +546,9 @@ fn made_with(change: impl FnOnce(&mut CertificateParams)) -> [Vec<u8>; 2] {
     [ca.self_signed(&key).unwrap().pem(), key.serialize_pem()].map(String::into_bytes)
 }
 
-/// One that vouches for names below example.com alone.
-fn of_example_com() -> [Vec<u8>; 2] {
-    made_with(|ca| {
+/// A CA that is constrained to names under example.com.
+fn example_com_ca() -> [Vec<u8>; 2] {
+    foreign_ca(|ca| {
         ca.name_constraints = Some(NameConstraints {
             permitted_subtrees: vec![GeneralSubtree::DnsName("example.com".to_owned())],
             excluded_subtrees: Vec::new(),
@@ -557,41 +557,41 @@ fn of_example_com() -> [Vec<u8>; 2] {
 }
 
 #[test]
-fn a_ca_whose_signature_api_servers_would_not_trust_is_as_good_as_none() {
-    let (rules, data) = first();
+fn a_ca_that_api_servers_reject_is_replaced() {
+    let (rules, data) = new_secret();
     let served = Contents::read(&data).server.unwrap();
-    let remembered = remembering(&data);
-    let circumstances = Circumstances {
-        remembered: &remembered,
-        ..alone(start())
+    let last_good = last_good_of(&data);
+    let context = RenewalContext {
+        last_good: &last_good,
+        ..context_at(start())
     };
     for [certificate, key] in [
-        of_example_com(),
-        made_with(|ca| ca.key_usages = vec![KeyUsagePurpose::DigitalSignature]),
-        made_with(|ca| ca.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth]),
-        made_with(|ca| ca.is_ca = IsCa::ExplicitNoCa),
+        example_com_ca(),
+        foreign_ca(|ca| ca.key_usages = vec![KeyUsagePurpose::DigitalSignature]),
+        foreign_ca(|ca| ca.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth]),
+        foreign_ca(|ca| ca.is_ca = IsCa::ExplicitNoCa),
     ] {
         let mut useless = data.clone();
         useless.extend([(BUNDLE.to_owned(), certificate), (CA_KEY.to_owned(), key)]);
-        let (due, after) = done(&useless, &rules, &circumstances);
-        assert_eq!(due.ca, CaStep::StartAfresh);
+        let (due, after) = sync(&useless, &rules, &context);
+        assert_eq!(due.ca, CaStep::Bootstrap);
         assert_good(&after, &rules, start());
         assert_eq!(trusts(&after[BUNDLE], &served, start()), Ok(()));
     }
 }
 
 #[test]
-fn a_next_ca_whose_signature_api_servers_would_not_trust_never_signs() {
-    let (rules, data) = first();
-    let [certificate, key] = of_example_com();
+fn a_next_ca_that_api_servers_reject_never_signs() {
+    let (rules, data) = new_secret();
+    let [certificate, key] = example_com_ca();
     let mut useless = data.clone();
     let bundle = [certificate, data[BUNDLE].clone()].concat();
     useless.extend([(BUNDLE.to_owned(), bundle), (NEXT_CA_KEY.to_owned(), key)]);
-    let circumstances = Circumstances {
+    let context = RenewalContext {
         next_is_trusted: true,
-        ..alone(start())
+        ..context_at(start())
     };
-    let (due, after) = done(&useless, &rules, &circumstances);
+    let (due, after) = sync(&useless, &rules, &context);
     assert_eq!(due, IDLE);
     assert_eq!(after[CA_KEY], data[CA_KEY]);
     assert!(!after.contains_key(NEXT_CA_KEY));

@@ -11,14 +11,14 @@ use super::{FileError, names};
 use crate::cluster::loose::{Field, Loose, Shape};
 use crate::cluster::store::Resource;
 
-/// What is wrong with a text, and where: the line and the document, from 1.
-pub(super) struct TextFault {
+/// An error in the content of a file. `line` and `document` start at 1.
+pub(super) struct ContentError {
     pub(super) line: u64,
     pub(super) document: usize,
     pub(super) problem: String,
 }
 
-impl TextFault {
+impl ContentError {
     pub(super) fn in_file(self, path: &Path) -> FileError {
         FileError::Content {
             path: path.to_owned(),
@@ -29,10 +29,10 @@ impl TextFault {
     }
 }
 
-/// The fault of a text that goes on with other bytes than UTF-8.
-pub(super) fn not_utf8(before: &str) -> TextFault {
+/// The error for invalid UTF-8 that follows the valid text `before`.
+pub(super) fn not_utf8(before: &str) -> ContentError {
     let line = before.matches('\n').count() as u64 + 1;
-    TextFault {
+    ContentError {
         line,
         document: document_at(before, line),
         problem: "not UTF-8 text".into(),
@@ -40,11 +40,11 @@ pub(super) fn not_utf8(before: &str) -> TextFault {
 }
 
 /// Reads JSON objects, one after the other, as `kubectl get -o json` writes them.
-pub(super) fn read_json<T: Form>(text: &str) -> Result<Vec<(Resource, T)>, TextFault> {
+pub(super) fn read_json<T: FromObject>(text: &str) -> Result<Vec<(Resource, T)>, ContentError> {
     let mut objects = Vec::new();
     let documents = serde_json::Deserializer::from_str(text).into_iter::<Entry<T>>();
     for (entry, document) in documents.zip(1..) {
-        let entry = entry.map_err(|error| TextFault {
+        let entry = entry.map_err(|error| ContentError {
             line: error.line() as u64,
             document,
             problem: without(
@@ -54,7 +54,7 @@ pub(super) fn read_json<T: Form>(text: &str) -> Result<Vec<(Resource, T)>, TextF
         })?;
         entry
             .add_to(&mut objects, "")
-            .map_err(|invalid| TextFault {
+            .map_err(|invalid| ContentError {
                 line: line_in_json(text, document, &invalid.items).unwrap_or(1),
                 document,
                 problem: invalid.problem,
@@ -63,9 +63,8 @@ pub(super) fn read_json<T: Form>(text: &str) -> Result<Vec<(Resource, T)>, TextF
     Ok(objects)
 }
 
-/// Reads YAML documents.
-pub(super) fn read_yaml<T: Form>(text: &str) -> Result<Vec<(Resource, T)>, TextFault> {
-    // Files are the user's own, and a large cluster has more nodes than the defaults allow. Limits on aliases stay.
+pub(super) fn read_yaml<T: FromObject>(text: &str) -> Result<Vec<(Resource, T)>, ContentError> {
+    // The files are trusted, and a large cluster exceeds the parser's default limits. The limits on aliases remain.
     let options = serde_saphyr::options! {
         budget: serde_saphyr::budget! {
             max_events: usize::MAX,
@@ -75,16 +74,16 @@ pub(super) fn read_yaml<T: Form>(text: &str) -> Result<Vec<(Resource, T)>, TextF
         },
         with_snippet: false,
     };
-    let fault = |line, problem| TextFault {
+    let error_at = |line, problem| ContentError {
         line,
         document: document_at(text, line),
         problem,
     };
     let documents: Vec<Spanned<Entry<T>>> = serde_saphyr::from_multiple_with_options(text, options)
         .map_err(|error| {
-            let place = error.location().map(|place| (place.line(), place.column()));
-            let (line, column) = place.unwrap_or((1, 1));
-            fault(
+            let at = error.location().map(|at| (at.line(), at.column()));
+            let (line, column) = at.unwrap_or((1, 1));
+            error_at(
                 line,
                 without(&error, &format!("line {line}, column {column}")),
             )
@@ -93,12 +92,12 @@ pub(super) fn read_yaml<T: Form>(text: &str) -> Result<Vec<(Resource, T)>, TextF
     for document in documents {
         let first_line = document.referenced.line();
         let added = document.value.add_to(&mut objects, "");
-        added.map_err(|invalid| fault(invalid.line.unwrap_or(first_line), invalid.problem))?;
+        added.map_err(|invalid| error_at(invalid.line.unwrap_or(first_line), invalid.problem))?;
     }
     Ok(objects)
 }
 
-/// The message of an error without its position, which is reported by itself.
+/// Removes `position` from an error message, because [`FileError`] prints the line itself.
 fn without(error: &impl ToString, position: &str) -> String {
     error.to_string().replace(&format!(" at {position}"), "")
 }
@@ -135,15 +134,14 @@ fn line_in_json(text: &str, document: usize, items: &[usize]) -> Option<u64> {
     Some(text[..start].matches('\n').count() as u64 + 1)
 }
 
-/// The form in which an object is kept.
-pub(super) trait Form {
-    /// Takes an object of a resource.
+/// A type that parsed objects are converted to.
+pub(super) trait FromObject {
     fn new(resource: Resource, object: Value) -> Self;
 }
 
 /// A document, or an item of a List.
 #[derive(Deserialize)]
-#[serde(from = "Loose<Fields<T>>", bound = "T: Form")]
+#[serde(from = "Loose<Fields<T>>", bound = "T: FromObject")]
 enum Entry<T> {
     Object(Resource, T),
     /// The kind of the List, and its items.
@@ -155,8 +153,7 @@ enum Entry<T> {
     Invalid(String),
 }
 
-/// Why an entry can't be used.
-struct Invalid {
+struct EntryError {
     problem: String,
     /// The first line of the object, if the parser reports it.
     line: Option<u64>,
@@ -166,7 +163,7 @@ struct Invalid {
 
 /// The fields of an object. `items` is separate so that each item is converted as it is parsed.
 #[derive(Deserialize)]
-#[serde(bound = "T: Form")]
+#[serde(bound = "T: FromObject")]
 struct Fields<T> {
     #[serde(default)]
     items: Loose<Vec<Spanned<Entry<T>>>>,
@@ -182,20 +179,20 @@ impl<T> Field for Vec<Spanned<Entry<T>>> {
     const SHAPE: Shape = Shape::List;
 }
 
-impl<T: Form> From<Loose<Fields<T>>> for Entry<T> {
+impl<T: FromObject> From<Loose<Fields<T>>> for Entry<T> {
     fn from(fields: Loose<Fields<T>>) -> Self {
         match fields {
             Loose::Value(fields) => Self::new(fields, ""),
             Loose::Absent => Self::Other,
-            Loose::Odd => Self::Invalid("it is no Kubernetes object".to_owned()),
+            Loose::Malformed => Self::Invalid("not a Kubernetes object".to_owned()),
         }
     }
 }
 
-impl<T: Form> Entry<T> {
-    fn new(Fields { items, others }: Fields<T>, kind_of_item: &str) -> Self {
+impl<T: FromObject> Entry<T> {
+    fn new(Fields { items, others }: Fields<T>, item_kind: &str) -> Self {
         let text = |field: &str| others.get(field).and_then(Value::as_str);
-        let kind = text("kind").unwrap_or(kind_of_item).to_owned();
+        let kind = text("kind").unwrap_or(item_kind).to_owned();
         // Other groups have kinds of these names too, such as serving.knative.dev/v1 Services.
         let resource = match (&*kind, text("apiVersion")) {
             ("", _) => return Self::WithoutKind(others),
@@ -211,17 +208,17 @@ impl<T: Form> Entry<T> {
             }
             _ => return Self::Other,
         };
-        match names::checked(&kind, others) {
+        match names::validate(&kind, others) {
             Ok(object) => Self::Object(resource, T::new(resource, object)),
             Err(problem) => Self::Invalid(problem),
         }
     }
 
-    fn add_to(self, objects: &mut Vec<(Resource, T)>, kind_of_item: &str) -> Result<(), Invalid> {
+    fn add_to(self, objects: &mut Vec<(Resource, T)>, item_kind: &str) -> Result<(), EntryError> {
         let entry = match self {
-            Self::WithoutKind(others) if !kind_of_item.is_empty() => {
+            Self::WithoutKind(others) if !item_kind.is_empty() => {
                 let items = Loose::Absent;
-                Self::new(Fields { items, others }, kind_of_item)
+                Self::new(Fields { items, others }, item_kind)
             }
             entry => entry,
         };
@@ -232,22 +229,22 @@ impl<T: Form> Entry<T> {
             }
             Self::Other => return Ok(()),
             Self::List(kind, items) => {
-                let kind_of_item = kind.strip_suffix("List").unwrap_or_default();
-                for (place, item) in items.into_iter().enumerate() {
+                let item_kind = kind.strip_suffix("List").unwrap_or_default();
+                for (index, item) in items.into_iter().enumerate() {
                     let line = item.referenced.line();
-                    let added = item.value.add_to(objects, kind_of_item);
+                    let added = item.value.add_to(objects, item_kind);
                     added.map_err(|mut invalid| {
                         invalid.line = invalid.line.or(Some(line));
-                        invalid.items.insert(0, place);
+                        invalid.items.insert(0, index);
                         invalid
                     })?;
                 }
                 return Ok(());
             }
-            Self::WithoutKind(_) => "it has no kind, so it is no Kubernetes object".to_owned(),
+            Self::WithoutKind(_) => "not a Kubernetes object: kind is missing".to_owned(),
             Self::Invalid(problem) => problem,
         };
-        Err(Invalid {
+        Err(EntryError {
             problem,
             line: None,
             items: Vec::new(),

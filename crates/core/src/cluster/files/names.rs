@@ -2,11 +2,11 @@
 
 use serde_json::{Map, Value};
 
-use crate::cluster::selector::{is_name, is_part, is_subdomain};
+use crate::cluster::selector::{is_dns_label, is_name, is_subdomain};
 use crate::cluster::slice::SERVICE_NAME_LABEL;
 
-/// An object of this kind, if an API server would accept its names. As there, one without a namespace is in `default`.
-pub(super) fn checked(kind: &str, mut object: Map<String, Value>) -> Result<Value, String> {
+/// Returns the object if its names are valid. A missing namespace becomes `default`.
+pub(super) fn validate(kind: &str, mut object: Map<String, Value>) -> Result<Value, String> {
     let is_missing = |name: Option<&Value>| name.is_none_or(|name| name.is_null() || name == "");
     let metadata = object.get_mut("metadata").and_then(Value::as_object_mut);
     let metadata = metadata.filter(|metadata| !is_missing(metadata.get("name")));
@@ -17,13 +17,13 @@ pub(super) fn checked(kind: &str, mut object: Map<String, Value>) -> Result<Valu
     let check = |field: &str, name: &Value, is_valid: fn(&str) -> bool| match name {
         Value::String(name) if is_valid(name) => Ok(()),
         Value::String(name) => Err(format!(
-            "the {kind}'s {field} is {name:?}, which no API server takes for a name"
+            "the {kind}'s {field} is {name:?}, which is not a valid name"
         )),
-        _ => Err(format!("the {kind}'s {field} is no text")),
+        _ => Err(format!("the {kind}'s {field} is not a string")),
     };
-    let is_label = |name: &str| name.len() <= 63 && is_part(name);
-    let has_label = matches!(kind, "Service" | "Namespace");
-    let is_valid = if has_label { is_label } else { is_subdomain };
+    let is_label = |name: &str| name.len() <= 63 && is_dns_label(name);
+    let needs_label = matches!(kind, "Service" | "Namespace");
+    let is_valid = if needs_label { is_label } else { is_subdomain };
     check("metadata.name", &metadata["name"], is_valid)?;
     if matches!(kind, "Service" | "EndpointSlice") {
         if is_missing(metadata.get("namespace")) {

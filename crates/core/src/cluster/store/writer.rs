@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::{Cluster, MeasuredCapacity, Resource, ServiceState};
 use crate::cluster::freeze::{self, Freeze};
-use crate::cluster::key::Key;
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::node::{NodeRecord, NodeRules};
 use crate::cluster::service::ServiceRecord;
@@ -36,12 +36,12 @@ impl Default for StoreRules {
 
 /// Objects by name. Each list starts a new epoch, so entries with an older epoch were not listed and can be removed.
 #[derive(Debug)]
-struct Seen<V> {
+struct EpochMap<V> {
     epoch: u32,
     entries: HashMap<Arc<str>, (V, u32)>,
 }
 
-impl<V> Default for Seen<V> {
+impl<V> Default for EpochMap<V> {
     fn default() -> Self {
         Self {
             epoch: 0,
@@ -50,7 +50,7 @@ impl<V> Default for Seen<V> {
     }
 }
 
-impl<V> Seen<V> {
+impl<V> EpochMap<V> {
     fn begin(&mut self) {
         self.epoch = self.epoch.wrapping_add(1);
     }
@@ -80,18 +80,18 @@ impl<V> Seen<V> {
     }
 }
 
-/// The one that writes to a [`Cluster`].
+/// The only writer of a [`Cluster`].
 ///
-/// Changes of nodes become visible with [`Writer::settle`], so that many of them cost one new capacity.
+/// Node changes affect capacity only after [`Writer::settle`], so a batch of changes recomputes it once.
 #[derive(Debug, Default)]
 pub struct Writer {
     cluster: Arc<Cluster>,
     rules: StoreRules,
-    nodes: Seen<NodeRecord>,
-    namespaces: Seen<()>,
-    services: Seen<()>,
-    /// The Service that each slice names.
-    slices: Seen<Option<Box<str>>>,
+    nodes: EpochMap<NodeRecord>,
+    namespaces: EpochMap<()>,
+    services: EpochMap<()>,
+    /// The Service of each slice.
+    slices: EpochMap<Option<Box<str>>>,
     capacity_is_stale: bool,
     /// When the next grace period of a node ends.
     settles_at: Option<Timestamp>,
@@ -155,10 +155,10 @@ impl Writer {
 
     /// Adds or updates a Node.
     pub fn apply_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
-        self.note_odd(wire, Resource::Nodes);
+        self.report_malformed(wire, Resource::Nodes);
         let mut record = NodeRecord::read(wire, &self.rules.nodes, now);
         let name = record.node.name.clone();
-        record.remember(self.nodes.get(&name), &self.rules.nodes, now);
+        record.carry_over(self.nodes.get(&name), &self.rules.nodes, now);
         self.cluster.note_zone(&record.node);
         let kept = record.clone();
         if self.nodes.insert(&name, record).as_ref() != Some(&kept) {
@@ -169,13 +169,16 @@ impl Writer {
     /// Removes a Node.
     pub fn remove_node(&mut self, name: &str) {
         self.nodes.remove(name);
-        self.cluster.zones_of_nodes.pin().remove(&Key::of(name));
+        self.cluster
+            .zones_of_nodes
+            .pin()
+            .remove(&NameHash::of(name));
         self.capacity_is_stale = true;
     }
 
     /// Adds or updates a Namespace.
     pub fn apply_namespace(&mut self, wire: &Namespace<Box<str>>) {
-        self.note_odd(wire, Resource::Namespaces);
+        self.report_malformed(wire, Resource::Namespaces);
         let name = wire.full_name();
         self.namespaces.insert(&name, ());
         self.update_namespace(&name, NamespaceRecord::read(wire));
@@ -193,7 +196,7 @@ impl Writer {
         if *before.unwrap_or(&NamespaceRecord::default()) == record {
             return;
         }
-        if record.is_silent() {
+        if record.is_empty() {
             namespaces.remove(name);
         } else {
             namespaces.insert(name.into(), Arc::new(record));
@@ -208,7 +211,7 @@ impl Writer {
 
     /// Adds or updates a Service.
     pub fn apply_service(&mut self, wire: &Service<Box<str>>) {
-        self.note_odd(wire, Resource::Services);
+        self.report_malformed(wire, Resource::Services);
         let name = wire.full_name();
         self.services.insert(&name, ());
         let record = ServiceRecord::read(wire);
@@ -241,11 +244,13 @@ impl Writer {
 
     /// Adds or updates an EndpointSlice.
     pub fn apply_slice(&mut self, wire: &EndpointSlice<Box<str>>) {
-        self.note_odd(wire, Resource::EndpointSlices);
+        self.report_malformed(wire, Resource::EndpointSlices);
         let name = wire.full_name();
         let service = match wire.metadata() {
-            Some(metadata) if !metadata.labels.is_odd() => slice::service_of(wire).map(Box::from),
-            // What it was a part of must not be planned without it.
+            Some(metadata) if !metadata.labels.is_malformed() => {
+                slice::service_of(wire).map(Box::from)
+            }
+            // The labels are unreadable. Keep the previous Service, which must not be planned without this slice.
             _ => self.slices.get(&name).cloned().flatten(),
         };
         let before = self.slices.insert(&name, service.clone()).flatten();
@@ -284,7 +289,7 @@ impl Writer {
         }
         for (record, _) in self.nodes.entries.values_mut() {
             let had_zone = record.node.zone.is_some();
-            record.look_at_clock(now);
+            record.expire_grace(now);
             if had_zone && record.node.zone.is_none() {
                 self.cluster.note_zone(&record.node);
             }
@@ -298,34 +303,34 @@ impl Writer {
 
     fn measure(&mut self, now: Timestamp) {
         let nodes = self.nodes.entries.values().map(|(record, _)| record);
-        let held = freeze::measure(
+        let result = freeze::measure(
             nodes,
             self.rules.nodes.capacity,
             self.rules.freeze_not_ready,
             self.freeze,
             now,
         );
-        self.freeze = held.freeze;
-        let next = MeasuredCapacity::new(held.capacity, held.frozen);
+        self.freeze = result.freeze;
+        let next = MeasuredCapacity::new(result.capacity, result.frozen);
         let current = self.cluster.capacity.load_full();
         if next.capacity == current.capacity && next.frozen == current.frozen {
             return;
         }
-        let thaws_or_freezes = next.frozen != current.frozen;
-        if thaws_or_freezes {
+        let freeze_changed = next.frozen != current.frozen;
+        if freeze_changed {
             let state = if next.frozen {
-                "held as it was: too many nodes are NotReady at once"
+                "frozen: too many nodes are NotReady at once"
             } else {
-                "measured again"
+                "no longer frozen"
             };
             let not_ready = capacity::not_ready(&next.capacity);
             tracing::warn!(frozen = next.frozen, not_ready, "capacity is {state}");
         }
-        let measures_anew = thaws_or_freezes
+        let has_changed = freeze_changed
             || next.capacity.zones != current.capacity.zones
             || next.capacity.insufficient != current.capacity.insufficient;
         self.cluster.capacity.store(Arc::new(next));
-        if measures_anew {
+        if has_changed {
             self.cluster.changes.note_capacity();
         }
     }
@@ -356,14 +361,14 @@ impl Writer {
         true
     }
 
-    fn note_odd<W: Wire>(&self, wire: &W, resource: Resource) {
-        if let Some(field) = wire.odd_field() {
+    fn report_malformed<W: Wire>(&self, wire: &W, resource: Resource) {
+        if let Some(field) = wire.malformed_field() {
             self.cluster.unreadable[resource as usize].fetch_add(1, Ordering::Relaxed);
             tracing::warn!(
                 kind = W::KIND,
                 name = wire.full_name(),
                 field,
-                "a field has an unexpected type; the object is used as far as it can be understood"
+                "a field has an unexpected type; reading the rest of the object"
             );
         }
     }
@@ -403,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heartbeat_makes_no_new_capacity() {
+    fn a_heartbeat_does_not_update_capacity() {
         let mut writer = listed();
         writer.apply_node(&node("n1", "a", "True"), now());
         writer.settle(now());
@@ -417,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_sweeps_away_what_it_does_not_name() {
+    fn a_relist_removes_unlisted_objects() {
         let mut writer = Writer::new(StoreRules::default());
         for names in [&["web-1", "web-2"][..], &["web-2"]] {
             writer.begin(Resource::EndpointSlices);
@@ -451,7 +456,7 @@ mod tests {
     }
 
     #[test]
-    fn a_storm_holds_capacity_and_it_thaws_by_itself() {
+    fn a_freeze_holds_capacity_until_nodes_recover() {
         let mut writer = listed();
         let names: Vec<String> = (0..10).map(|i| format!("n{i}")).collect();
         let zone = |i: usize| ["a", "b"][i % 2];
@@ -472,9 +477,9 @@ mod tests {
         assert!(!writer.cluster().capacity().frozen);
     }
 
-    /// Twenty nodes, eight of them in zone a, and how the zones were before the first of `batches` turned NotReady, each
-    /// so many minutes after the one before.
-    fn held_after(
+    /// Returns the capacity before and after `batches` of nodes become NotReady. Each batch has a delay in minutes
+    /// after the previous one. There are twenty nodes, eight of them in zone a.
+    fn capacity_after(
         batches: &[(std::ops::Range<usize>, i64)],
     ) -> (Arc<MeasuredCapacity>, Arc<MeasuredCapacity>) {
         let mut writer = listed();
@@ -496,27 +501,27 @@ mod tests {
     }
 
     #[test]
-    fn a_storm_that_comes_node_by_node_is_held_as_before_its_first() {
+    fn gradual_failures_freeze_the_capacity_from_before_the_first() {
         for batches in [
             &[(0..12, 0)][..],
             &[(0..8, 10), (8..12, 1)],
             &[(0..1, 10), (1..12, 0)],
         ] {
-            let (before, held) = held_after(batches);
-            assert!(held.frozen, "{batches:?}");
-            assert_eq!(held.capacity.zones, before.capacity.zones, "{batches:?}");
+            let (before, result) = capacity_after(batches);
+            assert!(result.frozen, "{batches:?}");
+            assert_eq!(result.capacity.zones, before.capacity.zones, "{batches:?}");
         }
     }
 
     #[test]
-    fn nodes_that_went_long_before_the_storm_are_not_held() {
-        let (before, held) = held_after(&[(0..4, 10), (4..12, 10)]);
-        assert!(held.frozen);
-        assert!(held.capacity.sufficient_nodes() < before.capacity.sufficient_nodes());
+    fn nodes_that_failed_long_before_the_freeze_are_not_held() {
+        let (before, result) = capacity_after(&[(0..4, 10), (4..12, 10)]);
+        assert!(result.frozen);
+        assert!(result.capacity.sufficient_nodes() < before.capacity.sufficient_nodes());
     }
 
     /// Zones a, b and c with ten nodes each, all Ready: `a0` to `c9`.
-    fn three_tens() -> Writer {
+    fn three_zones() -> Writer {
         let mut writer = listed();
         set(&mut writer, &["a", "b", "c"], 0..10, "True", now());
         writer
@@ -556,12 +561,12 @@ mod tests {
     }
 
     #[test]
-    fn a_zone_whose_nodes_are_deleted_before_or_in_a_storm_is_not_held() {
-        let mut writer = three_tens();
+    fn a_zone_deleted_before_or_during_a_freeze_is_not_held() {
+        let mut writer = three_zones();
         delete(&mut writer, "c", 0..10, minutes_later(10));
         set(&mut writer, &["a", "b"], 0..6, "False", minutes_later(11));
         assert_eq!(zones(&writer), "a10 b10 frozen");
-        let mut writer = three_tens();
+        let mut writer = three_zones();
         set(&mut writer, &["a", "b", "c"], 0..6, "False", now());
         assert_eq!(zones(&writer), "a10 b10 c10 frozen");
         delete(&mut writer, "c", 0..10, now());
@@ -570,7 +575,7 @@ mod tests {
 
     #[test]
     fn a_zone_that_is_all_not_ready_is_held() {
-        let mut writer = three_tens();
+        let mut writer = three_zones();
         set(&mut writer, &["b", "c"], 0..10, "Unknown", now());
         assert_eq!(zones(&writer), "a10 b10 c10 frozen");
         set(&mut writer, &["b"], 0..10, "True", now());
@@ -578,8 +583,8 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_are_deleted_in_a_storm_are_held_no_longer() {
-        let mut writer = three_tens();
+    fn nodes_deleted_during_a_freeze_stop_counting() {
+        let mut writer = three_zones();
         set(&mut writer, &["a"], 0..10, "False", now());
         set(&mut writer, &["b"], 0..8, "False", now());
         delete(&mut writer, "a", 0..9, now());
@@ -591,7 +596,7 @@ mod tests {
     }
 
     #[test]
-    fn new_nodes_that_are_not_ready_yet_are_no_storm() {
+    fn new_nodes_that_are_not_ready_yet_cause_no_freeze() {
         let new = |name: &str, labels: &str| {
             let json = format!(
                 r#"{{"metadata":{{"name":"{name}","labels":{{{labels}}},"creationTimestamp":"2026-01-01T00:00:00Z"}},
@@ -606,12 +611,12 @@ mod tests {
                 writer.apply_node(&new(&format!("new{i}"), labels), now());
             }
             set(&mut writer, &["a"], 0..1, "False", now());
-            assert_eq!(zones(&writer), "a4 b5", "one of ten, whatever comes");
+            assert_eq!(zones(&writer), "a4 b5", "only one of ten nodes failed");
         }
     }
 
     #[test]
-    fn new_nodes_that_were_ready_make_a_storm_when_they_go() {
+    fn new_nodes_that_fail_after_being_ready_cause_a_freeze() {
         let young = |i: usize, ready: &str| {
             let json = format!(
                 r#"{{"metadata":{{"name":"n{i}","labels":{{"topology.kubernetes.io/zone":"a"}},"creationTimestamp":"{}"}},
@@ -630,16 +635,16 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_come_in_a_storm_count_and_make_new_zones() {
-        let mut writer = three_tens();
+    fn nodes_and_zones_added_during_a_freeze_count() {
+        let mut writer = three_zones();
         set(&mut writer, &["a", "b", "c"], 0..8, "False", now());
         set(&mut writer, &["d"], 0..2, "True", now());
         assert_eq!(zones(&writer), "a10 b10 c10 d2 frozen");
     }
 
     #[test]
-    fn a_storm_that_pauses_at_its_edge_still_holds_its_first_nodes() {
-        let mut writer = three_tens();
+    fn a_freeze_keeps_its_nodes_across_a_short_pause() {
+        let mut writer = three_zones();
         set(&mut writer, &["a"], 0..10, "False", now());
         set(&mut writer, &["b"], 0..7, "False", now());
         assert_eq!(zones(&writer), "a10 b10 c10 frozen");
@@ -649,10 +654,10 @@ mod tests {
         assert_eq!(zones(&writer), "a10 b10 c10 frozen");
         set(&mut writer, &["b"], 0..1, "True", minutes_later(62));
         set(&mut writer, &["b"], 0..1, "False", minutes_later(70));
-        assert_eq!(zones(&writer), "b4 c10 frozen", "that is another storm");
+        assert_eq!(zones(&writer), "b4 c10 frozen", "this is a new freeze");
     }
 
-    fn gone(name: &str, zone: &str, since: Timestamp) -> Node<Box<str>> {
+    fn failed(name: &str, zone: &str, since: Timestamp) -> Node<Box<str>> {
         let json = format!(
             r#"{{"metadata":{{"name":"{name}","labels":{{"topology.kubernetes.io/zone":"{zone}"}},
                  "creationTimestamp":"2020-01-01T00:00:00Z"}},"status":{{"allocatable":{{"cpu":"4"}},
@@ -662,7 +667,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_starts_in_a_storm_holds_what_another_holds_that_saw_it_come() {
+    fn a_process_started_during_a_freeze_holds_the_same_nodes() {
         let mut writer = Writer::new(StoreRules::default());
         writer.begin(Resource::Nodes);
         set(&mut writer, &["a"], 0..10, "True", minutes_later(60));
@@ -670,11 +675,11 @@ mod tests {
             // The nodes of b and c failed an hour ago. Four nodes of c failed much earlier, so they are not held.
             let long_before = if i < 4 { -600 } else { 0 };
             writer.apply_node(
-                &gone(&format!("b{i}"), "b", minutes_later(0)),
+                &failed(&format!("b{i}"), "b", minutes_later(0)),
                 minutes_later(60),
             );
             writer.apply_node(
-                &gone(&format!("c{i}"), "c", minutes_later(long_before)),
+                &failed(&format!("c{i}"), "c", minutes_later(long_before)),
                 minutes_later(60),
             );
         }
@@ -715,7 +720,7 @@ mod tests {
             assert!(is_usable(&writer), "{lacks}");
             writer.settle(minutes_later(11));
             assert!(!is_usable(&writer), "{lacks}");
-            let zone = writer.cluster().zone_of_node(Key::of("b0"));
+            let zone = writer.cluster().zone_of_node(NameHash::of("b0"));
             assert_eq!(zone.is_none(), lacks == "zone");
             writer.apply_node(&node(false), minutes_later(12));
             writer.settle(minutes_later(12));
@@ -724,8 +729,8 @@ mod tests {
     }
 
     #[test]
-    fn a_storm_outlasts_a_list() {
-        let mut writer = three_tens();
+    fn a_freeze_survives_a_relist() {
+        let mut writer = three_zones();
         set(&mut writer, &["a", "b"], 0..10, "False", now());
         writer.begin(Resource::Nodes);
         set(&mut writer, &["a", "b"], 0..10, "False", minutes_later(60));
@@ -735,7 +740,7 @@ mod tests {
     }
 
     #[test]
-    fn a_storm_does_not_make_up_for_a_node_without_a_zone() {
+    fn a_freeze_does_not_hide_a_node_without_a_zone() {
         let mut writer = listed();
         for i in 0..20 {
             writer.apply_node(&node(&format!("n{i}"), ["a", "b"][i % 2], "True"), now());
@@ -746,12 +751,12 @@ mod tests {
             writer.apply_node(&node(&format!("n{i}"), ["a", "b"][i % 2], "False"), now());
         }
         writer.settle(now());
-        let held = writer.cluster().capacity();
-        assert!(held.frozen && held.capacity.obstacle().is_some());
+        let result = writer.cluster().capacity();
+        assert!(result.frozen && result.capacity.obstacle().is_some());
     }
 
     #[test]
-    fn half_a_list_makes_no_capacity() {
+    fn capacity_waits_for_the_complete_list() {
         let mut writer = Writer::new(StoreRules::default());
         writer.begin(Resource::Nodes);
         writer.apply_node(&node("n1", "a", "True"), now());

@@ -2,10 +2,10 @@
 
 use std::cell::OnceCell;
 
-use super::{Ground, elsewhere};
+use super::{PlanInput, in_sibling};
 use crate::decide::endpoint_set::{Backend, Member};
 use crate::decide::ports::PortGroup;
-use crate::planner::allocation::{Behind, Needs, Shortfall};
+use crate::planner::allocation::{Needs, PortScope, Shortfall};
 use crate::planner::auto::Origin;
 use crate::planner::evaluation::{BelowMinimum, Evaluation};
 use crate::planner::heuristic::Heuristic;
@@ -28,73 +28,72 @@ type MemberHints = Vec<Option<u16>>;
 /// endpoints has no such control: the siblings' hints stay in effect.
 ///
 /// # Errors
-/// Why the request's slice gets no hints.
-pub(super) fn plan(ground: &Ground<'_>) -> Result<MemberHints, Reason> {
-    let problem = Problem {
-        ground,
+/// The reason why the slice gets no hints.
+pub(super) fn plan(input: &PlanInput<'_>) -> Result<MemberHints, Reason> {
+    let solver = AutoSolver {
+        input,
         by_parts: OnceCell::new(),
     };
-    problem.plan()
+    solver.plan()
 }
 
 /// Whether a plan can change a member's hint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
-    /// Give it any hint.
     Free,
     /// A sibling hints the member for this zone; `None` for a zone without capacity.
     Fixed(Option<u16>),
 }
 
-struct Problem<'a> {
-    ground: &'a Ground<'a>,
-    /// The plan for all by parts, once it has been asked for; nothing inside where there is none.
+struct AutoSolver<'a> {
+    input: &'a PlanInput<'a>,
+    /// Caches the result of [`Self::by_parts`].
     by_parts: OnceCell<Option<MemberHints>>,
 }
 
-impl Problem<'_> {
+impl AutoSolver<'_> {
     fn plan(&self) -> Result<MemberHints, Reason> {
-        let whole = if self.ground.ports.is_empty() {
+        let global = if self.input.ports.is_empty() {
             None
         } else {
             self.check_minima()?;
             Some(self.solve_all()?)
         };
-        if !self.is_unclear() {
-            let members = self.ground.set.members().iter();
+        if !self.has_multi_zone_sibling() {
+            let members = self.input.set.members().iter();
             let roles: Vec<Role> = members.map(|member| self.role(member)).collect();
             let fits = |hints: &MemberHints| {
-                self.short_port(self.ground.own_ports(), hints).is_none()
-                    && (!self.ground.set.has_twins() || self.is_safe_now(hints))
+                self.short_port(self.input.own_ports(), hints).is_none()
+                    && (!self.input.set.has_duplicates() || self.is_safe_now(hints))
             };
             if let Some(hints) = self.solve(&roles, fits)? {
                 return Ok(hints);
             }
         }
-        let whole = whole.map_or_else(|| self.solve_all(), Ok)?;
-        if self.is_safe_now(&whole) {
-            return Ok(whole);
+        let global = global.map_or_else(|| self.solve_all(), Ok)?;
+        if self.is_safe_now(&global) {
+            return Ok(global);
         }
-        Err(self.ground.siblings_out_of_step())
+        Err(self.input.siblings_out_of_step())
     }
 
     /// Checks that all endpoints together can meet the zone minima. Planning by parts misses this if parts are empty.
     fn check_minima(&self) -> Result<(), Reason> {
-        let of = |endpoints: usize| {
+        let shortfall_for = |endpoints: usize| {
             let endpoints = u32::try_from(endpoints).unwrap_or(u32::MAX);
-            let Ground { zones, rules, .. } = self.ground;
+            let PlanInput { zones, rules, .. } = self.input;
             Needs::new(&zones.weights, endpoints, rules.threshold).err()
         };
-        let Some(all) = of(self.ground.origins.len()) else {
+        let Some(all) = shortfall_for(self.input.origins.len()) else {
             return Ok(());
         };
         let behind = |group: &PortGroup<'_>| {
-            let endpoints = self.ground.set.behind(group).len();
-            let shortfall = of(endpoints).filter(|_| endpoints > 0)?;
-            Some((shortfall, Behind::Port(group.name().into())))
+            let endpoints = self.input.set.behind(group).len();
+            let shortfall = shortfall_for(endpoints).filter(|_| endpoints > 0)?;
+            Some((shortfall, PortScope::Port(group.name().into())))
         };
-        let of_port = self.ground.ports.iter().find_map(behind);
-        let (shortfall, behind) = of_port.unwrap_or((all, Behind::SomePort));
+        let on_port = self.input.ports.iter().find_map(behind);
+        let (shortfall, behind) = on_port.unwrap_or((all, PortScope::SomePort));
         Err(Reason::Shortfall(Shortfall {
             behind,
             ..shortfall
@@ -102,26 +101,25 @@ impl Problem<'_> {
     }
 
     fn role(&self, member: &Member<'_>) -> Role {
-        match elsewhere(member).map(|copy| copy.hints.zones()) {
-            Some([zone]) => Role::Fixed(self.ground.zones.number(*zone)),
+        match in_sibling(member).map(|entry| entry.hints.zones()) {
+            Some([zone]) => Role::Fixed(self.input.zones.number(*zone)),
             _ => Role::Free,
         }
     }
 
-    /// The zone that a member is hinted for now, where it is one with capacity.
-    fn hint_now(&self, member: &Member<'_>) -> Option<u16> {
+    /// The member's current hint, if it is a single zone with capacity.
+    fn current_hint(&self, member: &Member<'_>) -> Option<u16> {
         match member.record.hints.zones() {
-            [zone] => self.ground.zones.number(*zone),
+            [zone] => self.input.zones.number(*zone),
             _ => None,
         }
     }
 
-    /// Whether another slice has hints behind the same ports that heuristic Auto does not give: what they do to load is
-    /// not worked out here.
-    fn is_unclear(&self) -> bool {
-        let members = self.ground.set.members();
-        let mut behind = self.ground.behind(self.ground.own_ports());
-        behind.any(|(_, backends)| backends.iter().any(|b| is_foreign(&members[b.member])))
+    /// Whether a sibling has multi-zone hints behind the request's ports. Auto does not model their load.
+    fn has_multi_zone_sibling(&self) -> bool {
+        let members = self.input.set.members();
+        let mut behind = self.input.behind(self.input.own_ports());
+        behind.any(|(_, backends)| backends.iter().any(|b| is_multi_zone(&members[b.member])))
     }
 
     /// The best plan if every hint can change. It must also meet the minima behind each port.
@@ -129,15 +127,15 @@ impl Problem<'_> {
         if let Some(hints) = self.by_parts() {
             return Ok(hints.clone());
         }
-        let mut refused = None;
+        let mut failure = None;
         let fits = |hints: &MemberHints| {
-            let short = self.short_port(self.ground.ports.iter(), hints);
+            let short = self.short_port(self.input.ports.iter(), hints);
             let fits = short.is_none();
-            refused = refused.take().or(short);
+            failure = failure.take().or(short);
             fits
         };
-        let solved = self.solve(&vec![Role::Free; self.ground.origins.len()], fits)?;
-        solved.ok_or_else(|| refused.expect("minima that fit can be had when no hint is fixed"))
+        let solved = self.solve(&vec![Role::Free; self.input.origins.len()], fits)?;
+        solved.ok_or_else(|| failure.expect("a plan exists if the minima fit and no hint is fixed"))
     }
 
     /// The best plan that respects `roles`, stays under the ceiling and passes `fits`.
@@ -160,13 +158,13 @@ impl Problem<'_> {
     /// A plan for all slices in which each part meets the minima on its own, if one exists.
     fn by_parts(&self) -> Option<&MemberHints> {
         let plan = || {
-            if self.ground.ports.is_empty() {
+            if self.input.ports.is_empty() {
                 return None;
             }
-            let all_free = vec![Role::Free; self.ground.origins.len()];
+            let all_free = vec![Role::Free; self.input.origins.len()];
             self.plan_parts(&all_free).filter(|hints| {
                 let all_planned = hints.iter().all(Option::is_some);
-                all_planned && self.short_port(self.ground.ports.iter(), hints).is_none()
+                all_planned && self.short_port(self.input.ports.iter(), hints).is_none()
             })
         };
         self.by_parts.get_or_init(plan).as_ref()
@@ -179,12 +177,12 @@ impl Problem<'_> {
             Role::Free => None,
         };
         let mut hints: MemberHints = roles.iter().map(stored).collect();
-        for part in self.ground.parts().values() {
-            // What nobody can change now is not judged by itself.
+        for part in self.input.parts().values() {
+            // Skip parts that this request can't change.
             if part.iter().all(|&member| roles[member] != Role::Free) {
                 continue;
             }
-            let in_request = |&member: &usize| self.ground.set.members()[member].in_request;
+            let in_request = |&member: &usize| self.input.set.members()[member].in_request;
             let planned = self.plan_together(part, roles, |_| true);
             if let Some(planned) = planned.ok().flatten() {
                 for (&member, hint) in part.iter().zip(planned) {
@@ -204,20 +202,20 @@ impl Problem<'_> {
         roles: &[Role],
         fits: impl FnMut(&MemberHints) -> bool,
     ) -> Result<Option<MemberHints>, Shortfall> {
-        let weights = &self.ground.zones.weights;
+        let weights = &self.input.zones.weights;
         let mut fixed = Fixed::none(weights.len());
         let mut free = Vec::with_capacity(members.len());
         for &member in members {
-            let origin = self.ground.origins[member];
+            let origin = self.input.origins[member];
             match roles[member] {
                 Role::Fixed(zone) => fixed.add(origin, zone),
                 Role::Free => {
-                    let hint = self.hint_now(&self.ground.set.members()[member]);
+                    let hint = self.current_hint(&self.input.set.members()[member]);
                     free.push(Endpoint { origin, hint });
                 }
             }
         }
-        let (threshold, keep) = (self.ground.rules.threshold, self.ground.rules.keep);
+        let (threshold, keep) = (self.input.rules.threshold, self.input.rules.keep);
         let planner = Planner::new(weights, threshold, keep, &free, &fixed)?;
         let hints = |planned: plan::Hints| {
             let mut next = planned.into_iter();
@@ -241,10 +239,10 @@ impl Problem<'_> {
                 zone,
                 hinted,
                 minimum,
-            } = self.below_minimum(self.ground.set.behind(group), hints)?;
+            } = self.below_minimum(self.input.set.behind(group), hints)?;
             Some(Reason::PortBelowMinimum {
                 port: group.name().into(),
-                zone: self.ground.zones.name(zone),
+                zone: self.input.zones.name(zone),
                 hinted,
                 minimum,
             })
@@ -258,21 +256,21 @@ impl Problem<'_> {
     ) -> Option<BelowMinimum> {
         let hint = |backend: Backend<'_>| {
             let member = backend.member;
-            (self.ground.origins[member], hints[member].into())
+            (self.input.origins[member], hints[member].into())
         };
         let hints: Vec<(Origin, ZoneSet)> = backends.into_iter().map(hint).collect();
-        let evaluation = Evaluation::of(&self.ground.zones.weights, hints);
-        evaluation.below_minimum(self.ground.rules.threshold).next()
+        let evaluation = Evaluation::of(&self.input.zones.weights, hints);
+        evaluation.below_minimum(self.input.rules.threshold).next()
     }
 
     /// Whether the ceiling holds if only the request's slice gets `hints`.
     fn is_safe_now(&self, hints: &[Option<u16>]) -> bool {
         let hints: Vec<ZoneSet> = hints.iter().copied().map(ZoneSet::from).collect();
-        self.ground.is_safe_now(&hints, Heuristic::Auto)
+        self.input.is_safe_now(&hints, Heuristic::Auto)
     }
 }
 
-/// Whether another slice has it, with hints that heuristic Auto does not give.
-fn is_foreign(member: &Member<'_>) -> bool {
-    elsewhere(member).is_some_and(|copy| copy.hints.zones().len() > 1)
+/// Whether a sibling hints the member for several zones, which Auto never does.
+fn is_multi_zone(member: &Member<'_>) -> bool {
+    in_sibling(member).is_some_and(|entry| entry.hints.zones().len() > 1)
 }

@@ -4,15 +4,15 @@
 //! hint, Cilium ignores all hints of the Service. If it is the only backend hinted for a zone, that zone has no usable
 //! backend. So unready endpoints get hints too, but only for zones that a ready endpoint serves.
 
-use super::{Ground, Serves};
+use super::{Coverage, PlanInput};
 use crate::cluster::slice::EndpointRecord;
 use crate::decide::Snapshot;
-use crate::decide::endpoint_set::{Backend, Stand};
-use crate::planner::allocation::most_short;
+use crate::decide::endpoint_set::{Backend, EndpointZone};
+use crate::planner::allocation::neediest_zone;
 use crate::planner::zone_set::ZoneSet;
 
-impl Ground<'_> {
-    /// Fills in the hints of the request's endpoints that are not ready, given those of the members.
+impl PlanInput<'_> {
+    /// Fills in `hints` for the request's unready endpoints. `members` holds the hints of the ready endpoints.
     pub(super) fn hint_not_ready(
         &self,
         snapshot: &Snapshot<'_>,
@@ -25,11 +25,11 @@ impl Ground<'_> {
         if request.ports.is_empty() || request.endpoints.iter().all(|endpoint| endpoint.ready) {
             return;
         }
-        let named = self.named(members);
+        let served = self.served(members);
         for (endpoint, hint) in request.endpoints.iter().zip(hints) {
             if !endpoint.ready
                 && let Some(zones) =
-                    named.hint(self.zone_set(&endpoint.hints), snapshot.stand(endpoint))
+                    served.hint(self.zone_set(&endpoint.hints), snapshot.zone_of(endpoint))
             {
                 *hint = zones;
             }
@@ -63,27 +63,32 @@ impl Ground<'_> {
         })
     }
 
-    /// The zones that ready endpoints name behind every port of the request's slice, once that has its part of the
-    /// members' hints. Ready endpoints that terminate count only where all do: Cilium does not count them as active.
-    fn named(&self, members: &[ZoneSet]) -> Named {
-        let running = self.named_by(members, |copy| !copy.terminating);
+    /// The zones that ready endpoints will serve behind every port of the request's slice.
+    ///
+    /// Cilium does not treat terminating endpoints as active, so they count only if all ready endpoints terminate.
+    fn served(&self, members: &[ZoneSet]) -> ServedZones {
+        let running = self.served_by(members, |entry| !entry.terminating);
         if running.busiest().is_some() {
             return running;
         }
-        self.named_by(members, |_| true)
+        self.served_by(members, |_| true)
     }
 
-    fn named_by(&self, members: &[ZoneSet], counts: impl Fn(&EndpointRecord) -> bool) -> Named {
+    fn served_by(
+        &self,
+        members: &[ZoneSet],
+        counts: impl Fn(&EndpointRecord) -> bool,
+    ) -> ServedZones {
         let all = (0..members.len()).map(Backend::behind_all);
         let serving = self.serving(all, members, &counts);
-        let mut named = Named::new(&self.zones.weights, serving);
+        let mut served = ServedZones::new(&self.zones.weights, serving);
         for group in self.own_ports() {
             let behind = self.set.behind(group);
             if !behind.is_empty() {
-                named.keep_served(&self.serving(behind, members, &counts));
+                served.keep_served(&self.serving(behind, members, &counts));
             }
         }
-        named
+        served
     }
 
     /// For each zone, the number of backends that pass `counts` and are certain to serve it.
@@ -95,8 +100,8 @@ impl Ground<'_> {
     ) -> Vec<u32> {
         let mut serving = vec![0; self.zones.weights.len()];
         let backends = backends.into_iter();
-        for backend in backends.filter(|backend| counts(self.set.used_copy(*backend).record)) {
-            if let Some(Serves::Zones(zones)) = self.serves_now(backend, members) {
+        for backend in backends.filter(|backend| counts(self.set.used_entry(*backend).record)) {
+            if let Some(Coverage::Zones(zones)) = self.serves_now(backend, members) {
                 for &zone in zones.zones() {
                     serving[usize::from(zone)] += 1;
                 }
@@ -106,33 +111,32 @@ impl Ground<'_> {
     }
 }
 
-/// The zones that a hint of an endpoint that is not ready may name.
-pub(in crate::decide) struct Named {
-    /// The weight of each of them, and 0 for the other zones.
+/// The zones that ready endpoints serve. An unready endpoint may be hinted only for these.
+pub(in crate::decide) struct ServedZones {
+    /// Zone weights, with 0 for unserved zones.
     weights: Vec<u64>,
     /// The number of ready endpoints that serve each zone, behind any port.
     serving: Vec<u32>,
 }
 
-impl Named {
-    /// The zones that ready endpoints name, `serving` of them each.
+impl ServedZones {
     pub fn new(weights: &[u64], serving: Vec<u32>) -> Self {
-        let mut named = Self {
+        let mut served = Self {
             weights: weights.to_vec(),
             serving: Vec::new(),
         };
-        named.keep_served(&serving);
-        Self { serving, ..named }
+        served.keep_served(&serving);
+        Self { serving, ..served }
     }
 
-    /// The zones of the `stored` hint that may be named, else the endpoint's own zone, else the zone with the highest load;
-    /// nothing where none may be.
-    pub fn hint(&self, stored: ZoneSet, own: Stand) -> Option<ZoneSet> {
+    /// Picks served zones for an unready endpoint: from its `stored` hint, else its own zone, else the busiest zone.
+    /// Returns `None` if no zone is served.
+    pub fn hint(&self, stored: ZoneSet, own: EndpointZone) -> Option<ZoneSet> {
         let own = match own {
-            Stand::Zone(zone) => ZoneSet::one(zone),
-            Stand::Homeless | Stand::Unknown => ZoneSet::EMPTY,
+            EndpointZone::Counted(zone) => ZoneSet::one(zone),
+            EndpointZone::NoCapacity | EndpointZone::Unknown => ZoneSet::EMPTY,
         };
-        let mut choices = [stored, own].into_iter().map(|zones| self.of(zones));
+        let mut choices = [stored, own].into_iter().map(|zones| self.filter(zones));
         let choice = choices.find(|zones| !zones.is_empty());
         choice.or_else(|| self.busiest().map(ZoneSet::one))
     }
@@ -145,8 +149,8 @@ impl Named {
         }
     }
 
-    /// Those of `zones` that a hint may name.
-    fn of(&self, zones: ZoneSet) -> ZoneSet {
+    /// Drops unserved zones from `zones`.
+    fn filter(&self, zones: ZoneSet) -> ZoneSet {
         let zones = zones.zones().iter().copied();
         zones
             .filter(|zone| self.weights[usize::from(*zone)] > 0)
@@ -156,8 +160,8 @@ impl Named {
     /// The zone with the highest load per endpoint. The first zone wins a tie.
     fn busiest(&self) -> Option<u16> {
         let others: Vec<u32> = self.serving.iter().map(|n| n.saturating_sub(1)).collect();
-        let busiest = most_short(&self.weights, &others);
-        let is_named = self.weights.get(busiest).is_some_and(|weight| *weight > 0);
-        is_named.then(|| u16::try_from(busiest).ok()).flatten()
+        let busiest = neediest_zone(&self.weights, &others);
+        let is_served = self.weights.get(busiest).is_some_and(|weight| *weight > 0);
+        is_served.then(|| u16::try_from(busiest).ok()).flatten()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Ground;
+use super::PlanInput;
 use crate::cluster::slice::HintSet;
 use crate::planner::allocation::Threshold;
 use crate::planner::evaluation::Evaluation;
@@ -57,8 +57,8 @@ impl Overloaded {
     }
 }
 
-impl Ground<'_> {
-    /// The first port of the request's slice behind which the members' hints overload an endpoint.
+impl PlanInput<'_> {
+    /// Finds the first port of the request's slice on which the current hints overload an endpoint.
     pub(super) fn overloaded(&self) -> Option<Overloaded> {
         if self.slices.first()?.ports.is_empty() {
             return None;
@@ -68,9 +68,10 @@ impl Ground<'_> {
         let mut behind = self.behind(self.own_ports());
         behind.find_map(|(port, backends)| {
             let members = backends.iter().map(|backend| backend.member);
-            let is_bare = |member: usize| self.set.members()[member].record.hints == HintSet::Empty;
-            // kube-proxy follows no hints behind a port that has an endpoint without.
-            if members.clone().any(is_bare) {
+            let is_unhinted =
+                |member: usize| self.set.members()[member].record.hints == HintSet::Empty;
+            // kube-proxy ignores all hints on a port if one endpoint has none.
+            if members.clone().any(is_unhinted) {
                 return None;
             }
             let evaluation = self.evaluate(members, &hints);

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{Ground, elsewhere};
+use super::{PlanInput, in_sibling};
 use crate::cluster::slice::HintSet;
 use crate::decide::endpoint_set::Member;
 use crate::decide::ports::PortGroup;
 use crate::planner::auto::Origin;
 use crate::planner::counts::ROUNDING;
 use crate::planner::evaluation::Evaluation;
-use crate::planner::overlap::{self, OverlapEndpoint, Refusal};
+use crate::planner::overlap::{self, OverlapEndpoint, PlanError};
 use crate::planner::prefer_zone;
 use crate::planner::reason::{Overload, Reason};
 use crate::planner::zone_set::ZoneSet;
@@ -21,40 +21,40 @@ use crate::planner::zone_set::ZoneSet;
 /// multi-zone hints.
 ///
 /// # Errors
-/// Why the request's slice gets no hints.
-pub(super) fn overlap(ground: &Ground<'_>) -> Result<Vec<ZoneSet>, Reason> {
-    let in_zone = |hints: &[ZoneSet]| ground.evaluate(0..hints.len(), hints).in_zone();
-    let auto = ground.auto().and_then(|hints| {
-        let endpoints = ground.origins.iter().copied().zip(hints.iter().copied());
-        let gains = overlap::gains(&ground.zones.weights, endpoints);
+/// The reason why the slice gets no hints.
+pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
+    let in_zone = |hints: &[ZoneSet]| input.evaluate(0..hints.len(), hints).in_zone();
+    let auto = input.auto().and_then(|hints| {
+        let endpoints = input.origins.iter().copied().zip(hints.iter().copied());
+        let gains = overlap::gains(&input.zones.weights, endpoints);
         gains
             .then_some(hints)
             .ok_or(Reason::NoBetterThanNone { zoneless: None })
     });
-    if ground.origins.len() > overlap::MOST_ENDPOINTS {
+    if input.origins.len() > overlap::MAX_ENDPOINTS {
         return auto;
     }
     if let Ok(hints) = &auto
         && in_zone(hints) > 1.0 - ROUNDING
-        && ground.keeps(hints)
+        && input.keeps(hints)
     {
         return auto;
     }
-    match (auto, ground.overlap()) {
+    match (auto, input.overlap()) {
         (Ok(auto), Ok(overlap)) => {
-            let margin = match (ground.keeps(&auto), ground.keeps(&overlap)) {
-                (true, false) => ground.rules.keep.in_zone,
-                (false, true) => -ground.rules.keep.in_zone,
+            let margin = match (input.keeps(&auto), input.keeps(&overlap)) {
+                (true, false) => input.rules.keep.in_zone,
+                (false, true) => -input.rules.keep.in_zone,
                 _ => 0.0,
             };
             let is_better = in_zone(&overlap) > in_zone(&auto) + margin + ROUNDING;
             Ok(if is_better { overlap } else { auto })
         }
         (Ok(hints), Err(_)) | (Err(_), Ok(hints)) => Ok(hints),
-        // What passes is not told as what stays.
-        (Err(passing @ Reason::SiblingsOutOfStep { .. }), Err(_)) => Err(passing),
-        (Err(_), Err(Reason::NoBetterThanNone { .. })) if !ground.bears_own_zones() => {
-            Err(ground.no_overlap(ground.origins.len()))
+        // Do not report a transient condition as permanent.
+        (Err(transient @ Reason::SiblingsOutOfStep { .. }), Err(_)) => Err(transient),
+        (Err(_), Err(Reason::NoBetterThanNone { .. })) if !input.own_zones_are_safe() => {
+            Err(input.no_overlap(input.origins.len()))
         }
         // Overlap's reason describes the actual obstacle; Auto's only describes Auto's requirements.
         (Err(_), Err(reason)) => Err(reason),
@@ -64,29 +64,29 @@ pub(super) fn overlap(ground: &Ground<'_>) -> Result<Vec<ZoneSet>, Reason> {
 /// Plans with PreferZone: each endpoint serves its own zone, unless that overloads an endpoint.
 ///
 /// # Errors
-/// Why the request's slice gets no hints.
-pub(super) fn prefer_zone(ground: &Ground<'_>) -> Result<Vec<ZoneSet>, Reason> {
-    let kept = ground.own_zones(|member| ground.zone_set(&member.record.hints));
-    let hints = match ground.excess(&kept) {
+/// The reason why the slice gets no hints.
+pub(super) fn prefer_zone(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
+    let kept = input.own_zones(|member| input.zone_set(&member.record.hints));
+    let hints = match input.excess(&kept) {
         None => kept,
-        // Hints that endpoints in no zone have are in the way, maybe.
-        Some(_) => ground.own_zones(|_| ZoneSet::EMPTY),
+        // The stored hints of endpoints outside the weighted zones may cause the overload. Retry without them.
+        Some(_) => input.own_zones(|_| ZoneSet::EMPTY),
     };
     if let Some(Excess {
         port,
         worst_overload,
-    }) = ground.excess(&hints)
+    }) = input.excess(&hints)
     {
-        let threshold = ground.rules.threshold;
+        let threshold = input.rules.threshold;
         return Err(match port {
-            Some(port) => ground.port_overloaded(port, worst_overload),
+            Some(port) => input.port_overloaded(port, worst_overload),
             None => Reason::OwnZonesOverloaded {
                 worst_overload,
                 threshold,
             },
         });
     }
-    ground.if_safe(hints)
+    input.if_safe(hints)
 }
 
 /// A load above the ceiling.
@@ -96,33 +96,33 @@ struct Excess<'a> {
     worst_overload: Overload,
 }
 
-impl Ground<'_> {
-    /// A plan beside what the other slices have; where there is none, or a plan for all is better by the margin by which hints
-    /// give way, the request's part of that.
+impl PlanInput<'_> {
+    /// Plans around the siblings' hints. Uses a plan for all slices instead if that fails or is worse by the `--keep-*`
+    /// margins.
     fn overlap(&self) -> Result<Vec<ZoneSet>, Reason> {
         let members = self.set.members().iter();
         let stored: Vec<Option<ZoneSet>> = members.map(|member| self.stored(member)).collect();
-        let is_bound = stored.iter().any(Option::is_some);
-        let beside = is_bound.then(|| self.plan_overlap(&stored).ok()).flatten();
-        let beside = beside.filter(|hints| self.bears_now(hints));
-        let whole = match self.plan_overlap(&vec![None; stored.len()]) {
-            Ok(whole) => whole,
-            Err(reason) => return beside.ok_or(reason),
+        let has_fixed = stored.iter().any(Option::is_some);
+        let local = has_fixed.then(|| self.plan_overlap(&stored).ok()).flatten();
+        let local = local.filter(|hints| self.can_write(hints));
+        let global = match self.plan_overlap(&vec![None; stored.len()]) {
+            Ok(global) => global,
+            Err(reason) => return local.ok_or(reason),
         };
-        if let Some(beside) = beside {
+        if let Some(local) = local {
             let quality = |hints: &[ZoneSet]| self.evaluate(0..hints.len(), hints).quality();
             let keep = self.rules.keep;
-            if !keep.give_way(&quality(&beside), &quality(&whole)) {
-                return Ok(beside);
+            if !keep.prefers_fresh(&quality(&local), &quality(&global)) {
+                return Ok(local);
             }
         }
-        self.if_safe(whole)
+        self.if_safe(global)
     }
 
     /// Rejects `hints` if they overload an endpoint in combination with the siblings' hints. The slice is then
     /// stripped, so kube-proxy ignores all hints and the siblings can change safely.
     fn if_safe(&self, hints: Vec<ZoneSet>) -> Result<Vec<ZoneSet>, Reason> {
-        let is_safe = self.bears_now(&hints);
+        let is_safe = self.can_write(&hints);
         is_safe
             .then_some(hints)
             .ok_or_else(|| self.siblings_out_of_step())
@@ -211,11 +211,11 @@ impl Ground<'_> {
         fixed: &[Option<ZoneSet>],
     ) -> Result<Vec<ZoneSet>, Reason> {
         let ranks = self.slice_ranks();
-        let endpoint = |&place: &usize| {
-            let member = &self.set.members()[place];
-            let fixed = fixed[place];
+        let endpoint = |&index: &usize| {
+            let member = &self.set.members()[index];
+            let fixed = fixed[index];
             OverlapEndpoint {
-                origin: self.origins[place],
+                origin: self.origins[index],
                 hints: fixed.unwrap_or_else(|| self.zone_set(&member.record.hints)),
                 fixed: fixed.is_some(),
                 slice: ranks[member.slice],
@@ -225,7 +225,7 @@ impl Ground<'_> {
         let (threshold, keep) = (self.rules.threshold, self.rules.keep);
         overlap::plan(&self.zones.weights, threshold, keep, &endpoints)
             .map(|plan| plan.hints)
-            .map_err(|refusal| self.why(&refusal, members.len()))
+            .map_err(|refusal| self.reason_for(&refusal, members.len()))
     }
 
     /// Numbers the slices by their first address, so that the plan does not depend on which slice is in the request.
@@ -242,11 +242,11 @@ impl Ground<'_> {
         ranks
     }
 
-    fn why(&self, refusal: &Refusal, endpoints: usize) -> Reason {
+    fn reason_for(&self, refusal: &PlanError, endpoints: usize) -> Reason {
         match *refusal {
-            Refusal::TooManyZones { zones } => Reason::TooManyZones { zones },
-            Refusal::NoBetterThanNone => Reason::NoBetterThanNone { zoneless: None },
-            Refusal::NoPlan | Refusal::SearchEnded => self.no_overlap(endpoints),
+            PlanError::TooManyZones { zones } => Reason::TooManyZones { zones },
+            PlanError::NoBetterThanNone => Reason::NoBetterThanNone { zoneless: None },
+            PlanError::NoPlan | PlanError::SearchEnded => self.no_overlap(endpoints),
         }
     }
 
@@ -257,20 +257,20 @@ impl Ground<'_> {
         }
     }
 
-    /// Whether nothing is overloaded by what Kubernetes writes for a trafficDistribution, in all slices or in the request's
-    /// alone, or by what is stored.
-    fn bears_own_zones(&self) -> bool {
+    /// Whether it is safe to leave the hints to Kubernetes. The ceiling must hold in three cases: same-zone hints in
+    /// all slices, same-zone hints in only the request's slice, and the stored hints.
+    fn own_zones_are_safe(&self) -> bool {
         let own = |origin: &Origin| match origin {
             Origin::Zone(zone) => ZoneSet::one(*zone),
-            // Kubernetes hints it for a zone that has no part of the traffic.
-            Origin::Homeless => ZoneSet::EMPTY,
+            // Kubernetes hints it for a zone without traffic.
+            Origin::Uncounted => ZoneSet::EMPTY,
         };
         let own: Vec<ZoneSet> = self.origins.iter().map(own).collect();
         let stored = || self.set.members().iter().map(|m| &m.record.hints);
         let is_followed = stored().all(|hints| *hints != HintSet::Empty);
         let stored: Vec<ZoneSet> = stored().map(|hints| self.zone_set(hints)).collect();
         self.excess(&own).is_none()
-            && self.bears_now(&own)
+            && self.can_write(&own)
             && (!is_followed || self.excess(&stored).is_none())
     }
 
@@ -311,8 +311,8 @@ impl Ground<'_> {
         Evaluation::of(&self.zones.weights, served)
     }
 
-    /// Whether the guarantee holds with the request's part of `hints` and the others as they are.
-    fn bears_now(&self, hints: &[ZoneSet]) -> bool {
+    /// Whether the ceiling holds if only the request's slice gets `hints`.
+    fn can_write(&self, hints: &[ZoneSet]) -> bool {
         self.is_safe_now(hints, self.rules.heuristic)
     }
 
@@ -327,7 +327,7 @@ impl Ground<'_> {
 
     /// The member's hint in a sibling, if any.
     fn stored(&self, member: &Member<'_>) -> Option<ZoneSet> {
-        let copy = elsewhere(member).filter(|copy| copy.hints != HintSet::Empty)?;
-        Some(self.zone_set(&copy.hints))
+        let entry = in_sibling(member).filter(|entry| entry.hints != HintSet::Empty)?;
+        Some(self.zone_set(&entry.hints))
     }
 }

@@ -7,37 +7,37 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::crowd::{Group, HOMELESS, Names, is_foreign};
+use super::population::{Group, UNCOUNTED, ZoneMask, is_foreign};
 
 /// An endpoint, which gets the hints of one group of its home zone.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Seat {
+pub(super) struct Assignee {
     pub(super) home: usize,
-    /// The zones that it names now.
-    pub(super) names: Names,
+    /// The current hints.
+    pub(super) mask: ZoneMask,
     pub(super) slice: u32,
     /// Whether the hints may change.
     pub(super) free: bool,
 }
 
-/// The names of each seat, where `groups` are those of the free ones.
-pub(super) fn assign(groups: &[Group], seats: &[Seat]) -> Vec<Names> {
+/// Returns the hints of each endpoint. `groups` covers the free endpoints.
+pub(super) fn assign(groups: &[Group], endpoints: &[Assignee]) -> Vec<ZoneMask> {
     let mut homes: Vec<&[Group]> = groups.chunk_by(|a, b| a.home == b.home).collect();
-    let mut assignment = Assignment::new(groups, seats);
-    // Homes that have foreign hints alone leave no choice of slices, so they come first.
+    let mut assignment = Assignment::new(groups, endpoints);
+    // Zones with only foreign hints leave no choice of slices, so they come first.
     homes.sort_by_key(|home| home.iter().any(|group| !group.is_foreign()));
     for home in homes {
-        assignment.give_home(home);
+        assignment.assign_zone(home);
     }
-    let given = assignment.given.into_iter().zip(seats);
+    let given = assignment.given.into_iter().zip(endpoints);
     given
-        .map(|(given, seat)| given.unwrap_or(seat.names))
+        .map(|(given, endpoint)| given.unwrap_or(endpoint.mask))
         .collect()
 }
 
 struct Assignment<'a> {
-    seats: &'a [Seat],
-    given: Vec<Option<Names>>,
+    endpoints: &'a [Assignee],
+    given: Vec<Option<ZoneMask>>,
     /// Slices that have foreign hints.
     foreign_slices: BTreeSet<u32>,
     /// For each slice, the home zones that have foreign hints to assign.
@@ -45,85 +45,85 @@ struct Assignment<'a> {
 }
 
 impl<'a> Assignment<'a> {
-    fn new(groups: &[Group], seats: &'a [Seat]) -> Self {
+    fn new(groups: &[Group], endpoints: &'a [Assignee]) -> Self {
         let gives = |home: usize| groups.iter().any(|g| g.home == home && g.is_foreign());
-        let giving_homes: BTreeSet<usize> = (0..=HOMELESS).filter(|&home| gives(home)).collect();
+        let giving_homes: BTreeSet<usize> = (0..=UNCOUNTED).filter(|&home| gives(home)).collect();
         let mut assignment = Self {
-            seats,
-            given: vec![None; seats.len()],
+            endpoints,
+            given: vec![None; endpoints.len()],
             foreign_slices: BTreeSet::new(),
             giving: BTreeMap::new(),
         };
-        for (place, seat) in seats.iter().enumerate() {
-            if !seat.free {
-                assignment.give(place, seat.names);
-            } else if giving_homes.contains(&seat.home) {
-                let homes = assignment.giving.entry(seat.slice).or_default();
-                homes.insert(seat.home);
+        for (index, endpoint) in endpoints.iter().enumerate() {
+            if !endpoint.free {
+                assignment.give(index, endpoint.mask);
+            } else if giving_homes.contains(&endpoint.home) {
+                let homes = assignment.giving.entry(endpoint.slice).or_default();
+                homes.insert(endpoint.home);
             }
         }
         assignment
     }
 
-    /// Gives the seats of one home what its groups name.
-    fn give_home(&mut self, groups: &[Group]) {
+    /// Assigns the groups of one home zone to the endpoints of that zone.
+    fn assign_zone(&mut self, groups: &[Group]) {
         let mut order = self.foreign_first(groups[0].home);
         let mut groups: Vec<&Group> = groups.iter().collect();
         groups.sort_by_key(|group| !group.is_foreign());
         // 1. Endpoints that already have a group's hints keep them.
         let left = groups.iter().map(|group| self.keep(group, &order));
         let left: Vec<usize> = left.collect();
-        // 2. What is left goes to the others.
-        order.retain(|&place| self.given[place].is_none());
+        // 2. The other endpoints get the remaining hints.
+        order.retain(|&index| self.given[index].is_none());
         let mut others = order.into_iter();
         for (group, left) in groups.into_iter().zip(left) {
-            for place in others.by_ref().take(left) {
-                self.give(place, group.names);
+            for index in others.by_ref().take(left) {
+                self.give(index, group.mask);
             }
         }
     }
 
     /// Lets endpoints keep hints that match `group`. Returns how many more endpoints the group needs.
     fn keep(&mut self, group: &Group, foreign_first: &[usize]) -> usize {
-        let places = foreign_first.iter().copied();
-        let mut keeping: Vec<usize> = places
-            .filter(|&place| self.seats[place].names == group.names)
+        let indices = foreign_first.iter().copied();
+        let mut keeping: Vec<usize> = indices
+            .filter(|&index| self.endpoints[index].mask == group.mask)
             .collect();
         if !group.is_foreign() {
             keeping.reverse();
         }
         keeping.truncate(group.count as usize);
-        for &place in &keeping {
-            self.give(place, group.names);
+        for &index in &keeping {
+            self.give(index, group.mask);
         }
         group.count as usize - keeping.len()
     }
 
-    fn give(&mut self, place: usize, names: Names) {
-        let seat = self.seats[place];
-        self.given[place] = Some(names);
-        if is_foreign(seat.home, names) {
-            self.foreign_slices.insert(seat.slice);
+    fn give(&mut self, index: usize, mask: ZoneMask) {
+        let endpoint = self.endpoints[index];
+        self.given[index] = Some(mask);
+        if is_foreign(endpoint.home, mask) {
+            self.foreign_slices.insert(endpoint.slice);
         }
     }
 
     /// Sorts a zone's free endpoints by how well their slice suits foreign hints. It prefers slices that already have
     /// some, then slices with the most zones in `giving`, then slices with the most of these endpoints.
     fn foreign_first(&self, home: usize) -> Vec<usize> {
-        let is_free = |seat: &Seat| seat.free && seat.home == home;
-        let mut places: Vec<usize> = (0..self.seats.len())
-            .filter(|&place| is_free(&self.seats[place]))
+        let is_free = |endpoint: &Assignee| endpoint.free && endpoint.home == home;
+        let mut indices: Vec<usize> = (0..self.endpoints.len())
+            .filter(|&index| is_free(&self.endpoints[index]))
             .collect();
         let mut in_slice: BTreeMap<u32, u32> = BTreeMap::new();
-        for &place in &places {
-            *in_slice.entry(self.seats[place].slice).or_default() += 1;
+        for &index in &indices {
+            *in_slice.entry(self.endpoints[index].slice).or_default() += 1;
         }
-        places.sort_by_cached_key(|&place| {
-            let slice = self.seats[place].slice;
+        indices.sort_by_cached_key(|&index| {
+            let slice = self.endpoints[index].slice;
             let is_clean = !self.foreign_slices.contains(&slice);
             let homes = self.giving.get(&slice).map_or(0, BTreeSet::len);
             (is_clean, Reverse(homes), Reverse(in_slice[&slice]), slice)
         });
-        places
+        indices
     }
 }

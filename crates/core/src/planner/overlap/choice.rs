@@ -1,6 +1,6 @@
 //! The choices for one zone: how many endpoints could serve it.
 
-use super::crowd::{ByZone, Crowd};
+use super::population::{ByZone, Population};
 
 /// How many endpoints serve one zone, with the resulting load and in-zone share.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -32,18 +32,17 @@ pub(super) enum NamedBy {
 }
 
 impl NamedBy {
-    /// Whether all serve the zone.
-    pub(super) fn is_everyone(self) -> bool {
+    /// Whether all endpoints serve the zone.
+    pub(super) fn is_shared(self) -> bool {
         self != Self::Some
     }
 }
 
-/// What could be chosen for each zone.
 pub(super) type Choices = ByZone<Choice>;
 
 impl Choice {
-    /// Nothing; for places beyond the counted zones.
-    pub(super) const NOTHING: Self = Self {
+    /// Fills the entries beyond the counted zones.
+    pub(super) const EMPTY: Self = Self {
         own: 0,
         foreign: 0,
         served_by: 0,
@@ -58,21 +57,21 @@ pub(super) fn in_zone(choices: &Choices) -> f64 {
     choices.iter().map(|choice| choice.in_zone).sum()
 }
 
-/// What the fixed endpoints do for a zone.
-pub(super) struct HeldByFixed {
-    /// How many serve it.
+/// Counts of fixed endpoints for one zone.
+pub(super) struct FixedCounts {
+    /// Fixed endpoints that serve the zone.
     serving: u32,
     /// Fixed endpoints that serve the zone and run in it.
     at_home: u32,
     all: u32,
 }
 
-impl HeldByFixed {
-    pub(super) fn of(crowd: &Crowd, zone: usize) -> Self {
+impl FixedCounts {
+    pub(super) fn of(input: &Population, zone: usize) -> Self {
         Self {
-            serving: crowd.fixed(|group| group.names.has(zone)),
-            at_home: crowd.fixed(|group| group.names.has(zone) && group.home == zone),
-            all: crowd.fixed(|_| true),
+            serving: input.fixed(|group| group.mask.has(zone)),
+            at_home: input.fixed(|group| group.mask.has(zone) && group.home == zone),
+            all: input.fixed(|_| true),
         }
     }
 
@@ -82,54 +81,55 @@ impl HeldByFixed {
     }
 }
 
-/// The zone is served by that many free endpoints; nothing where that is too few, or would be none, which means all.
+/// Serves the zone with `own + foreign` free endpoints. Returns `None` if the total is below the minimum, or if it is
+/// zero or all endpoints: [`shared`] covers these two cases.
 pub(super) fn some(
-    crowd: &Crowd,
+    input: &Population,
     zone: usize,
-    held: &HeldByFixed,
+    fixed: &FixedCounts,
     own: u32,
     foreign: u32,
 ) -> Option<Choice> {
-    let served_by = held.serving + own + foreign;
-    if served_by == 0 || served_by == crowd.endpoints {
+    let served_by = fixed.serving + own + foreign;
+    if served_by == 0 || served_by == input.endpoints {
         return None;
     }
-    (served_by >= crowd.minimum[zone]).then(|| Choice {
+    (served_by >= input.minimum[zone]).then(|| Choice {
         own,
         foreign,
         served_by,
-        part: crowd.ceiling.part(crowd.weights[zone], served_by),
-        in_zone: crowd.in_zone(zone, held.at_home + own, served_by),
+        part: input.ceiling.part(input.weights[zone], served_by),
+        in_zone: input.in_zone(zone, fixed.at_home + own, served_by),
         naming: NamedBy::Some,
     })
 }
 
-/// The zone is served by every endpoint, where the fixed ones allow that.
-pub(super) fn everyone(crowd: &Crowd, zone: usize, held: &HeldByFixed) -> Option<Choice> {
-    let naming = match (held.serving, held.all) {
+/// Serves the zone with all endpoints. Returns `None` if the fixed hints prevent that.
+pub(super) fn shared(input: &Population, zone: usize, fixed: &FixedCounts) -> Option<Choice> {
+    let naming = match (fixed.serving, fixed.all) {
         (0, 0) => NamedBy::AllOrNone,
         (0, _) => NamedBy::None,
         (serving, all) if serving == all => NamedBy::All,
         _ => return None,
     };
     Some(Choice {
-        own: crowd.free[zone],
-        foreign: crowd.free() - crowd.free[zone],
-        served_by: crowd.endpoints,
-        part: crowd.ceiling.part(crowd.weights[zone], crowd.endpoints),
-        in_zone: crowd.in_zone(zone, crowd.at_home(zone), crowd.endpoints),
+        own: input.free[zone],
+        foreign: input.free() - input.free[zone],
+        served_by: input.endpoints,
+        part: input.ceiling.part(input.weights[zone], input.endpoints),
+        in_zone: input.in_zone(zone, input.at_home(zone), input.endpoints),
         naming,
     })
 }
 
-/// What keeps the most of a zone's traffic, if no other zone is in the way.
-pub(super) fn best_in_zone(crowd: &Crowd, zone: usize) -> f64 {
-    let held = HeldByFixed::of(crowd, zone);
-    let own = crowd.free[zone];
-    let foreign = held.missing(crowd.minimum[zone]).saturating_sub(own);
+/// A zone's highest possible contribution to the in-zone share, ignoring the other zones.
+pub(super) fn best_in_zone(input: &Population, zone: usize) -> f64 {
+    let fixed = FixedCounts::of(input, zone);
+    let own = input.free[zone];
+    let foreign = fixed.missing(input.minimum[zone]).saturating_sub(own);
     let at_best = [
-        some(crowd, zone, &held, own, foreign),
-        everyone(crowd, zone, &held),
+        some(input, zone, &fixed, own, foreign),
+        shared(input, zone, &fixed),
     ];
     let in_zone = at_best.iter().flatten().map(|choice| choice.in_zone);
     in_zone.fold(0.0, f64::max)
@@ -137,18 +137,18 @@ pub(super) fn best_in_zone(crowd: &Crowd, zone: usize) -> f64 {
 
 /// A zone's choices that contribute at least `floor` to the in-zone share, best first.
 ///
-/// In large Services only so many counts are looked at that the work stays small.
-pub(super) fn for_zone(crowd: &Crowd, zone: usize, least: f64) -> Vec<Choice> {
-    let held = HeldByFixed::of(crowd, zone);
-    let elsewhere = crowd.free() - crowd.free[zone];
-    let mut choices: Vec<Choice> = everyone(crowd, zone, &held).into_iter().collect();
-    for own in steps(0, crowd.free[zone]).map(|fewer| crowd.free[zone] - fewer) {
-        let needed = held.missing(crowd.minimum[zone]).saturating_sub(own);
+/// For large Services it samples the counts, to bound the work.
+pub(super) fn for_zone(input: &Population, zone: usize, floor: f64) -> Vec<Choice> {
+    let fixed = FixedCounts::of(input, zone);
+    let elsewhere = input.free() - input.free[zone];
+    let mut choices: Vec<Choice> = shared(input, zone, &fixed).into_iter().collect();
+    for own in steps(0, input.free[zone]).map(|fewer| input.free[zone] - fewer) {
+        let needed = fixed.missing(input.minimum[zone]).saturating_sub(own);
         let counts = steps(needed, elsewhere);
-        choices.extend(counts.filter_map(|foreign| some(crowd, zone, &held, own, foreign)));
+        choices.extend(counts.filter_map(|foreign| some(input, zone, &fixed, own, foreign)));
     }
-    choices.retain(|choice| choice.in_zone >= least);
-    // Of those that keep the same, the one with fewer foreign and more own endpoints is nearer to what Kubernetes gives.
+    choices.retain(|choice| choice.in_zone >= floor);
+    // On a tie, prefer fewer foreign and more own endpoints, which is closer to Kubernetes' hints.
     choices.sort_by(|a, b| {
         let better = b.in_zone.total_cmp(&a.in_zone);
         better

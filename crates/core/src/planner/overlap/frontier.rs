@@ -4,39 +4,39 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::choice::{Choice, Choices};
-use super::crowd::{ByZone, MOST};
+use super::population::{ByZone, MAX_ZONES};
 
 /// A best-first queue. It starts with each zone's best choice; a successor moves one zone to its next choice.
 pub(super) struct Frontier {
     lists: Vec<Vec<Choice>>,
-    /// The zone before that is just like a zone.
-    twins: Vec<Option<usize>>,
-    /// States that keep no more than this are left out.
-    least: f64,
-    states: Vec<State>,
-    /// Numbers of states whose turn has yet to come, those first that keep the most, then those that came up first.
-    waiting: BinaryHeap<(Kept, Reverse<usize>)>,
+    /// For each zone, the previous zone that is interchangeable with it.
+    peers: Vec<Option<usize>>,
+    /// Combinations must exceed this in-zone share.
+    floor: f64,
+    states: Vec<Combination>,
+    /// Indices into `states`: highest in-zone share first, then oldest first.
+    queue: BinaryHeap<(Score, Reverse<usize>)>,
 }
 
 /// One choice per zone, as an index into the zone's list.
 #[derive(Clone, Copy)]
-struct State {
+struct Combination {
     in_zone: f64,
-    places: ByZone<u16>,
-    /// Zones before this one stay as they are, so that each state comes up once.
+    indices: ByZone<u16>,
+    /// Successors leave earlier zones unchanged, so that each combination occurs once.
     from: usize,
 }
 
 /// An in-zone share that implements `Ord`: positive floats sort like their bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Kept(u64);
+struct Score(u64);
 
 impl Frontier {
     /// Takes one list per zone, sorted by descending in-zone share. Returns `None` if a list is empty.
     pub(super) fn new(
         lists: Vec<Vec<Choice>>,
-        twins: Vec<Option<usize>>,
-        least: f64,
+        peers: Vec<Option<usize>>,
+        floor: f64,
     ) -> Option<Self> {
         let best: Vec<f64> = lists
             .iter()
@@ -44,14 +44,14 @@ impl Frontier {
             .collect::<Option<_>>()?;
         let mut frontier = Self {
             lists,
-            twins,
-            least,
+            peers,
+            floor,
             states: Vec::new(),
-            waiting: BinaryHeap::new(),
+            queue: BinaryHeap::new(),
         };
-        frontier.add(State {
+        frontier.add(Combination {
             in_zone: best.iter().sum(),
-            places: [0; MOST],
+            indices: [0; MAX_ZONES],
             from: 0,
         });
         Some(frontier)
@@ -59,42 +59,42 @@ impl Frontier {
 
     /// Returns the best remaining combination.
     pub(super) fn next(&mut self) -> Option<Choices> {
-        let (_, Reverse(number)) = self.waiting.pop()?;
+        let (_, Reverse(number)) = self.queue.pop()?;
         let state = self.states[number];
         for zone in state.from..self.lists.len() {
             if let Some(next) = self.step(&state, zone) {
                 self.add(next);
             }
         }
-        let mut choices = [Choice::NOTHING; MOST];
+        let mut choices = [Choice::EMPTY; MAX_ZONES];
         for (zone, list) in self.lists.iter().enumerate() {
-            choices[zone] = list[usize::from(state.places[zone])];
+            choices[zone] = list[usize::from(state.indices[zone])];
         }
         Some(choices)
     }
 
-    fn add(&mut self, state: State) {
-        if state.in_zone > self.least {
-            let kept = Kept(state.in_zone.max(0.0).to_bits());
-            self.waiting.push((kept, Reverse(self.states.len())));
+    fn add(&mut self, state: Combination) {
+        if state.in_zone > self.floor {
+            let score = Score(state.in_zone.max(0.0).to_bits());
+            self.queue.push((score, Reverse(self.states.len())));
             self.states.push(state);
         }
     }
 
-    /// The state with the next choice for a zone.
-    fn step(&self, state: &State, zone: usize) -> Option<State> {
-        let place = state.places[zone];
-        // Zones that are just like each other can be exchanged, so the one before is always further down its list.
-        if self.twins[zone].is_some_and(|twin| state.places[twin] <= place) {
+    /// Advances `zone` to its next choice.
+    fn step(&self, state: &Combination, zone: usize) -> Option<Combination> {
+        let index = state.indices[zone];
+        // Skip symmetric combinations: a zone never advances past an earlier, interchangeable zone.
+        if self.peers[zone].is_some_and(|peer| state.indices[peer] <= index) {
             return None;
         }
         let list = &self.lists[zone];
-        let next = list.get(usize::from(place) + 1)?;
-        let mut places = state.places;
-        places[zone] += 1;
-        Some(State {
-            in_zone: state.in_zone - list[usize::from(place)].in_zone + next.in_zone,
-            places,
+        let next = list.get(usize::from(index) + 1)?;
+        let mut indices = state.indices;
+        indices[zone] += 1;
+        Some(Combination {
+            in_zone: state.in_zone - list[usize::from(index)].in_zone + next.in_zone,
+            indices,
             from: zone,
         })
     }

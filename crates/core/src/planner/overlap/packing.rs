@@ -8,24 +8,24 @@ use std::ops::Range;
 
 use super::super::counts::ROUNDING;
 use super::choice::{Choice, Choices, NamedBy};
-use super::crowd::{Crowd, Group, HOMELESS, Names, merge};
+use super::population::{Group, Population, UNCOUNTED, ZoneMask, merge};
 
-/// The most steps to pack one choice.
-const MOST_STEPS: u32 = 200;
+/// The step limit for one packing attempt.
+const MAX_STEPS: u32 = 200;
 
 /// Finds packings for one population, within a budget of steps.
 pub(super) struct Packer<'a> {
-    crowd: &'a Crowd,
+    input: &'a Population,
     pub(super) expansions_left: u32,
     /// Whether an attempt ran out of steps and so may have missed a packing.
     pub(super) gave_up: bool,
 }
 
 impl<'a> Packer<'a> {
-    pub(super) fn new(crowd: &'a Crowd, most_expansions: u32) -> Self {
+    pub(super) fn new(input: &'a Population, budget: u32) -> Self {
         Self {
-            crowd,
-            expansions_left: most_expansions,
+            input,
+            expansions_left: budget,
             gave_up: false,
         }
     }
@@ -37,10 +37,10 @@ impl<'a> Packer<'a> {
         if !self.could_fit(choices) {
             return None;
         }
-        let most_steps = MOST_STEPS.min(self.expansions_left);
-        let mut attempt = Attempt::new(self.crowd, choices, most_steps);
-        let packed = attempt.start() && attempt.place(0);
-        self.expansions_left -= most_steps - attempt.steps;
+        let max_steps = MAX_STEPS.min(self.expansions_left);
+        let mut attempt = Attempt::new(self.input, choices, max_steps);
+        let packed = attempt.start() && attempt.place_from(0);
+        self.expansions_left -= max_steps - attempt.steps;
         self.gave_up |= !packed && attempt.steps == 0;
         packed.then(|| attempt.packed())
     }
@@ -52,33 +52,33 @@ impl<'a> Packer<'a> {
     /// functions; Fekete and Schepers, New classes of fast lower bounds for bin packing problems, 2001.)
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn could_fit(&self, choices: &Choices) -> bool {
-        let zones = || choices[..self.crowd.zones].iter();
-        let everyones = zones().filter(|choice| choice.naming.is_everyone());
-        let taken: f64 = everyones.map(|choice| choice.part).sum();
-        // A little larger than they are, so that rounding never tells a packing from its bins.
-        let bin = self.crowd.ceiling.most() - taken + ROUNDING;
+        let zones = || choices[..self.input.zones].iter();
+        let shared = zones().filter(|choice| choice.naming.is_shared());
+        let taken: f64 = shared.map(|choice| choice.part).sum();
+        // Enlarge the bin slightly, so that rounding never rejects a valid packing.
+        let bin = self.input.ceiling.limit() - taken + ROUNDING;
         (1..=4_u32).all(|k| {
             let parts = f64::from(k + 1) / bin;
-            let others = zones().filter(|choice| !choice.naming.is_everyone());
+            let others = zones().filter(|choice| !choice.naming.is_shared());
             let counts = others.map(|choice| {
                 u64::from((choice.part * parts) as u32) * u64::from(choice.served_by)
             });
-            counts.sum::<u64>() <= u64::from(k) * u64::from(self.crowd.endpoints)
+            counts.sum::<u64>() <= u64::from(k) * u64::from(self.input.endpoints)
         })
     }
 }
 
 /// A packing in progress.
 struct Attempt<'a> {
-    crowd: &'a Crowd,
+    input: &'a Population,
     choices: &'a Choices,
-    /// Zones that everyone serves.
-    everyones: Names,
-    /// The other zones, those with the largest items first.
+    /// Zones that all endpoints serve.
+    shared: ZoneMask,
+    /// The other zones, largest items first.
     order: Vec<usize>,
     bins: Vec<Bins>,
-    /// Places in `bins` that zones which are being placed could use.
-    able: Vec<usize>,
+    /// A stack of indices into `bins`: the candidates for each zone in progress.
+    usable: Vec<usize>,
     /// How many steps are left.
     steps: u32,
 }
@@ -86,141 +86,139 @@ struct Attempt<'a> {
 /// Endpoints that are interchangeable so far.
 #[derive(Clone, Copy)]
 struct Bins {
-    alike: Group,
+    group: Group,
     load: f64,
 }
 
 /// How many more endpoints a zone needs.
 #[derive(Clone, Copy)]
-struct Wanted {
+struct Demand {
     own: u32,
     foreign: u32,
 }
 
 impl<'a> Attempt<'a> {
-    fn new(crowd: &'a Crowd, choices: &'a Choices, steps: u32) -> Self {
-        let is_everyones = |&zone: &usize| choices[zone].naming.is_everyone();
-        let (everyones, mut order): (Vec<usize>, Vec<usize>) =
-            (0..crowd.zones).partition(is_everyones);
+    fn new(input: &'a Population, choices: &'a Choices, steps: u32) -> Self {
+        let is_shared = |&zone: &usize| choices[zone].naming.is_shared();
+        let (shared, mut order): (Vec<usize>, Vec<usize>) = (0..input.zones).partition(is_shared);
         order.sort_by(|&a, &b| choices[b].part.total_cmp(&choices[a].part));
         Self {
-            crowd,
+            input,
             choices,
-            everyones: Names::all(everyones),
+            shared: ZoneMask::all(shared),
             order,
-            bins: Vec::with_capacity(4 * crowd.zones),
-            able: Vec::with_capacity(4 * crowd.zones),
+            bins: Vec::with_capacity(4 * input.zones),
+            usable: Vec::with_capacity(4 * input.zones),
             steps,
         }
     }
 
     /// Places the forced items: shared zones, and zones that use all of their own endpoints. Returns whether they fit.
     fn start(&mut self) -> bool {
-        let everyones = self.everyones.zones();
-        let named_by_all = everyones.filter(|&zone| self.choices[zone].naming == NamedBy::All);
-        let named_by_all = Names::all(named_by_all);
-        for home in 0..=HOMELESS {
-            let at_home = self.order.contains(&home) && self.served_by_all_its_own(home);
-            let alike = Group {
+        let shared = self.shared.zones();
+        let named_by_all = shared.filter(|&zone| self.choices[zone].naming == NamedBy::All);
+        let named_by_all = ZoneMask::all(named_by_all);
+        for home in 0..=UNCOUNTED {
+            let at_home = self.order.contains(&home) && self.uses_all_own(home);
+            let group = Group {
                 home,
-                names: named_by_all.with(Names::all(at_home.then_some(home))),
-                count: self.crowd.free[home],
+                mask: named_by_all.with(ZoneMask::all(at_home.then_some(home))),
+                count: self.input.free[home],
             };
-            if alike.count > 0 {
+            if group.count > 0 {
                 self.bins.push(Bins {
-                    alike,
-                    load: self.load(alike.names),
+                    group,
+                    load: self.load(group.mask),
                 });
             }
         }
-        let free = self.bins.iter().map(|bins| bins.alike);
-        let mut all = free.chain(self.crowd.fixed.iter().copied());
-        all.all(|group| self.allows(self.load(group.names), group.names))
+        let free = self.bins.iter().map(|bins| bins.group);
+        let mut all = free.chain(self.input.fixed.iter().copied());
+        all.all(|group| self.allows(self.load(group.mask), group.mask))
     }
 
-    fn served_by_all_its_own(&self, zone: usize) -> bool {
-        self.choices[zone].own == self.crowd.free[zone]
+    fn uses_all_own(&self, zone: usize) -> bool {
+        self.choices[zone].own == self.input.free[zone]
     }
 
-    /// Places all zones from the `next` one on; whether that can be done.
-    fn place(&mut self, next: usize) -> bool {
+    /// Places the zones of `order[next..]`. Returns whether they fit.
+    fn place_from(&mut self, next: usize) -> bool {
         let Some(&zone) = self.order.get(next) else {
             return self.all_can_name_a_zone();
         };
-        if !self.order[next..].iter().all(|&zone| self.has_room(zone)) {
+        if !self.order[next..].iter().all(|&zone| self.still_fits(zone)) {
             return false;
         }
-        let wanted = self.wanted(zone);
-        let first = self.able.len();
-        self.find_able(zone, wanted);
-        let placed = self.distribute(next, first..self.able.len(), wanted);
-        self.able.truncate(first);
+        let demand = self.demand(zone);
+        let first = self.usable.len();
+        self.find_usable(zone, demand);
+        let placed = self.distribute(next, first..self.usable.len(), demand);
+        self.usable.truncate(first);
         placed
     }
 
-    fn wanted(&self, zone: usize) -> Wanted {
+    fn demand(&self, zone: usize) -> Demand {
         let Choice { own, foreign, .. } = self.choices[zone];
-        let is_placed = self.served_by_all_its_own(zone);
-        Wanted {
+        let is_placed = self.uses_all_own(zone);
+        Demand {
             own: if is_placed { 0 } else { own },
             foreign,
         }
     }
 
-    /// Whether a zone's items could be placed if no other zone's were. A zone that has no room any more ends an attempt
-    /// long before its turn.
-    fn has_room(&self, zone: usize) -> bool {
+    /// Whether a zone's items still fit, ignoring the other unplaced zones. This detects dead ends early.
+    fn still_fits(&self, zone: usize) -> bool {
         let part = self.choices[zone].part;
-        let most = self.crowd.ceiling.most() * (1.0 + ROUNDING);
-        let mut left = self.wanted(zone);
+        let max = self.input.ceiling.limit() * (1.0 + ROUNDING);
+        let mut left = self.demand(zone);
         for bins in &self.bins {
-            if bins.load + part <= most {
-                let is_own = bins.alike.home == zone;
-                let taken = left.of(is_own).min(bins.alike.count);
-                left = left.less(is_own, taken);
+            if bins.load + part <= max {
+                let is_own = bins.group.home == zone;
+                let taken = left.of(is_own).min(bins.group.count);
+                left = left.minus(is_own, taken);
             }
         }
         left.own + left.foreign == 0
     }
 
-    /// Lists bins that have room for a zone's item, the least loaded first: that leaves room for others everywhere.
-    fn find_able(&mut self, zone: usize, wanted: Wanted) {
-        let first = self.able.len();
-        for (place, bins) in self.bins.iter().enumerate() {
-            let wants = wanted.of(bins.alike.home == zone);
+    /// Lists the bins that can hold a zone's item, least loaded first, which leaves the most space for other zones.
+    fn find_usable(&mut self, zone: usize, demand: Demand) {
+        let first = self.usable.len();
+        for (index, bins) in self.bins.iter().enumerate() {
+            let wants = demand.of(bins.group.home == zone);
             let load = bins.load + self.choices[zone].part;
-            let names = bins.alike.names.with(Names::one(zone));
-            if wants > 0 && bins.alike.count > 0 && self.allows(load, names) {
-                self.able.push(place);
+            let mask = bins.group.mask.with(ZoneMask::one(zone));
+            if wants > 0 && bins.group.count > 0 && self.allows(load, mask) {
+                self.usable.push(index);
             }
         }
         let bins = &self.bins;
-        self.able[first..].sort_by(|&a, &b| bins[a].load.total_cmp(&bins[b].load).then(a.cmp(&b)));
+        self.usable[first..]
+            .sort_by(|&a, &b| bins[a].load.total_cmp(&bins[b].load).then(a.cmp(&b)));
     }
 
-    /// Puts items of one zone into bins that are able to hold them, as many as can be into the first ones, and then
-    /// places the other zones.
-    fn distribute(&mut self, next: usize, mut able: Range<usize>, wanted: Wanted) -> bool {
-        if wanted.own + wanted.foreign == 0 {
+    /// Puts one zone's items into the `usable` bins, preferring the first bins, and then places the remaining zones.
+    fn distribute(&mut self, next: usize, mut usable: Range<usize>, demand: Demand) -> bool {
+        if demand.own + demand.foreign == 0 {
             self.steps = self.steps.saturating_sub(1);
-            return self.place(next + 1);
+            return self.place_from(next + 1);
         }
-        let Some(first) = able.next().map(|place| self.able[place]) else {
+        let Some(first) = usable.next().map(|index| self.usable[index]) else {
             return false;
         };
         let zone = self.order[next];
-        let is_own = self.bins[first].alike.home == zone;
-        let wants = wanted.of(is_own);
-        let least = wants.saturating_sub(self.room(&able, zone, is_own));
-        let most = wants.min(self.bins[first].alike.count);
-        for taken in (least..=most).rev() {
+        let is_own = self.bins[first].group.home == zone;
+        let wants = demand.of(is_own);
+        let min = wants.saturating_sub(self.space(&usable, zone, is_own));
+        let max = wants.min(self.bins[first].group.count);
+        for taken in (min..=max).rev() {
             let before = self.bins.len();
             self.put(zone, first, taken);
-            if self.distribute(next, able.clone(), wanted.less(is_own, taken)) {
+            if self.distribute(next, usable.clone(), demand.minus(is_own, taken)) {
                 return true;
             }
             self.bins.truncate(before);
-            self.bins[first].alike.count += taken;
+            self.bins[first].group.count += taken;
             if self.steps == 0 {
                 return false;
             }
@@ -228,72 +226,72 @@ impl<'a> Attempt<'a> {
         false
     }
 
-    /// How many items of a zone the bins in that part of the list can hold.
-    fn room(&self, able: &Range<usize>, zone: usize, own: bool) -> u32 {
-        let bins = self.able[able.clone()]
+    /// How many of a zone's items the `usable` bins can hold.
+    fn space(&self, usable: &Range<usize>, zone: usize, own: bool) -> u32 {
+        let bins = self.usable[usable.clone()]
             .iter()
-            .map(|&place| self.bins[place].alike);
+            .map(|&index| self.bins[index].group);
         let bins = bins.filter(|bins| (bins.home == zone) == own);
         bins.map(|bins| bins.count).sum()
     }
 
-    /// Puts an item of a zone into so many of the bins at that place.
-    fn put(&mut self, zone: usize, place: usize, count: u32) {
+    /// Puts one item of `zone` into `count` of the bins at `index`.
+    fn put(&mut self, zone: usize, index: usize, count: u32) {
         if count == 0 {
             return;
         }
-        let from = &mut self.bins[place];
-        from.alike.count -= count;
+        let from = &mut self.bins[index];
+        from.group.count -= count;
         let mut filled = *from;
-        filled.alike.count = count;
-        filled.alike.names = filled.alike.names.with(Names::one(zone));
+        filled.group.count = count;
+        filled.group.mask = filled.group.mask.with(ZoneMask::one(zone));
         filled.load += self.choices[zone].part;
         self.bins.push(filled);
     }
 
     fn all_can_name_a_zone(&self) -> bool {
-        let names_none = |bins: &Bins| bins.alike.count > 0 && bins.alike.names.is_empty();
+        let names_none = |bins: &Bins| bins.group.count > 0 && bins.group.mask.is_empty();
         self.nameable().is_some() || !self.bins.iter().any(names_none)
     }
 
     /// A shared zone that can be added to the hints of all endpoints.
     fn nameable(&self) -> Option<usize> {
-        let mut zones = self.everyones.zones();
+        let mut zones = self.shared.zones();
         zones.find(|&zone| self.choices[zone].naming == NamedBy::AllOrNone)
     }
 
     /// Returns the packing. If an endpoint would have no hint, all endpoints also get a hint for a shared zone.
     fn packed(&self) -> Vec<Group> {
-        let groups = self.bins.iter().map(|bins| bins.alike);
+        let groups = self.bins.iter().map(|bins| bins.group);
         let mut groups = merge(groups.filter(|group| group.count > 0).collect());
-        if groups.iter().any(|group| group.names.is_empty()) {
-            let zone = self.nameable().map_or(Names::NONE, Names::one);
+        if groups.iter().any(|group| group.mask.is_empty()) {
+            let zone = self.nameable().map_or(ZoneMask::NONE, ZoneMask::one);
             for group in &mut groups {
-                group.names = group.names.with(zone);
+                group.mask = group.mask.with(zone);
             }
         }
         groups
     }
 
-    fn load(&self, names: Names) -> f64 {
-        let zones = names.with(self.everyones).zones();
+    fn load(&self, mask: ZoneMask) -> f64 {
+        let zones = mask.with(self.shared).zones();
         zones.map(|zone| self.choices[zone].part).sum()
     }
 
-    /// Whether endpoints with these names may carry that, which is their load but for rounding.
-    fn allows(&self, load: f64, names: Names) -> bool {
-        let zones = names.with(self.everyones).zones();
-        let served = zones.map(|zone| (self.crowd.weights[zone], self.choices[zone].served_by));
-        self.crowd.ceiling.allows(load, served)
+    /// Whether an endpoint with these hints stays under the ceiling. `load` is its approximate load.
+    fn allows(&self, load: f64, mask: ZoneMask) -> bool {
+        let zones = mask.with(self.shared).zones();
+        let served = zones.map(|zone| (self.input.weights[zone], self.choices[zone].served_by));
+        self.input.ceiling.allows(load, served)
     }
 }
 
-impl Wanted {
+impl Demand {
     fn of(self, own: bool) -> u32 {
         if own { self.own } else { self.foreign }
     }
 
-    fn less(self, own: bool, count: u32) -> Self {
+    fn minus(self, own: bool, count: u32) -> Self {
         Self {
             own: self.own - if own { count } else { 0 },
             foreign: self.foreign - if own { 0 } else { count },

@@ -8,17 +8,16 @@ use super::super::counts::ROUNDING;
 use super::super::evaluation::Evaluation;
 use super::super::keep::{KeepRules, Quality};
 use super::super::zone_set::ZoneSet;
-use super::assignment::{self, Seat};
-use super::crowd::{self, Crowd, Group, HOMELESS, MOST, Names};
+use super::assignment::{self, Assignee};
+use super::population::{self, Group, MAX_ZONES, Population, UNCOUNTED, ZoneMask};
 use super::search::search;
-use super::{OverlapEndpoint, Plan, Refusal};
+use super::{OverlapEndpoint, Plan, PlanError};
 
-/// The most expansions of the search for a fresh plan. It has its own, so that a fresh plan does not depend on the hints
-/// that there are.
-const MOST_FRESH: u32 = 15_000;
+/// The search budget of the fresh plan. It is separate so that the fresh plan does not depend on the current hints.
+const FRESH_BUDGET: u32 = 15_000;
 
-/// The most expansions of all other searches.
-const MOST_OTHER: u32 = 5_000;
+/// The budget that all other searches share.
+const OTHER_BUDGET: u32 = 5_000;
 
 /// Plans one Service over the zones that have weight.
 pub(super) struct OverlapPlanner<'a> {
@@ -33,8 +32,8 @@ pub(super) struct OverlapPlanner<'a> {
     hints: Vec<ZoneSet>,
 }
 
-/// Hints for all endpoints that meet the threshold, and what they do.
-struct Hinted {
+/// Hints for all endpoints. They meet the threshold.
+struct ScoredHints {
     hints: Vec<ZoneSet>,
     quality: Quality,
 }
@@ -67,16 +66,16 @@ impl<'a> OverlapPlanner<'a> {
         weights: &'a [u64],
         threshold: Threshold,
         endpoints: &'a [OverlapEndpoint],
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self, PlanError> {
         let numbered = (0..).zip(weights).filter(|(_, weight)| **weight > 0);
         let (counted, weights_of_counted): (Vec<u16>, Vec<u64>) = numbered.unzip();
-        if counted.len() > MOST {
-            return Err(Refusal::TooManyZones {
+        if counted.len() > MAX_ZONES {
+            return Err(PlanError::TooManyZones {
                 zones: counted.len(),
             });
         }
         if counted.is_empty() || endpoints.is_empty() {
-            return Err(Refusal::NoBetterThanNone);
+            return Err(PlanError::NoBetterThanNone);
         }
         let only_counted = |endpoint: &OverlapEndpoint| -> ZoneSet {
             let zones = endpoint.hints.zones().iter().copied();
@@ -92,18 +91,18 @@ impl<'a> OverlapPlanner<'a> {
         })
     }
 
-    pub(super) fn plan(&self, keep: KeepRules) -> Result<Plan, Refusal> {
-        // 1. What could be had, whatever the free endpoints are hinted for now.
-        let crowd = self.crowd(|place| self.is_free(place));
-        let without_hints = crowd.in_zone_without_hints();
-        let found = search(&crowd, without_hints, MOST_FRESH);
+    pub(super) fn plan(&self, keep: KeepRules) -> Result<Plan, PlanError> {
+        // 1. Make a fresh plan, ignoring the current hints of the free endpoints.
+        let input = self.population(|index| self.is_free(index));
+        let without_hints = input.in_zone_without_hints();
+        let found = search(&input, without_hints, FRESH_BUDGET);
         let fresh = found
             .groups
-            .and_then(|groups| self.hinted(self.assign(&groups, |place| self.is_free(place))));
-        // 2. What keeps the hints that there are, if nothing fresh is better by the margin.
+            .and_then(|groups| self.score(self.assign(&groups, |index| self.is_free(index))));
+        // 2. Keep the current hints unless the fresh plan is better by the margin.
         let quality = fresh.as_ref().map(|fresh| &fresh.quality);
         let bounds = Bounds::new(without_hints, quality, keep);
-        let mut expansions_left = MOST_OTHER;
+        let mut expansions_left = OTHER_BUDGET;
         let kept = self.kept(&bounds, &mut expansions_left);
         match kept.or(fresh) {
             Some(best) => Ok(Plan {
@@ -111,23 +110,23 @@ impl<'a> OverlapPlanner<'a> {
                 worst_overload: best.quality.worst_overload,
                 in_zone: best.quality.in_zone,
             }),
-            None if found.ended_early => Err(Refusal::SearchEnded),
-            None => Err(refusal(&crowd, expansions_left)),
+            None if found.ended_early => Err(PlanError::SearchEnded),
+            None => Err(plan_error(&input, expansions_left)),
         }
     }
 
-    /// Keeps all hints that free endpoints have, or all but one, with new endpoints planned around them; nothing where
-    /// none has hints, or no such plan is within the bounds, or was found in so many expansions.
-    fn kept(&self, bounds: &Bounds, expansions_left: &mut u32) -> Option<Hinted> {
-        let is_new = |place: usize| self.is_free(place) && self.hints[place].is_empty();
+    /// Keeps the hints of all free endpoints, or of all but one, and plans new endpoints around them. Returns `None` if
+    /// no free endpoint has hints, or if the search finds no plan within `bounds`.
+    fn kept(&self, bounds: &Bounds, expansions_left: &mut u32) -> Option<ScoredHints> {
+        let is_new = |index: usize| self.is_free(index) && self.hints[index].is_empty();
         let mut hinted = (0..self.endpoints.len())
-            .filter(|&place| self.is_free(place) && !self.hints[place].is_empty())
+            .filter(|&index| self.is_free(index) && !self.hints[index].is_empty())
             .peekable();
         hinted.peek()?;
         // Each attempt costs one expansion, so the budget also limits the number of attempts.
         let mut without = |one: Option<usize>| {
             *expansions_left = expansions_left.checked_sub(1)?;
-            let may_change = |place| is_new(place) || Some(place) == one;
+            let may_change = |index| is_new(index) || Some(index) == one;
             self.around(may_change, bounds, expansions_left)
         };
         // 1. Keep all hints.
@@ -138,8 +137,8 @@ impl<'a> OverlapPlanner<'a> {
         // 2. Keep all but one. Try only the first of several interchangeable endpoints.
         let mut seen = BTreeSet::new();
         let different =
-            hinted.filter(|&place| seen.insert((self.endpoints[place].origin, self.hints[place])));
-        let plans = different.filter_map(|place| without(Some(place)));
+            hinted.filter(|&index| seen.insert((self.endpoints[index].origin, self.hints[index])));
+        let plans = different.filter_map(|index| without(Some(index)));
         plans.reduce(|best, next| {
             let is_better = next.quality.in_zone > best.quality.in_zone + ROUNDING;
             if is_better { next } else { best }
@@ -152,31 +151,31 @@ impl<'a> OverlapPlanner<'a> {
         may_change: impl Fn(usize) -> bool,
         bounds: &Bounds,
         expansions_left: &mut u32,
-    ) -> Option<Hinted> {
-        let crowd = self.crowd(&may_change);
-        let hints = if crowd.free() == 0 {
+    ) -> Option<ScoredHints> {
+        let input = self.population(&may_change);
+        let hints = if input.free() == 0 {
             self.hints.clone()
         } else {
-            let found = search(&crowd, bounds.in_zone, *expansions_left);
+            let found = search(&input, bounds.in_zone, *expansions_left);
             *expansions_left -= found.expansions;
             self.assign(&found.groups?, may_change)
         };
-        self.hinted(hints)
+        self.score(hints)
             .filter(|hinted| bounds.hold_for(&hinted.quality))
     }
 
-    fn is_free(&self, place: usize) -> bool {
-        !self.endpoints[place].fixed
+    fn is_free(&self, index: usize) -> bool {
+        !self.endpoints[index].fixed
     }
 
-    /// The evaluation has the last word on whether hints meet the threshold.
-    fn hinted(&self, hints: Vec<ZoneSet>) -> Option<Hinted> {
+    /// Verifies with [`Evaluation`] that the hints meet the threshold.
+    fn score(&self, hints: Vec<ZoneSet>) -> Option<ScoredHints> {
         let origins = self.endpoints.iter().map(|endpoint| endpoint.origin);
         let endpoints = origins.zip(hints.iter().copied());
         let evaluation = Evaluation::of(self.all_weights, endpoints);
         let meets = evaluation.meets(self.threshold);
         let quality = evaluation.quality();
-        meets.then_some(Hinted { hints, quality })
+        meets.then_some(ScoredHints { hints, quality })
     }
 
     /// Restores the original hints of fixed endpoints, including zones without weight.
@@ -187,59 +186,64 @@ impl<'a> OverlapPlanner<'a> {
         hints.collect()
     }
 
-    /// All endpoints in groups, those that may change as free ones.
-    fn crowd(&self, may_change: impl Fn(usize) -> bool) -> Crowd {
-        let mut free = [0; MOST + 1];
+    /// Groups all endpoints. An endpoint is free if it matches `may_change`.
+    fn population(&self, may_change: impl Fn(usize) -> bool) -> Population {
+        let mut free = [0; MAX_ZONES + 1];
         let mut fixed = Vec::new();
-        for (place, endpoint) in self.endpoints.iter().enumerate() {
+        for (index, endpoint) in self.endpoints.iter().enumerate() {
             let home = self.home(endpoint.origin);
-            if may_change(place) {
+            if may_change(index) {
                 free[home] += 1;
             } else {
                 fixed.push(Group {
                     home,
-                    names: self.names(self.hints[place]),
+                    mask: self.mask(self.hints[index]),
                     count: 1,
                 });
             }
         }
-        Crowd::new(&self.weights, self.threshold, free, crowd::merge(fixed))
+        Population::new(
+            &self.weights,
+            self.threshold,
+            free,
+            population::merge(fixed),
+        )
     }
 
     /// Gives the endpoints that may change the hints of `groups`; the others keep theirs.
     fn assign(&self, groups: &[Group], may_change: impl Fn(usize) -> bool) -> Vec<ZoneSet> {
-        let seats = self.endpoints.iter().zip(&self.hints).enumerate();
-        let seats = seats.map(|(place, (endpoint, &hints))| Seat {
+        let assignees = self.endpoints.iter().zip(&self.hints).enumerate();
+        let assignees = assignees.map(|(index, (endpoint, &hints))| Assignee {
             home: self.home(endpoint.origin),
-            names: self.names(hints),
+            mask: self.mask(hints),
             slice: endpoint.slice,
-            free: may_change(place),
+            free: may_change(index),
         });
-        let assigned = assignment::assign(groups, &seats.collect::<Vec<_>>());
-        let numbers = |names: Names| names.zones().map(|place| self.counted[place]).collect();
+        let assigned = assignment::assign(groups, &assignees.collect::<Vec<_>>());
+        let numbers = |mask: ZoneMask| mask.zones().map(|index| self.counted[index]).collect();
         assigned.into_iter().map(numbers).collect()
     }
 
     fn home(&self, origin: Origin) -> usize {
         let zone = match origin {
             Origin::Zone(zone) => self.counted.binary_search(&zone).ok(),
-            Origin::Homeless => None,
+            Origin::Uncounted => None,
         };
-        zone.unwrap_or(HOMELESS)
+        zone.unwrap_or(UNCOUNTED)
     }
 
-    fn names(&self, hints: ZoneSet) -> Names {
+    fn mask(&self, hints: ZoneSet) -> ZoneMask {
         let zones = hints.zones().iter();
-        Names::all(zones.flat_map(|zone| self.counted.binary_search(zone)))
+        ZoneMask::all(zones.flat_map(|zone| self.counted.binary_search(zone)))
     }
 }
 
-/// Why there is no plan, where the search has seen them all.
-fn refusal(crowd: &Crowd, expansions_left: u32) -> Refusal {
-    // Without fixed endpoints there always is the plan that says nothing: all name all.
-    if crowd.fixed.is_empty() || search(crowd, -1.0, expansions_left).groups.is_some() {
-        Refusal::NoBetterThanNone
+/// Explains why an exhaustive search found no plan.
+fn plan_error(input: &Population, expansions_left: u32) -> PlanError {
+    // Without fixed endpoints, the trivial plan always exists: every endpoint serves every zone.
+    if input.fixed.is_empty() || search(input, -1.0, expansions_left).groups.is_some() {
+        PlanError::NoBetterThanNone
     } else {
-        Refusal::NoPlan
+        PlanError::NoPlan
     }
 }

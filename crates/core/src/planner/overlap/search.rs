@@ -5,12 +5,11 @@
 
 use super::super::counts::ROUNDING;
 use super::choice::{self, Choices, in_zone};
-use super::crowd::{Crowd, Group, Names};
 use super::frontier::Frontier;
 use super::packing::Packer;
+use super::population::{Group, Population, ZoneMask};
 use super::single;
 
-/// What a search comes to.
 #[derive(Debug)]
 pub(super) struct SearchResult {
     /// The free endpoints of the best plan found.
@@ -21,68 +20,68 @@ pub(super) struct SearchResult {
     pub(super) expansions: u32,
 }
 
-/// Searches for hints of the free endpoints that keep more than `least` of the traffic in its zone, and the most of all.
-pub(super) fn search(crowd: &Crowd, least: f64, most_expansions: u32) -> SearchResult {
-    let mut search = Search {
-        crowd,
-        packer: Packer::new(crowd, most_expansions),
+/// Searches for the best hints for the free endpoints. The in-zone share must exceed `floor`.
+pub(super) fn search(input: &Population, floor: f64, budget: u32) -> SearchResult {
+    let mut search = PlanSearch {
+        input,
+        packer: Packer::new(input, budget),
         best: None,
-        least: least + ROUNDING,
+        floor: floor + ROUNDING,
     };
-    let came_to_its_end = search.run();
+    let exhaustive = search.run();
     SearchResult {
         groups: search.best,
-        ended_early: !came_to_its_end || search.packer.gave_up,
-        expansions: most_expansions - search.packer.expansions_left,
+        ended_early: !exhaustive || search.packer.gave_up,
+        expansions: budget - search.packer.expansions_left,
     }
 }
 
-struct Search<'a> {
-    crowd: &'a Crowd,
+struct PlanSearch<'a> {
+    input: &'a Population,
     packer: Packer<'a>,
     best: Option<Vec<Group>>,
-    /// Plans must keep more than this.
-    least: f64,
+    /// Plans must exceed this in-zone share.
+    floor: f64,
 }
 
-impl Search<'_> {
-    /// Whether the search came to an end.
+impl PlanSearch<'_> {
+    /// Returns whether the search was exhaustive.
     fn run(&mut self) -> bool {
-        let zones = 0..self.crowd.zones;
+        let zones = 0..self.input.zones;
         let best: Vec<f64> = zones
-            .map(|zone| choice::best_in_zone(self.crowd, zone))
+            .map(|zone| choice::best_in_zone(self.input, zone))
             .collect();
-        let all_together: f64 = best.iter().sum();
-        if all_together > self.least {
+        let upper_bound: f64 = best.iter().sum();
+        if upper_bound > self.floor {
             self.try_single();
         }
-        all_together <= self.least || self.best_first(&best)
+        upper_bound <= self.floor || self.best_first(&best)
     }
 
     /// Step 1.
     fn try_single(&mut self) {
-        let subsets = Names::subsets(self.crowd.zones);
+        let subsets = ZoneMask::subsets(self.input.zones);
         let mut plans: Vec<Choices> = subsets
-            .filter_map(|everyones| single::choose(self.crowd, everyones))
-            .filter(|choices| in_zone(choices) > self.least)
+            .filter_map(|shared| single::choose(self.input, shared))
+            .filter(|choices| in_zone(choices) > self.floor)
             .collect();
         plans.sort_by(|a, b| in_zone(b).total_cmp(&in_zone(a)));
-        plans.iter().any(|choices| self.packs(choices));
+        plans.iter().any(|choices| self.try_pack(choices));
     }
 
     /// Step 2. `best` is each zone's highest possible in-zone share. Returns whether the search was exhaustive.
     fn best_first(&mut self, best: &[f64]) -> bool {
-        let zones = 0..self.crowd.zones;
-        // What one zone can lose of its best before all together are no better than what there is.
-        let to_lose = best.iter().sum::<f64>() - self.least;
-        let list = |zone| choice::for_zone(self.crowd, zone, best[zone] - to_lose);
+        let zones = 0..self.input.zones;
+        // If one zone loses more than this, the total can't beat the best plan so far.
+        let slack = best.iter().sum::<f64>() - self.floor;
+        let list = |zone| choice::for_zone(self.input, zone, best[zone] - slack);
         let lists = zones.clone().map(list).collect();
-        let twins = zones.map(|zone| self.crowd.twin_before(zone)).collect();
-        let Some(mut frontier) = Frontier::new(lists, twins, self.least) else {
+        let peers = zones.map(|zone| self.input.previous_peer(zone)).collect();
+        let Some(mut frontier) = Frontier::new(lists, peers, self.floor) else {
             return true;
         };
         while let Some(choices) = frontier.next() {
-            if self.packs(&choices) {
+            if self.try_pack(&choices) {
                 return true;
             }
             if self.packer.expansions_left == 0 {
@@ -92,14 +91,14 @@ impl Search<'_> {
         true
     }
 
-    /// Whether there is a plan of that choice, which is then the best so far.
-    fn packs(&mut self, choices: &Choices) -> bool {
+    /// Tries to pack `choices`. On success, the result becomes the best plan so far.
+    fn try_pack(&mut self, choices: &Choices) -> bool {
         let packed = self.packer.pack(choices);
-        let there_is = packed.is_some();
-        if there_is {
+        let found = packed.is_some();
+        if found {
             self.best = packed;
-            self.least = in_zone(choices) + ROUNDING;
+            self.floor = in_zone(choices) + ROUNDING;
         }
-        there_is
+        found
     }
 }

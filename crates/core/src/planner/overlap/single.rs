@@ -3,72 +3,72 @@
 use std::cmp::Reverse;
 
 use super::super::counts::ROUNDING;
-use super::choice::{self, Choice, Choices, HeldByFixed};
-use super::crowd::{Crowd, HOMELESS, MOST, Names};
+use super::choice::{self, Choice, Choices, FixedCounts};
+use super::population::{MAX_ZONES, Population, UNCOUNTED, ZoneMask};
 
 /// How the free endpoints are distributed over the zones.
 struct Counts {
-    own: [u32; MOST],
-    /// From elsewhere, for each zone.
-    foreign: [u32; MOST],
-    /// What is left at each home.
-    spare: [u32; HOMELESS + 1],
+    own: [u32; MAX_ZONES],
+    /// For each zone, the endpoints that it borrows from other zones.
+    foreign: [u32; MAX_ZONES],
+    /// Unassigned endpoints, by home zone.
+    spare: [u32; UNCOUNTED + 1],
 }
 
-/// `everyones` are served by everyone, and each other zone by as many endpoints as it then needs, its own ones first;
-/// nothing where there are too few. Own endpoints that are left over serve their own zone too.
-pub(super) fn choose(crowd: &Crowd, everyones: Names) -> Option<Choices> {
-    let mut choices = [Choice::NOTHING; MOST];
-    let mut ceiling = crowd.ceiling.most();
-    for zone in everyones.zones() {
-        choices[zone] = choice::everyone(crowd, zone, &HeldByFixed::of(crowd, zone))?;
+/// All endpoints serve the `shared` zones. Each other zone gets as many endpoints as it then needs, its own first.
+/// Leftover endpoints serve their own zone. Returns `None` if there are too few endpoints.
+pub(super) fn choose(input: &Population, shared: ZoneMask) -> Option<Choices> {
+    let mut choices = [Choice::EMPTY; MAX_ZONES];
+    let mut ceiling = input.ceiling.limit();
+    for zone in shared.zones() {
+        choices[zone] = choice::shared(input, zone, &FixedCounts::of(input, zone))?;
         ceiling -= choices[zone].part;
     }
-    let others = Names::first(crowd.zones).without(everyones);
-    let mut counts = Counts::needed(crowd, others, ceiling)?;
+    let others = ZoneMask::first(input.zones).without(shared);
+    let mut counts = Counts::needed(input, others, ceiling)?;
     counts.give(others)?;
     for zone in others.zones() {
-        let held = HeldByFixed::of(crowd, zone);
+        let fixed = FixedCounts::of(input, zone);
         let own = counts.own[zone] + counts.spare[zone];
-        choices[zone] = choice::some(crowd, zone, &held, own, counts.foreign[zone])?;
+        choices[zone] = choice::some(input, zone, &fixed, own, counts.foreign[zone])?;
     }
     Some(choices)
 }
 
 impl Counts {
-    /// What `zones` need where each endpoint can take so much.
-    fn needed(crowd: &Crowd, zones: Names, ceiling: f64) -> Option<Self> {
+    /// Counts the endpoints that `zones` need if each endpoint can take a load of `ceiling`.
+    fn needed(input: &Population, zones: ZoneMask, ceiling: f64) -> Option<Self> {
         let mut counts = Self {
-            own: [0; MOST],
-            foreign: [0; MOST],
-            spare: crowd.free,
+            own: [0; MAX_ZONES],
+            foreign: [0; MAX_ZONES],
+            spare: input.free,
         };
         for zone in zones.zones() {
-            let missing = HeldByFixed::of(crowd, zone).missing(needed(crowd, zone, ceiling)?);
-            counts.own[zone] = missing.min(crowd.free[zone]);
+            let missing = FixedCounts::of(input, zone).missing(needed(input, zone, ceiling)?);
+            counts.own[zone] = missing.min(input.free[zone]);
             counts.foreign[zone] = missing - counts.own[zone];
             counts.spare[zone] -= counts.own[zone];
         }
         Some(counts)
     }
 
-    /// Takes what `zones` get from elsewhere from what is left: from homes without a zone among them first, then from the
-    /// zone with the most.
-    fn give(&mut self, zones: Names) -> Option<()> {
+    /// Takes the borrowed endpoints from the spare ones: first from outside `zones`, then from the zone with the most
+    /// spares.
+    fn give(&mut self, zones: ZoneMask) -> Option<()> {
         let mut missing: u32 = self.foreign.iter().sum();
         if missing > self.spare.iter().sum() {
             return None;
         }
-        for home in (0..=HOMELESS).filter(|&home| home == HOMELESS || !zones.has(home)) {
+        for home in (0..=UNCOUNTED).filter(|&home| home == UNCOUNTED || !zones.has(home)) {
             let gives = missing.min(self.spare[home]);
             self.spare[home] -= gives;
             missing -= gives;
         }
         for _ in 0..missing {
-            let most = zones
+            let richest = zones
                 .zones()
                 .max_by_key(|&zone| (self.spare[zone], Reverse(zone)))?;
-            self.spare[most] -= 1;
+            self.spare[richest] -= 1;
         }
         Some(())
     }
@@ -77,9 +77,9 @@ impl Counts {
 /// How many endpoints a zone needs if each can take a load of `ceiling`; `None` if the Service has too few. Packing
 /// repeats the check exactly.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-fn needed(crowd: &Crowd, zone: usize, ceiling: f64) -> Option<u32> {
-    let all = crowd.ceiling.part(crowd.weights[zone], 1);
+fn needed(input: &Population, zone: usize, ceiling: f64) -> Option<u32> {
+    let all = input.ceiling.part(input.weights[zone], 1);
     let needed = (all / ceiling - ROUNDING).ceil();
-    let fits = ceiling > 0.0 && needed <= f64::from(crowd.endpoints);
-    fits.then(|| crowd.minimum[zone].max(needed as u32))
+    let fits = ceiling > 0.0 && needed <= f64::from(input.endpoints);
+    fits.then(|| input.minimum[zone].max(needed as u32))
 }

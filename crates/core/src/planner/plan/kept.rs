@@ -5,50 +5,50 @@ use super::super::auto::Origin;
 use super::{Endpoint, Hints, Planner, to_zone};
 
 impl Planner<'_> {
-    /// A plan that keeps hints: a new endpoint serves its own zone, then zones below their minimum get what they miss, and
-    /// those that are overloaded by more than `most` are eased, with as few changes as can be. Nothing where no endpoint
-    /// has a hint.
-    pub(super) fn kept(&self, most: f64) -> Option<Hints> {
+    /// Plans with as few hint changes as possible. A new endpoint serves its own zone. Endpoints then move to zones
+    /// below their minimum, and to zones with an overload above `limit`. Returns `None` if no endpoint has a hint or a
+    /// minimum is unreachable.
+    pub(super) fn kept(&self, limit: f64) -> Option<Hints> {
         if self.free.iter().all(|endpoint| endpoint.hint.is_none()) {
             return None;
         }
         let mut hinted = self.fixed.hinted.clone();
         let mut unplaced = Vec::new();
         let mut hints = Vec::with_capacity(self.free.len());
-        for (place, endpoint) in self.free.iter().enumerate() {
+        for (index, endpoint) in self.free.iter().enumerate() {
             let zone = match (endpoint.hint, endpoint.origin) {
                 (Some(zone), _) | (None, Origin::Zone(zone)) => zone,
-                (None, Origin::Homeless) => {
-                    unplaced.push(place);
+                (None, Origin::Uncounted) => {
+                    unplaced.push(index);
                     0
                 }
             };
             hints.push(zone);
             hinted[usize::from(zone)] += 1;
         }
-        for place in unplaced {
-            hinted[usize::from(hints[place])] -= 1;
+        for index in unplaced {
+            hinted[usize::from(hints[index])] -= 1;
             let zone = self.needs.furthest_below(&hinted);
             hinted[zone] += 1;
-            hints[place] = to_zone(zone);
+            hints[index] = to_zone(zone);
         }
-        let mut mending = Mending {
+        let mut rebalancer = Rebalancer {
             needs: &self.needs,
             free: self.free,
             hints,
             hinted,
             movable: None,
         };
-        if !mending.give_minima() {
+        if !rebalancer.fill_minima() {
             return None;
         }
-        mending.ease(most);
-        Some(mending.hints)
+        rebalancer.unload(limit);
+        Some(rebalancer.hints)
     }
 }
 
-/// Hints that are being changed, one at a time.
-struct Mending<'a> {
+/// Moves hints between zones, one at a time.
+struct Rebalancer<'a> {
     needs: &'a Needs,
     free: &'a [Endpoint],
     hints: Hints,
@@ -57,9 +57,9 @@ struct Mending<'a> {
     movable: Option<Movable>,
 }
 
-impl Mending<'_> {
-    /// Gives zones below their minimum what they miss; whether that can be done.
-    fn give_minima(&mut self) -> bool {
+impl Rebalancer<'_> {
+    /// Brings every zone to its minimum. Returns false if that is impossible.
+    fn fill_minima(&mut self) -> bool {
         while let Some(receiver) = self.needs.furthest_below_minimum(&self.hinted) {
             if !self.shift_to(receiver, f64::INFINITY) {
                 return false;
@@ -68,15 +68,15 @@ impl Mending<'_> {
         true
     }
 
-    /// Gives to the busiest zone while that is overloaded by more than `most`, as long as it helps.
-    fn ease(&mut self, most: f64) {
+    /// Moves endpoints to the busiest zone while its overload exceeds `limit` and a move helps.
+    fn unload(&mut self, limit: f64) {
         let average = 1.0 / f64::from(self.needs.endpoints());
         loop {
             let busiest = (0..self.needs.zones()).map(|zone| (zone, self.load(zone, 0)));
-            let Some((receiver, load)) = allocation::most(busiest) else {
+            let Some((receiver, load)) = allocation::arg_max(busiest) else {
                 return;
             };
-            if load <= (1.0 + most) * average || !self.shift_to(receiver, load) {
+            if load <= (1.0 + limit) * average || !self.shift_to(receiver, load) {
                 return;
             }
         }
@@ -100,55 +100,55 @@ impl Mending<'_> {
                 && self.load(zone, 1) < load
         };
         let surplus = |zone: usize| self.needs.surplus(zone, self.hinted[zone]);
-        let place = movable.take_for(to_zone(receiver), can_give, surplus);
+        let index = movable.take_for(to_zone(receiver), can_give, surplus);
         self.movable = Some(movable);
-        let Some(place) = place else { return false };
-        self.hinted[usize::from(self.hints[place])] -= 1;
+        let Some(index) = index else { return false };
+        self.hinted[usize::from(self.hints[index])] -= 1;
         self.hinted[receiver] += 1;
-        self.hints[place] = to_zone(receiver);
+        self.hints[index] = to_zone(receiver);
         true
     }
 }
 
 /// Endpoints that could serve another zone. Endpoints within a group are interchangeable.
 struct Movable {
-    groups: Vec<Group>,
+    groups: Vec<MovableGroup>,
 }
 
-struct Group {
+struct MovableGroup {
     serves: u16,
     origin: Origin,
     is_new: bool,
-    /// Their places, the first at the end.
-    places: Vec<usize>,
+    /// Endpoint indices in reverse order, for `pop`.
+    indices: Vec<usize>,
 }
 
 /// The kinds of move, best first. An endpoint that returns to its own zone stays there. Over time, that costs fewer
 /// changes than hinting a new endpoint for another zone.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Move {
-    BringsHome,
-    ChangesNothingStored,
-    FromAbroad,
-    FromHome,
+    ToOwnZone,
+    NewEndpoint,
+    FromOtherZone,
+    FromOwnZone,
 }
 
 impl Movable {
     fn new(free: &[Endpoint], hints: &[u16]) -> Self {
-        let key = |place: usize| (hints[place], free[place].origin, free[place].hint.is_none());
-        let mut places: Vec<usize> = (0..free.len()).rev().collect();
-        places.sort_by_key(|&place| key(place));
-        let group = |places: &[usize]| {
-            let (serves, origin, is_new) = key(places[0]);
-            Group {
+        let key = |index: usize| (hints[index], free[index].origin, free[index].hint.is_none());
+        let mut indices: Vec<usize> = (0..free.len()).rev().collect();
+        indices.sort_by_key(|&index| key(index));
+        let group = |indices: &[usize]| {
+            let (serves, origin, is_new) = key(indices[0]);
+            MovableGroup {
                 serves,
                 origin,
                 is_new,
-                places: places.to_vec(),
+                indices: indices.to_vec(),
             }
         };
         Self {
-            groups: places
+            groups: indices
                 .chunk_by(|&a, &b| key(a) == key(b))
                 .map(group)
                 .collect(),
@@ -162,28 +162,28 @@ impl Movable {
         can_give: impl Fn(usize) -> bool,
         surplus: impl Fn(usize) -> i128,
     ) -> Option<usize> {
-        let able = self
+        let givers = self
             .groups
             .iter_mut()
-            .filter(|group| !group.places.is_empty() && can_give(usize::from(group.serves)));
-        let best = able.min_by_key(|group| {
+            .filter(|group| !group.indices.is_empty() && can_give(usize::from(group.serves)));
+        let best = givers.min_by_key(|group| {
             let surplus = surplus(usize::from(group.serves));
             (group.moving_to(receiver), -surplus)
         });
-        best?.places.pop()
+        best?.indices.pop()
     }
 }
 
-impl Group {
+impl MovableGroup {
     fn moving_to(&self, receiver: u16) -> Move {
         if self.origin == Origin::Zone(receiver) {
-            Move::BringsHome
+            Move::ToOwnZone
         } else if self.is_new {
-            Move::ChangesNothingStored
+            Move::NewEndpoint
         } else if self.origin == Origin::Zone(self.serves) {
-            Move::FromHome
+            Move::FromOwnZone
         } else {
-            Move::FromAbroad
+            Move::FromOtherZone
         }
     }
 }

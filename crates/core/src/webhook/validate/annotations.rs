@@ -1,37 +1,37 @@
 //! Annotation checks that Services and Namespaces share.
 
 use super::Fault;
-use crate::cluster::annotations::{Invalid, MODE, own_keys};
+use crate::cluster::annotations::{InvalidValue, MODE, own_keys};
 use crate::cluster::wire::Metadata;
 use crate::words;
 
-/// How many keys that do not exist are reported: an object may have tens of thousands.
-const MOST_REPORTED: usize = 10;
+/// Limits the reports of unknown keys, because an object may have tens of thousands.
+const MAX_REPORTED: usize = 10;
 
 /// Reports invalid values (`errors`) and invalid keys (`misplaced`). A fault is new if the write changes its
 /// annotation.
 pub(super) fn annotation_faults(
-    mistakes: impl Iterator<Item = Invalid>,
+    errors: impl Iterator<Item = InvalidValue>,
     misplaced: fn(&str) -> Option<String>,
     [object, stored]: [Option<&Metadata<Box<str>>>; 2],
 ) -> Vec<Fault> {
     let is_new = |key: &str| value(object, key) != value(stored, key);
-    let mut faults: Vec<Fault> = mistakes
+    let mut faults: Vec<Fault> = errors
         .map(|invalid| Fault {
-            word: "InvalidAnnotation",
+            reason: "InvalidAnnotation",
             sentence: unusable(invalid.key, &invalid.value, &invalid.problem),
-            made_now: is_new(invalid.key),
+            is_new: is_new(invalid.key),
         })
         .collect();
     let misplaced = own_keys(object).filter_map(|key| Some((key, misplaced(key)?)));
-    faults.extend(misplaced.take(MOST_REPORTED).map(|(key, sentence)| Fault {
-        word: if key == MODE {
+    faults.extend(misplaced.take(MAX_REPORTED).map(|(key, sentence)| Fault {
+        reason: if key == MODE {
             "MisplacedAnnotation"
         } else {
             "UnknownAnnotation"
         },
         sentence,
-        made_now: is_new(key),
+        is_new: is_new(key),
     }));
     faults
 }
@@ -42,7 +42,7 @@ pub(super) fn value<'a>(metadata: Option<&'a Metadata<Box<str>>>, key: &str) -> 
 
 /// The message for an invalid value. It omits the key's prefix, so that more of `problem` fits in a warning.
 pub(super) fn unusable(key: &str, value: &str, problem: &str) -> String {
-    const SHOWN: usize = 40;
+    const MAX_CHARS: usize = 40;
     let key = key.rsplit('/').next().unwrap_or(key);
-    format!("{key} {:?}: {problem}", words::at_most(value, SHOWN))
+    format!("{key} {:?}: {problem}", words::truncate(value, MAX_CHARS))
 }

@@ -1,7 +1,7 @@
 //! Validates the annotations of a Namespace.
 
 use super::annotations::annotation_faults;
-use super::{Fault, NotJudged};
+use super::{Fault, SkipReason};
 use crate::cluster::annotations::misplaced_on_namespace;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
@@ -14,19 +14,19 @@ use crate::settings::{Mode, Settings};
 pub(super) fn faults(
     [object, stored]: [&str; 2],
     settings: &Settings,
-) -> Result<Vec<Fault>, NotJudged> {
+) -> Result<Vec<Fault>, SkipReason> {
     let read = |text: &str| serde_json::from_str::<Namespace<Box<str>>>(text).ok();
-    let object = read(object).ok_or(NotJudged("UnreadableObject"))?;
+    let object = read(object).ok_or(SkipReason("UnreadableObject"))?;
     let stored = read(stored);
     let record = NamespaceRecord::read(&object);
-    let of_any_service = Policy::resolve("", &ServiceRecord::default(), Some(&record), settings);
-    if of_any_service.mode == Mode::Off {
-        return Err(NotJudged("ModeOff"));
+    let policy = Policy::resolve("", &ServiceRecord::default(), Some(&record), settings);
+    if policy.mode == Mode::Off {
+        return Err(SkipReason("ModeOff"));
     }
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
-    let mistakes = record.annotations.mistakes_on_namespace();
+    let errors = record.annotations.errors_on_namespace();
     Ok(annotation_faults(
-        mistakes,
+        errors,
         misplaced_on_namespace,
         [object.metadata(), stored],
     ))

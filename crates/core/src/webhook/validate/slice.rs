@@ -1,12 +1,12 @@
 //! Validates the hints of a slice after mutation.
 
-use super::{Fault, NotJudged, snapshot};
+use super::{Fault, SkipReason, snapshot};
 use crate::cluster::loose::{Loose, Text};
 use crate::cluster::slice::{self, AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::EndpointSlice;
-use crate::decide::asked_for;
-use crate::decide::judged::{HintFault, judge};
+use crate::decide::params_for;
+use crate::decide::validation::{HintFault, validate_hints};
 use crate::settings::Settings;
 use crate::webhook::review::{Operation, Request};
 use crate::words;
@@ -17,24 +17,25 @@ pub(super) fn faults(
     object: &EndpointSlice<Text<'_>>,
     cluster: &Cluster,
     settings: &Settings,
-) -> Result<Vec<Fault>, NotJudged> {
-    let not_opted_in = NotJudged("NotOptedIn");
+) -> Result<Vec<Fault>, SkipReason> {
+    let not_opted_in = SkipReason("NotOptedIn");
     let service = slice::service_in(request.namespace(), object).ok_or(not_opted_in)?;
     let snapshot = snapshot(cluster, &service, settings)?;
-    let asked = asked_for(&snapshot, &service, settings).ok_or(not_opted_in)?;
+    let policy = params_for(&snapshot, &service, settings).ok_or(not_opted_in)?;
     let slice = SliceRecord::read(object);
     if slice.address_type == AddressType::Other {
-        return Err(NotJudged("UnsupportedAddressType"));
+        return Err(SkipReason("UnsupportedAddressType"));
     }
-    // Who brings a slice back from a backup makes no hints, and who changes endpoints can't know what hints they need.
-    let made_now = request.operation() == Operation::Update
+    // Only a pure edit of hints can be denied. A create may restore a backup, and a user who changes endpoints can't
+    // know which hints they need.
+    let is_new = request.operation() == Operation::Update
         && request.object.changes_only_hints_of(&request.old_object);
-    let fault = |(word, sentence)| Fault {
-        word,
+    let fault = |(reason, sentence)| Fault {
+        reason,
         sentence,
-        made_now,
+        is_new,
     };
-    let faults = judge(&snapshot, &slice, &asked, settings).into_iter();
+    let faults = validate_hints(&snapshot, &slice, &policy, settings).into_iter();
     let faults = faults.map(|fault| ((&fault).into(), sentence(&fault, object)));
     let for_nodes = hinted_for_nodes(object).map(|sentence| ("NodeHints", sentence));
     Ok(faults.chain(for_nodes).map(fault).collect())
@@ -47,27 +48,25 @@ fn hinted_for_nodes(object: &EndpointSlice<Text<'_>>) -> Option<String> {
         .find(|endpoint| endpoint.has_node_hints())?;
     let address = endpoint.address().unwrap_or_default();
     Some(format!(
-        "endpoint {address} is hinted for nodes: kube-proxy there sends all to it, and what it then carries has no ceiling"
+        "endpoint {address} is hinted for nodes: they send it all their traffic, so its load has no ceiling"
     ))
 }
 
 fn sentence(fault: &HintFault, object: &EndpointSlice<Text<'_>>) -> String {
     match fault {
-        HintFault::Partial { bare, ready } => {
-            let verb = if *bare == 1 { "has" } else { "have" };
+        HintFault::Partial { unhinted, ready } => {
+            let verb = if *unhinted == 1 { "has" } else { "have" };
             let ready = words::count(*ready, "ready endpoint");
-            format!(
-                "{bare} of {ready} {verb} no zone hint, so kube-proxy follows none of the hints"
-            )
+            format!("{unhinted} of {ready} {verb} no zone hint, so kube-proxy ignores all hints")
         }
         HintFault::ZoneWithoutCapacity { endpoint, hint } => {
-            let (address, zone) = named(object, *endpoint, *hint);
-            format!("endpoint {address} is hinted for zone {zone}, in which no node counts")
+            let (address, zone) = address_and_zone(object, *endpoint, *hint);
+            format!("endpoint {address} is hinted for zone {zone}, which has no counted nodes")
         }
         HintFault::NotReadyAlone { endpoint, hint } => {
-            let (address, zone) = named(object, *endpoint, *hint);
+            let (address, zone) = address_and_zone(object, *endpoint, *hint);
             format!(
-                "endpoint {address} is not ready and hinted for zone {zone}, which no ready endpoint names: Cilium up to \
+                "endpoint {address} is not ready and hinted for zone {zone}, which no ready endpoint serves: Cilium up to \
                  1.20.1 would have no usable endpoint there"
             )
         }
@@ -75,8 +74,8 @@ fn sentence(fault: &HintFault, object: &EndpointSlice<Text<'_>>) -> String {
     }
 }
 
-/// The address of an endpoint and the zone at a place of its hint.
-fn named<'o>(
+/// `endpoint` is an index into the slice, and `hint` is an index into that endpoint's zone hints.
+fn address_and_zone<'o>(
     object: &'o EndpointSlice<Text<'_>>,
     endpoint: usize,
     hint: usize,

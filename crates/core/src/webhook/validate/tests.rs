@@ -111,24 +111,23 @@ fn review(object: &Value, stored: Option<&Value>) -> Value {
     }})
 }
 
-/// How a review is answered: the decision, its reason, what it is refused for, and the warnings.
 #[derive(Debug, PartialEq, Eq)]
-struct Said {
+struct TestReply {
     decision: &'static str,
     reason: &'static str,
     refused: Option<String>,
     warnings: Vec<String>,
 }
 
-fn ask_by(validation: Validation, review: &Value) -> Said {
+fn send_as(validation: Validation, review: &Value) -> TestReply {
     let settings = Settings {
         validation,
         ..Settings::default()
     };
-    answered(&cluster(), &settings, review)
+    send_to(&cluster(), &settings, review)
 }
 
-fn answered(cluster: &Cluster, settings: &Settings, review: &Value) -> Said {
+fn send_to(cluster: &Cluster, settings: &Settings, review: &Value) -> TestReply {
     let answer = validate(review.to_string().as_bytes(), cluster, settings).unwrap();
     let body: Value = serde_json::from_slice(&answer.body).unwrap();
     let response = &body["response"];
@@ -145,7 +144,7 @@ fn answered(cluster: &Cluster, settings: &Settings, review: &Value) -> Said {
             .iter()
             .all(|warning| warning.chars().count() <= 120)
     );
-    Said {
+    TestReply {
         decision: answer.decision,
         reason: answer.reason,
         refused: message.map(ToOwned::to_owned),
@@ -153,21 +152,21 @@ fn answered(cluster: &Cluster, settings: &Settings, review: &Value) -> Said {
     }
 }
 
-fn ask(review: &Value) -> Said {
-    ask_by(Validation::Warn, review)
+fn send(review: &Value) -> TestReply {
+    send_as(Validation::Warn, review)
 }
 
 /// The reason and the first warning about a new Service with these annotations.
-fn warned_of(annotations: &Value) -> (&'static str, String) {
-    let said = ask(&review(&service("web", annotations), None));
+fn warning_for(annotations: &Value) -> (&'static str, String) {
+    let reply = send(&review(&service("web", annotations), None));
     (
-        said.reason,
-        said.warnings.first().cloned().unwrap_or_default(),
+        reply.reason,
+        reply.warnings.first().cloned().unwrap_or_default(),
     )
 }
 
-fn allowed(reason: &'static str) -> Said {
-    Said {
+fn allowed(reason: &'static str) -> TestReply {
+    TestReply {
         decision: "Allowed",
         reason,
         refused: None,
@@ -176,94 +175,93 @@ fn allowed(reason: &'static str) -> Said {
 }
 
 #[test]
-fn a_service_whose_endpoints_get_hints_is_passed_over_in_silence() {
+fn a_service_that_gets_hints_has_no_warning() {
     let annotations =
         json!({MODE: "zonewise.dev/Overlap", "zonewise.dev/overload-threshold": "0.35"});
     assert_eq!(
-        ask(&review(&service("web", &annotations), None)),
+        send(&review(&service("web", &annotations), None)),
         allowed("")
     );
 }
 
 #[test]
-fn annotations_that_can_not_be_used_are_told() {
-    let threshold = warned_of(&json!({MODE: "Auto", "zonewise.dev/overload-threshold": "20%"}));
+fn invalid_annotations_are_reported() {
+    let threshold = warning_for(&json!({MODE: "Auto", "zonewise.dev/overload-threshold": "20%"}));
     assert_eq!(threshold.0, "InvalidAnnotation");
     assert!(
         threshold
             .1
-            .starts_with("zonewise: overload-threshold \"20%\": it is no decimal from 0 to 10"),
+            .starts_with("zonewise: overload-threshold \"20%\": not a decimal from 0 to 10"),
         "{}",
         threshold.1
     );
-    let weights = warned_of(&json!({MODE: "Auto", "zonewise.dev/zone-weights": "a=3,b"}));
+    let weights = warning_for(&json!({MODE: "Auto", "zonewise.dev/zone-weights": "a=3,b"}));
     assert_eq!(
         weights.1,
         "zonewise: zone-weights \"a=3,b\": \"b\" is not ZONE=WEIGHT, such as zone-a=3"
     );
-    let mode = warned_of(&json!({MODE: "zonewise.dev/overlap"}));
+    let mode = warning_for(&json!({MODE: "zonewise.dev/overlap"}));
     assert_eq!(mode.0, "InvalidAnnotation");
     assert!(
-        mode.1.contains("zonewise has zonewise.dev/Overlap"),
+        mode.1.contains("expected zonewise.dev/Overlap"),
         "{}",
         mode.1
     );
 }
 
 #[test]
-fn what_is_no_annotation_is_told_with_the_one_that_may_be_meant() {
+fn an_unknown_annotation_is_reported_with_a_suggestion() {
     let typo = json!({MODE: "Auto", "zonewise.dev/overload-treshold": "0.3"});
     assert_eq!(
-        warned_of(&typo),
+        warning_for(&typo),
         (
             "UnknownAnnotation",
-            "zonewise: there is no annotation zonewise.dev/overload-treshold; zonewise.dev/overload-threshold may be meant"
+            "zonewise: unknown annotation zonewise.dev/overload-treshold; the closest is zonewise.dev/overload-threshold"
                 .to_owned()
         )
     );
     let strange = json!({MODE: "Auto", "zonewise.dev/colour": "red"});
     assert_eq!(
-        warned_of(&strange).1,
-        "zonewise: there is no annotation zonewise.dev/colour; Services may have overload-threshold, zone-weights"
+        warning_for(&strange).1,
+        "zonewise: unknown annotation zonewise.dev/colour; Services may have overload-threshold, zone-weights"
     );
     let misplaced = json!({MODE: "Auto", "zonewise.dev/mode": "Off"});
     assert_eq!(
-        warned_of(&misplaced),
+        warning_for(&misplaced),
         (
             "MisplacedAnnotation",
-            "zonewise: zonewise.dev/mode is for Namespaces; on a Service it does nothing"
+            "zonewise: zonewise.dev/mode applies to Namespaces and has no effect on a Service"
                 .to_owned()
         )
     );
 }
 
 #[test]
-fn what_the_service_comes_to_is_told_where_that_is_no_hints() {
+fn a_service_that_gets_no_hints_is_reported_with_the_reason() {
     let unknown_zone = json!({MODE: "Auto", "zonewise.dev/zone-weights": "a=3,d=1"});
     assert_eq!(
-        warned_of(&unknown_zone),
+        warning_for(&unknown_zone),
         (
             "InvalidAnnotation",
-            "zonewise: zone-weights \"a=3,d=1\": no node is in zone d; there are a, b, c"
+            "zonewise: zone-weights \"a=3,d=1\": no node is in zone d; known zones: a, b, c"
                 .to_owned()
         )
     );
-    let idle = warned_of(&json!({"zonewise.dev/overload-threshold": "0.3"}));
+    let idle = warning_for(&json!({"zonewise.dev/overload-threshold": "0.3"}));
     assert_eq!(idle.0, "NotOptedIn");
     assert!(
-        idle.1
-            .starts_with("zonewise: no hints: Nothing asks for hints"),
+        idle.1.starts_with("zonewise: no hints: Not opted in"),
         "{}",
         idle.1
     );
     let mut headless = service("web", &json!({MODE: "zonewise.dev/Overlap"}));
     headless["spec"]["clusterIP"] = json!("None");
-    assert_eq!(ask(&review(&headless, None)).reason, "Headless");
+    assert_eq!(send(&review(&headless, None)).reason, "Headless");
     let uneven = json!({MODE: "Auto", "zonewise.dev/zone-weights": "a=6,b=1,c=1"});
-    assert_eq!(warned_of(&uneven).0, "");
+    assert_eq!(warning_for(&uneven).0, "");
     let strict =
         json!({MODE: "zonewise.dev/PreferZone", "zonewise.dev/zone-weights": "a=6,b=1,c=1"});
-    let strict = warned_of(&strict);
+    let strict = warning_for(&strict);
     assert_eq!(strict.0, "OwnZonesOverloaded");
     assert!(
         strict
@@ -275,43 +273,42 @@ fn what_the_service_comes_to_is_told_where_that_is_no_hints() {
 }
 
 #[test]
-fn a_service_without_endpoints_is_not_told_that_it_has_too_few() {
+fn a_service_without_endpoints_gets_no_shortfall_warning() {
     let new = service("new", &json!({MODE: "zonewise.dev/Overlap"}));
-    assert_eq!(ask(&review(&new, None)), allowed(""));
+    assert_eq!(send(&review(&new, None)), allowed(""));
     let disabled = service("web", &json!({MODE: "Disabled"}));
-    assert_eq!(ask(&review(&disabled, None)), allowed(""));
+    assert_eq!(send(&review(&disabled, None)), allowed(""));
 }
 
 #[test]
-fn a_mistake_of_the_namespace_is_told_as_its_own() {
-    let mut of_bad = service("new", &json!({MODE: "zonewise.dev/Overlap"}));
-    of_bad["metadata"]["namespace"] = json!("bad");
-    let said = ask_by(Validation::Enforce, &review(&of_bad, None));
-    assert_eq!(said.decision, "Warned");
+fn an_inherited_error_names_the_namespace() {
+    let mut in_bad = service("new", &json!({MODE: "zonewise.dev/Overlap"}));
+    in_bad["metadata"]["namespace"] = json!("bad");
+    let reply = send_as(Validation::Enforce, &review(&in_bad, None));
+    assert_eq!(reply.decision, "Warned");
     assert!(
-        said.warnings[0].starts_with("zonewise: Namespace bad: overload-threshold \"much\""),
-        "{said:?}"
+        reply.warnings[0].starts_with("zonewise: Namespace bad: overload-threshold \"much\""),
+        "{reply:?}"
     );
 }
 
 #[test]
-fn a_service_is_refused_for_what_this_write_makes_and_warned_of_what_it_finds() {
+fn a_service_is_denied_for_new_faults_and_warned_of_existing_ones() {
     let typo = service(
         "web",
         &json!({MODE: "Auto", "zonewise.dev/overload-treshold": "0.3"}),
     );
     let fine = service("web", &json!({MODE: "Auto"}));
     let enforced = |object: &Value, stored: Option<&Value>| {
-        ask_by(Validation::Enforce, &review(object, stored))
+        send_as(Validation::Enforce, &review(object, stored))
     };
     for stored in [None, Some(&fine)] {
-        let said = enforced(&typo, stored);
-        assert_eq!((said.decision, said.warnings.len()), ("Denied", 0));
-        let refused = said.refused.unwrap();
+        let reply = enforced(&typo, stored);
+        assert_eq!((reply.decision, reply.warnings.len()), ("Denied", 0));
+        let refused = reply.refused.unwrap();
         assert!(
-            refused.starts_with("there is no annotation zonewise.dev/overload-treshold;")
-                && refused
-                    .ends_with("(zonewise refuses this since it runs with --validation enforce)"),
+            refused.starts_with("unknown annotation zonewise.dev/overload-treshold;")
+                && refused.ends_with("(denied because zonewise runs with --validation enforce)"),
             "{refused}"
         );
     }
@@ -323,7 +320,7 @@ fn a_service_is_refused_for_what_this_write_makes_and_warned_of_what_it_finds() 
     assert!(both.refused.unwrap().starts_with("zone-weights \"a\""));
     let unknown_zone = json!({MODE: "Auto", "zonewise.dev/zone-weights": "a=3,d=1"});
     let later = enforced(&service("web", &unknown_zone), Some(&fine));
-    assert_eq!(later.decision, "Warned", "zone d may yet come");
+    assert_eq!(later.decision, "Warned", "zone d may be added later");
 }
 
 fn namespace(annotations: &Value) -> Value {
@@ -334,9 +331,9 @@ fn namespace(annotations: &Value) -> Value {
 }
 
 /// The reasons and warnings about a new Namespace with these annotations.
-fn warned_of_namespace(annotations: &Value) -> (&'static str, Vec<String>) {
-    let said = ask(&review(&namespace(annotations), None));
-    (said.reason, said.warnings)
+fn namespace_warnings(annotations: &Value) -> (&'static str, Vec<String>) {
+    let reply = send(&review(&namespace(annotations), None));
+    (reply.reason, reply.warnings)
 }
 
 #[test]
@@ -353,17 +350,17 @@ fn a_namespace_whose_annotations_can_be_read_gets_no_warning() {
         }),
     ] {
         let written = review(&namespace(&annotations), None);
-        assert_eq!(ask(&written), allowed(""), "{annotations}");
+        assert_eq!(send(&written), allowed(""), "{annotations}");
     }
 }
 
 #[test]
-fn each_value_of_a_namespace_that_can_not_be_used_is_a_warning() {
+fn each_invalid_value_on_a_namespace_is_reported() {
     for (key, value, warning) in [
         (
             "zonewise.dev/overload-threshold",
             "20%",
-            "zonewise: overload-threshold \"20%\": it is no decimal from 0 to 10",
+            "zonewise: overload-threshold \"20%\": not a decimal from 0 to 10",
         ),
         (
             "zonewise.dev/zone-weights",
@@ -373,56 +370,56 @@ fn each_value_of_a_namespace_that_can_not_be_used_is_a_warning() {
         (
             "zonewise.dev/mode",
             "on",
-            "zonewise: mode \"on\": there are Active, Observe and Off",
+            "zonewise: mode \"on\": expected Active, Observe or Off",
         ),
         (
             MODE,
             "zonewise.dev/overlap",
-            "zonewise: topology-mode \"zonewise.dev/overlap\": zonewise has zonewise.dev/Overlap",
+            "zonewise: topology-mode \"zonewise.dev/overlap\": expected zonewise.dev/Overlap",
         ),
         (
             "service.kubernetes.io/topology-aware-hints",
             "zonewise.dev/Auto",
-            "zonewise: topology-aware-hints \"zonewise.dev/Auto\": zonewise has",
+            "zonewise: topology-aware-hints \"zonewise.dev/Auto\": expected",
         ),
     ] {
-        let (reason, warnings) = warned_of_namespace(&json!({key: value}));
+        let (reason, warnings) = namespace_warnings(&json!({key: value}));
         assert_eq!((reason, warnings.len()), ("InvalidAnnotation", 1), "{key}");
         assert!(warnings[0].starts_with(warning), "{warnings:?}");
     }
 }
 
 #[test]
-fn a_misspelt_key_on_a_namespace_is_a_warning_with_the_key_that_may_be_meant() {
+fn a_mistyped_key_on_a_namespace_is_reported_with_a_suggestion() {
     let unknown = |key: &str| {
-        let (reason, warnings) = warned_of_namespace(&json!({key: "Off"}));
+        let (reason, warnings) = namespace_warnings(&json!({key: "Off"}));
         assert_eq!((reason, warnings.len()), ("UnknownAnnotation", 1), "{key}");
         warnings[0].clone()
     };
     assert_eq!(
         unknown("zonewise.dev/mod"),
-        "zonewise: there is no annotation zonewise.dev/mod; zonewise.dev/mode may be meant"
+        "zonewise: unknown annotation zonewise.dev/mod; the closest is zonewise.dev/mode"
     );
     assert_eq!(
         unknown("zonewise.dev/zone-weight"),
-        "zonewise: there is no annotation zonewise.dev/zone-weight; zonewise.dev/zone-weights may be meant"
+        "zonewise: unknown annotation zonewise.dev/zone-weight; the closest is zonewise.dev/zone-weights"
     );
     assert_eq!(
         unknown("zonewise.dev/colour"),
-        "zonewise: there is no annotation zonewise.dev/colour; Namespaces may have overload-threshold, zone-weights, mode"
+        "zonewise: unknown annotation zonewise.dev/colour; Namespaces may have overload-threshold, zone-weights, mode"
     );
 }
 
 #[test]
-fn a_namespace_is_refused_for_what_this_write_makes_and_warned_of_what_it_finds() {
+fn a_namespace_is_denied_for_new_faults_and_warned_of_existing_ones() {
     let wrong = namespace(&json!({"zonewise.dev/overload-threshold": "20%"}));
     let enforced = |object: &Value, stored: Option<&Value>| {
-        ask_by(Validation::Enforce, &review(object, stored))
+        send_as(Validation::Enforce, &review(object, stored))
     };
     for stored in [None, Some(&namespace(&json!({})))] {
-        let said = enforced(&wrong, stored);
-        assert_eq!((said.decision, said.warnings.len()), ("Denied", 0));
-        let refused = said.refused.unwrap();
+        let reply = enforced(&wrong, stored);
+        assert_eq!((reply.decision, reply.warnings.len()), ("Denied", 0));
+        let refused = reply.refused.unwrap();
         assert!(
             refused.starts_with("overload-threshold \"20%\":"),
             "{refused}"
@@ -435,7 +432,7 @@ fn a_namespace_is_refused_for_what_this_write_makes_and_warned_of_what_it_finds(
     assert_eq!((worse.decision, worse.warnings.len()), ("Denied", 1));
     let refused = worse.refused.unwrap();
     assert!(
-        refused.starts_with("there is no annotation zonewise.dev/colour"),
+        refused.starts_with("unknown annotation zonewise.dev/colour"),
         "{refused}"
     );
 }
@@ -443,22 +440,22 @@ fn a_namespace_is_refused_for_what_this_write_makes_and_warned_of_what_it_finds(
 #[test]
 fn a_namespace_that_is_off_is_not_validated() {
     let off = json!({"zonewise.dev/mode": "Off", "zonewise.dev/colour": "red"});
-    let off = ask_by(Validation::Enforce, &review(&namespace(&off), None));
+    let off = send_as(Validation::Enforce, &review(&namespace(&off), None));
     assert_eq!(off, allowed("ModeOff"));
 }
 
 #[test]
-fn a_namespace_is_validated_before_the_caches_have_synced_and_not_where_a_program_writes_it() {
+fn a_namespace_is_validated_before_caches_sync_unless_a_program_writes_it() {
     let empty = Writer::new(StoreRules::default()).cluster();
     let settings = Settings {
         validation: Validation::Enforce,
         ..Settings::default()
     };
     let mut wrong = review(&namespace(&json!({"zonewise.dev/colour": "red"})), None);
-    let said = answered(&empty, &settings, &wrong);
-    assert_eq!(said.decision, "Denied");
+    let reply = send_to(&empty, &settings, &wrong);
+    assert_eq!(reply.decision, "Denied");
     wrong["request"]["userInfo"]["username"] = json!("system:serviceaccount:argocd:argocd");
-    assert_eq!(answered(&empty, &settings, &wrong), allowed("NotAPerson"));
+    assert_eq!(send_to(&empty, &settings, &wrong), allowed("NotAPerson"));
 }
 
 /// An update of a `shop/web` slice that changes only hints. The stored endpoints are hinted for their own zones.
@@ -470,8 +467,8 @@ fn rehinted(endpoints: &[(&str, Option<&str>)]) -> Value {
     )
 }
 
-/// Ten that there are none of, and what the decision comes to.
-const MOST_WARNINGS: usize = 12;
+/// Ten unknown annotations, plus warnings about the decision.
+const MAX_WARNINGS: usize = 12;
 
 const PARTIAL: [(&str, Option<&str>); 3] = [("a", Some("a")), ("b", None), ("c", Some("c"))];
 
@@ -480,17 +477,15 @@ const OVERLOADING: [(&str, Option<&str>); 3] =
     [("a", Some("b")), ("b", Some("b")), ("c", Some("c"))];
 
 #[test]
-fn hints_on_a_part_of_the_endpoints_are_told() {
-    let said = ask(&rehinted(&PARTIAL));
-    assert_eq!((said.decision, said.reason), ("Warned", "PartialHints"));
+fn partial_hints_are_reported() {
+    let reply = send(&rehinted(&PARTIAL));
+    assert_eq!((reply.decision, reply.reason), ("Warned", "PartialHints"));
     assert_eq!(
-        said.warnings,
-        [
-            "zonewise: 1 of 3 ready endpoints has no zone hint, so kube-proxy follows none of the hints"
-        ]
+        reply.warnings,
+        ["zonewise: 1 of 3 ready endpoints has no zone hint, so kube-proxy ignores all hints"]
     );
     let none = [("a", None), ("b", None)];
-    assert_eq!(ask(&rehinted(&none)), allowed(""));
+    assert_eq!(send(&rehinted(&none)), allowed(""));
 }
 
 #[test]
@@ -500,36 +495,36 @@ fn an_endpoint_without_a_zone_hides_no_overload() {
         .as_object_mut()
         .unwrap()
         .remove("zone");
-    assert_eq!(ask(&write).reason, "EndpointOverloaded");
+    assert_eq!(send(&write).reason, "EndpointOverloaded");
 }
 
 #[test]
-fn of_annotations_that_there_are_none_of_only_so_many_are_told() {
+fn warnings_about_unknown_annotations_are_limited() {
     let many: serde_json::Map<String, Value> = (0..20_000)
         .map(|i| (format!("zonewise.dev/x-{i}"), json!("")))
         .collect();
-    let said = ask(&review(&service("web", &Value::Object(many)), None));
+    let reply = send(&review(&service("web", &Value::Object(many)), None));
     assert!(
-        said.warnings.len() <= MOST_WARNINGS,
+        reply.warnings.len() <= MAX_WARNINGS,
         "{}",
-        said.warnings.len()
+        reply.warnings.len()
     );
 }
 
 #[test]
-fn hints_for_nodes_are_told() {
+fn node_hints_are_reported() {
     let mut write = rehinted(&[("a", Some("a")), ("b", Some("b")), ("c", Some("c"))]);
     write["request"]["object"]["endpoints"][1]["hints"]["forNodes"] = json!([{"name": "n1"}]);
-    let said = ask(&write);
-    assert_eq!((said.decision, said.reason), ("Warned", "NodeHints"));
+    let reply = send(&write);
+    assert_eq!((reply.decision, reply.reason), ("Warned", "NodeHints"));
     assert!(
-        said.warnings[0].starts_with("zonewise: endpoint 10.0.1.1 is hinted for nodes"),
-        "{said:?}"
+        reply.warnings[0].starts_with("zonewise: endpoint 10.0.1.1 is hinted for nodes"),
+        "{reply:?}"
     );
 }
 
 #[test]
-fn weights_that_can_not_be_used_are_not_what_hints_are_judged_by() {
+fn hints_are_not_validated_against_invalid_weights() {
     let annotations = json!({MODE: "Auto", "zonewise.dev/zone-weights": "a=3,nope=1"});
     let cluster = cluster_with(&service("web", &annotations));
     let fine = rehinted(&[("a", Some("a")), ("b", Some("b")), ("c", Some("c"))]);
@@ -537,43 +532,43 @@ fn weights_that_can_not_be_used_are_not_what_hints_are_judged_by() {
         validation: Validation::Enforce,
         ..Settings::default()
     };
-    assert_eq!(answered(&cluster, &settings, &fine), allowed("NotOptedIn"));
+    assert_eq!(send_to(&cluster, &settings, &fine), allowed("NotOptedIn"));
 }
 
 #[test]
-fn a_zone_that_has_too_few_endpoints_is_told_with_its_numbers() {
-    let said = ask(&rehinted(&OVERLOADING));
+fn a_zone_with_too_few_endpoints_is_reported_with_numbers() {
+    let reply = send(&rehinted(&OVERLOADING));
     assert_eq!(
-        said.warnings,
+        reply.warnings,
         [
             "zonewise: an endpoint would carry 50% above the average (20% is allowed): a has 2 of 9 endpoints and needs 3"
         ]
     );
-    assert_eq!(said.reason, "EndpointOverloaded");
+    assert_eq!(reply.reason, "EndpointOverloaded");
     let fine = [("a", Some("a")), ("b", Some("b")), ("c", Some("c"))];
-    assert_eq!(ask(&rehinted(&fine)), allowed(""));
+    assert_eq!(send(&rehinted(&fine)), allowed(""));
 }
 
 #[test]
-fn the_services_own_threshold_and_weights_are_what_hints_are_judged_by() {
-    let judged_by = |annotations: Value| {
+fn hints_are_validated_against_the_threshold_and_weights_of_the_service() {
+    let reason_for = |annotations: Value| {
         let cluster = cluster_with(&service("web", &annotations));
         let settings = Settings {
             validation: Validation::Warn,
             ..Settings::default()
         };
-        answered(&cluster, &settings, &rehinted(&OVERLOADING)).reason
+        send_to(&cluster, &settings, &rehinted(&OVERLOADING)).reason
     };
-    // Of 3 endpoints b has 2, and a is served by all.
-    assert_eq!(judged_by(json!({MODE: "Auto"})), "EndpointOverloaded");
+    // Zone b has 2 of the 3 endpoints. Zone a has no hint, so it uses all of them.
+    assert_eq!(reason_for(json!({MODE: "Auto"})), "EndpointOverloaded");
     let loose = json!({MODE: "Auto", "zonewise.dev/overload-threshold": "0.5"});
-    assert_eq!(judged_by(loose), "");
+    assert_eq!(reason_for(loose), "");
     let weighed = json!({MODE: "Auto", "zonewise.dev/zone-weights": "b=2,c=1"});
-    assert_eq!(judged_by(weighed), "");
+    assert_eq!(reason_for(weighed), "");
 }
 
 #[test]
-fn a_zone_that_only_an_endpoint_names_that_is_not_ready_is_a_fault() {
+fn a_zone_served_only_by_an_unready_endpoint_is_reported() {
     let cluster = cluster_with(&service("web", &json!({MODE: "Auto"})));
     let settings = Settings {
         validation: Validation::Warn,
@@ -584,49 +579,49 @@ fn a_zone_that_only_an_endpoint_names_that_is_not_ready_is_a_fault() {
         let conditions = &mut review["request"][object]["endpoints"][2]["conditions"];
         *conditions = json!({"ready": false});
     }
-    let said = answered(&cluster, &settings, &review);
-    assert_eq!(said.reason, "NotReadyAlone");
+    let reply = send_to(&cluster, &settings, &review);
+    assert_eq!(reply.reason, "NotReadyAlone");
     assert!(
-        said.warnings[0].contains("10.0.1.2 is not ready and hinted for zone c"),
+        reply.warnings[0].contains("10.0.1.2 is not ready and hinted for zone c"),
         "{:?}",
-        said.warnings
+        reply.warnings
     );
     review["request"]["object"]["endpoints"][2]["hints"] = json!({"forZones": [{"name": "b"}]});
-    assert_eq!(answered(&cluster, &settings, &review).reason, "");
+    assert_eq!(send_to(&cluster, &settings, &review).reason, "");
 }
 
 #[test]
-fn a_hint_for_a_zone_in_which_no_node_counts_is_told() {
+fn a_hint_for_a_zone_without_counted_nodes_is_reported() {
     let strange = [("a", Some("a")), ("b", Some("b")), ("c", Some("moon"))];
-    let said = ask(&rehinted(&strange));
-    assert_eq!(said.reason, "ZoneWithoutCapacity");
+    let reply = send(&rehinted(&strange));
+    assert_eq!(reply.reason, "ZoneWithoutCapacity");
     assert_eq!(
-        said.warnings[0],
-        "zonewise: endpoint 10.0.1.2 is hinted for zone moon, in which no node counts"
+        reply.warnings[0],
+        "zonewise: endpoint 10.0.1.2 is hinted for zone moon, which has no counted nodes"
     );
 }
 
 #[test]
-fn hints_are_refused_where_they_are_all_that_a_person_changes_in_the_endpoints() {
-    let enforced = |review: &Value| ask_by(Validation::Enforce, review);
-    for (endpoints, told) in [
+fn bad_hints_are_denied_only_if_the_endpoints_are_otherwise_unchanged() {
+    let enforced = |review: &Value| send_as(Validation::Enforce, review);
+    for (endpoints, message) in [
         (
             &OVERLOADING,
             "an endpoint would carry 50% above the average",
         ),
         (&PARTIAL, "1 of 3 ready endpoints has no zone hint"),
     ] {
-        let said = enforced(&rehinted(endpoints));
-        assert_eq!(said.decision, "Denied");
-        assert!(said.refused.unwrap().starts_with(told));
+        let reply = enforced(&rehinted(endpoints));
+        assert_eq!(reply.decision, "Denied");
+        assert!(reply.refused.unwrap().starts_with(message));
         let object = slice("web-1", "10.0.1", endpoints);
         let new = enforced(&review(&object, None));
-        assert_eq!(new.decision, "Warned", "a backup that is brought back");
+        assert_eq!(new.decision, "Warned", "a restored backup");
         let found = enforced(&review(&object, Some(&object)));
-        assert_eq!(found.decision, "Warned", "it was so before");
+        assert_eq!(found.decision, "Warned", "the fault is already stored");
         let other = slice("web-1", "10.0.7", endpoints);
         let moved = enforced(&review(&object, Some(&other)));
-        assert_eq!(moved.decision, "Warned", "endpoints are others");
+        assert_eq!(moved.decision, "Warned", "the endpoints changed too");
     }
 }
 
@@ -634,9 +629,9 @@ fn hints_are_refused_where_they_are_all_that_a_person_changes_in_the_endpoints()
 fn a_dry_run_is_answered_as_the_write_would_be() {
     let mut dry = rehinted(&OVERLOADING);
     dry["request"]["dryRun"] = json!(true);
-    let write = ask_by(Validation::Enforce, &rehinted(&OVERLOADING));
-    assert_eq!(ask_by(Validation::Enforce, &dry), write);
-    let told = |review: &Value| {
+    let write = send_as(Validation::Enforce, &rehinted(&OVERLOADING));
+    assert_eq!(send_as(Validation::Enforce, &dry), write);
+    let logs = |review: &Value| {
         let settings = Settings {
             validation: Validation::Warn,
             ..Settings::default()
@@ -645,22 +640,22 @@ fn a_dry_run_is_answered_as_the_write_would_be() {
         answer.unwrap().notice.is_some()
     };
     assert!(
-        told(&rehinted(&OVERLOADING)) && !told(&dry),
-        "it leaves no line"
+        logs(&rehinted(&OVERLOADING)) && !logs(&dry),
+        "a dry run is not logged"
     );
 }
 
 #[test]
-fn programs_and_what_is_being_deleted_are_left_alone() {
+fn writes_by_programs_and_terminating_objects_are_skipped() {
     let by = |change: fn(&mut Value)| {
         let mut review = rehinted(&OVERLOADING);
         change(&mut review["request"]);
-        ask_by(Validation::Enforce, &review)
+        send_as(Validation::Enforce, &review)
     };
     let account = by(|r| r["userInfo"]["username"] = json!("system:serviceaccount:shop:deployer"));
     assert_eq!(account, allowed("NotAPerson"));
-    let nobody = by(|r| r["userInfo"] = Value::Null);
-    assert_eq!(nobody, allowed("NotAPerson"));
+    let unknown = by(|r| r["userInfo"] = Value::Null);
+    assert_eq!(unknown, allowed("NotAPerson"));
     let deleted =
         by(|r| r["object"]["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z"));
     assert_eq!(deleted, allowed("BeingDeleted"));
@@ -669,26 +664,29 @@ fn programs_and_what_is_being_deleted_are_left_alone() {
 }
 
 #[test]
-fn what_is_not_zonewises_is_left_alone() {
+fn unmanaged_objects_are_skipped() {
     let mut plain = rehinted(&OVERLOADING);
     plain["request"]["object"]["metadata"]["labels"] =
         json!({"kubernetes.io/service-name": "plain"});
-    assert_eq!(ask(&plain), allowed("NotOptedIn"));
+    assert_eq!(send(&plain), allowed("NotOptedIn"));
     let mut stray = rehinted(&OVERLOADING);
     stray["request"]["object"]["metadata"]["labels"] = json!({});
-    assert_eq!(ask(&stray), allowed("NotOptedIn"));
+    assert_eq!(send(&stray), allowed("NotOptedIn"));
     let mut off = service("web", &json!({"zonewise.dev/colour": "red"}));
     off["metadata"]["namespace"] = json!("off");
-    assert_eq!(ask(&review(&off, None)), allowed("ModeOff"));
+    assert_eq!(send(&review(&off, None)), allowed("ModeOff"));
     let mut api_servers = service("kubernetes", &json!({"zonewise.dev/colour": "red"}));
     api_servers["metadata"]["namespace"] = json!("default");
-    assert_eq!(ask(&review(&api_servers, None)), allowed("ReservedService"));
-    let said = ask_by(Validation::Off, &rehinted(&OVERLOADING));
-    assert_eq!(said, allowed("ValidationOff"));
+    assert_eq!(
+        send(&review(&api_servers, None)),
+        allowed("ReservedService")
+    );
+    let reply = send_as(Validation::Off, &rehinted(&OVERLOADING));
+    assert_eq!(reply, allowed("ValidationOff"));
 }
 
 #[test]
-fn who_knows_nothing_yet_says_nothing() {
+fn services_and_slices_are_skipped_until_caches_sync() {
     let empty = Writer::new(StoreRules::default()).cluster();
     let settings = Settings {
         validation: Validation::Enforce,
@@ -696,6 +694,6 @@ fn who_knows_nothing_yet_says_nothing() {
     };
     let typo = service("web", &json!({"zonewise.dev/overload-treshold": "0.3"}));
     for review in [rehinted(&OVERLOADING), review(&typo, None)] {
-        assert_eq!(answered(&empty, &settings, &review), allowed("NotSynced"));
+        assert_eq!(send_to(&empty, &settings, &review), allowed("NotSynced"));
     }
 }

@@ -7,52 +7,46 @@ use zonewise_core::planner::auto::Origin;
 use zonewise_core::planner::evaluation::Evaluation;
 use zonewise_core::planner::zone_set::ZoneSet;
 
-const DISTRIBUTED: &str = "PreferSameZone";
+const SAME_ZONE: &str = "PreferSameZone";
 
-/// A World whose Service has a trafficDistribution, which the operator opts in.
-fn by_distribution() -> World {
-    let mut world = World::new(json!({"spec": {"trafficDistribution": DISTRIBUTED}}));
-    world.settings.traffic_distribution = Some(Heuristic::Overlap);
-    world
+/// A cluster whose Service is opted in through `--traffic-distribution`.
+fn by_distribution() -> Fixture {
+    let mut env = Fixture::new(json!({"spec": {"trafficDistribution": SAME_ZONE}}));
+    env.settings.traffic_distribution = Some(Heuristic::Overlap);
+    env
 }
 
-fn overlap() -> World {
-    World::new(annotated("zonewise.dev/Overlap"))
+fn overlap() -> Fixture {
+    Fixture::new(annotated("zonewise.dev/Overlap"))
 }
 
-/// A World whose Service asks for heuristic Auto and has these annotations too.
-#[expect(
-    clippy::needless_pass_by_value,
-    reason = "reads better where it is called"
-)]
-fn auto_with(annotations: Value) -> World {
+/// A cluster whose Service uses Auto and also has `annotations`.
+#[expect(clippy::needless_pass_by_value, reason = "keeps call sites short")]
+fn auto_with(annotations: Value) -> Fixture {
     let mut service = annotated("Auto");
     merge(
         &mut service,
         json!({"metadata": {"annotations": annotations}}),
     );
-    World::new(service)
+    Fixture::new(service)
 }
 
-#[expect(
-    clippy::needless_pass_by_value,
-    reason = "reads better where it is called"
-)]
+#[expect(clippy::needless_pass_by_value, reason = "keeps call sites short")]
 fn namespace(annotations: Value) -> Value {
     json!({"kind": "Namespace", "metadata": {"name": "shop", "annotations": annotations}})
 }
 
 #[test]
-fn overlap_shares_endpoints_where_auto_gives_up() {
+fn overlap_shares_endpoints_if_auto_has_no_plan() {
     let hints = overlap().stored_hints(&slice("aaaabbbbccc"), None);
-    let naming = |zone: char| hints.split(' ').filter(|hint| hint.contains(zone)).count();
+    let serving = |zone: char| hints.split(' ').filter(|hint| hint.contains(zone)).count();
     assert_eq!(hints.split(' ').count(), 11);
     assert!(hints.split(' ').all(|hint| hint != "-"), "{hints}");
-    assert!(('a'..='c').all(|zone| naming(zone) >= 4), "{hints}");
+    assert!(('a'..='c').all(|zone| serving(zone) >= 4), "{hints}");
 }
 
 #[test]
-fn overlap_takes_autos_plan_where_that_is_as_good() {
+fn overlap_uses_the_auto_plan_if_it_is_as_good() {
     for zones in ["aabbcc", "aabbccc", "aaabbcc"] {
         let own = zones
             .chars()
@@ -64,7 +58,7 @@ fn overlap_takes_autos_plan_where_that_is_as_good() {
 }
 
 #[test]
-fn what_overlap_planned_it_leaves_as_it_is() {
+fn overlap_is_idempotent() {
     for zones in [
         "aaaabbbbccc",
         "aabbc",
@@ -103,7 +97,7 @@ fn with_hints(mut slice: Value, hints: &str) -> Value {
 }
 
 #[test]
-fn hints_of_kubernetes_that_keep_the_guarantee_stay_as_they_are() {
+fn kubernetes_hints_under_the_ceiling_are_kept() {
     let kubernetes = hinted(slice("ab"), "a b");
     assert_eq!(
         by_distribution().stored_hints(&kubernetes, Some(&kubernetes)),
@@ -119,44 +113,44 @@ fn hints_of_kubernetes_that_keep_the_guarantee_stay_as_they_are() {
 }
 
 #[test]
-fn overlap_for_endpoints_in_several_slices_agrees_with_what_the_others_have() {
-    let mut world = overlap();
-    let whole = world.stored_hints(&slice("aaaabbbbccc"), None);
-    let hints: Vec<&str> = whole.split(' ').collect();
+fn an_overlap_plan_is_stable_when_split_across_slices() {
+    let mut env = overlap();
+    let plan = env.stored_hints(&slice("aaaabbbbccc"), None);
+    let hints: Vec<&str> = plan.split(' ').collect();
     let (first, second) = (slice("aaaabb"), slice_from("web-2", "bbccc", 7));
-    world.add(with_hints(second, &hints[6..].join(" ")));
+    env.add(with_hints(second, &hints[6..].join(" ")));
     let stored = with_hints(first.clone(), &hints[..6].join(" "));
-    world.add(stored.clone());
+    env.add(stored.clone());
     assert_eq!(
-        world.stored_hints(&first, Some(&stored)),
+        env.stored_hints(&first, Some(&stored)),
         hints[..6].join(" ")
     );
 }
 
 #[test]
 fn prefer_zone_hints_own_zones_or_none() {
-    let world = World::new(annotated("zonewise.dev/PreferZone"));
-    assert_eq!(world.stored_hints(&slice("aabbccc"), None), "a a b b c c c");
-    assert_eq!(world.stored_hints(&slice("ab"), None), "a b");
-    assert_eq!(world.verdict(&slice("aab")), "Strip OwnZonesOverloaded");
-    assert_eq!(world.stored_hints(&slice("abx"), None), "a b c");
+    let env = Fixture::new(annotated("zonewise.dev/PreferZone"));
+    assert_eq!(env.stored_hints(&slice("aabbccc"), None), "a a b b c c c");
+    assert_eq!(env.stored_hints(&slice("ab"), None), "a b");
+    assert_eq!(env.verdict(&slice("aab")), "Strip OwnZonesOverloaded");
+    assert_eq!(env.stored_hints(&slice("abx"), None), "a b c");
 }
 
 #[test]
-fn more_zones_than_a_hint_can_name_are_too_many_where_auto_gives_up() {
-    let mut world = overlap();
+fn overlap_needs_an_auto_plan_above_eight_zones() {
+    let mut env = overlap();
     for zone in ["d", "e", "f", "g", "h", "i"] {
-        world.add(node(&format!("node-{zone}"), Some(zone), "4"));
+        env.add(node(&format!("node-{zone}"), Some(zone), "4"));
     }
-    assert_eq!(world.verdict(&slice("abcdefgh")), "Strip TooManyZones");
+    assert_eq!(env.verdict(&slice("abcdefgh")), "Strip TooManyZones");
     assert_eq!(
-        world.stored_hints(&slice("abcdefghi"), None),
+        env.stored_hints(&slice("abcdefghi"), None),
         "a b c d e f g h i"
     );
 }
 
 #[test]
-fn a_service_may_have_a_threshold_of_its_own() {
+fn a_service_can_override_the_threshold() {
     let threshold = |value: &str| {
         auto_with(json!({"zonewise.dev/overload-threshold": value})).verdict(&slice("aabc"))
     };
@@ -168,16 +162,16 @@ fn a_service_may_have_a_threshold_of_its_own() {
 }
 
 #[test]
-fn weights_take_the_place_of_cpu_and_zones_without_one_keep_no_endpoint() {
-    let world = auto_with(json!({"zonewise.dev/zone-weights": "a=3,b=1"}));
-    assert_eq!(world.stored_hints(&slice("aabc"), None), "a a b a");
+fn weights_replace_cpu_and_unweighted_zones_get_no_endpoints() {
+    let env = auto_with(json!({"zonewise.dev/zone-weights": "a=3,b=1"}));
+    assert_eq!(env.stored_hints(&slice("aabc"), None), "a a b a");
     let alone = auto_with(json!({"zonewise.dev/zone-weights": "b=1"}));
     assert_eq!(alone.stored_hints(&slice("aab"), None), "b b b");
 }
 
 #[test]
-fn an_annotation_that_cannot_be_used_keeps_what_is_stored_and_says_why() {
-    for (key, value, told) in [
+fn an_invalid_annotation_keeps_stored_hints_and_is_reported() {
+    for (key, value, expected) in [
         ("zonewise.dev/overload-threshold", "20%", "\"20%\""),
         ("zonewise.dev/zone-weights", "a:3", "ZONE=WEIGHT"),
         (
@@ -188,54 +182,57 @@ fn an_annotation_that_cannot_be_used_keeps_what_is_stored_and_says_why() {
         (
             "service.kubernetes.io/topology-mode",
             "zonewise.dev/Overlaps",
-            "zonewise.dev/Overlap and",
+            "zonewise.dev/Overlap or",
         ),
     ] {
-        let world = auto_with(json!({key: value}));
+        let env = auto_with(json!({key: value}));
         let stored = hinted(slice("aabbc"), "a a b b a");
         assert_eq!(
-            world.stored_hints(&slice("aabbc"), Some(&stored)),
+            env.stored_hints(&slice("aabbc"), Some(&stored)),
             "a a b b a"
         );
-        let decision = world.decide(&slice("aabbc"), Some(&stored));
+        let decision = env.decide(&slice("aabbc"), Some(&stored));
         assert_eq!(
-            (decision.verdict(), decision.reason_word()),
+            (decision.verdict(), decision.reason_str()),
             (Verdict::Kept, "InvalidAnnotation")
         );
         let message = decision.message();
-        assert!(message.contains(key) && message.contains(told), "{message}");
+        assert!(
+            message.contains(key) && message.contains(expected),
+            "{message}"
+        );
         assert!(message.starts_with("Service shop/web "), "{message}");
     }
 }
 
 #[test]
-fn annotations_that_nothing_asks_for_are_no_mistake() {
+fn invalid_annotations_are_ignored_without_an_opt_in() {
     let service = json!({"metadata": {"annotations": {"zonewise.dev/zone-weights": "?"}}});
     assert_eq!(
-        World::new(service).verdict(&slice("abc")),
+        Fixture::new(service).verdict(&slice("abc")),
         "Untouched NotOptedIn"
     );
 }
 
 #[test]
-fn the_namespace_asks_for_all_its_services_and_each_may_say_otherwise() {
+fn services_inherit_and_can_override_namespace_annotations() {
     let in_namespace = |service: Value, annotations: Value| {
-        let mut world = World::new(service);
-        world.add(namespace(annotations));
-        world.verdict(&slice("aabc"))
+        let mut env = Fixture::new(service);
+        env.add(namespace(annotations));
+        env.verdict(&slice("aabc"))
     };
     let auto = || json!({"service.kubernetes.io/topology-mode": "Auto"});
     let overlap = || json!({"service.kubernetes.io/topology-mode": "zonewise.dev/Overlap"});
-    let refused = "Strip MinAllocationExceedsOverloadThreshold";
-    assert_eq!(in_namespace(json!({}), auto()), refused);
+    let stripped = "Strip MinAllocationExceedsOverloadThreshold";
+    assert_eq!(in_namespace(json!({}), auto()), stripped);
     assert_eq!(in_namespace(json!({}), overlap()), "Hints");
-    assert_eq!(in_namespace(annotated("Auto"), overlap()), refused);
+    assert_eq!(in_namespace(annotated("Auto"), overlap()), stripped);
     assert_eq!(
         in_namespace(annotated("Disabled"), overlap()),
         "Strip OptedOut"
     );
-    let distributed = json!({"spec": {"trafficDistribution": DISTRIBUTED}});
-    assert_eq!(in_namespace(distributed.clone(), auto()), refused);
+    let distributed = json!({"spec": {"trafficDistribution": SAME_ZONE}});
+    assert_eq!(in_namespace(distributed.clone(), auto()), stripped);
     assert_eq!(in_namespace(distributed.clone(), overlap()), "Hints");
     let left = "Untouched LeftToKubernetes";
     assert_eq!(in_namespace(distributed.clone(), json!({})), left);
@@ -248,19 +245,19 @@ fn the_namespace_asks_for_all_its_services_and_each_may_say_otherwise() {
     );
     assert_eq!(in_namespace(json!({}), threshold.clone()), "Hints");
     let own = json!({"metadata": {"annotations": {"zonewise.dev/overload-threshold": "0.1"}}});
-    assert_eq!(in_namespace(own, threshold), refused);
+    assert_eq!(in_namespace(own, threshold), stripped);
     let unknown = json!({"service.kubernetes.io/topology-mode": "zonewise.dev/x"});
     assert_eq!(in_namespace(json!({}), unknown), "Kept InvalidAnnotation");
 }
 
 #[test]
-fn a_namespace_can_be_observed_or_left_alone_or_tried_first() {
+fn the_namespace_mode_overrides_the_flag_unless_the_flag_is_off() {
     let mode = |flag: Mode, annotation: &str| {
-        let mut world = World::auto();
-        world.settings.mode = flag;
-        world.add(namespace(json!({"zonewise.dev/mode": annotation})));
-        let decision = world.decide(&slice("abc"), None);
-        (decision.verdict(), decision.reason_word(), decision.mode)
+        let mut env = Fixture::auto();
+        env.settings.mode = flag;
+        env.add(namespace(json!({"zonewise.dev/mode": annotation})));
+        let decision = env.decide(&slice("abc"), None);
+        (decision.verdict(), decision.reason_str(), decision.mode)
     };
     assert_eq!(
         mode(Mode::Active, "Observe"),
@@ -283,118 +280,115 @@ fn a_namespace_can_be_observed_or_left_alone_or_tried_first() {
 }
 
 #[test]
-fn services_that_say_nothing_can_be_hinted_by_default() {
-    let mut world = World::new(json!({}));
-    world.settings.default_mode = Some(Heuristic::PreferZone);
-    assert_eq!(world.stored_hints(&slice("ab"), None), "a b");
-    let mut disabled = World::new(annotated("Disabled"));
+fn the_default_mode_opts_in_unannotated_services() {
+    let mut env = Fixture::new(json!({}));
+    env.settings.default_mode = Some(Heuristic::PreferZone);
+    assert_eq!(env.stored_hints(&slice("ab"), None), "a b");
+    let mut disabled = Fixture::new(annotated("Disabled"));
     disabled.settings.default_mode = Some(Heuristic::PreferZone);
     assert_eq!(disabled.verdict(&slice("ab")), "Strip OptedOut");
 }
 
 #[test]
-fn the_heuristic_of_a_traffic_distribution_is_a_setting_and_auto_means_auto() {
-    let mut world = by_distribution();
-    assert_eq!(world.verdict(&slice("aabc")), "Hints");
-    world.settings.traffic_distribution = Some(Heuristic::Auto);
+fn the_flag_sets_the_heuristic_for_a_traffic_distribution() {
+    let mut env = by_distribution();
+    assert_eq!(env.verdict(&slice("aabc")), "Hints");
+    env.settings.traffic_distribution = Some(Heuristic::Auto);
     assert_eq!(
-        world.verdict(&slice("aabc")),
+        env.verdict(&slice("aabc")),
         "Strip MinAllocationExceedsOverloadThreshold"
     );
     assert_eq!(
-        World::auto().verdict(&slice("aabc")),
+        Fixture::auto().verdict(&slice("aabc")),
         "Strip MinAllocationExceedsOverloadThreshold"
     );
 }
 
 #[test]
-fn each_set_of_ports_is_shared_by_itself() {
-    let mut world = overlap();
+fn overlap_plans_each_port_set_separately() {
+    let mut env = overlap();
     let admin_port = |slice: &mut Value| {
         slice["ports"] = json!([{"name": "admin", "protocol": "TCP", "port": 9090}]);
     };
     let mut admin = slice_from("web-2", "aab", 21);
     admin_port(&mut admin);
-    world.add(with_hints(admin, "c a b"));
-    assert_eq!(world.verdict(&slice("aaaabbbbccc")), "Hints");
-    assert_eq!(world.stored_hints(&slice("abc"), None), "a b c");
+    env.add(with_hints(admin, "c a b"));
+    assert_eq!(env.verdict(&slice("aaaabbbbccc")), "Hints");
+    assert_eq!(env.stored_hints(&slice("abc"), None), "a b c");
 }
 
 #[test]
-fn a_port_that_hints_gain_nothing_is_no_matter_of_another_port() {
-    let mut world = overlap();
+fn a_port_without_gain_does_not_affect_other_ports() {
+    let mut env = overlap();
     let mut metrics = slice_from("web-2", "a", 21);
     metrics["ports"] = json!([{"name": "metrics", "protocol": "TCP", "port": 9090}]);
-    world.add(metrics.clone());
-    assert_eq!(world.stored_hints(&slice("abc"), None), "a b c");
-    assert_eq!(world.verdict(&slice("aaaabbbbccc")), "Hints");
-    world.add(with_hints(slice("abc"), "a b c"));
-    assert_eq!(world.verdict(&metrics), "Strip NoBetterThanNone");
+    env.add(metrics.clone());
+    assert_eq!(env.stored_hints(&slice("abc"), None), "a b c");
+    assert_eq!(env.verdict(&slice("aaaabbbbccc")), "Hints");
+    env.add(with_hints(slice("abc"), "a b c"));
+    assert_eq!(env.verdict(&metrics), "Strip NoBetterThanNone");
 }
 
 /// If each slice only plans around the other's same-zone hints, the in-zone share stays at 58%.
 #[test]
-fn two_slices_come_to_what_one_of_their_endpoints_would() {
-    let mut world = overlap();
+fn two_slices_converge_to_the_quality_of_a_single_slice() {
+    let mut env = overlap();
     let mut slices = [
         with_hints(slice("baa"), "b a a"),
         with_hints(slice_from("web-2", "cb", 4), "c b"),
     ];
-    let add = |world: &mut World, slices: &[Value]| {
+    let add = |env: &mut Fixture, slices: &[Value]| {
         for slice in slices {
-            world.add(slice.clone());
+            env.add(slice.clone());
         }
     };
-    add(&mut world, &slices);
+    add(&mut env, &slices);
     for _ in 0..4 {
-        for place in [0, 1] {
-            let stored = slices[place].clone();
-            let hints = world.stored_hints(&stored, Some(&stored));
-            slices[place] = with_hints(stored, &hints);
-            add(&mut world, &slices);
+        for index in [0, 1] {
+            let stored = slices[index].clone();
+            let hints = env.stored_hints(&stored, Some(&stored));
+            slices[index] = with_hints(stored, &hints);
+            add(&mut env, &slices);
         }
     }
-    let cluster = world.writer().cluster();
+    let cluster = env.writer().cluster();
     let filter = zonewise_core::report::Filter::default();
     let objects = Objects {
         slices: slices.to_vec(),
-        ..world.objects.clone()
+        ..env.objects.clone()
     };
-    let report = zonewise_core::report::Report::new(&cluster, &world.settings, &objects, &filter);
+    let report = zonewise_core::report::Report::new(&cluster, &env.settings, &objects, &filter);
     let in_zone = report.services[0].in_zone_share;
     assert!(in_zone > Some(0.73), "{in_zone:?}");
     assert_eq!(report.services[0].decision, "Hints");
 }
 
 #[test]
-fn hints_of_kubernetes_that_would_overload_are_stripped_where_none_are_better() {
-    let mut world = by_distribution();
-    world.objects.nodes.clear();
-    world.add(node("node-a", Some("a"), "7"));
-    world.add(node("node-b", Some("b"), "3"));
-    // Own zones would load the endpoint of zone a with 1.4 of the average.
-    assert_eq!(
-        world.verdict(&hinted(slice("ab"), "a b")),
-        "Strip NoOverlap"
-    );
+fn overloading_kubernetes_hints_are_stripped_if_no_plan_exists() {
+    let mut env = by_distribution();
+    env.objects.nodes.clear();
+    env.add(node("node-a", Some("a"), "7"));
+    env.add(node("node-b", Some("b"), "3"));
+    // Same-zone hints would give the endpoint in zone a 1.4 times the average load.
+    assert_eq!(env.verdict(&hinted(slice("ab"), "a b")), "Strip NoOverlap");
 }
 
 #[test]
-fn a_weight_for_a_zone_without_nodes_that_count_is_told_and_explained() {
-    let mut world = auto_with(json!({"zonewise.dev/zone-weights": "d=1"}));
+fn a_weight_for_a_zone_without_counted_nodes_is_reported() {
+    let mut env = auto_with(json!({"zonewise.dev/zone-weights": "d=1"}));
     let mut down = node("node-d", Some("d"), "4");
     down["status"]["conditions"][0]["status"] = "False".into();
-    world.add(down);
+    env.add(down);
     assert_eq!(
-        world.verdict(&slice("abc")),
+        env.verdict(&slice("abc")),
         "Strip WeighedZonesWithoutCapacity"
     );
-    world.add(slice("abc"));
-    let cluster = world.writer().cluster();
+    env.add(slice("abc"));
+    let cluster = env.writer().cluster();
     let report = zonewise_core::report::Report::new(
         &cluster,
-        &world.settings,
-        &world.objects,
+        &env.settings,
+        &env.objects,
         &zonewise_core::report::Filter::default(),
     );
     assert_eq!(
@@ -404,26 +398,25 @@ fn a_weight_for_a_zone_without_nodes_that_count_is_told_and_explained() {
 }
 
 #[test]
-fn homeless_endpoints_in_two_slices_come_to_rest_with_prefer_zone() {
-    let mut world = World::new(annotated("zonewise.dev/PreferZone"));
-    world
-        .objects
+fn prefer_zone_spreads_endpoints_from_uncounted_zones_across_two_slices() {
+    let mut env = Fixture::new(annotated("zonewise.dev/PreferZone"));
+    env.objects
         .nodes
         .retain(|node| node["metadata"]["name"] != "node-c");
-    world.add(slice_from("web-2", "x", 21));
+    env.add(slice_from("web-2", "x", 21));
     let first = slice("aabbx");
-    let hints = world.stored_hints(&first, None);
+    let hints = env.stored_hints(&first, None);
     assert_eq!(hints, "a a b b a");
-    world.objects.slices.clear();
-    world.add(with_hints(first, &hints));
-    assert_eq!(world.stored_hints(&slice_from("web-2", "x", 21), None), "b");
+    env.objects.slices.clear();
+    env.add(with_hints(first, &hints));
+    assert_eq!(env.stored_hints(&slice_from("web-2", "x", 21), None), "b");
 }
 
 #[test]
-fn a_namespace_mode_that_cannot_be_used_keeps_the_hints_that_are_stored() {
-    let mut world = overlap();
-    world.add(namespace(json!({"zonewise.dev/mode": "Actve"})));
-    let decision = world.decide(&slice("abc"), None);
+fn an_invalid_namespace_mode_keeps_stored_hints() {
+    let mut env = overlap();
+    env.add(namespace(json!({"zonewise.dev/mode": "Actve"})));
+    let decision = env.decide(&slice("abc"), None);
     assert_eq!(
         (decision.verdict(), decision.mode),
         (Verdict::Kept, Mode::Active)
@@ -431,11 +424,11 @@ fn a_namespace_mode_that_cannot_be_used_keeps_the_hints_that_are_stored() {
 }
 
 #[test]
-fn without_ready_endpoints_every_heuristic_says_the_same() {
+fn without_ready_endpoints_all_heuristics_give_the_same_reason() {
     for mode in ["Auto", "zonewise.dev/Overlap", "zonewise.dev/PreferZone"] {
-        let world = World::new(annotated(mode));
+        let env = Fixture::new(annotated(mode));
         assert_eq!(
-            world.verdict(&slice("AB")),
+            env.verdict(&slice("AB")),
             "Strip InsufficientNumberOfEndpoints",
             "{mode}"
         );
@@ -460,7 +453,7 @@ fn worst_overload(slices: &[Value]) -> Option<f64> {
 }
 
 #[test]
-fn slices_that_are_decided_at_once_come_to_rest_under_the_ceiling() {
+fn concurrently_decided_slices_converge_under_the_ceiling() {
     const PARTS: [&str; 5] = ["a", "b", "ab", "aac", "bcc"];
     let triples = PARTS.into_iter().flat_map(|x| {
         let pairs = PARTS
@@ -470,35 +463,35 @@ fn slices_that_are_decided_at_once_come_to_rest_under_the_ceiling() {
     });
     for parts in triples {
         for heuristic in ["zonewise.dev/Overlap", "zonewise.dev/PreferZone"] {
-            let mut world = World::new(annotated(heuristic));
+            let mut env = Fixture::new(annotated(heuristic));
             let mut slices: Vec<Value> = (1..)
                 .zip(parts)
                 .map(|(number, zones)| slice_from(&format!("web-{number}"), zones, 20 * number))
                 .collect();
-            let decide = |world: &World, slice: &Value| {
-                let hints = world.stored_hints(slice, Some(slice));
+            let decide = |env: &Fixture, slice: &Value| {
+                let hints = env.stored_hints(slice, Some(slice));
                 with_hints(slice.clone(), &hints)
             };
             // Decide all slices concurrently: no decision sees the other results.
             for slice in &slices {
-                world.add(slice.clone());
+                env.add(slice.clone());
             }
-            slices = slices.iter().map(|slice| decide(&world, slice)).collect();
+            slices = slices.iter().map(|slice| decide(&env, slice)).collect();
             let mut rounds = 0;
             loop {
                 let before = slices.clone();
-                for place in 0..slices.len() {
-                    world.objects.slices.clear();
+                for index in 0..slices.len() {
+                    env.objects.slices.clear();
                     for slice in &slices {
-                        world.add(slice.clone());
+                        env.add(slice.clone());
                     }
-                    slices[place] = decide(&world, &slices[place]);
+                    slices[index] = decide(&env, &slices[index]);
                 }
                 if slices == before {
                     break;
                 }
                 rounds += 1;
-                assert!(rounds <= 4, "{heuristic} {parts:?} does not come to rest");
+                assert!(rounds <= 4, "{heuristic} {parts:?} does not converge");
             }
             let worst = worst_overload(&slices);
             assert!(
@@ -521,11 +514,11 @@ fn in_own_zones(slice: Value) -> Value {
 }
 
 #[test]
-fn no_write_of_the_controller_is_let_pass_that_overloads_an_endpoint() {
+fn no_endpointslice_controller_write_overloads_an_endpoint() {
     const PARTS: [&str; 7] = ["a", "b", "c", "ab", "aaa", "aac", "bcc"];
     for (before, after) in PARTS.into_iter().flat_map(|x| PARTS.map(|y| (x, y))) {
         for other in PARTS {
-            let mut world = by_distribution();
+            let mut env = by_distribution();
             let mut stored: BTreeMap<&str, Value> = BTreeMap::new();
             let writes = [
                 ("web-1", before, 1),
@@ -536,11 +529,11 @@ fn no_write_of_the_controller_is_let_pass_that_overloads_an_endpoint() {
             let all = writes.iter().chain(&writes[1..]);
             for &(name, zones, first) in all {
                 let sent = in_own_zones(slice_from(name, zones, first));
-                world.objects.slices.clear();
+                env.objects.slices.clear();
                 for slice in stored.values() {
-                    world.add(slice.clone());
+                    env.add(slice.clone());
                 }
-                let hints = world.stored_hints(&sent, stored.get(name));
+                let hints = env.stored_hints(&sent, stored.get(name));
                 stored.insert(name, with_hints(sent, &hints));
                 let slices: Vec<Value> = stored.values().cloned().collect();
                 let worst = worst_overload(&slices);
@@ -554,19 +547,19 @@ fn no_write_of_the_controller_is_let_pass_that_overloads_an_endpoint() {
 }
 
 #[test]
-fn what_kubernetes_hints_for_zones_that_have_no_part_of_the_traffic_overloads_the_others() {
-    let mut world = by_distribution();
-    world.objects.nodes.clear();
-    world.add(node("node-a", Some("a"), "18"));
-    world.add(node("node-b", Some("b"), "2"));
-    // With the endpoint in d for d alone, that of a would carry 1.9 of the average.
-    assert_eq!(world.verdict(&in_own_zones(slice("ad"))), "Strip NoOverlap");
+fn kubernetes_hints_for_a_zone_without_traffic_are_stripped_on_overload() {
+    let mut env = by_distribution();
+    env.objects.nodes.clear();
+    env.add(node("node-a", Some("a"), "18"));
+    env.add(node("node-b", Some("b"), "2"));
+    // If the endpoint in d served only d, the endpoint in a would carry 1.9 times the average load.
+    assert_eq!(env.verdict(&in_own_zones(slice("ad"))), "Strip NoOverlap");
     let stored = in_own_zones(slice("ad"));
-    assert_eq!(world.stored_hints(&stored, Some(&stored)), "- -");
+    assert_eq!(env.stored_hints(&stored, Some(&stored)), "- -");
 }
 
 #[test]
-fn hints_that_keep_no_more_traffic_in_its_zone_than_none_are_not_given() {
+fn overlap_gives_no_hints_without_an_in_zone_gain() {
     for zones in ["aa", "aaa", "aaaa"] {
         assert_eq!(
             overlap().verdict(&slice(zones)),
@@ -582,32 +575,31 @@ fn hints_that_keep_no_more_traffic_in_its_zone_than_none_are_not_given() {
 }
 
 #[test]
-fn a_namespace_mode_that_cannot_be_used_keeps_the_hints_of_those_who_opted_out_too() {
-    let mut world = World::new(annotated("Disabled"));
-    world.add(namespace(json!({"zonewise.dev/mode": "Obsrve"})));
-    assert_eq!(world.verdict(&slice("abc")), "Kept InvalidAnnotation");
-    let mut silent = World::new(json!({}));
-    silent.add(namespace(json!({"zonewise.dev/mode": "Obsrve"})));
-    assert_eq!(silent.verdict(&slice("abc")), "Untouched NotOptedIn");
+fn an_invalid_namespace_mode_also_keeps_the_hints_of_opted_out_services() {
+    let mut env = Fixture::new(annotated("Disabled"));
+    env.add(namespace(json!({"zonewise.dev/mode": "Obsrve"})));
+    assert_eq!(env.verdict(&slice("abc")), "Kept InvalidAnnotation");
+    let mut plain = Fixture::new(json!({}));
+    plain.add(namespace(json!({"zonewise.dev/mode": "Obsrve"})));
+    assert_eq!(plain.verdict(&slice("abc")), "Untouched NotOptedIn");
 }
 
 #[test]
-fn a_hint_that_a_homeless_endpoint_has_is_given_up_where_it_is_in_the_way() {
-    let mut world = World::new(annotated("zonewise.dev/PreferZone"));
-    world
-        .objects
+fn prefer_zone_replaces_an_overloading_hint_in_an_uncounted_zone() {
+    let mut env = Fixture::new(annotated("zonewise.dev/PreferZone"));
+    env.objects
         .nodes
         .retain(|node| node["metadata"]["name"] != "node-c");
     let stored = with_hints(slice("xaab"), "a a a b");
-    assert_eq!(world.stored_hints(&stored, Some(&stored)), "b a a b");
+    assert_eq!(env.stored_hints(&stored, Some(&stored)), "b a a b");
 }
 
 #[test]
-fn a_slice_counts_on_others_for_nothing_that_they_cannot_do_behind_ports_that_it_lacks() {
-    let mut world = overlap();
-    world.objects.nodes.clear();
-    world.add(node("node-a", Some("a"), "4"));
-    world.add(node("node-b", Some("b"), "4"));
+fn a_plan_respects_the_limits_of_siblings_on_their_other_ports() {
+    let mut env = overlap();
+    env.objects.nodes.clear();
+    env.add(node("node-a", Some("a"), "4"));
+    env.add(node("node-b", Some("b"), "4"));
     let with_grpc = |name, zones, first| {
         let mut slice = slice_from(name, zones, first);
         let grpc = json!({"name": "grpc", "protocol": "TCP", "port": 9090});
@@ -615,9 +607,10 @@ fn a_slice_counts_on_others_for_nothing_that_they_cannot_do_behind_ports_that_it
         slice
     };
     let first = with_hints(with_grpc("web-1", "aaaa", 3), "a a b b");
-    world.add(first);
-    world.add(with_grpc("web-3", "ba", 7));
-    // With both for zone b, web-3 would have to serve zone a twice, which leaves grpc too little for b.
+    env.add(first);
+    env.add(with_grpc("web-3", "ba", 7));
+    // If both endpoints served zone b, both of web-3's would have to serve zone a. Zone b would then have too few on
+    // grpc.
     let second = slice_from("web-2", "bb", 1);
-    assert_eq!(world.stored_hints(&second, None), "b a");
+    assert_eq!(env.stored_hints(&second, None), "b a");
 }

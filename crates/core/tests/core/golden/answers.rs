@@ -42,20 +42,20 @@ fn effect(path: &str, answer: Option<Answer>) -> Effect {
     let review: Value = serde_json::from_slice(&answer.body).expect("the answer is JSON");
     assert_eq!(review["kind"], "AdmissionReview", "{review}");
     let response = &review["response"];
-    let (operation, verdict, reason) = (answer.operation.word(), answer.decision, answer.reason);
+    let (operation, verdict, reason) = (answer.operation.as_str(), answer.decision, answer.reason);
     let warnings = response["warnings"].as_array().map_or(0, Vec::len);
     write!(
         line,
         " {} uid={} allowed={} {operation} {verdict} {reason:?} warnings={warnings}",
         review["apiVersion"], response["uid"], response["allowed"]
     )
-    .expect("a String takes everything");
+    .expect("a String can grow");
     if let Some(code) = response.pointer("/status/code") {
-        write!(line, " code={code}").expect("a String takes everything");
+        write!(line, " code={code}").expect("a String can grow");
     }
     if let Some(patch) = patch(response) {
         assert_eq!(response["patchType"], "JSONPatch", "{response}");
-        write!(line, " patch={patch}").expect("a String takes everything");
+        write!(line, " patch={patch}").expect("a String can grow");
     }
     Effect {
         verdict,

@@ -53,7 +53,7 @@ impl World {
             objects.push(own);
         }
         if dice.one_in(60) {
-            rest_in_a(&mut objects);
+            fail_weighted_zone(&mut objects);
         }
         let siblings = dice.pick(&[0, 0, 0, 1, 1, 1, 2, 2, 3]);
         for sibling in 0..siblings {
@@ -87,7 +87,7 @@ impl World {
                     let namespace = Namespace::deserialize(object);
                     objects
                         .namespaces
-                        .push(namespace.expect("any object is one"));
+                        .push(namespace.expect("parsing can't fail"));
                 }
             }
         }
@@ -105,8 +105,8 @@ impl World {
     }
 }
 
-/// Leaves zone a without a node that counts, and Services with a weight for that zone alone.
-fn rest_in_a(objects: &mut [Value]) {
+/// Makes all nodes in zone a NotReady, and gives Services a weight only for that zone.
+fn fail_weighted_zone(objects: &mut [Value]) {
     for object in objects {
         let is_in_a = object["metadata"]["labels"]["topology.kubernetes.io/zone"] == "a";
         if object["kind"] == "Node" && is_in_a {
@@ -119,7 +119,7 @@ fn rest_in_a(objects: &mut [Value]) {
 }
 
 fn one_port(number: usize) -> Value {
-    json!({"kind": "EndpointSlice", "addressType": Family::Ipv4.word(),
+    json!({"kind": "EndpointSlice", "addressType": Family::Ipv4.as_str(),
         "metadata": {"name": format!("web-port-{number}"), "namespace": "shop",
             "labels": {"kubernetes.io/service-name": "web"}},
         "ports": [{"name": format!("p{number}"), "protocol": "TCP", "port": 1}],
@@ -197,9 +197,9 @@ fn topology_mode(dice: &mut Dice) -> &'static str {
     }
 }
 
-fn annotations(dice: &mut Dice, asks: usize) -> Value {
+fn annotations(dice: &mut Dice, opt_in_eighths: usize) -> Value {
     let mut annotations = json!({});
-    if dice.below(8) < asks {
+    if dice.below(8) < opt_in_eighths {
         let key = if dice.one_in(8) {
             TOPOLOGY_AWARE_HINTS
         } else {

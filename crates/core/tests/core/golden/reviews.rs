@@ -28,9 +28,9 @@ impl Review {
     pub fn random(dice: &mut Dice, world: &mut World, before: &Cluster) -> Self {
         let settings = settings(dice);
         let (request, stored) = if dice.one_in(7) {
-            (of_service(dice, world), None)
+            (service_request(dice, world), None)
         } else {
-            of_slice(dice, world, before, &settings)
+            slice_request(dice, world, before, &settings)
         };
         Self {
             body: bytes(dice, &request),
@@ -69,7 +69,7 @@ fn settings(dice: &mut Dice) -> Settings {
 }
 
 /// The request for a write of a slice, and the slice that the cluster has stored.
-fn of_slice(
+fn slice_request(
     dice: &mut Dice,
     world: &mut World,
     before: &Cluster,
@@ -77,7 +77,7 @@ fn of_slice(
 ) -> (Value, Option<Value>) {
     let family = world.slices.family(dice);
     let mut object = world.slices.stored(dice, "web-0", family);
-    manage(dice, &mut object);
+    add_metadata(dice, &mut object);
     match dice.below(60) {
         0 => put(&mut object, "metadata labels", json!({})),
         1 => {
@@ -215,8 +215,8 @@ fn remove(object: &mut Value, key: &str) {
     }
 }
 
-/// Who manages its fields, and when it was triggered, as an API server stores them.
-fn manage(dice: &mut Dice, slice: &mut Value) {
+/// Adds the metadata of a stored slice: versions, trigger time and managedFields.
+fn add_metadata(dice: &mut Dice, slice: &mut Value) {
     if !slice["metadata"].is_object() {
         return;
     }
@@ -236,7 +236,7 @@ fn manage(dice: &mut Dice, slice: &mut Value) {
 }
 
 /// The request for a write of a Service.
-fn of_service(dice: &mut Dice, world: &World) -> Value {
+fn service_request(dice: &mut Dice, world: &World) -> Value {
     let namespace = json!(dice.pick(&["shop", "shop", "shop", "shop", "default"]));
     let mut request = request(dice, "", "Service", &namespace);
     let mut object = service(dice);

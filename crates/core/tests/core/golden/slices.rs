@@ -14,7 +14,7 @@ pub enum Family {
 }
 
 impl Family {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Ipv4 => "IPv4",
             Self::Ipv6 => "IPv6",
@@ -38,8 +38,8 @@ pub struct Slices {
     family: Family,
     /// The probability, in eighths, that a slice has only the port `http`.
     plain_ports: usize,
-    /// The most endpoints of a slice.
-    most: usize,
+    /// The maximum number of endpoints per slice.
+    max_size: usize,
     pods: usize,
 }
 
@@ -49,7 +49,7 @@ impl Slices {
             zones,
             family: dice.pick(&[Family::Ipv4, Family::Ipv4, Family::Ipv6]),
             plain_ports: dice.pick(&[8, 8, 5]),
-            most: dice.pick(&[3, 6, 9, 12, 12, 20, 40]),
+            max_size: dice.pick(&[3, 6, 9, 12, 12, 20, 40]),
             pods: 0,
         }
     }
@@ -76,9 +76,9 @@ impl Slices {
 
     /// A slice without hints.
     pub fn bare(&mut self, dice: &mut Dice, name: &str, family: Family) -> Value {
-        let count = dice.below(self.most + 1);
+        let count = dice.below(self.max_size + 1);
         let endpoints: Vec<Value> = (0..count).map(|_| self.endpoint(dice, family)).collect();
-        json!({"kind": "EndpointSlice", "apiVersion": "discovery.k8s.io/v1", "addressType": family.word(),
+        json!({"kind": "EndpointSlice", "apiVersion": "discovery.k8s.io/v1", "addressType": family.as_str(),
             "metadata": {"name": name, "namespace": "shop", "labels": {"kubernetes.io/service-name": "web"}},
             "ports": self.ports(dice), "endpoints": endpoints})
     }
@@ -204,7 +204,7 @@ pub fn break_field(dice: &mut Dice, object: &mut Value) {
         5 => json!(true),
         _ => json!([{"name": "a"}]),
     };
-    if let Some(place) = object.pointer_mut(dice.pick(&FIELDS)) {
-        *place = value;
+    if let Some(field) = object.pointer_mut(dice.pick(&FIELDS)) {
+        *field = value;
     }
 }

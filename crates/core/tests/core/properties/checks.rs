@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
 
 use super::cluster::{Family, Hints, Slice, World};
-use super::model::{self, KUBERNETES, PortName, Spot};
+use super::model::{self, KUBERNETES, PortName, Position};
 
 /// The CPU of each zone by name.
 pub type Cpus = BTreeMap<String, u64>;
@@ -14,10 +14,10 @@ pub type Cpus = BTreeMap<String, u64>;
 /// The families that kube-proxy uses hints for.
 pub const HINTED_FAMILIES: [Family; 2] = [Family::Ipv4, Family::Ipv6];
 
-/// A slice is hinted for counted zones on all of its ready endpoints, and then on the others too, or not at all. One that is
-/// not ready names only zones that ready ones name behind every port.
-pub fn check_completeness(world: &World, hints_of_all: &Hints, cpus: &Cpus) -> TestCaseResult {
-    let slices = world.slices.iter().zip(hints_of_all);
+/// A slice has hints on all of its ready endpoints or on none, and only for counted zones. A not-ready endpoint names
+/// only zones from [`named_behind_ports`].
+pub fn check_completeness(world: &World, all_hints: &Hints, cpus: &Cpus) -> TestCaseResult {
+    let slices = world.slices.iter().zip(all_hints);
     for (slice, hints) in slices.filter(|(slice, _)| slice.family != Family::Fqdn) {
         prop_assert_eq!(hints.len(), slice.endpoints.len());
         let mut missing = false;
@@ -32,7 +32,7 @@ pub fn check_completeness(world: &World, hints_of_all: &Hints, cpus: &Cpus) -> T
             );
             missing |= endpoint.is_ready() && hint.is_none();
         }
-        let named = named_behind_ports(world, hints_of_all, slice);
+        let named = named_behind_ports(world, all_hints, slice);
         let not_ready = slice.endpoints.iter().zip(hints);
         for (endpoint, hint) in not_ready.filter(|(endpoint, _)| !endpoint.is_ready()) {
             prop_assert!(
@@ -57,7 +57,7 @@ pub fn check_completeness(world: &World, hints_of_all: &Hints, cpus: &Cpus) -> T
 /// The zones that have a hinted, ready endpoint behind every port of `slice`. Ports without ready endpoints are
 /// skipped; if that leaves none, any port of the Service counts.
 fn named_behind_ports(world: &World, hints: &Hints, slice: &Slice) -> BTreeSet<String> {
-    let named = |ready: Vec<Spot>| -> BTreeSet<String> {
+    let named = |ready: Vec<Position>| -> BTreeSet<String> {
         let hints = ready.into_iter().filter_map(|(s, e)| hints[s][e].clone());
         hints.collect()
     };
@@ -70,15 +70,15 @@ fn named_behind_ports(world: &World, hints: &Hints, slice: &Slice) -> BTreeSet<S
     behind_all.unwrap_or_else(|| named(model::behind_any_port(world, slice.family)))
 }
 
-/// Each slice with a hinted endpoint has a hint on every endpoint that is not ready, unless no zone is named behind all of
-/// its ports. So it is once all slices were decided on after the others.
+/// A hinted slice also has hints on its not-ready endpoints, unless [`named_behind_ports`] is empty. This holds once
+/// each slice has been decided with its siblings' hints stored.
 pub fn check_not_ready(world: &World, hints: &Hints) -> TestCaseResult {
     let slices = world.slices.iter().zip(hints);
     for (slice, own) in slices.filter(|(slice, _)| HINTED_FAMILIES.contains(&slice.family)) {
-        let is_whole = own.iter().all(Option::is_some) || own.iter().all(Option::is_none);
+        let is_uniform = own.iter().all(Option::is_some) || own.iter().all(Option::is_none);
         let named = named_behind_ports(world, hints, slice);
         prop_assert!(
-            is_whole || named.is_empty(),
+            is_uniform || named.is_empty(),
             "{} is hinted in part",
             slice.name
         );
@@ -101,12 +101,12 @@ pub fn check_guarantee(
     check_ports(world, hints, cpus, ports.chain([any_port]))
 }
 
-/// The same of the endpoints behind some ports.
+/// Like [`check_guarantee`], for the given ports.
 pub fn check_ports(
     world: &World,
     hints: &Hints,
     cpus: &Cpus,
-    ports: impl IntoIterator<Item = (PortName, Vec<Spot>)>,
+    ports: impl IntoIterator<Item = (PortName, Vec<Position>)>,
 ) -> TestCaseResult {
     let numbers: BTreeMap<&String, usize> = cpus.keys().zip(0..).collect();
     let cpus: Vec<u64> = cpus.values().copied().collect();

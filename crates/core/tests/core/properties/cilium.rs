@@ -9,7 +9,7 @@ use proptest::sample::select;
 use serde_json::Value;
 
 use super::cluster::worlds;
-use super::remedies::rest;
+use super::remedies::settle;
 use crate::decisions::annotate;
 use crate::for_all::{for_all, is_often};
 use zonewise_core::cluster::files::Objects;
@@ -52,11 +52,11 @@ impl Release {
 
     /// Selects the `backends` of one port for a node in `zone`. `all` holds every backend of the Service.
     fn select<'b>(self, backends: &'b [Backend], all: &[Backend], zone: &str) -> Vec<&'b Backend> {
-        let asked = match self {
+        let scope = match self {
             Self::V1_19_1 => all,
             Self::V1_20_1 | Self::V1_20_2 => backends,
         };
-        let counted = || asked.iter().filter(|backend| self.counts(backend.state));
+        let counted = || scope.iter().filter(|backend| self.counts(backend.state));
         let any_names_it = counted().any(|backend| backend.zones.contains(zone));
         let any_is_bare = counted().any(|backend| backend.zones.is_empty());
         let follows_hints = any_names_it && !any_is_bare;
@@ -124,7 +124,7 @@ fn no_zone_is_left_without_a_usable_backend_while_there_is_one() {
             "service.kubernetes.io/topology-mode",
             mode,
         );
-        let slices = rest(objects).slices;
+        let slices = settle(objects).slices;
         let all = backends(slices.iter().filter(|slice| ports(slice).next().is_some()));
         let zones = world.nodes.iter().filter_map(|node| node.zone.clone());
         let zones: BTreeSet<String> = zones.chain(["zone-gone".to_owned()]).collect();
@@ -159,6 +159,6 @@ fn no_zone_is_left_without_a_usable_backend_while_there_is_one() {
     assert!(is_often(followed.get(), 20_000), "{}", followed.get());
     assert!(
         gaps.get() > 0,
-        "the gap is closed: remove it here and there"
+        "the gap is closed: update this test and the docs"
     );
 }

@@ -64,13 +64,13 @@ pub enum Family {
 pub enum Ports {
     Http,
     HttpOnAnotherNumber,
-    HttpByUdp,
+    HttpOverUdp,
     Grpc,
     HttpAndGrpc,
     HttpAndGrpcOnAnotherNumber,
     Null,
     NoNumber,
-    NoneAtAll,
+    Empty,
 }
 
 #[derive(Clone, PartialEq)]
@@ -80,20 +80,20 @@ pub struct Endpoint {
     /// Absent means ready.
     pub ready: Option<bool>,
     pub terminating: bool,
-    pub place: Place,
-    /// The zone that it is hinted for as stored.
+    pub location: Location,
+    /// The zone of its stored hint.
     pub hint: Option<String>,
 }
 
 #[derive(Clone, PartialEq)]
-pub struct Place {
+pub struct Location {
     pub zone: Option<String>,
     pub node: Option<String>,
 }
 
 /// Why an address occurs twice.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Twin {
+pub enum Duplicate {
     /// The same pod, which moves from one slice to another.
     Moved,
     /// A terminating pod whose IP was reused.
@@ -130,7 +130,7 @@ impl fmt::Debug for World {
 
 impl fmt::Debug for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Place { zone, node } = &self.place;
+        let Location { zone, node } = &self.location;
         write!(
             f,
             "{} of {} in {zone:?} on {node:?}, ready: {:?}",
@@ -147,8 +147,8 @@ impl fmt::Debug for Endpoint {
     }
 }
 
-/// Twins of which it is clear which kube-proxy takes.
-pub const CLEAR_TWINS: &[Twin] = &[Twin::Moved, Twin::Terminating];
+/// Duplicates that kube-proxy resolves unambiguously.
+pub const CLEAR_DUPS: &[Duplicate] = &[Duplicate::Moved, Duplicate::Terminating];
 
 /// The hint of each endpoint of each slice.
 pub type Hints = Vec<Vec<Option<String>>>;
@@ -167,8 +167,8 @@ impl Endpoint {
         } = self;
         let ready = self.ready.map(|ready| format!(",\"ready\":{ready}"));
         let ready = ready.unwrap_or_default();
-        let zone = member(self.place.zone.as_deref(), "\"zone\":", "");
-        let node = member(self.place.node.as_deref(), "\"nodeName\":", "");
+        let zone = member(self.location.zone.as_deref(), "\"zone\":", "");
+        let node = member(self.location.node.as_deref(), "\"nodeName\":", "");
         let hint = member(
             self.hint.as_deref(),
             r#""hints":{"forZones":[{"name":"#,
@@ -194,7 +194,6 @@ impl Ports {
             .collect()
     }
 
-    /// The number of one of them.
     pub fn number(self, (name, protocol): &(String, String)) -> Option<u16> {
         let mut parts = self.parts().iter();
         let found = parts.find(|part| (part.0, part.1) == (name, protocol));
@@ -205,11 +204,11 @@ impl Ports {
         match self {
             Self::Http => &[("http", "TCP", 80)],
             Self::HttpOnAnotherNumber => &[("http", "TCP", 8080)],
-            Self::HttpByUdp => &[("http", "UDP", 80)],
+            Self::HttpOverUdp => &[("http", "UDP", 80)],
             Self::Grpc => &[("grpc", "TCP", 90)],
             Self::HttpAndGrpc => &[("http", "TCP", 80), ("grpc", "TCP", 90)],
             Self::HttpAndGrpcOnAnotherNumber => &[("http", "TCP", 80), ("grpc", "TCP", 9090)],
-            Self::Null | Self::NoNumber | Self::NoneAtAll => &[],
+            Self::Null | Self::NoNumber | Self::Empty => &[],
         }
     }
 
@@ -230,7 +229,7 @@ impl Ports {
 }
 
 impl Family {
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Ipv4 => "IPv4",
             Self::Ipv6 => "IPv6",
@@ -257,7 +256,7 @@ impl Slice {
         format!(
             r#"{{"kind":"EndpointSlice","metadata":{{"name":"{}","namespace":"shop","labels":{{"kubernetes.io/service-name":"web"}}}},"addressType":"{}","endpoints":[{}],"ports":{}}}"#,
             self.name,
-            self.family.word(),
+            self.family.as_str(),
             endpoints.join(","),
             self.ports.to_json(),
         )
@@ -278,14 +277,14 @@ impl Slice {
     /// The slice's hints after `decision` is applied.
     pub fn hints_after(&self, decision: &Decision) -> Vec<Option<String>> {
         let zones = &decision.capacity.capacity.zones;
-        let hint = |place| match decision.endpoint(place) {
-            EndpointHints::Bare => None,
+        let hint = |index| match decision.endpoint(index) {
+            EndpointHints::Empty => None,
             // Heuristic Auto hints each endpoint for one zone.
             EndpointHints::Zones(hint) => hint
                 .only()
                 .map(|zone| zones[usize::from(zone)].name.to_string()),
-            EndpointHints::Sent(place) | EndpointHints::Stored(place) => {
-                self.endpoints[place].hint.clone()
+            EndpointHints::Sent(index) | EndpointHints::Stored(index) => {
+                self.endpoints[index].hint.clone()
             }
         };
         (0..self.endpoints.len()).map(hint).collect()
@@ -324,7 +323,6 @@ fn read<T: DeserializeOwned>(text: &str) -> T {
 }
 
 impl World {
-    /// Its objects.
     pub fn objects(&self) -> Objects {
         let nodes = self.nodes.iter().map(Node::to_text);
         let slices = self.slices.iter().map(Slice::to_text);
@@ -369,7 +367,6 @@ impl World {
             .collect()
     }
 
-    /// The hints that are stored.
     pub fn stored_hints(&self) -> Hints {
         self.slices
             .iter()
@@ -385,16 +382,16 @@ impl World {
         dice.shuffle(&mut world.nodes);
         dice.shuffle(&mut world.slices);
         for slice in &mut world.slices {
-            let mut copies: BTreeMap<String, VecDeque<Endpoint>> = BTreeMap::new();
+            let mut by_address: BTreeMap<String, VecDeque<Endpoint>> = BTreeMap::new();
             for endpoint in &slice.endpoints {
-                let same = copies.entry(endpoint.address.clone()).or_default();
+                let same = by_address.entry(endpoint.address.clone()).or_default();
                 same.push_back(endpoint.clone());
             }
             dice.shuffle(&mut slice.endpoints);
             for endpoint in &mut slice.endpoints {
-                let same = copies.get_mut(&endpoint.address);
+                let same = by_address.get_mut(&endpoint.address);
                 let next = same.and_then(VecDeque::pop_front);
-                *endpoint = next.expect("each copy is there");
+                *endpoint = next.expect("shuffling keeps every duplicate");
             }
         }
         world
@@ -419,7 +416,7 @@ pub fn endpoint(number: usize, zone: &str) -> Endpoint {
         uid: format!("pod-{number}"),
         ready: Some(true),
         terminating: false,
-        place: Place {
+        location: Location {
             zone: Some(zone.to_owned()),
             node: None,
         },
@@ -447,22 +444,22 @@ const ZONES: [&str; 6] = [
     "zone-without-nodes",
 ];
 
-const MOST_PODS: usize = 40;
+const MAX_PODS: usize = 40;
 
-/// Clusters with two to four zones, or rarely one, with a Service of up to four slices and 40 pods, some of which stand
-/// twice as one of `twins` says, and none of which is hinted.
-pub fn worlds(twins: &'static [Twin]) -> impl Strategy<Value = World> {
-    worlds_with(ports(), twins, MOST_PODS)
+/// Clusters with two to four zones, rarely one. The Service has up to four slices, up to 40 pods and no hints. Some
+/// addresses have a duplicate of one of the given kinds.
+pub fn worlds(dups: &'static [Duplicate]) -> impl Strategy<Value = World> {
+    worlds_with(ports(), dups, MAX_PODS)
 }
 
-/// The same with few pods, for what takes long.
-pub fn small_worlds(twins: &'static [Twin]) -> impl Strategy<Value = World> {
-    worlds_with(ports(), twins, 12)
+/// Like [`worlds`] with few pods, for slow tests.
+pub fn small_worlds(dups: &'static [Duplicate]) -> impl Strategy<Value = World> {
+    worlds_with(ports(), dups, 12)
 }
 
-/// The same with slices of which some have the same number of one port and other numbers of another, as while the ports
-/// of a Service change.
-pub fn worlds_with_changing_ports(twins: &'static [Twin]) -> impl Strategy<Value = World> {
+/// Like [`worlds`], during a change of the Service's ports: slices may agree on one port's number and differ on
+/// another's.
+pub fn worlds_with_changing_ports(dups: &'static [Duplicate]) -> impl Strategy<Value = World> {
     let ports = vec![
         Ports::Http,
         Ports::HttpOnAnotherNumber,
@@ -470,22 +467,22 @@ pub fn worlds_with_changing_ports(twins: &'static [Twin]) -> impl Strategy<Value
         Ports::HttpAndGrpc,
         Ports::HttpAndGrpcOnAnotherNumber,
     ];
-    worlds_with(select(ports), twins, MOST_PODS)
+    worlds_with(select(ports), dups, MAX_PODS)
 }
 
 fn worlds_with(
     ports: impl Strategy<Value = Ports>,
-    twins: &'static [Twin],
-    most_pods: usize,
+    dups: &'static [Duplicate],
+    max_pods: usize,
 ) -> impl Strategy<Value = World> {
     (
         nodes(),
         vec((family(), ports), 1..=4),
         any::<bool>(),
-        vec(pod(twins), 0..=most_pods),
+        vec(pod(dups), 0..=max_pods),
         0u8..10,
     )
-        .prop_map(|((zones, nodes), kinds, all_alike, pods, luck)| {
+        .prop_map(|((zones, nodes), kinds, all_alike, pods, roll)| {
             let mut slices: Vec<Slice> = (1..)
                 .zip(
                     kinds
@@ -500,14 +497,14 @@ fn worlds_with(
                 })
                 .collect();
             for (number, mut pod) in (1..).zip(pods) {
-                // One pod that nobody can place is enough to strip a Service, so that few worlds have one.
-                if luck == 0 && number == 1 {
-                    pod.spot = Spot {
+                // One pod without a zone strips the Service, so such pods must be rare.
+                if roll == 0 && number == 1 {
+                    pod.site = Site {
                         zone: None,
                         node: None,
                     };
                 }
-                pod.place_into(&mut slices, zones, number);
+                pod.add_to(&mut slices, zones, number);
             }
             World { nodes, slices }
         })
@@ -522,7 +519,7 @@ fn nodes() -> impl Strategy<Value = (usize, Vec<Node>)> {
         1 => Just(NodeState::ControlPlane)
     ];
     let size = prop_oneof![3 => Just(4000u64), 1 => 100u64..=16_000];
-    (zones, vec((size, state), 2..=9), 0u8..20).prop_map(|(zones, sizes, luck)| {
+    (zones, vec((size, state), 2..=9), 0u8..20).prop_map(|(zones, sizes, roll)| {
         let mut nodes: Vec<Node> = sizes
             .into_iter()
             .enumerate()
@@ -540,7 +537,7 @@ fn nodes() -> impl Strategy<Value = (usize, Vec<Node>)> {
                 state,
             })
             .collect();
-        match luck {
+        match roll {
             19 => nodes[0].zone = None,
             18 => nodes[0].millicores = 0,
             _ => {}
@@ -557,10 +554,10 @@ fn ports() -> impl Strategy<Value = Ports> {
     prop_oneof![
         6 => Just(Ports::Http),
         1 => Just(Ports::HttpOnAnotherNumber),
-        1 => Just(Ports::HttpByUdp),
+        1 => Just(Ports::HttpOverUdp),
         1 => Just(Ports::Grpc),
         3 => Just(Ports::HttpAndGrpc),
-        1 => select(vec![Ports::Null, Ports::NoNumber, Ports::NoneAtAll]),
+        1 => select(vec![Ports::Null, Ports::NoNumber, Ports::Empty]),
     ]
 }
 
@@ -569,23 +566,23 @@ struct Pod {
     slice: usize,
     ready: Option<bool>,
     terminating: bool,
-    spot: Spot,
-    twin: Option<(usize, Twin, Option<bool>, Spot)>,
+    site: Site,
+    dup: Option<(usize, Duplicate, Option<bool>, Site)>,
 }
 
-fn pod(twins: &'static [Twin]) -> impl Strategy<Value = Pod> {
-    let twin = if twins.is_empty() {
+fn pod(dups: &'static [Duplicate]) -> impl Strategy<Value = Pod> {
+    let dup = if dups.is_empty() {
         Just(None).boxed()
     } else {
-        let twin = (0usize..4, select(twins), ready(), spot());
-        prop_oneof![9 => Just(None), 1 => twin.prop_map(Some)].boxed()
+        let dup = (0usize..4, select(dups), ready(), site());
+        prop_oneof![9 => Just(None), 1 => dup.prop_map(Some)].boxed()
     };
-    (0usize..4, ready(), 0u8..20, spot(), twin).prop_map(|(slice, ready, luck, spot, twin)| Pod {
+    (0usize..4, ready(), 0u8..20, site(), dup).prop_map(|(slice, ready, roll, site, dup)| Pod {
         slice,
         ready,
-        terminating: luck == 19,
-        spot,
-        twin,
+        terminating: roll == 19,
+        site,
+        dup,
     })
 }
 
@@ -595,30 +592,30 @@ fn ready() -> impl Strategy<Value = Option<bool>> {
 
 /// The indices of a pod's zone and node. The zone is `Err` if it has no counted nodes.
 #[derive(Debug, Clone, Copy)]
-struct Spot {
+struct Site {
     zone: Option<Result<usize, usize>>,
     node: Option<usize>,
 }
 
-fn spot() -> impl Strategy<Value = Spot> {
+fn site() -> impl Strategy<Value = Site> {
     let zone = || {
         prop_oneof![12 => (0usize..4).prop_map(Ok), 1 => (4usize..6).prop_map(Err)].prop_map(Some)
     };
     // The first two nodes are in every world.
     let node = || (0usize..2).prop_map(Some);
     prop_oneof![
-        4 => zone().prop_map(|zone| Spot { zone, node: None }),
-        2 => (zone(), node()).prop_map(|(zone, node)| Spot { zone, node }),
-        1 => node().prop_map(|node| Spot { zone: None, node }),
+        4 => zone().prop_map(|zone| Site { zone, node: None }),
+        2 => (zone(), node()).prop_map(|(zone, node)| Site { zone, node }),
+        1 => node().prop_map(|node| Site { zone: None, node }),
     ]
 }
 
-impl Spot {
-    fn place(self, zones: usize) -> Place {
+impl Site {
+    fn location(self, zones: usize) -> Location {
         let zone_name = |zone: Result<usize, usize>| {
             ZONES[zone.map_or_else(|outside| outside, |zone| zone % zones)]
         };
-        Place {
+        Location {
             zone: self.zone.map(|zone| zone_name(zone).to_owned()),
             node: self.node.map(|node| format!("node-{node}")),
         }
@@ -626,47 +623,48 @@ impl Spot {
 }
 
 impl Pod {
-    fn place_into(self, slices: &mut [Slice], zones: usize, number: usize) {
+    fn add_to(self, slices: &mut [Slice], zones: usize, number: usize) {
         let home = self.slice % slices.len();
         let family = slices[home].family;
         let endpoint = Endpoint {
             address: family.address(number),
             uid: format!("pod-{number}"),
             ready: self.ready,
-            terminating: self.terminating && !matches!(self.twin, Some((_, Twin::Terminating, ..))),
-            place: self.spot.place(zones),
+            terminating: self.terminating
+                && !matches!(self.dup, Some((_, Duplicate::Terminating, ..))),
+            location: self.site.location(zones),
             hint: None,
         };
-        let twin = self.twin.map(|(slice, twin, ready, spot)| {
+        let dup = self.dup.map(|(slice, dup, ready, site)| {
             let uid = format!("pod-{number}-other");
             let other = Endpoint {
                 uid,
                 ready,
-                place: spot.place(zones),
+                location: site.location(zones),
                 ..endpoint.clone()
             };
-            let copy = match twin {
-                Twin::Moved => endpoint.clone(),
-                // Pods that terminate are ready only where a Service publishes all as ready.
-                Twin::Terminating if !endpoint.is_ready() => Endpoint {
+            let second = match dup {
+                Duplicate::Moved => endpoint.clone(),
+                // A terminating pod is ready only with `publishNotReadyAddresses`, which makes all pods ready.
+                Duplicate::Terminating if !endpoint.is_ready() => Endpoint {
                     terminating: true,
                     ready: Some(false),
                     ..other
                 },
-                Twin::Terminating => Endpoint {
+                Duplicate::Terminating => Endpoint {
                     terminating: true,
                     ..other
                 },
-                Twin::Running => Endpoint {
+                Duplicate::Running => Endpoint {
                     terminating: false,
                     ..other
                 },
             };
-            (slice % slices.len(), copy)
+            (slice % slices.len(), second)
         });
         slices[home].endpoints.push(endpoint);
-        if let Some((slice, copy)) = twin.filter(|(slice, _)| slices[*slice].family == family) {
-            slices[slice].endpoints.push(copy);
+        if let Some((slice, second)) = dup.filter(|(slice, _)| slices[*slice].family == family) {
+            slices[slice].endpoints.push(second);
         }
     }
 }

@@ -8,7 +8,7 @@ use zonewise_core::decide::{Decision, Verdict};
 
 use super::checks::{HINTED_FAMILIES, check_completeness, check_guarantee, check_ports};
 use super::cluster::{
-    CLEAR_TWINS, Endpoint, Family, Twin, World, endpoint, http_slice, two_equal_nodes, worlds,
+    CLEAR_DUPS, Duplicate, Endpoint, Family, World, endpoint, http_slice, two_equal_nodes, worlds,
     worlds_with_changing_ports,
 };
 use super::model;
@@ -41,7 +41,7 @@ fn reason_for(
         let reason = decision
             .reason
             .as_ref()
-            .map_or(HINTED, |reason| reason.word());
+            .map_or(HINTED, |reason| reason.as_str());
         let expected = match reason {
             HINTED => Verdict::Hints,
             "UnsupportedAddressType" => Verdict::Untouched,
@@ -68,9 +68,9 @@ pub fn has_uneven_ports(world: &World, family: Family) -> bool {
 }
 
 #[test]
-fn slices_are_hinted_whole_and_only_where_all_and_each_port_meet_the_guarantee() {
+fn slices_are_hinted_completely_and_only_if_the_guarantee_holds() {
     let reasons: RefCell<BTreeMap<&str, u32>> = RefCell::default();
-    for_all(20_000, worlds(CLEAR_TWINS), |world| {
+    for_all(20_000, worlds(CLEAR_DUPS), |world| {
         let decisions = world.decide_each();
         let hints = world.hints_after(&decisions);
         let cpus = model::capacity(&world).unwrap_or_default();
@@ -80,20 +80,20 @@ fn slices_are_hinted_whole_and_only_where_all_and_each_port_meet_the_guarantee()
                 continue;
             };
             *reasons.borrow_mut().entry(reason).or_default() += 1;
-            let refusal = model::refusal(&world, family);
+            let obstacle = model::obstacle(&world, family);
             match reason {
                 HINTED => {
-                    prop_assert_eq!(refusal, None);
+                    prop_assert_eq!(obstacle, None);
                     check_guarantee(&world, &hints, &cpus, family)?;
                 }
                 "PortBelowMinimum" => {
-                    prop_assert_eq!(refusal, None);
+                    prop_assert_eq!(obstacle, None);
                     prop_assert!(
                         has_uneven_ports(&world, family),
                         "all ports have all endpoints"
                     );
                 }
-                _ => prop_assert_eq!(Some(reason), refusal),
+                _ => prop_assert_eq!(Some(reason), obstacle),
             }
         }
         let reason = reason_for(&world, &decisions, Family::Fqdn)?;
@@ -117,7 +117,7 @@ fn slices_are_hinted_whole_and_only_where_all_and_each_port_meet_the_guarantee()
 #[test]
 fn each_port_meets_the_guarantee_while_the_numbers_of_ports_change() {
     let hinted: Cell<u32> = Cell::default();
-    for_all(20_000, worlds_with_changing_ports(CLEAR_TWINS), |world| {
+    for_all(20_000, worlds_with_changing_ports(CLEAR_DUPS), |world| {
         let decisions = world.decide_each();
         let hints = world.hints_after(&decisions);
         let cpus = model::capacity(&world).unwrap_or_default();
@@ -147,12 +147,12 @@ fn hints_by_address(world: &World) -> Result<HintsByAddress, TestCaseError> {
             .zip(hints)
             .filter(|(e, _)| e.is_ready())
         {
-            let place = (slice.name.clone(), endpoint.address.clone());
-            let before = by_address.insert(place.clone(), hint.clone());
+            let key = (slice.name.clone(), endpoint.address.clone());
+            let before = by_address.insert(key.clone(), hint.clone());
             prop_assert!(
                 before.is_none_or(|before| before == hint),
                 "{:?} has two hints",
-                place
+                key
             );
         }
     }
@@ -160,10 +160,10 @@ fn hints_by_address(world: &World) -> Result<HintsByAddress, TestCaseError> {
 }
 
 #[test]
-fn no_order_of_nodes_slices_and_endpoints_shows_through() {
+fn hints_do_not_depend_on_the_order_of_nodes_slices_or_endpoints() {
     for_all(
         20_000,
-        (worlds(CLEAR_TWINS), any::<u64>()),
+        (worlds(CLEAR_DUPS), any::<u64>()),
         |(world, seed)| {
             prop_assert_eq!(
                 hints_by_address(&world)?,
@@ -175,10 +175,10 @@ fn no_order_of_nodes_slices_and_endpoints_shows_through() {
 }
 
 #[test]
-fn no_order_shows_through_even_where_two_running_pods_have_one_address() {
+fn hints_do_not_depend_on_order_if_two_running_pods_share_an_address() {
     for_all(
         20_000,
-        (worlds(&[Twin::Running]), any::<u64>()),
+        (worlds(&[Duplicate::Running]), any::<u64>()),
         |(world, seed)| {
             prop_assert_eq!(
                 hints_by_address(&world)?,
@@ -209,7 +209,7 @@ fn in_zones(zones: &[&str]) -> Vec<Option<String>> {
 }
 
 #[test]
-fn a_pod_that_terminates_does_not_hide_the_one_that_runs_under_its_address_in_another_slice() {
+fn a_terminating_pod_does_not_hide_a_running_duplicate_in_another_slice() {
     let ended = Endpoint {
         ready: Some(false),
         terminating: true,
@@ -223,7 +223,7 @@ fn a_pod_that_terminates_does_not_hide_the_one_that_runs_under_its_address_in_an
 }
 
 #[test]
-fn a_pod_that_terminates_and_is_published_as_ready_has_the_hint_of_the_one_that_runs() {
+fn a_ready_terminating_pod_gets_the_hint_of_its_running_duplicate() {
     let ending = Endpoint {
         terminating: true,
         ..endpoint(1, "zone-b")
@@ -236,7 +236,7 @@ fn a_pod_that_terminates_and_is_published_as_ready_has_the_hint_of_the_one_that_
 }
 
 #[test]
-fn of_two_running_pods_under_one_address_in_one_slice_the_last_counts() {
+fn the_last_running_duplicate_in_a_slice_wins() {
     let pods = [
         endpoint(1, "zone-a"),
         endpoint(1, "zone-b"),

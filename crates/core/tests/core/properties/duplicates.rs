@@ -24,16 +24,16 @@ use crate::now;
 const ZONES: [&str; 3] = ["a", "b", "c"];
 
 /// An address and whether it is ready.
-type Copy = (u8, bool);
+type Entry = (u8, bool);
 
 /// The zones' CPU, the zone of each address, and the slices.
-type Case = (Vec<u64>, Vec<u8>, Vec<Vec<Copy>>);
+type Case = (Vec<u64>, Vec<u8>, Vec<Vec<Entry>>);
 
 fn cases() -> impl Strategy<Value = Case> {
     let cpus = vec(select(vec![4u64, 4, 8]), ZONES.len());
     let zones = vec(0..ZONES.len() as u8, 7);
-    let copy = (0..7u8, prop::bool::weighted(0.8));
-    (cpus, zones, vec(vec(copy, 1..5), 2..4))
+    let entry = (0..7u8, prop::bool::weighted(0.8));
+    (cpus, zones, vec(vec(entry, 1..5), 2..4))
 }
 
 fn objects((cpus, zones, slices): &Case, mode: &str) -> Objects {
@@ -41,12 +41,12 @@ fn objects((cpus, zones, slices): &Case, mode: &str) -> Objects {
         json!({"kind": "Node", "metadata": {"name": zone, "labels": {"topology.kubernetes.io/zone": zone}},
             "status": {"allocatable": {"cpu": cpu.to_string()}, "conditions": [{"type": "Ready", "status": "True"}]}})
     };
-    let endpoint = |&(address, ready): &Copy| {
+    let endpoint = |&(address, ready): &Entry| {
         json!({"addresses": [format!("10.0.0.{address}")], "conditions": {"ready": ready},
             "zone": ZONES[usize::from(zones[usize::from(address)])]})
     };
-    let slice = |(number, copies): (usize, &Vec<Copy>)| {
-        let first_of_each: BTreeMap<u8, bool> = copies.iter().rev().copied().collect();
+    let slice = |(number, entries): (usize, &Vec<Entry>)| {
+        let first_of_each: BTreeMap<u8, bool> = entries.iter().rev().copied().collect();
         let endpoints: Vec<Value> = first_of_each
             .iter()
             .map(|(address, ready)| endpoint(&(*address, *ready)))
@@ -72,31 +72,32 @@ fn objects((cpus, zones, slices): &Case, mode: &str) -> Objects {
 /// Every view that kube-proxy may have: it picks one duplicate per address. A view lists the zone and hints of each
 /// ready endpoint.
 fn views(slices: &[Arc<SliceRecord>]) -> Vec<Vec<(u8, BTreeSet<u8>)>> {
-    let mut copies: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut entries: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for endpoint in slices.iter().flat_map(|slice| &slice.endpoints) {
-        copies.entry(endpoint.address).or_default().push(endpoint);
+        entries.entry(endpoint.address).or_default().push(endpoint);
     }
     let number = |key| {
         let mut zones = (0..).zip(ZONES);
-        let found = zones.find(|(_, zone)| key == zonewise_core::cluster::key::Key::of(zone));
+        let found =
+            zones.find(|(_, zone)| key == zonewise_core::cluster::name_hash::NameHash::of(zone));
         found.expect("there is no other zone").0
     };
     let mut views = vec![Vec::new()];
-    for copies in copies.into_values() {
+    for entries in entries.into_values() {
         let with = |view: &Vec<(u8, BTreeSet<u8>)>| {
-            let copies = copies.iter().map(|copy| {
-                let zone = match copy.place {
-                    zonewise_core::cluster::slice::Place::Zone(zone) => number(zone),
-                    place => panic!("{place:?}"),
+            let entries = entries.iter().map(|entry| {
+                let zone = match entry.location {
+                    zonewise_core::cluster::slice::Location::Zone(zone) => number(zone),
+                    other => panic!("{other:?}"),
                 };
-                let hints = copy.hints.zones().iter().map(|zone| number(*zone));
-                copy.ready.then(|| (zone, hints.collect()))
+                let hints = entry.hints.zones().iter().map(|zone| number(*zone));
+                entry.ready.then(|| (zone, hints.collect()))
             });
-            let copies: BTreeSet<Option<(u8, BTreeSet<u8>)>> = copies.collect();
+            let entries: BTreeSet<Option<(u8, BTreeSet<u8>)>> = entries.collect();
             let view = view.clone();
-            copies
+            entries
                 .into_iter()
-                .map(move |copy| view.iter().cloned().chain(copy).collect())
+                .map(move |entry| view.iter().cloned().chain(entry).collect())
                 .collect::<Vec<_>>()
         };
         views = views.iter().flat_map(with).collect();
@@ -105,7 +106,7 @@ fn views(slices: &[Arc<SliceRecord>]) -> Vec<Vec<(u8, BTreeSet<u8>)>> {
 }
 
 #[test]
-fn no_endpoint_carries_too_much_whichever_copy_kube_proxy_uses() {
+fn no_endpoint_is_overloaded_whichever_duplicate_kube_proxy_uses() {
     let modes = vec!["Auto", "zonewise.dev/Overlap", "zonewise.dev/PreferZone"];
     let followed: Cell<u32> = Cell::default();
     for_all(6000, (cases(), select(modes)), |(case, mode)| {
@@ -117,17 +118,17 @@ fn no_endpoint_carries_too_much_whichever_copy_kube_proxy_uses() {
         let mut slices: Vec<Arc<SliceRecord>> = objects.slices.iter().map(read).collect();
         let mut rounds = 0;
         loop {
-            let mut rests = true;
-            for place in 0..slices.len() {
+            let mut stable = true;
+            for index in 0..slices.len() {
                 let snapshot = snapshot.with_slices(slices.clone());
-                let sent = &slices[place];
+                let sent = &slices[index];
                 let stored = &StoredHints::AsSent;
                 let decision = decide(&snapshot, Some(SERVICE), sent, stored, &settings);
                 if !decision.differs(sent) {
                     continue;
                 }
-                slices[place] = Arc::new(decision.carried_out(sent));
-                rests = false;
+                slices[index] = Arc::new(decision.apply(sent));
+                stable = false;
                 for view in views(&slices) {
                     let (loads, _) = model::traffic(&case.0, &view);
                     let most = loads.into_iter().fold(0.0, f64::max);
@@ -136,11 +137,11 @@ fn no_endpoint_carries_too_much_whichever_copy_kube_proxy_uses() {
                     followed.set(followed.get() + u32::from(hinted));
                 }
             }
-            if rests {
+            if stable {
                 return Ok(());
             }
             rounds += 1;
-            prop_assert!(rounds < 6, "no rest: {:?}", slices);
+            prop_assert!(rounds < 6, "no convergence: {:?}", slices);
         }
     });
     assert!(is_often(followed.get(), 2000), "{}", followed.get());

@@ -14,7 +14,7 @@ use zonewise_core::cluster::wire::EndpointSlice;
 use zonewise_core::webhook::json::{Reader, Result};
 use zonewise_core::webhook::review::{self, BadReview};
 
-use super::odd_json::{anything, odd_slices};
+use super::malformed_json::{anything, malformed_slices};
 use crate::for_all::{for_all, is_often};
 
 /// JSON tokens and near misses.
@@ -77,8 +77,8 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
 }
 
 fn changed(mut bytes: Vec<u8>, changes: &[Change]) -> Vec<u8> {
-    for (place, length, piece) in changes {
-        let begin = place.index(bytes.len() + 1);
+    for (at, length, piece) in changes {
+        let begin = at.index(bytes.len() + 1);
         let end = (begin + length).min(bytes.len());
         bytes.splice(begin..end, piece.bytes());
     }
@@ -86,36 +86,36 @@ fn changed(mut bytes: Vec<u8>, changes: &[Change]) -> Vec<u8> {
 }
 
 /// `value` as text, with white space, escapes and numbers that `serde_json` would not write.
-fn spell(value: &Value, style: u8, text: &mut String) {
+fn encode(value: &Value, style: u8, text: &mut String) {
     let space = ["", " ", "\n\t", "\r\n"][usize::from(style % 4)];
     text.push_str(space);
     match value {
         Value::Object(members) => {
             text.push('{');
-            for (place, (key, value)) in members.iter().enumerate() {
-                text.push_str(if place == 0 { "" } else { "," });
-                spell_string(key, style, text);
+            for (at, (key, value)) in members.iter().enumerate() {
+                text.push_str(if at == 0 { "" } else { "," });
+                encode_string(key, style, text);
                 text.push_str(space);
                 text.push(':');
-                spell(value, style, text);
+                encode(value, style, text);
             }
             text.push('}');
         }
         Value::Array(items) => {
             text.push('[');
-            for (place, item) in items.iter().enumerate() {
-                text.push_str(if place == 0 { "" } else { "," });
-                spell(item, style, text);
+            for (at, item) in items.iter().enumerate() {
+                text.push_str(if at == 0 { "" } else { "," });
+                encode(item, style, text);
             }
             text.push(']');
         }
-        Value::String(string) => spell_string(string, style, text),
+        Value::String(string) => encode_string(string, style, text),
         other => write!(text, "{other}").unwrap(),
     }
     text.push_str(space);
 }
 
-fn spell_string(string: &str, style: u8, text: &mut String) {
+fn encode_string(string: &str, style: u8, text: &mut String) {
     if style < 128 {
         write!(text, "{}", Value::from(string)).unwrap();
         return;
@@ -129,13 +129,14 @@ fn spell_string(string: &str, style: u8, text: &mut String) {
 
 /// JSON texts, mostly invalid.
 fn texts() -> impl Strategy<Value = Vec<u8>> {
-    let spelled = (anything(), any::<u8>(), changes()).prop_map(|(value, style, changes)| {
+    let encoded = (anything(), any::<u8>(), changes()).prop_map(|(value, style, changes)| {
         let mut text = String::new();
-        spell(&value, style, &mut text);
+        encode(&value, style, &mut text);
         changed(text.into_bytes(), &changes)
     });
-    let soup = vec(select(PIECES.to_vec()), 0..12).prop_map(|pieces| pieces.concat().into_bytes());
-    prop_oneof![3 => spelled, 1 => soup]
+    let tokens =
+        vec(select(PIECES.to_vec()), 0..12).prop_map(|pieces| pieces.concat().into_bytes());
+    prop_oneof![3 => encoded, 1 => tokens]
 }
 
 /// Checks UTF-8 separately, because `serde_json` does not validate it in ignored values.
@@ -143,12 +144,12 @@ fn is_json(text: &[u8]) -> bool {
     std::str::from_utf8(text).is_ok() && serde_json::from_slice::<IgnoredAny>(text).is_ok()
 }
 
-/// How a wire type shows itself, whatever the type of its texts.
-fn shown(slice: &impl Debug) -> String {
+/// The `Debug` output of a wire type, independent of its string type.
+fn debug(slice: &impl Debug) -> String {
     format!("{slice:?}").replace(type_name::<Text<'_>>(), type_name::<Box<str>>())
 }
 
-fn whole<'a, T>(text: &'a [u8], read: impl FnOnce(&mut Reader<'a>) -> Result<T>) -> Result<T> {
+fn read_all<'a, T>(text: &'a [u8], read: impl FnOnce(&mut Reader<'a>) -> Result<T>) -> Result<T> {
     let mut reader = Reader::of_bytes(text)?;
     let value = read(&mut reader)?;
     reader.end()?;
@@ -182,14 +183,14 @@ fn value(reader: &mut Reader<'_>) -> Result<Value> {
 }
 
 #[test]
-fn what_is_json_is_what_serde_json_says_and_its_values_are_the_same() {
+fn the_reader_agrees_with_serde_json_on_validity_and_values() {
     let (good, bad) = (Cell::new(0), Cell::new(0));
     for_all(30_000, texts(), |text| {
         let is_json = is_json(&text);
         let count = if is_json { &good } else { &bad };
         count.set(count.get() + 1);
-        prop_assert_eq!(whole(&text, Reader::skip).is_ok(), is_json);
-        let read = whole(&text, value);
+        prop_assert_eq!(read_all(&text, Reader::skip).is_ok(), is_json);
+        let read = read_all(&text, value);
         prop_assert_eq!(read.is_ok(), is_json);
         // serde_json builds no `Value` from out-of-range numbers or lone surrogates, and treats its private keys
         // specially.
@@ -206,12 +207,14 @@ fn what_is_json_is_what_serde_json_says_and_its_values_are_the_same() {
     );
 }
 
-/// A slice that is sent, one that is stored, which often is the same, and how they are spelled.
+/// The new slice, the old slice (often equal), and the style for [`encode`].
 fn reviews() -> impl Strategy<Value = (Value, Value, u8)> {
-    (odd_slices(), odd_slices(), any::<(bool, u8)>()).prop_map(|(sent, stored, (same, style))| {
-        let stored = if same { sent.clone() } else { stored };
-        (sent, stored, style)
-    })
+    (malformed_slices(), malformed_slices(), any::<(bool, u8)>()).prop_map(
+        |(sent, stored, (same, style))| {
+            let stored = if same { sent.clone() } else { stored };
+            (sent, stored, style)
+        },
+    )
 }
 
 fn body((sent, stored, style): &(Value, Value, u8)) -> String {
@@ -220,7 +223,7 @@ fn body((sent, stored, style): &(Value, Value, u8)) -> String {
         "uid": "u\u{e9}", "kind": {"group": "discovery.k8s.io", "version": "v1", "kind": "EndpointSlice"},
         "operation": "UPDATE", "namespace": "shop", "object": sent, "oldObject": stored, "dryRun": false,
     }});
-    spell(&review, *style, &mut text);
+    encode(&review, *style, &mut text);
     text
 }
 
@@ -237,14 +240,14 @@ fn both_slices_of_a_review_are_read_as_serde_reads_them() {
             let expected: EndpointSlice<Box<str>> =
                 serde_json::from_value(json.clone()).expect("its fields can't fail");
             let read = read.slice.get().expect("it is an object");
-            prop_assert_eq!(shown(read), shown(&expected));
+            prop_assert_eq!(debug(read), debug(&expected));
         }
         Ok(())
     });
 }
 
 #[test]
-fn a_review_is_refused_as_json_only_where_it_is_none() {
+fn a_review_gets_a_json_error_only_for_invalid_json_or_a_wrong_type() {
     let refused = Cell::new(0);
     for_all(10_000, (reviews(), changes()), |(review, changes)| {
         let body = changed(body(&review).into_bytes(), &changes);

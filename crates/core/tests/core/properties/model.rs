@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cluster::{Endpoint, Family, NodeState, Place, Ports, Slice, World};
+use super::cluster::{Endpoint, Family, Location, NodeState, Ports, Slice, World};
 
 /// Kubernetes' threshold, in millionths of the average load.
 pub const KUBERNETES: u32 = 200_000;
@@ -10,9 +10,9 @@ pub const KUBERNETES: u32 = 200_000;
 /// `ceil(cpu · endpoints / (total · (1 + threshold)))` for each zone.
 pub fn minima(cpus: &[u64], endpoints: usize, millionths: u32) -> Vec<u128> {
     let total: u128 = cpus.iter().map(|&cpu| u128::from(cpu)).sum();
-    let whole = total * (1_000_000 + u128::from(millionths));
+    let divisor = total * (1_000_000 + u128::from(millionths));
     cpus.iter()
-        .map(|&cpu| (u128::from(cpu) * endpoints as u128 * 1_000_000).div_ceil(whole))
+        .map(|&cpu| (u128::from(cpu) * endpoints as u128 * 1_000_000).div_ceil(divisor))
         .collect()
 }
 
@@ -30,7 +30,7 @@ pub fn zones_below_minimum(cpus: &[u64], counts: &[usize], millionths: u32) -> V
         .collect()
 }
 
-/// The zones where an endpoint would carry more than the average and the threshold on top: the same, said in loads.
+/// The zones whose endpoints exceed the ceiling. Equivalent to [`zones_below_minimum`], but computed from loads.
 pub fn zones_overloaded(cpus: &[u64], counts: &[usize], millionths: u32) -> Vec<usize> {
     let total: u128 = cpus.iter().map(|&cpu| u128::from(cpu)).sum();
     let endpoints = counts.iter().sum::<usize>() as u128;
@@ -61,8 +61,8 @@ pub fn capacity(world: &World) -> Result<BTreeMap<String, u64>, &'static str> {
     }
 }
 
-/// A place of an endpoint in a world: the number of its slice and its number in there.
-pub type Spot = (usize, usize);
+/// The index of a slice, and the index of an endpoint in it.
+pub type Position = (usize, usize);
 
 /// Name and protocol of a port.
 pub type PortName = (String, String);
@@ -75,9 +75,8 @@ fn slices_of(world: &World, family: Family) -> impl Iterator<Item = (usize, &Sli
         .filter(move |(_, slice)| slice.family == family)
 }
 
-/// The ports of a family, each with the ready endpoints behind it as kube-proxy knows them: one for each address, and
-/// a pod that runs rather than one that terminates.
-pub fn behind_each_port(world: &World, family: Family) -> BTreeMap<PortName, Vec<Spot>> {
+/// The ready endpoints behind each port, merged as in kube-proxy: one per address, preferring a non-terminating pod.
+pub fn behind_each_port(world: &World, family: Family) -> BTreeMap<PortName, Vec<Position>> {
     let slices = || slices_of(world, family);
     let ports: BTreeSet<PortName> = slices()
         .flat_map(|(_, slice)| slice.ports.usable())
@@ -93,7 +92,7 @@ pub fn behind_each_port(world: &World, family: Family) -> BTreeMap<PortName, Vec
 }
 
 /// The ready endpoints of a family behind any port.
-pub fn behind_any_port(world: &World, family: Family) -> Vec<Spot> {
+pub fn behind_any_port(world: &World, family: Family) -> Vec<Position> {
     let slices = slices_of(world, family);
     let http = ("http".to_owned(), "TCP".to_owned());
     merge(
@@ -105,21 +104,21 @@ pub fn behind_any_port(world: &World, family: Family) -> Vec<Spot> {
 fn merge<'a>(
     slices: impl Iterator<Item = (usize, &'a Slice)>,
     number: impl Fn(Ports) -> Option<u16>,
-) -> Vec<Spot> {
+) -> Vec<Position> {
     let slices: Vec<(usize, &Slice)> = slices.collect();
     let numbers: BTreeSet<u16> = slices
         .iter()
         .filter_map(|(_, slice)| number(slice.ports))
         .collect();
-    let mut merged: BTreeMap<(&str, Option<u16>), (Spot, &Endpoint)> = BTreeMap::new();
+    let mut merged: BTreeMap<(&str, Option<u16>), (Position, &Endpoint)> = BTreeMap::new();
     for (s, slice) in slices {
         // An address counts twice if the port has two numbers.
         let number = number(slice.ports).filter(|_| numbers.len() > 1);
         for (e, endpoint) in slice.endpoints.iter().enumerate() {
             let known = merged.get(&(&*endpoint.address, number));
-            // In one slice the last that runs counts; of several slices it may be any.
-            let better = |(spot, known): &(Spot, &Endpoint)| {
-                !endpoint.terminating && (known.terminating || spot.0 == s)
+            // Within a slice, the last non-terminating duplicate wins. Across slices, any may win.
+            let better = |(position, known): &(Position, &Endpoint)| {
+                !endpoint.terminating && (known.terminating || position.0 == s)
             };
             if known.is_none_or(better) {
                 merged.insert((&endpoint.address, number), ((s, e), endpoint));
@@ -129,12 +128,12 @@ fn merge<'a>(
     merged
         .into_values()
         .filter(|(_, endpoint)| endpoint.is_ready())
-        .map(|(spot, _)| spot)
+        .map(|(position, _)| position)
         .collect()
 }
 
-/// Why the slices of a family must be stripped, as far as that is known without a plan.
-pub fn refusal(world: &World, family: Family) -> Option<&'static str> {
+/// The reason to strip the slices of a family, if it is known without planning.
+pub fn obstacle(world: &World, family: Family) -> Option<&'static str> {
     let zones = match capacity(world) {
         Ok(zones) => zones,
         Err(reason) => return Some(reason),
@@ -142,7 +141,7 @@ pub fn refusal(world: &World, family: Family) -> Option<&'static str> {
     let ready = behind_any_port(world, family);
     if ready
         .iter()
-        .any(|&(s, e)| !is_placed(world, &world.slices[s].endpoints[e]))
+        .any(|&(s, e)| !has_zone(world, &world.slices[s].endpoints[e]))
     {
         return Some("NoZoneSpecified");
     }
@@ -161,17 +160,17 @@ pub fn refusal(world: &World, family: Family) -> Option<&'static str> {
     Some(of_port.unwrap_or(of_all))
 }
 
-/// Whether an endpoint has a zone or a node with one.
-fn is_placed(world: &World, endpoint: &Endpoint) -> bool {
+/// Whether the endpoint or its node has a zone.
+fn has_zone(world: &World, endpoint: &Endpoint) -> bool {
     let node_has_zone = |name: &String| {
         world
             .nodes
             .iter()
             .any(|node| node.name == *name && node.zone.is_some())
     };
-    match &endpoint.place {
-        Place { zone: Some(_), .. } => true,
-        Place { zone: None, node } => node.as_ref().is_some_and(node_has_zone),
+    match &endpoint.location {
+        Location { zone: Some(_), .. } => true,
+        Location { zone: None, node } => node.as_ref().is_some_and(node_has_zone),
     }
 }
 

@@ -4,7 +4,7 @@ use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::auto::Origin;
 use zonewise_core::planner::evaluation::Evaluation;
 use zonewise_core::planner::keep::KeepRules;
-use zonewise_core::planner::overlap::{self, OverlapEndpoint, Plan, Refusal};
+use zonewise_core::planner::overlap::{self, OverlapEndpoint, Plan, PlanError};
 use zonewise_core::planner::plan;
 use zonewise_core::planner::zone_set::ZoneSet;
 
@@ -14,18 +14,16 @@ use crate::for_all::{cases, is_often, scaled};
 /// The least common multiple of 1 to 40, so that a zone's traffic divides evenly over up to 40 endpoints.
 const PARTS: u128 = 5_342_931_457_063_200;
 
-/// Hints as kube-proxy uses them, in whole numbers.
-///
-/// Loads and traffic are counted so that all traffic together is `PARTS · total weight`.
-struct Use {
-    /// The most that one endpoint gets, times the number of endpoints.
-    most: u128,
+/// The traffic that results from hints, in integers. The total is `PARTS · total weight`.
+struct Loads {
+    /// The highest load, times the number of endpoints.
+    max: u128,
     in_zone: u128,
     all: u128,
 }
 
-impl Use {
-    /// Of endpoints that stand in a zone, or in none, and name zones as bits.
+impl Loads {
+    /// An endpoint is a pair of its zone, if any, and its hints as a bit set.
     fn of(weights: &[u64], endpoints: &[(Option<usize>, u32)]) -> Self {
         let count = endpoints.len() as u128;
         let mut loads = vec![0; endpoints.len()];
@@ -43,7 +41,7 @@ impl Use {
             }
         }
         Self {
-            most: loads.into_iter().max().unwrap_or(0) * count,
+            max: loads.into_iter().max().unwrap_or(0) * count,
             in_zone,
             all: PARTS * u128::from(weights.iter().sum::<u64>()),
         }
@@ -51,7 +49,7 @@ impl Use {
 
     /// Whether the most loaded endpoint is within the threshold, in millionths of the average.
     fn meets(&self, threshold: u32) -> bool {
-        self.most * 1_000_000 <= self.all * (1_000_000 + u128::from(threshold))
+        self.max * 1_000_000 <= self.all * (1_000_000 + u128::from(threshold))
     }
 
     fn in_zone(&self) -> f64 {
@@ -59,7 +57,7 @@ impl Use {
     }
 
     fn worst_overload(&self) -> f64 {
-        self.most as f64 / self.all as f64 - 1.0
+        self.max as f64 / self.all as f64 - 1.0
     }
 }
 
@@ -93,7 +91,7 @@ impl Service {
             }
         }
         if dice.below(8) == 0 {
-            service.add(Origin::Homeless, 0);
+            service.add(Origin::Uncounted, 0);
         }
         dice.shuffle(&mut service.endpoints);
         service
@@ -123,7 +121,7 @@ impl Service {
         });
     }
 
-    fn plan(&self) -> Result<Plan, Refusal> {
+    fn plan(&self) -> Result<Plan, PlanError> {
         let threshold = Threshold::from_millionths(self.threshold);
         overlap::plan(
             &self.weights,
@@ -147,37 +145,37 @@ impl Service {
     }
 
     fn in_zone_without_hints(&self) -> f64 {
-        self.used(&vec![ZoneSet::EMPTY; self.endpoints.len()])
+        self.loads(&vec![ZoneSet::EMPTY; self.endpoints.len()])
             .in_zone()
     }
 
-    fn used(&self, hints: &[ZoneSet]) -> Use {
+    fn loads(&self, hints: &[ZoneSet]) -> Loads {
         let endpoints = self.endpoints.iter().zip(hints);
         let endpoints = endpoints.map(|(endpoint, hints)| (home(endpoint), bits(*hints)));
-        Use::of(&self.weights, &endpoints.collect::<Vec<_>>())
+        Loads::of(&self.weights, &endpoints.collect::<Vec<_>>())
     }
 
     /// Asserts the invariants of every plan.
     fn check(&self, plan: &Plan) {
-        let told = || format!("{self:?}\n{plan:?}");
+        let dump = || format!("{self:?}\n{plan:?}");
         assert_eq!(plan.hints.len(), self.endpoints.len());
         for (endpoint, &hints) in self.endpoints.iter().zip(&plan.hints) {
             if endpoint.fixed {
-                assert_eq!(hints, endpoint.hints, "{}", told());
+                assert_eq!(hints, endpoint.hints, "{}", dump());
                 continue;
             }
-            assert!(!hints.is_empty(), "{}", told());
+            assert!(!hints.is_empty(), "{}", dump());
             let weighs = |&zone: &u16| self.weights[usize::from(zone)] > 0;
-            assert!(hints.zones().iter().all(weighs), "{}", told());
+            assert!(hints.zones().iter().all(weighs), "{}", dump());
         }
-        let used = self.used(&plan.hints);
-        assert!(used.meets(self.threshold), "{}", told());
-        assert!(used.in_zone() > self.in_zone_without_hints(), "{}", told());
-        assert!((used.in_zone() - plan.in_zone).abs() < 1e-9, "{}", told());
+        let loads = self.loads(&plan.hints);
+        assert!(loads.meets(self.threshold), "{}", dump());
+        assert!(loads.in_zone() > self.in_zone_without_hints(), "{}", dump());
+        assert!((loads.in_zone() - plan.in_zone).abs() < 1e-9, "{}", dump());
         assert!(
-            (used.worst_overload() - plan.worst_overload).abs() < 1e-9,
+            (loads.worst_overload() - plan.worst_overload).abs() < 1e-9,
             "{}",
-            told()
+            dump()
         );
     }
 
@@ -191,7 +189,7 @@ impl Service {
 fn home(endpoint: &OverlapEndpoint) -> Option<usize> {
     match endpoint.origin {
         Origin::Zone(zone) => Some(usize::from(zone)),
-        Origin::Homeless => None,
+        Origin::Uncounted => None,
     }
 }
 
@@ -229,10 +227,10 @@ fn no_endpoint_is_above_the_ceiling_and_more_traffic_stays_in_its_zone_than_with
                 service.check(&plan);
                 planned += 1;
             }
-            Err(Refusal::NoBetterThanNone) => refused += 1,
-            // Without any threshold, loads must be equal to the last digit.
-            Err(Refusal::SearchEnded) if service.threshold < 20_000 => ended += 1,
-            Err(refusal) => panic!("{refusal:?} of {service:?}"),
+            Err(PlanError::NoBetterThanNone) => refused += 1,
+            // With a threshold near zero, loads must be almost exactly equal.
+            Err(PlanError::SearchEnded) if service.threshold < 20_000 => ended += 1,
+            Err(error) => panic!("{error:?} of {service:?}"),
         }
     }
     println!("{planned} {refused} {ended}");
@@ -243,7 +241,7 @@ fn no_endpoint_is_above_the_ceiling_and_more_traffic_stays_in_its_zone_than_with
 }
 
 #[test]
-fn planning_what_was_planned_changes_nothing() {
+fn planning_is_idempotent() {
     let mut dice = Dice(2);
     for _ in cases(10_000) {
         let mut service = Service::random(&mut dice);
@@ -259,7 +257,7 @@ fn planning_what_was_planned_changes_nothing() {
 
 /// Endpoints come and go, one or two at a time, as in rollouts.
 #[test]
-fn through_a_life_every_plan_meets_the_threshold_and_few_hints_change() {
+fn under_churn_every_plan_meets_the_threshold_and_few_hints_change() {
     let mut dice = Dice(3);
     let (mut changed, mut hinted, mut plans) = (0, 0, 0);
     for _ in cases(400) {
@@ -308,7 +306,7 @@ fn through_a_life_every_plan_meets_the_threshold_and_few_hints_change() {
 #[test]
 fn hints_stay_while_they_meet_the_threshold_unless_a_fresh_plan_is_better_by_the_margin() {
     let mut dice = Dice(4);
-    let (mut stayed, mut gave_way) = (0, 0);
+    let (mut stayed, mut replaced) = (0, 0);
     for _ in cases(20_000) {
         let mut service = Service::random(&mut dice);
         let zones = service.weights.len();
@@ -326,61 +324,63 @@ fn hints_stay_while_they_meet_the_threshold_unless_a_fresh_plan_is_better_by_the
             .iter()
             .map(|endpoint| endpoint.hints)
             .collect();
-        let used = service.used(&now);
-        if !used.meets(service.threshold)
-            || used.in_zone() <= service.in_zone_without_hints() + 1e-9
+        let loads = service.loads(&now);
+        if !loads.meets(service.threshold)
+            || loads.in_zone() <= service.in_zone_without_hints() + 1e-9
         {
             continue;
         }
         let plan = service.plan();
-        let plan = plan.unwrap_or_else(|refusal| panic!("{refusal:?} of {service:?}"));
+        let plan = plan.unwrap_or_else(|error| panic!("{error:?} of {service:?}"));
         service.check(&plan);
         let fresh = service.fresh();
         let better = fresh.is_some_and(|fresh| {
-            fresh.in_zone > used.in_zone() + 0.05 + 1e-9
-                || fresh.worst_overload < used.worst_overload() - 0.1 - 1e-9
+            fresh.in_zone > loads.in_zone() + 0.05 + 1e-9
+                || fresh.worst_overload < loads.worst_overload() - 0.1 - 1e-9
         });
         assert_eq!(plan.hints != now, better, "{service:?}\n{plan:?}");
-        *(if better { &mut gave_way } else { &mut stayed }) += 1;
+        *(if better { &mut replaced } else { &mut stayed }) += 1;
     }
     assert!(
-        is_often(stayed, 500) && is_often(gave_way, 500),
-        "{stayed}, {gave_way}"
+        is_often(stayed, 500) && is_often(replaced, 500),
+        "{stayed}, {replaced}"
     );
 }
 
-/// All hints of up to five endpoints in up to three zones, each as many as there are.
-fn best_of_all(service: &Service) -> Option<Use> {
+/// Tries all possible hints and returns the best result. Feasible for about five endpoints.
+fn brute_force(service: &Service) -> Option<Loads> {
     let names = 1..1_u32 << service.weights.len();
     let mut endpoints: Vec<(Option<usize>, u32)> = service
         .endpoints
         .iter()
         .map(|e| (home(e), bits(e.hints)))
         .collect();
-    let mut best: Option<Use> = None;
-    each_of(&mut endpoints, service, 0, names, &mut |endpoints| {
-        let used = Use::of(&service.weights, endpoints);
-        if used.meets(service.threshold)
-            && best.as_ref().is_none_or(|best| used.in_zone > best.in_zone)
+    let mut best: Option<Loads> = None;
+    try_hints(&mut endpoints, service, 0, names, &mut |endpoints| {
+        let loads = Loads::of(&service.weights, endpoints);
+        if loads.meets(service.threshold)
+            && best
+                .as_ref()
+                .is_none_or(|best| loads.in_zone > best.in_zone)
         {
-            best = Some(used);
+            best = Some(loads);
         }
     });
     best
 }
 
-fn each_of(
+fn try_hints(
     endpoints: &mut Vec<(Option<usize>, u32)>,
     service: &Service,
     next: usize,
     names: std::ops::Range<u32>,
-    see: &mut impl FnMut(&[(Option<usize>, u32)]),
+    visit: &mut impl FnMut(&[(Option<usize>, u32)]),
 ) {
     let Some(endpoint) = service.endpoints.get(next) else {
-        return see(endpoints);
+        return visit(endpoints);
     };
     if endpoint.fixed {
-        return each_of(endpoints, service, next + 1, names, see);
+        return try_hints(endpoints, service, next + 1, names, visit);
     }
     for hints in names.clone() {
         // Adjacent endpoints of one zone are interchangeable, so skip permutations of their hints.
@@ -391,28 +391,28 @@ fn each_of(
             continue;
         }
         endpoints[next].1 = hints;
-        each_of(endpoints, service, next + 1, names.clone(), see);
+        try_hints(endpoints, service, next + 1, names.clone(), visit);
     }
 }
 
 #[test]
-fn the_share_is_the_best_of_all_hints_that_there_are() {
+fn the_in_zone_share_is_optimal() {
     let mut dice = Dice(5);
     let (mut tried, mut gaps) = (0, Vec::new());
-    for (counts, homeless) in small_services() {
+    for (counts, uncounted) in small_services() {
         let zones = counts.len();
         let mut all_weights = vec![vec![1; zones], vec![2, 1, 1], vec![3, 2, 1], vec![5, 4, 1]];
         all_weights.extend((0..scaled(20)).map(|_| weights(&mut dice, zones)));
         for mut weights in all_weights {
             weights.truncate(zones);
             let mut service = Service::new(&weights, &counts);
-            (0..homeless).for_each(|_| service.add(Origin::Homeless, 0));
+            (0..uncounted).for_each(|_| service.add(Origin::Uncounted, 0));
             for threshold in [
                 200_000,
                 [0, 50_000, 333_333, 500_000, 1_000_000][dice.below(5)],
             ] {
                 service.threshold = threshold;
-                let best = best_of_all(&service).expect("no hints meet any threshold");
+                let best = brute_force(&service).expect("the trivial plan always fits");
                 let found = service
                     .plan()
                     .map_or(service.in_zone_without_hints(), |plan| plan.in_zone);
@@ -433,22 +433,22 @@ fn the_share_is_the_best_of_all_hints_that_there_are() {
 /// One to five endpoints in two or three zones, and up to two of them in a zone without capacity.
 fn small_services() -> Vec<(Vec<usize>, usize)> {
     let mut services = Vec::new();
-    for homeless in 0..=2 {
-        for a in 0..=5 - homeless {
-            for b in 0..=5 - homeless - a {
-                let third = 0..=5 - homeless - a - b;
-                services.push((vec![a, b], homeless));
-                services.extend(third.map(|c| (vec![a, b, c], homeless)));
+    for uncounted in 0..=2 {
+        for a in 0..=5 - uncounted {
+            for b in 0..=5 - uncounted - a {
+                let third = 0..=5 - uncounted - a - b;
+                services.push((vec![a, b], uncounted));
+                services.extend(third.map(|c| (vec![a, b, c], uncounted)));
             }
         }
     }
-    services.retain(|(counts, homeless)| counts.iter().sum::<usize>() + homeless > 0);
+    services.retain(|(counts, uncounted)| counts.iter().sum::<usize>() + uncounted > 0);
     services
 }
 
 /// With four zones, the search no longer tries every option.
 #[test]
-fn the_share_is_the_best_of_all_hints_in_four_zones_too() {
+fn the_in_zone_share_is_optimal_in_four_zones() {
     let mut dice = Dice(8);
     let mut below = Vec::new();
     for _ in cases(60) {
@@ -457,7 +457,7 @@ fn the_share_is_the_best_of_all_hints_in_four_zones_too() {
             service.add(Origin::Zone(dice.below(4) as u16), 0);
         }
         service.endpoints.sort_by_key(|endpoint| endpoint.origin);
-        let best = best_of_all(&service).expect("no hints meet any threshold");
+        let best = brute_force(&service).expect("the trivial plan always fits");
         let best = best.in_zone();
         let found = service
             .plan()
@@ -470,7 +470,7 @@ fn the_share_is_the_best_of_all_hints_in_four_zones_too() {
 }
 
 #[test]
-fn no_less_traffic_stays_in_its_zone_than_with_auto() {
+fn the_in_zone_share_is_at_least_as_high_as_with_auto() {
     let mut dice = Dice(9);
     let (mut tried, mut better) = (0, 0);
     for _ in cases(10_000) {
@@ -488,7 +488,7 @@ fn no_less_traffic_stays_in_its_zone_than_with_auto() {
             continue;
         };
         let auto: Vec<ZoneSet> = auto.into_iter().map(ZoneSet::one).collect();
-        let auto = service.used(&auto).in_zone();
+        let auto = service.loads(&auto).in_zone();
         let overlap = service
             .plan()
             .map_or(service.in_zone_without_hints(), |plan| plan.in_zone);
@@ -506,7 +506,7 @@ fn no_less_traffic_stays_in_its_zone_than_with_auto() {
 }
 
 #[test]
-fn known_services_keep_as_much_traffic_in_its_zone_as_they_can() {
+fn known_services_reach_their_optimal_in_zone_share() {
     let in_zone = |weights: &[u64], counts: &[usize]| {
         let service = Service::new(weights, counts);
         let plan = service.plan().unwrap();
@@ -530,29 +530,29 @@ fn known_services_keep_as_much_traffic_in_its_zone_as_they_can() {
 }
 
 #[test]
-fn a_zone_that_everyone_serves_is_not_named() {
+fn a_zone_served_by_all_endpoints_needs_no_hint() {
     let hints = |counts: &[usize]| Service::new(&[1, 1, 1], counts).plan().unwrap().hints;
     assert_eq!(hints(&[1, 1, 0]), [ZoneSet::one(0), ZoneSet::one(1)]);
 }
 
 #[test]
-fn hints_that_would_say_nothing_are_refused() {
-    let refusal = |service: &Service| service.plan().unwrap_err();
+fn planning_fails_without_a_gain_or_with_too_many_zones() {
+    let error = |service: &Service| service.plan().unwrap_err();
     assert_eq!(
-        refusal(&Service::new(&[1, 1, 1], &[1, 0, 0])),
-        Refusal::NoBetterThanNone
+        error(&Service::new(&[1, 1, 1], &[1, 0, 0])),
+        PlanError::NoBetterThanNone
     );
     assert_eq!(
-        refusal(&Service::new(&[1, 1], &[0, 0])),
-        Refusal::NoBetterThanNone
+        error(&Service::new(&[1, 1], &[0, 0])),
+        PlanError::NoBetterThanNone
     );
     assert_eq!(
-        refusal(&Service::new(&[0, 0], &[1, 1])),
-        Refusal::NoBetterThanNone
+        error(&Service::new(&[0, 0], &[1, 1])),
+        PlanError::NoBetterThanNone
     );
     assert_eq!(
-        refusal(&Service::new(&[1; 9], &[2; 9])),
-        Refusal::TooManyZones { zones: 9 }
+        error(&Service::new(&[1; 9], &[2; 9])),
+        PlanError::TooManyZones { zones: 9 }
     );
     let mut weightless = vec![1; 9];
     weightless[4] = 0;
@@ -578,7 +578,7 @@ fn foreign_hints_gather_in_few_slices() {
 }
 
 #[test]
-fn a_thousand_endpoints_are_planned_to_the_last_one() {
+fn a_thousand_endpoints_get_an_optimal_plan() {
     let service = Service::new(&[8000, 4000, 4000], &[200, 400, 400]);
     let plan = service.plan().unwrap();
     let evaluation = evaluate(&service, &plan.hints);
@@ -600,40 +600,40 @@ fn fixed_endpoints_keep_their_hints_and_the_others_are_planned_around_them() {
         let zones = 2 + dice.below(2);
         let mut service = Service::new(&weights(&mut dice, zones), &vec![0; zones]);
         service.threshold = [200_000, 200_000, 500_000][dice.below(3)];
-        for place in 0..2 + dice.below(4) {
+        for index in 0..2 + dice.below(4) {
             let home = dice.below(zones + 1);
             let origin = if home == zones {
-                Origin::Homeless
+                Origin::Uncounted
             } else {
                 Origin::Zone(home as u16)
             };
             service.add(origin, 0);
-            // One in eight is hinted for zones without weight alone.
-            service.endpoints[place].fixed = dice.below(2) == 0;
-            if service.endpoints[place].fixed && dice.below(8) > 0 {
-                service.endpoints[place].hints = zone_set(1 + dice.below((1 << zones) - 1) as u32);
+            // One in eight is hinted only for zones without weight.
+            service.endpoints[index].fixed = dice.below(2) == 0;
+            if service.endpoints[index].fixed && dice.below(8) > 0 {
+                service.endpoints[index].hints = zone_set(1 + dice.below((1 << zones) - 1) as u32);
             }
         }
-        let best = best_of_all(&service);
+        let best = brute_force(&service);
         let none = service.in_zone_without_hints();
-        let told = || format!("{service:?}");
+        let dump = || format!("{service:?}");
         match service.plan() {
             Ok(plan) => {
                 service.check(&plan);
                 assert!(
                     plan.in_zone > best.unwrap().in_zone() - 1e-9,
                     "{}\n{plan:?}",
-                    told()
+                    dump()
                 );
                 planned += 1;
             }
-            Err(Refusal::NoPlan) => {
-                assert!(best.is_none(), "{}", told());
+            Err(PlanError::NoPlan) => {
+                assert!(best.is_none(), "{}", dump());
                 impossible += 1;
             }
-            Err(refusal) => {
-                assert_eq!(refusal, Refusal::NoBetterThanNone);
-                assert!(best.unwrap().in_zone() < none + 1e-9, "{}", told());
+            Err(error) => {
+                assert_eq!(error, PlanError::NoBetterThanNone);
+                assert!(best.unwrap().in_zone() < none + 1e-9, "{}", dump());
                 refused += 1;
             }
         }
@@ -645,7 +645,7 @@ fn fixed_endpoints_keep_their_hints_and_the_others_are_planned_around_them() {
 }
 
 #[test]
-fn the_evaluation_agrees_with_whole_numbers_to_the_last_one() {
+fn the_evaluation_agrees_exactly_with_integer_arithmetic() {
     let mut dice = Dice(7);
     let mut on_the_edge = 0;
     for _ in cases(20_000) {
@@ -659,22 +659,22 @@ fn the_evaluation_agrees_with_whole_numbers_to_the_last_one() {
             .iter()
             .map(|_| zone_set(1 + dice.below((1 << zones) - 1) as u32))
             .collect();
-        let used = service.used(&hints);
-        // The nearest threshold above what they carry, and the nearest below.
-        let nearest = (used.most * 1_000_000)
-            .div_ceil(used.all)
+        let loads = service.loads(&hints);
+        // Test the thresholds just above and just below the actual overload.
+        let nearest = (loads.max * 1_000_000)
+            .div_ceil(loads.all)
             .saturating_sub(1_000_000) as u32;
         for threshold in [nearest, nearest.saturating_sub(1), service.threshold] {
             let evaluation = evaluate(&service, &hints);
             let meets = evaluation.meets(Threshold::from_millionths(threshold));
-            assert_eq!(meets, used.meets(threshold), "{service:?}");
-            let in_zone = evaluation.in_zone() - used.in_zone();
+            assert_eq!(meets, loads.meets(threshold), "{service:?}");
+            let in_zone = evaluation.in_zone() - loads.in_zone();
             assert!(in_zone.abs() < 1e-9, "{service:?}");
-            let overload = evaluation.worst_overload() - used.worst_overload();
+            let overload = evaluation.worst_overload() - loads.worst_overload();
             assert!(overload.abs() < 1e-9, "{service:?}");
         }
         on_the_edge +=
-            usize::from(used.most * 1_000_000 == used.all * (1_000_000 + u128::from(nearest)));
+            usize::from(loads.max * 1_000_000 == loads.all * (1_000_000 + u128::from(nearest)));
     }
     assert!(is_often(on_the_edge, 100), "{on_the_edge}");
 }

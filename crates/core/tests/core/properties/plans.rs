@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use zonewise_core::planner::allocation::{Needs, Threshold, least_threshold};
 use zonewise_core::planner::auto::Origin;
-use zonewise_core::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu, Ignored};
+use zonewise_core::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu, Exclusion};
 use zonewise_core::planner::kube_proxy::{RoutedEndpoint, Traffic, TrafficMode};
 use zonewise_core::planner::plan;
 use zonewise_core::planner::quantity::Millicores;
@@ -18,10 +18,10 @@ use crate::for_all::{for_all, is_often, scaled};
 
 /// A cluster as the planner sees it, and a Service in it.
 #[derive(Debug, Clone)]
-struct Crowd {
+struct Case {
     zones: Vec<Zone>,
     /// Ready endpoints in zones without capacity.
-    homeless: usize,
+    uncounted: usize,
     /// The overload threshold.
     millionths: u32,
     /// One additional node.
@@ -50,16 +50,16 @@ enum Extra {
 /// How CPU and endpoints are distributed over the zones.
 #[derive(Debug, Clone, Copy)]
 enum Spread {
-    Anyhow,
+    Random,
     EqualCpu,
     /// Endpoints nearly in proportion to CPU.
-    AsCpu,
+    ByCpu,
 }
 
 /// Clusters of 1 to 12 zones with 100 millicores to 10,000 cores each, and 0 to 1,000 endpoints, mostly few.
-fn crowds() -> impl Strategy<Value = Crowd> {
+fn cases() -> impl Strategy<Value = Case> {
     let zones = prop_oneof![1 => Just(1usize), 12 => 2usize..=4, 7 => 5usize..=12];
-    let spread = select(vec![Spread::Anyhow, Spread::EqualCpu, Spread::AsCpu]);
+    let spread = select(vec![Spread::Random, Spread::EqualCpu, Spread::ByCpu]);
     let cpu = (100u64..=1000, 0u32..=4).prop_map(|(digits, zeros)| digits * 10u64.pow(zeros));
     let endpoints = prop_oneof![
         10 => 0usize..=16,
@@ -67,7 +67,7 @@ fn crowds() -> impl Strategy<Value = Crowd> {
         3 => 65usize..=250,
         1 => 251usize..=1000,
     ];
-    let homeless = prop_oneof![3 => Just(0usize), 1 => 1usize..=40];
+    let uncounted = prop_oneof![3 => Just(0usize), 1 => 1usize..=40];
     let threshold = prop_oneof![1 => Just(model::KUBERNETES), 1 => 0u32..=10_000_000];
     let harmless = vec![Extra::ControlPlane, Extra::NotReady, Extra::NewWithoutZone];
     let extra = prop_oneof![
@@ -76,15 +76,15 @@ fn crowds() -> impl Strategy<Value = Crowd> {
         1 => select(vec![Extra::WithoutZone, Extra::WithoutCpu]),
     ];
     let zones = (zones, spread, vec((cpu, 1u64..=100), 12));
-    let endpoints = (endpoints, homeless);
+    let endpoints = (endpoints, uncounted);
     (zones, endpoints, threshold, extra, any::<u64>()).prop_map(
-        |((zones, spread, mut draws), (endpoints, homeless), millionths, extra, seed)| {
+        |((zones, spread, mut draws), (endpoints, uncounted), millionths, extra, seed)| {
             draws.truncate(zones);
-            let homeless = homeless.min(endpoints);
-            let zones = spread.over(&draws, endpoints - homeless);
-            Crowd {
+            let uncounted = uncounted.min(endpoints);
+            let zones = spread.over(&draws, endpoints - uncounted);
+            Case {
                 zones,
-                homeless,
+                uncounted,
                 millionths,
                 extra,
                 seed,
@@ -98,11 +98,11 @@ impl Spread {
     fn over(self, draws: &[(u64, u64)], endpoints: usize) -> Vec<Zone> {
         let cpu = |zone: usize| match self {
             Self::EqualCpu => draws[0].0,
-            Self::Anyhow | Self::AsCpu => draws[zone].0,
+            Self::Random | Self::ByCpu => draws[zone].0,
         };
         let weight = |zone: usize| match self {
-            Self::AsCpu => draws[zone].0 * (draws[zone].1 + 400),
-            Self::Anyhow | Self::EqualCpu => draws[zone].1,
+            Self::ByCpu => draws[zone].0 * (draws[zone].1 + 400),
+            Self::Random | Self::EqualCpu => draws[zone].1,
         };
         let total: u64 = (0..draws.len()).map(weight).sum();
         let part = |zone: usize| (weight(zone) * endpoints as u64 / total) as usize;
@@ -117,13 +117,13 @@ impl Spread {
     }
 }
 
-impl Crowd {
+impl Case {
     fn cpus(&self) -> Vec<u64> {
         self.zones.iter().map(|zone| zone.millicores).collect()
     }
 
     fn endpoints(&self) -> usize {
-        self.zones.iter().map(|zone| zone.endpoints).sum::<usize>() + self.homeless
+        self.zones.iter().map(|zone| zone.endpoints).sum::<usize>() + self.uncounted
     }
 
     fn threshold(&self) -> Threshold {
@@ -163,8 +163,8 @@ impl Crowd {
         let at_home = zones.flat_map(|(number, zone)| {
             std::iter::repeat_n(Origin::Zone(number as u16), zone.endpoints)
         });
-        let homeless = std::iter::repeat_n(Origin::Homeless, self.homeless);
-        let mut origins: Vec<Origin> = at_home.chain(homeless).collect();
+        let uncounted = std::iter::repeat_n(Origin::Uncounted, self.uncounted);
+        let mut origins: Vec<Origin> = at_home.chain(uncounted).collect();
         Dice(self.seed).shuffle(&mut origins);
         origins
     }
@@ -187,7 +187,7 @@ impl Extra {
         match self {
             Self::Nothing => None,
             Self::ControlPlane => Some(CapacityNode {
-                excluded: Some(Ignored::ControlPlane),
+                excluded: Some(Exclusion::ControlPlane),
                 ..node
             }),
             Self::NotReady => Some(CapacityNode {
@@ -209,20 +209,20 @@ impl Extra {
 }
 
 #[test]
-fn every_zone_has_its_minimum_whenever_all_minima_fit_and_else_nothing_is_hinted() {
+fn auto_meets_every_minimum_or_gives_no_hints() {
     let (hinted, refused, largest) = (Cell::new(0), Cell::new(0), Cell::new(0));
-    for_all(120_000, crowds(), |crowd| {
-        let capacity = Capacity::measure(&crowd.nodes(), CapacityRules::default());
-        let cpus = crowd.cpus();
+    for_all(120_000, cases(), |case| {
+        let capacity = Capacity::measure(&case.nodes(), CapacityRules::default());
+        let cpus = case.cpus();
         prop_assert_eq!(capacity.weights(), &*cpus);
-        prop_assert_eq!(capacity.obstacle().is_some(), crowd.has_obstacle());
-        if crowd.has_obstacle() {
+        prop_assert_eq!(capacity.obstacle().is_some(), case.has_obstacle());
+        if case.has_obstacle() {
             return Ok(());
         }
-        let hints = plan::auto(&capacity.weights(), crowd.threshold(), &crowd.origins());
+        let hints = plan::auto(&capacity.weights(), case.threshold(), &case.origins());
         prop_assert_eq!(
             hints.is_ok(),
-            model::fits(&cpus, crowd.endpoints(), crowd.millionths)
+            model::fits(&cpus, case.endpoints(), case.millionths)
         );
         let Ok(hints) = hints else {
             refused.set(refused.get() + 1);
@@ -230,20 +230,20 @@ fn every_zone_has_its_minimum_whenever_all_minima_fit_and_else_nothing_is_hinted
         };
         hinted.set(hinted.get() + 1);
         largest.set(largest.get().max(hints.len()));
-        prop_assert_eq!(hints.len(), crowd.endpoints(), "one hint for each endpoint");
+        prop_assert_eq!(hints.len(), case.endpoints(), "one hint for each endpoint");
         let mut counts = vec![0; cpus.len()];
         for zone in hints.into_iter().map(usize::from) {
             prop_assert!(zone < cpus.len(), "zone {} has no capacity", zone);
             counts[zone] += 1;
         }
-        let below = model::zones_below_minimum(&cpus, &counts, crowd.millionths);
+        let below = model::zones_below_minimum(&cpus, &counts, case.millionths);
         prop_assert!(
             below.is_empty(),
             "{:?} leaves {:?} below the minimum",
             counts,
             below
         );
-        let overloaded = model::zones_overloaded(&cpus, &counts, crowd.millionths);
+        let overloaded = model::zones_overloaded(&cpus, &counts, case.millionths);
         prop_assert!(
             overloaded.is_empty(),
             "{:?} overloads {:?}",
@@ -263,15 +263,15 @@ fn every_zone_has_its_minimum_whenever_all_minima_fit_and_else_nothing_is_hinted
 
 #[test]
 fn no_endpoint_is_loaded_above_the_ceiling_when_kube_proxy_follows_a_plan() {
-    for_all(4000, crowds(), |crowd| {
-        let (weights, origins) = (crowd.cpus(), crowd.origins());
-        let Ok(hints) = plan::auto(&weights, crowd.threshold(), &origins) else {
+    for_all(4000, cases(), |case| {
+        let (weights, origins) = (case.cpus(), case.origins());
+        let Ok(hints) = plan::auto(&weights, case.threshold(), &origins) else {
             return Ok(());
         };
         let endpoint = |(origin, hint): (&Origin, u16)| RoutedEndpoint {
             zone: match origin {
                 Origin::Zone(zone) => Some(usize::from(*zone)),
-                Origin::Homeless => None,
+                Origin::Uncounted => None,
             },
             hinted: true,
             hints: vec![usize::from(hint)],
@@ -285,7 +285,7 @@ fn no_endpoint_is_loaded_above_the_ceiling_when_kube_proxy_follows_a_plan() {
         );
         let worst = traffic.worst_overload.expect("a plan has endpoints");
         prop_assert!(
-            worst <= crowd.threshold().as_fraction() + 1e-9,
+            worst <= case.threshold().as_fraction() + 1e-9,
             "{} above",
             worst
         );

@@ -6,14 +6,14 @@ use zonewise_core::planner::quantity::{Millicores, parse_cpu};
 use crate::for_all::for_all;
 
 #[test]
-fn any_text_is_a_quantity_of_no_more_than_the_cap_or_an_error() {
+fn any_text_gives_a_capped_quantity_or_an_error() {
     let texts = prop_oneof![
         any::<String>(),
         "[-+]?[0-9]{0,30}[.]?[0-9]{0,30}[eEinumkKMGTP]{0,3}[-+]?[0-9]{0,25}",
         "[-+0-9.eEinumkKMGTP \u{a0}\u{2003}\u{85}\t]{0,12}",
     ];
     for_all(50_000, texts, |text| {
-        prop_assert!(parse_cpu(&text).unwrap_or_default() <= Millicores::MOST);
+        prop_assert!(parse_cpu(&text).unwrap_or_default() <= Millicores::MAX);
         Ok(())
     });
 }
@@ -26,9 +26,7 @@ fn more_cores_are_never_fewer_millicores() {
         (cores(), cores(), 0usize..=3),
         |(some, other, zeros)| {
             let parse = |cores: u128| parse_cpu(&format!("{}{cores}", "0".repeat(zeros))).ok();
-            let capped = some
-                .saturating_mul(1000)
-                .min(u128::from(Millicores::MOST.0));
+            let capped = some.saturating_mul(1000).min(u128::from(Millicores::MAX.0));
             prop_assert_eq!(
                 parse(some).map(|millicores| u128::from(millicores.0)),
                 Some(capped)

@@ -16,7 +16,7 @@ use zonewise_core::patch::patch;
 use zonewise_core::report::{Filter, RemedyReport, Report, ServiceReport};
 use zonewise_core::settings::Settings;
 
-use super::cluster::{CLEAR_TWINS, SERVICE, small_worlds};
+use super::cluster::{CLEAR_DUPS, SERVICE, small_worlds};
 use crate::decisions::annotate;
 use crate::for_all::{for_all, is_often};
 use crate::now;
@@ -38,7 +38,7 @@ fn every_remedy_gives_the_hints_that_it_promises() {
     let thresholds = ["0.2", "0", "0.07"];
     let tally: RefCell<Tally> = RefCell::default();
     let cases = (
-        small_worlds(CLEAR_TWINS),
+        small_worlds(CLEAR_DUPS),
         select(modes.to_vec()),
         select(thresholds.to_vec()),
     );
@@ -56,17 +56,12 @@ fn every_remedy_gives_the_hints_that_it_promises() {
             for remedy in &service.remedies {
                 let (kind, promised) = promise(remedy);
                 *tally.borrow_mut().entry(kind).or_default() += 1;
-                let helped = report(&rest(applied(remedy, &service, objects.clone())));
+                let helped = report(&settle(applied(remedy, &service, objects.clone())));
                 let of_type = |other: &&ServiceReport| other.address_type == service.address_type;
                 let helped = helped.services.iter().find(of_type).expect("it is there");
                 prop_assert_eq!(helped.decision, "Hints", "{:?}: {}", remedy, helped.message);
                 let in_zone = helped.in_zone_share.unwrap_or_default();
-                prop_assert!(
-                    in_zone > promised - 1e-9,
-                    "{:?} comes to {}",
-                    remedy,
-                    in_zone
-                );
+                prop_assert!(in_zone > promised - 1e-9, "{:?} gives {}", remedy, in_zone);
             }
         }
         Ok(())
@@ -83,21 +78,21 @@ fn report(objects: &Objects) -> Report {
     Report::new(&cluster, &Settings::default(), objects, &Filter::default())
 }
 
-/// The objects once every slice is as decided.
-pub fn rest(mut objects: Objects) -> Objects {
+/// Decides and patches the slices until none changes.
+pub fn settle(mut objects: Objects) -> Objects {
     let cluster = objects.load(StoreRules::default(), now()).cluster();
     let settings = Settings::default();
     let read = |slice: &Value| Arc::new(SliceRecord::read(&typed_slice(slice).expect("a slice")));
     let mut records: Vec<Arc<SliceRecord>> = objects.slices.iter().map(read).collect();
     let snapshot = Snapshot::take(&cluster, Some(SERVICE));
     for _ in 0..8 {
-        let mut rests = true;
-        for (place, slice) in objects.slices.iter_mut().enumerate() {
+        let mut stable = true;
+        for (index, slice) in objects.slices.iter_mut().enumerate() {
             let snapshot = snapshot.with_slices(records.clone());
             let decision = decide(
                 &snapshot,
                 Some(SERVICE),
-                &records[place],
+                &records[index],
                 &StoredHints::AsSent,
                 &settings,
             );
@@ -105,16 +100,16 @@ pub fn rest(mut objects: Objects) -> Objects {
             if let Some(patch) = patch(&decision, &typed, None, None).finish() {
                 let patch: json_patch::Patch = serde_json::from_slice(&patch).expect("a patch");
                 json_patch::patch(slice, &patch).expect("the patch fits");
-                records[place] = read(slice);
-                rests = false;
+                records[index] = read(slice);
+                stable = false;
             }
         }
-        if rests {
+        if stable {
             return objects;
         }
     }
     panic!(
-        "the slices do not come to rest: {:#?}",
+        "the slices do not converge: {:#?}",
         objects.services[0]["metadata"]
     );
 }

@@ -8,21 +8,21 @@ use zonewise_core::decide::Verdict;
 use super::checks::{
     HINTED_FAMILIES, check_completeness, check_followed_hints, check_guarantee, check_not_ready,
 };
-use super::cluster::{CLEAR_TWINS, World, worlds};
+use super::cluster::{CLEAR_DUPS, World, worlds};
 use super::decisions::has_uneven_ports;
 use super::model;
 use crate::dice::Dice;
 use crate::for_all::for_all;
 
 impl World {
-    /// Decides on each slice, in any order, and stores each decision in `writer` before the next. No decision breaks the
-    /// guarantee behind a port, whatever hints the other slices have. `writer` holds this world; loading it takes most of the
-    /// time of a case, so that all rounds share it.
-    fn decide_in_turn(&mut self, writer: &mut Writer, dice: &mut Dice) -> TestCaseResult {
+    /// Decides and stores each slice, in random order. Checks that no decision breaks the guarantee behind a port.
+    ///
+    /// `writer` must hold this world. All rounds share it, because loading it takes most of a case's time.
+    fn run_round(&mut self, writer: &mut Writer, dice: &mut Dice) -> TestCaseResult {
         let mut order: Vec<usize> = (0..self.slices.len()).collect();
         dice.shuffle(&mut order);
-        for place in order {
-            let slice = &mut self.slices[place];
+        for index in order {
+            let slice = &mut self.slices[index];
             let decision = slice.decide(&writer.cluster());
             let hints = slice.hints_after(&decision);
             slice
@@ -32,14 +32,14 @@ impl World {
                 .for_each(|(endpoint, hint)| endpoint.hint = hint);
             writer.apply_slice(&slice.to_wire());
             if decision.verdict() == Verdict::Hints {
-                check_followed_hints(self, place)?;
+                check_followed_hints(self, index)?;
             }
         }
         Ok(())
     }
 
-    /// Stores hints that no plan has to do with: one half for the own zone, most others for any zone.
-    fn hint_anyhow(&mut self, dice: &mut Dice) {
+    /// Stores random hints: half for the endpoint's own zone, most others for a random zone.
+    fn hint_randomly(&mut self, dice: &mut Dice) {
         let zones: Vec<String> = model::capacity(self)
             .unwrap_or_default()
             .into_keys()
@@ -52,7 +52,7 @@ impl World {
             endpoint.hint = match dice.below(40) {
                 0 => None,
                 1 => Some("zone-gone".to_owned()),
-                2..22 => endpoint.place.zone.clone(),
+                2..22 => endpoint.location.zone.clone(),
                 _ if zones.is_empty() => None,
                 _ => Some(zones[dice.below(zones.len())].clone()),
             };
@@ -83,11 +83,11 @@ impl World {
 /// Starting without hints, two rounds reach a complete plan, and a third changes nothing.
 fn settles(mut world: World, seed: u64) -> TestCaseResult {
     let (mut writer, mut dice) = (world.load(), Dice(seed));
-    world.decide_in_turn(&mut writer, &mut dice)?;
-    world.decide_in_turn(&mut writer, &mut dice)?;
+    world.run_round(&mut writer, &mut dice)?;
+    world.run_round(&mut writer, &mut dice)?;
     world.check_stored_hints()?;
     let settled = world.stored_hints();
-    world.decide_in_turn(&mut writer, &mut dice)?;
+    world.run_round(&mut writer, &mut dice)?;
     prop_assert_eq!(world.stored_hints(), settled);
     Ok(())
 }
@@ -100,10 +100,10 @@ fn slices_without_hints_meet_the_guarantee_after_two_rounds_and_then_stay() {
 }
 
 #[test]
-fn so_do_slices_that_share_an_address_and_have_the_same_ports() {
+fn slices_with_duplicates_and_equal_ports_converge_in_two_rounds() {
     for_all(
         20_000,
-        (worlds(CLEAR_TWINS), any::<u64>()),
+        (worlds(CLEAR_DUPS), any::<u64>()),
         |(world, seed)| {
             let is_uneven = |family| has_uneven_ports(&world, family);
             if HINTED_FAMILIES.into_iter().any(is_uneven) {
@@ -115,40 +115,40 @@ fn so_do_slices_that_share_an_address_and_have_the_same_ports() {
 }
 
 #[test]
-fn slices_with_any_hints_meet_the_guarantee_after_two_rounds_keep_it_and_come_to_rest() {
+fn slices_with_random_hints_meet_the_guarantee_after_two_rounds_and_converge() {
     for_all(20_000, (worlds(&[]), any::<u64>()), |(mut world, seed)| {
         let mut dice = Dice(seed);
-        world.hint_anyhow(&mut dice);
+        world.hint_randomly(&mut dice);
         let mut writer = world.load();
-        world.decide_in_turn(&mut writer, &mut dice)?;
-        // Where ports are uneven and minima tight, a slice may have made up for another's hints in the first round.
+        world.run_round(&mut writer, &mut dice)?;
+        // With uneven ports and tight minima, a slice may have compensated for a sibling's hints in the first round.
         let is_uneven = |family| has_uneven_ports(&world, family);
         if HINTED_FAMILIES.into_iter().any(is_uneven) {
-            world.decide_in_turn(&mut writer, &mut dice)?;
+            world.run_round(&mut writer, &mut dice)?;
         }
         for _ in 0..world.slices.len() + 2 {
             let before = world.stored_hints();
-            world.decide_in_turn(&mut writer, &mut dice)?;
+            world.run_round(&mut writer, &mut dice)?;
             world.check_stored_hints()?;
             if world.stored_hints() == before {
                 return Ok(());
             }
         }
-        Err(TestCaseError::fail("the hints do not come to rest"))
+        Err(TestCaseError::fail("the hints do not converge"))
     });
 }
 
 #[test]
-fn copies_of_an_address_with_any_hints_break_nothing_while_they_are_brought_together() {
+fn duplicates_with_random_hints_keep_the_guarantee_while_they_converge() {
     for_all(
         20_000,
-        (worlds(CLEAR_TWINS), any::<u64>()),
+        (worlds(CLEAR_DUPS), any::<u64>()),
         |(mut world, seed)| {
             let mut dice = Dice(seed);
-            world.hint_anyhow(&mut dice);
+            world.hint_randomly(&mut dice);
             let mut writer = world.load();
             for _ in 0..3 {
-                world.decide_in_turn(&mut writer, &mut dice)?;
+                world.run_round(&mut writer, &mut dice)?;
             }
             Ok(())
         },

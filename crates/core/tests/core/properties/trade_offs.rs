@@ -11,14 +11,14 @@ use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::report::{Filter, Report, ServiceReport, TradeOffReport};
 use zonewise_core::settings::Settings;
 
-use super::cluster::{CLEAR_TWINS, small_worlds};
-use super::remedies::rest;
+use super::cluster::{CLEAR_DUPS, small_worlds};
+use super::remedies::settle;
 use crate::decisions::annotate;
 use crate::for_all::{for_all, is_often};
 use crate::now;
 
-/// What is reported of the only Service.
-fn of_one(objects: &Objects) -> Vec<ServiceReport> {
+/// The reports for `shop/web`.
+fn reports(objects: &Objects) -> Vec<ServiceReport> {
     let cluster = objects.load(StoreRules::default(), now()).cluster();
     let one = Filter {
         namespace: Some("shop".to_owned()),
@@ -28,7 +28,7 @@ fn of_one(objects: &Objects) -> Vec<ServiceReport> {
 }
 
 #[test]
-fn the_thresholds_near_that_of_a_large_service_are_tried_first() {
+fn a_large_service_tries_nearby_thresholds_first() {
     let mut objects = Objects::default();
     let mut add = |object: Value| {
         let text = object.to_string();
@@ -64,25 +64,25 @@ fn the_thresholds_near_that_of_a_large_service_are_tried_first() {
         json!({"kind": "EndpointSlice", "addressType": "IPv4", "ports": [{"port": 80}], "endpoints": endpoints,
         "metadata": {"name": "web-1", "namespace": "shop", "labels": {"kubernetes.io/service-name": "web"}}}),
     );
-    let points = &of_one(&objects)[0].trade_offs;
+    let points = &reports(&objects)[0].trade_offs;
     let is_near = |point: &TradeOffReport| (0.201..0.31).contains(&point.threshold);
     assert!(points.iter().any(is_near), "{points:#?}");
 }
 
 #[test]
-fn a_higher_threshold_keeps_more_and_what_is_marked_is_what_the_service_has() {
+fn the_in_zone_share_grows_with_the_threshold_and_the_current_point_is_marked() {
     let modes = vec!["Auto", "zonewise.dev/Overlap", "zonewise.dev/PreferZone"];
-    let cases = (small_worlds(CLEAR_TWINS), select(modes), any::<bool>());
+    let cases = (small_worlds(CLEAR_DUPS), select(modes), any::<bool>());
     let marked: Cell<u32> = Cell::default();
-    for_all(1000, cases, |(world, mode, rested)| {
+    for_all(1000, cases, |(world, mode, settled)| {
         let mut objects: Objects = world.objects();
         annotate(
             &mut objects.services[0],
             "service.kubernetes.io/topology-mode",
             mode,
         );
-        let objects = if rested { rest(objects) } else { objects };
-        for service in of_one(&objects) {
+        let objects = if settled { settle(objects) } else { objects };
+        for service in reports(&objects) {
             let points = &service.trade_offs;
             prop_assert!(points.len() <= 12, "{:?}", points);
             let others: Vec<_> = points.iter().filter(|point| !point.current).collect();

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use proptest::collection::{btree_set, vec};
 use proptest::prelude::*;
 use zonewise_core::planner::kube_proxy::{
-    self, ClusterBecause, Naming, ReadyEndpoint, Traffic, TrafficMode,
+    self, FallbackCause, HintMatch, ReadyEndpoint, Traffic, TrafficMode,
 };
 
 use super::model;
 use crate::for_all::for_all;
 
 #[test]
-fn the_mode_of_kube_proxy_tells_which_endpoints_it_uses_and_why() {
+fn the_kube_proxy_mode_determines_which_endpoints_are_used() {
     let hints = || btree_set(0u8..4, 0..=3);
     // Half of the cases have no node hints, like nearly all real clusters.
     let nodes = || prop_oneof![Just(BTreeSet::new()), btree_set(0u8..4, 1..=3)];
@@ -25,9 +25,9 @@ fn the_mode_of_kube_proxy_tells_which_endpoints_it_uses_and_why() {
         (endpoints, 0u8..4, 0u8..4),
         |(endpoints, node, zone)| {
             let naming = |names: &BTreeSet<u8>, this| match names {
-                names if names.is_empty() => Naming::Nothing,
-                names if names.contains(&this) => Naming::This,
-                _ => Naming::Others,
+                names if names.is_empty() => HintMatch::Nothing,
+                names if names.contains(&this) => HintMatch::This,
+                _ => HintMatch::Others,
             };
             let seen = |(nodes, zones): &(BTreeSet<u8>, BTreeSet<u8>)| ReadyEndpoint {
                 nodes: naming(nodes, node),
@@ -41,9 +41,9 @@ fn the_mode_of_kube_proxy_tells_which_endpoints_it_uses_and_why() {
             let holds = match mode {
                 TrafficMode::PreferSameNode => on_node,
                 TrafficMode::PreferSameZone => !on_node && named && !bare,
-                TrafficMode::Cluster(ClusterBecause::NoReadyEndpoint) => endpoints.is_empty(),
-                TrafficMode::Cluster(ClusterBecause::EndpointWithoutHint) => !on_node && bare,
-                TrafficMode::Cluster(ClusterBecause::ZoneNotNamed) => {
+                TrafficMode::Cluster(FallbackCause::NoReadyEndpoint) => endpoints.is_empty(),
+                TrafficMode::Cluster(FallbackCause::EndpointWithoutHint) => !on_node && bare,
+                TrafficMode::Cluster(FallbackCause::ZoneNotNamed) => {
                     !on_node && !named && !bare && !endpoints.is_empty()
                 }
             };
@@ -63,7 +63,7 @@ fn the_mode_of_kube_proxy_tells_which_endpoints_it_uses_and_why() {
 }
 
 #[test]
-fn traffic_is_what_each_zone_spreads_over_the_endpoints_that_it_uses() {
+fn each_zone_spreads_its_traffic_evenly_over_its_endpoints() {
     let weights = vec(1u64..=64_000, 4);
     // A fifth zone has endpoints and no weight.
     let endpoints = vec((0u8..5, btree_set(0u8..4, 0..=3)), 0..12);

@@ -1,0 +1,65 @@
+//! Makes one decision for all slices of a Service.
+
+use super::ports;
+use super::stored::StoredHints;
+use super::{Decision, Snapshot, decide, is_ignored};
+use crate::cluster::slice::{AddressType, SliceRecord};
+use crate::settings::Settings;
+
+/// The decision on all endpoints of one address type.
+#[derive(Debug)]
+pub struct ServiceDecision {
+    /// The decision for a single slice that holds all the endpoints.
+    pub decision: Decision,
+    /// The number of ready endpoints.
+    pub ready: usize,
+}
+
+/// Decides once for each address type of a Service (`namespace/name`), as if one slice held all its endpoints.
+///
+/// A Service without slices is treated as one empty slice. An address type with uneven ports is skipped, because one
+/// decision can't describe every port.
+pub fn decide_service(
+    snapshot: &Snapshot<'_>,
+    service: &str,
+    settings: &Settings,
+) -> Vec<ServiceDecision> {
+    let slices = snapshot.service().map(|state| state.slices.iter());
+    let slices = slices.into_iter().flatten().map(|slice| &**slice);
+    let included =
+        slices.filter(|slice| !slice.ports.is_empty() || slice.malformed_field.is_some());
+    let included = included.filter(|slice| !is_ignored(slice, settings));
+    let included: Vec<&SliceRecord> = included.collect();
+    let empty = snapshot.with_slices(Vec::new());
+    let decide_on = |slice: &SliceRecord| ServiceDecision {
+        decision: decide(&empty, Some(service), slice, &StoredHints::AsSent, settings),
+        ready: slice.endpoints.iter().filter(|e| e.ready).count(),
+    };
+    if included.is_empty() {
+        return vec![decide_on(&joined(AddressType::Ipv4, &[]))];
+    }
+    let types = [AddressType::Ipv4, AddressType::Ipv6];
+    let of_type = |address_type: AddressType| -> Option<ServiceDecision> {
+        let slices = included.iter().copied();
+        let slices: Vec<_> = slices.filter(|s| s.address_type == address_type).collect();
+        let can_join = !slices.is_empty() && ports::are_even(&slices);
+        can_join.then(|| decide_on(&joined(address_type, &slices)))
+    };
+    types.into_iter().filter_map(of_type).collect()
+}
+
+/// Merges slices with the same ports into one.
+pub(super) fn joined(address_type: AddressType, slices: &[&SliceRecord]) -> SliceRecord {
+    let endpoints = slices.iter().flat_map(|slice| slice.endpoints.iter());
+    SliceRecord {
+        ports: slices
+            .first()
+            .map_or_else(Box::default, |s| s.ports.clone()),
+        port_numbers: slices
+            .first()
+            .map_or_else(Box::default, |s| s.port_numbers.clone()),
+        endpoints: endpoints.cloned().collect(),
+        malformed_field: slices.iter().find_map(|slice| slice.malformed_field),
+        ..SliceRecord::empty(address_type)
+    }
+}

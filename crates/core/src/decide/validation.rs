@@ -1,0 +1,122 @@
+//! Validates hints that zonewise did not write.
+
+use std::collections::HashSet;
+
+use strum::IntoStaticStr;
+
+use super::endpoint_set::EndpointSet;
+use super::policy::PlanParams;
+use super::{Overloaded, Snapshot, hints, plan_rules, with_siblings};
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
+use crate::settings::Settings;
+
+/// A problem with the hints of a slice.
+#[derive(Debug, Clone, PartialEq, Eq, IntoStaticStr)]
+pub enum HintFault {
+    /// Only some ready endpoints have hints, so kube-proxy ignores all hints.
+    #[strum(serialize = "PartialHints")]
+    Partial {
+        /// The number of ready endpoints without a hint.
+        unhinted: usize,
+        /// The number of ready endpoints.
+        ready: usize,
+    },
+    /// A hint names a zone without counted nodes.
+    ZoneWithoutCapacity {
+        /// The index in `endpoints`.
+        endpoint: usize,
+        /// The index in `hints.forZones`.
+        hint: usize,
+    },
+    /// An unready endpoint is hinted for a zone that no ready endpoint of the Service serves.
+    NotReadyAlone {
+        /// The index in `endpoints`.
+        endpoint: usize,
+        /// The index in `hints.forZones`.
+        hint: usize,
+    },
+    /// An endpoint's load exceeds the ceiling.
+    #[strum(serialize = "EndpointOverloaded")]
+    Overloaded(Overloaded),
+}
+
+/// Validates the hints of `slice`, as it will be stored, together with its siblings' hints. A slice without hints is
+/// valid.
+pub fn validate_hints(
+    snapshot: &Snapshot<'_>,
+    slice: &SliceRecord,
+    params: &PlanParams,
+    settings: &Settings,
+) -> Vec<HintFault> {
+    let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+    let unhinted = ready.clone().filter(|e| e.hints == HintSet::Empty).count();
+    let ready = ready.count();
+    if slice.malformed_field.is_some() {
+        return Vec::new();
+    }
+    let not_ready = not_ready_alone(snapshot, slice, settings);
+    if unhinted == ready {
+        return not_ready.into_iter().collect();
+    }
+    let partial = (unhinted > 0).then_some(HintFault::Partial { unhinted, ready });
+    if snapshot.capacity().capacity.obstacle().is_some() {
+        return partial.or(not_ready).into_iter().collect();
+    }
+    let faults = [
+        zone_without_capacity(snapshot, slice).or(not_ready),
+        partial
+            .or_else(|| overloaded(snapshot, slice, params, settings).map(HintFault::Overloaded)),
+    ];
+    faults.into_iter().flatten().collect()
+}
+
+fn not_ready_alone(
+    snapshot: &Snapshot<'_>,
+    slice: &SliceRecord,
+    settings: &Settings,
+) -> Option<HintFault> {
+    let slices = with_siblings(snapshot.service()?, slice, settings).into_iter();
+    let ready = slices.flat_map(|slice| slice.endpoints.iter().filter(|e| e.ready));
+    let served = ready.flat_map(|endpoint| endpoint.hints.zones());
+    let served: HashSet<&NameHash> = served.collect();
+    let is_alone =
+        |endpoint: &EndpointRecord, zone: &NameHash| !endpoint.ready && !served.contains(zone);
+    let (endpoint, hint) = find_hint(slice, is_alone)?;
+    Some(HintFault::NotReadyAlone { endpoint, hint })
+}
+
+fn zone_without_capacity(snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Option<HintFault> {
+    let lacks_capacity =
+        |_: &EndpointRecord, zone: &NameHash| snapshot.capacity().zone_number(*zone).is_none();
+    let (endpoint, hint) = find_hint(slice, lacks_capacity)?;
+    Some(HintFault::ZoneWithoutCapacity { endpoint, hint })
+}
+
+/// Finds the first hinted zone that passes `matches`. Returns its indexes in `endpoints` and `hints.forZones`.
+fn find_hint(
+    slice: &SliceRecord,
+    matches: impl Fn(&EndpointRecord, &NameHash) -> bool,
+) -> Option<(usize, usize)> {
+    let mut endpoints = slice.endpoints.iter().enumerate();
+    endpoints.find_map(|(index, endpoint)| {
+        let mut zones = endpoint.hints.zones().iter();
+        Some((index, zones.position(|zone| matches(endpoint, zone))?))
+    })
+}
+
+fn overloaded(
+    snapshot: &Snapshot<'_>,
+    slice: &SliceRecord,
+    params: &PlanParams,
+    settings: &Settings,
+) -> Option<Overloaded> {
+    let slices = with_siblings(snapshot.service()?, slice, settings);
+    let zones = params.zones(snapshot.capacity());
+    let has_weight = zones.weights.iter().any(|weight| *weight > 0);
+    if !has_weight || slices.iter().any(|slice| slice.malformed_field.is_some()) {
+        return None;
+    }
+    let set = EndpointSet::gather(&slices, snapshot);
+    hints::overloaded(&zones, &slices, &set, plan_rules(params, settings)).ok()?
+}

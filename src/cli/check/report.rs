@@ -1,0 +1,158 @@
+//! The finding of one check, and the report of all checks.
+
+use std::io::{self, Write};
+
+use serde::Serialize;
+
+use crate::api::ApiError;
+use crate::cli::render;
+use zonewise_core::VERSION;
+use zonewise_core::words;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
+pub(super) enum Status {
+    Ok,
+    /// zonewise has no effect or may soon stop working, or the check lacks a permission.
+    Warning,
+    /// zonewise does not work, or may block writes.
+    Failure,
+}
+
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct Finding {
+    pub status: Status,
+    pub message: String,
+    /// How to fix the problem. `None` if the status is ok.
+    pub advice: Option<String>,
+}
+
+pub(super) fn ok(message: impl Into<String>) -> Finding {
+    Finding {
+        status: Status::Ok,
+        message: message.into(),
+        advice: None,
+    }
+}
+
+pub(super) fn warning(message: impl Into<String>, advice: impl Into<String>) -> Finding {
+    Finding {
+        status: Status::Warning,
+        advice: Some(advice.into()),
+        ..ok(message)
+    }
+}
+
+pub(super) fn failure(message: impl Into<String>, advice: impl Into<String>) -> Finding {
+    Finding {
+        status: Status::Failure,
+        ..warning(message, advice)
+    }
+}
+
+/// The warning for a check whose API call failed. `needs` describes the permission that the call requires.
+pub(super) fn not_checked(error: &ApiError, needs: &str) -> Finding {
+    if let ApiError::Forbidden(_) = error {
+        return warning(
+            format!("not checked: needs permission to {needs}"),
+            "grant it (docs/check.md#permissions), or run the check as a user who has it",
+        );
+    }
+    let advice = "check the API server's health, and run the check again";
+    warning(format!("not checked: {error}"), advice)
+}
+
+impl Finding {
+    /// Prefixes the message with its subject.
+    pub(super) fn about(self, subject: &str) -> Self {
+        let message = format!("{subject}: {}", self.message);
+        Self { message, ..self }
+    }
+
+    /// Merges two findings. Returns only `other` if this finding is ok.
+    pub(super) fn and(self, other: Self) -> Self {
+        if self.status == Status::Ok {
+            return other;
+        }
+        let advice = self.advice.into_iter().chain(other.advice);
+        Self {
+            status: self.status.max(other.status),
+            message: format!("{}; {}", self.message, other.message),
+            advice: Some(advice.collect::<Vec<_>>().join("; ")),
+        }
+    }
+}
+
+/// A check's name and its finding. The name also forms the anchor in docs/troubleshooting.md.
+pub(super) type NamedFinding = (&'static str, Finding);
+
+#[derive(Debug, Serialize)]
+struct Line {
+    name: &'static str,
+    #[serde(flatten)]
+    finding: Finding,
+    docs: String,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct CheckReport {
+    schema_version: u32,
+    version: &'static str,
+    /// The worst status of all checks.
+    status: Status,
+    checks: Vec<Line>,
+}
+
+impl CheckReport {
+    pub(super) fn new(checks: Vec<NamedFinding>) -> Self {
+        let worst = checks.iter().map(|(_, finding)| finding.status).max();
+        let line = |(name, finding)| Line {
+            name,
+            finding,
+            docs: format!("docs/troubleshooting.md#check-{name}"),
+        };
+        Self {
+            schema_version: 1,
+            version: VERSION,
+            status: worst.unwrap_or(Status::Ok),
+            checks: checks.into_iter().map(line).collect(),
+        }
+    }
+
+    pub(super) fn count(&self, status: Status) -> usize {
+        let lines = self.checks.iter();
+        lines.filter(|line| line.finding.status == status).count()
+    }
+
+    pub(super) fn table(&self, out: &mut impl Write) -> io::Result<()> {
+        const INDENT: &str = "         ";
+        const ARROW: &str = "         → ";
+        const AFTER_ARROW: &str = "           ";
+        let bold = render::BOLD;
+        for Line {
+            name,
+            finding,
+            docs,
+        } in &self.checks
+        {
+            let status = finding.status;
+            let style = match status {
+                Status::Ok => render::GREEN,
+                Status::Warning => render::YELLOW,
+                Status::Failure => render::RED,
+            };
+            writeln!(out, "{style}{status:7}{style:#}  {bold}{name}{bold:#}")?;
+            render::paragraph(out, render::PLAIN, (INDENT, INDENT), &finding.message)?;
+            if let Some(advice) = &finding.advice {
+                render::paragraph(out, render::CYAN, (ARROW, AFTER_ARROW), advice)?;
+                render::paragraph(out, render::DIM, (AFTER_ARROW, AFTER_ARROW), docs)?;
+            }
+        }
+        let ok = self.count(Status::Ok);
+        let warnings = words::count(self.count(Status::Warning), "warning");
+        let failures = words::count(self.count(Status::Failure), "failure");
+        writeln!(out, "\n{ok} ok, {warnings}, {failures}")
+    }
+}

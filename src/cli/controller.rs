@@ -1,0 +1,154 @@
+//! Flags and setup of the controller, which writes to the cluster.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use prometheus_client::registry::Registry;
+
+use super::connect::ApiConnection;
+use super::{Failure, values};
+use crate::controller::drift::{DriftDeps, DriftSettings};
+use crate::controller::events::{self, Events};
+use crate::controller::lease::{self, Elector, LeaseSettings};
+use crate::controller::metrics::ControllerMetrics;
+use crate::controller::owner::OwnerDeployment;
+use crate::controller::work_queue::Delays;
+use crate::webhook_configuration::{ConfigurationName, Kind};
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::settings::Settings;
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Controller", args = RENAMED_FLAGS.map(super::renamed_flag))]
+pub(super) struct ControllerArgs {
+    /// Run the controller: the leader resubmits drifted EndpointSlices and posts Events. Without it, nothing checks whether
+    /// the webhook configuration trusts the certificate, and zonewise_certificate_trusted is missing
+    #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    controller: bool,
+    /// Namespace of the lease; defaults to the namespace of the service account or the kubeconfig context
+    #[arg(long, value_name = "NAMESPACE")]
+    lease_namespace: Option<String>,
+    /// Name of the lease, the same for all replicas
+    #[arg(long, default_value = "zonewise", value_name = "NAME")]
+    lease_name: String,
+    /// Name of this replica in the lease, in Events and in `zonewise check`; defaults to the host name (the pod's name)
+    #[arg(long, value_name = "NAME")]
+    replica_name: Option<String>,
+    /// How long to wait for more changes to nodes and Services before resubmitting slices
+    #[arg(long, default_value = "1s", value_parser = values::delay, value_name = "DURATION")]
+    drift_debounce: Duration,
+    /// Resubmit a Service's slices only after no other client has written them for this long; waits at most 30s
+    #[arg(long, default_value = "3s", value_parser = values::delay, value_name = "DURATION")]
+    drift_quiet_period: Duration,
+    /// Slices resubmitted per second; by default 10,000 divided by the number of nodes, but at least 1 and at most 50
+    #[arg(long, value_parser = values::qps, value_name = "NUMBER")]
+    drift_qps: Option<f64>,
+    /// How often to evaluate all Services, even if nothing changed
+    #[arg(long, default_value = "10m", value_parser = values::resync_period, value_name = "DURATION")]
+    resync_period: Duration,
+    /// The MutatingWebhookConfiguration that calls zonewise. Only slices that match its rules and selectors are
+    /// resubmitted. When it changes, failed slices are retried. Each replica checks that the CA bundle trusts its
+    /// certificate; with --certificate-secret the leader sets the bundle
+    #[arg(long, value_name = "NAME")]
+    webhook_configuration: Option<String>,
+    /// The ValidatingWebhookConfiguration that calls zonewise, for its CA bundle
+    #[arg(long, value_name = "NAME")]
+    validating_webhook_configuration: Option<String>,
+    /// Deployment in the lease's namespace that owns the objects zonewise creates; deleting it deletes them too
+    #[arg(long, value_name = "NAME")]
+    owner_deployment: Option<String>,
+}
+
+/// Old and new names.
+const RENAMED_FLAGS: [(&str, &str); 4] = [
+    ("drift-gather", "drift-debounce"),
+    ("drift-quiet", "drift-quiet-period"),
+    ("drift-pace", "drift-qps"),
+    ("full-look-interval", "resync-period"),
+];
+
+/// Limits how long a Service with constant writes waits for a quiet period.
+const MAX_QUIET_WAIT: Duration = Duration::from_secs(30);
+
+pub(super) struct ControllerTasks {
+    pub(super) elector: Elector,
+    pub(super) drift: DriftDeps,
+}
+
+impl ControllerArgs {
+    pub(super) fn is_enabled(&self) -> bool {
+        self.controller
+    }
+
+    /// The namespace of the lease.
+    pub(super) fn namespace<'a>(&'a self, connection: &'a ApiConnection) -> &'a str {
+        let namespace = self.lease_namespace.as_deref();
+        namespace.unwrap_or_else(|| &connection.namespace)
+    }
+
+    /// The webhook configurations named by flags.
+    pub(super) fn configurations(&self) -> Vec<ConfigurationName> {
+        let named = [
+            (Kind::Mutating, &self.webhook_configuration),
+            (Kind::Validating, &self.validating_webhook_configuration),
+        ];
+        let named = named.into_iter().filter_map(|(kind, name)| {
+            let name = name.clone()?;
+            Some(ConfigurationName { kind, name })
+        });
+        named.collect()
+    }
+
+    pub(super) fn replica_name(&self) -> String {
+        self.replica_name.clone().unwrap_or_else(host_name)
+    }
+
+    pub(super) fn prepare(
+        &self,
+        connection: &ApiConnection,
+        cluster: Arc<Cluster>,
+        decisions: Arc<Settings>,
+        registry: &mut Registry,
+    ) -> Result<ControllerTasks, Failure> {
+        let replica = self.replica_name();
+        let namespace = self.namespace(connection);
+        let lease = LeaseSettings {
+            owner: self.owner(connection),
+            ..LeaseSettings::new(namespace, &self.lease_name, &replica)
+        };
+        let lease_client = lease::client(connection.config.clone()).map_err(Failure::failed)?;
+        let elector = Elector::new(lease_client, lease);
+        let client = connection.client.clone();
+        let events = Events::new(client.clone(), &replica, events::POST_INTERVAL, registry);
+        let drift = DriftDeps {
+            cluster,
+            decisions,
+            settings: DriftSettings {
+                delays: Delays {
+                    debounce: self.drift_debounce,
+                    quiet_period: self.drift_quiet_period,
+                    max_quiet_wait: MAX_QUIET_WAIT,
+                },
+                qps: self.drift_qps,
+                resync_period: self.resync_period,
+                webhook_configuration: self.webhook_configuration.clone(),
+            },
+            client,
+            leadership: elector.leadership(),
+            metrics: ControllerMetrics::register(registry),
+            events: Arc::new(events),
+        };
+        Ok(ControllerTasks { elector, drift })
+    }
+
+    /// The owner of the objects that zonewise creates.
+    pub(super) fn owner(&self, connection: &ApiConnection) -> Option<OwnerDeployment> {
+        let name = self.owner_deployment.clone()?;
+        let namespace = self.namespace(connection).to_owned();
+        Some(OwnerDeployment { namespace, name })
+    }
+}
+
+fn host_name() -> String {
+    let name = rustix::system::uname();
+    name.nodename().to_string_lossy().into_owned()
+}

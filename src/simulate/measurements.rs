@@ -1,0 +1,231 @@
+//! Measurements of a replayed trace. `benches/peers` measures Kubernetes by the same definitions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use super::event::Event;
+use super::simulator::WriteCounts;
+use super::slices::SliceEndpoint;
+use super::topology::Topology;
+use zonewise_core::planner::allocation::Threshold;
+use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_core::planner::kube_proxy::{self, Traffic, evaluate};
+
+/// The stored hints and the resulting traffic, after all controllers have handled an event.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct MeasuredState {
+    hints: BTreeMap<String, Vec<Arc<str>>>,
+    /// Whether every endpoint has a hint, so that kube-proxy follows them.
+    pub is_hinted: bool,
+    /// The busiest endpoint's load above the average: 0.2 is 20%. `None` without endpoints or clients.
+    pub worst_overload: Option<f64>,
+    /// The fraction of traffic that stays in its zone. `None` without endpoints or clients.
+    pub in_zone_share: Option<f64>,
+    /// Whether kube-proxy follows hints that break the guarantee. With Auto, a zone with clients is below its minimum.
+    /// With other heuristics, an endpoint is above the ceiling.
+    pub is_violation: bool,
+}
+
+impl MeasuredState {
+    /// Assumes that each zone sends traffic in proportion to the CPU of its ready nodes.
+    #[must_use]
+    pub(crate) fn of<'a>(
+        topology: &Topology,
+        endpoints: impl Iterator<Item = &'a SliceEndpoint>,
+        heuristic: Heuristic,
+        threshold: Threshold,
+    ) -> Self {
+        let zones = topology.milli_cpu_by_zone();
+        let weights: Vec<u64> = zones.values().copied().collect();
+        let index = |zone: &str| zones.keys().position(|name| *name == zone);
+        let mut hints = BTreeMap::new();
+        let mut routed = Vec::new();
+        for endpoint in endpoints {
+            routed.push(kube_proxy::RoutedEndpoint {
+                zone: index(&endpoint.zone),
+                hinted: !endpoint.hints.is_empty(),
+                hints: endpoint.hints.iter().filter_map(|z| index(z)).collect(),
+                ..Default::default()
+            });
+            hints.insert(endpoint.pod.clone(), endpoint.hints.clone());
+        }
+        let traffic = (!weights.is_empty()).then(|| Traffic::follow(&weights, &routed));
+        let traffic = traffic.as_ref();
+        let is_hinted = !routed.is_empty() && routed.iter().all(|endpoint| endpoint.hinted);
+        Self {
+            is_hinted,
+            // Rounding can make an even load slightly negative.
+            worst_overload: traffic.and_then(|t| t.worst_overload).map(|o| o.max(0.0)),
+            in_zone_share: traffic.and_then(|t| t.in_zone_share),
+            is_violation: is_hinted && !evaluate(&weights, &routed).holds(heuristic, threshold),
+            hints,
+        }
+    }
+
+    /// Returns `(changes, moves)` for the pods present in both states. A move is a change between two non-empty hints.
+    fn changes_since(&self, before: &Self) -> (u64, u64) {
+        let (mut changes, mut moves) = (0, 0);
+        for (pod, hints) in &self.hints {
+            if let Some(before) = before.hints.get(pod).filter(|before| *before != hints) {
+                changes += 1;
+                moves += u64::from(!before.is_empty() && !hints.is_empty());
+            }
+        }
+        (changes, moves)
+    }
+}
+
+/// Totals over a set of events.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct EventCounts {
+    pub events: u64,
+    /// Hint changes on endpoints that existed before and after the event.
+    pub hint_changes: u64,
+    /// The changes from one zone to another. The remaining changes added or removed a hint.
+    pub moved_hints: u64,
+    /// How often the Service's hints turned on or off.
+    pub flips: u64,
+}
+
+/// The combined results of any number of traces. A state is measured after each event.
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Measurements {
+    /// All events except start events.
+    #[serde(flatten)]
+    pub total: EventCounts,
+    /// States in which hints are followed.
+    pub hinted_states: u64,
+    /// States in which hints are followed and the guarantee is broken.
+    pub violations: u64,
+    /// The highest overload in any state: 0.2 is 20% above the average.
+    pub worst_overload: f64,
+    /// The busiest endpoint's overload, averaged over all states.
+    pub mean_overload: f64,
+    /// The in-zone fraction of traffic, averaged over all states.
+    pub mean_in_zone_share: f64,
+    /// Slices that the EndpointSlice controller wrote or deleted.
+    pub controller_writes: u64,
+    /// Slices resubmitted because they drifted.
+    pub drift_writes: u64,
+    /// By [`Event::kind`].
+    pub by_event: BTreeMap<&'static str, EventCounts>,
+    #[serde(skip)]
+    in_zone: RunningMean,
+    #[serde(skip)]
+    overload: RunningMean,
+}
+
+impl Measurements {
+    /// Records an event that changed the state from `before` to `after`.
+    pub(crate) fn add(
+        &mut self,
+        event: &Event,
+        before: &MeasuredState,
+        after: &MeasuredState,
+        writes: WriteCounts,
+    ) {
+        let (changes, moves) = after.changes_since(before);
+        let of_kind = self.by_event.entry(event.kind()).or_default();
+        for counts in [&mut self.total, of_kind] {
+            counts.events += 1;
+            counts.hint_changes += changes;
+            counts.moved_hints += moves;
+            counts.flips += u64::from(after.is_hinted != before.is_hinted);
+        }
+        self.hinted_states += u64::from(after.is_hinted);
+        self.violations += u64::from(after.is_violation);
+        self.controller_writes += writes.controller;
+        self.drift_writes += writes.drift;
+        if let Some(share) = after.in_zone_share {
+            self.mean_in_zone_share = self.in_zone.push(share);
+        }
+        if let Some(overload) = after.worst_overload {
+            self.worst_overload = self.worst_overload.max(overload);
+            self.mean_overload = self.overload.push(overload);
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+struct RunningMean {
+    sum: f64,
+    values: f64,
+}
+
+impl RunningMean {
+    fn push(&mut self, value: f64) -> f64 {
+        self.sum += value;
+        self.values += 1.0;
+        self.sum / self.values
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::event::{Event, Pod, SimulatedNode};
+    use super::*;
+
+    fn topology() -> Topology {
+        let zones = ["zone-a", "zone-b"];
+        let mut topology = Topology::new(&zones.map(str::to_owned));
+        let node = |(node, zone): (&str, &str)| SimulatedNode {
+            node: node.into(),
+            zone: zone.into(),
+            milli_cpu: 1000,
+        };
+        let start = Event::Start {
+            nodes: [("n1", "zone-a"), ("n2", "zone-b")].map(node).into(),
+            pods: Vec::<Pod>::new(),
+        };
+        topology.apply(&start).unwrap();
+        topology
+    }
+
+    /// Each endpoint is `(zone, hint)`.
+    fn state(endpoints: &[(&str, &str)]) -> MeasuredState {
+        let endpoints = endpoints
+            .iter()
+            .zip(1u8..)
+            .map(|((zone, hint), index)| SliceEndpoint {
+                pod: format!("p{index}"),
+                ip: [10, 0, 0, index].into(),
+                node: "n1".into(),
+                zone: (*zone).into(),
+                hints: if hint.is_empty() {
+                    Vec::new()
+                } else {
+                    vec![(*hint).into()]
+                },
+            });
+        let endpoints: Vec<SliceEndpoint> = endpoints.collect();
+        let (heuristic, threshold) = (Heuristic::Auto, Threshold::KUBERNETES);
+        MeasuredState::of(&topology(), endpoints.iter(), heuristic, threshold)
+    }
+
+    #[test]
+    fn a_zone_below_its_minimum_is_a_violation_only_if_hints_are_followed() {
+        let (a, b) = ("zone-a", "zone-b");
+        let short = state(&[(a, a), (a, b), (b, b), (b, b)]);
+        assert!(short.is_hinted && short.is_violation);
+        assert_eq!(short.worst_overload, Some(1.0));
+        let unhinted = state(&[(a, ""), (a, b), (b, b), (b, b)]);
+        assert!(!unhinted.is_hinted && !unhinted.is_violation);
+        assert_eq!(unhinted.in_zone_share, Some(0.5));
+        assert!(!state(&[(a, a), (a, a), (b, b), (b, b)]).is_violation);
+    }
+
+    #[test]
+    fn changes_and_moves_count_only_pods_in_both_states() {
+        let (a, b) = ("zone-a", "zone-b");
+        let before = state(&[(a, a), (a, b), (b, b)]);
+        assert_eq!(
+            state(&[(a, b), (a, ""), (b, b), (b, b)]).changes_since(&before),
+            (2, 1)
+        );
+        assert_eq!(state(&[(a, a)]).changes_since(&before), (0, 0));
+    }
+}

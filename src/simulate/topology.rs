@@ -1,0 +1,187 @@
+//! The nodes and pods of a trace at one moment.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use super::event::{Event, Pod, SimulatedNode};
+
+/// A problem in one line of a trace, such as the removal of an unknown pod.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct FieldError {
+    /// The field, such as `podAdded.node`; empty if the problem affects the entire line.
+    pub field: String,
+    pub problem: String,
+}
+
+pub(crate) fn invalid<T>(
+    field: impl Into<String>,
+    problem: impl Into<String>,
+) -> Result<T, FieldError> {
+    let (field, problem) = (field.into(), problem.into());
+    Err(FieldError { field, problem })
+}
+
+/// Nodes and pods, by name.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Topology {
+    zones: BTreeSet<String>,
+    lost_zones: BTreeSet<String>,
+    nodes: BTreeMap<String, SimulatedNode>,
+    pods: BTreeMap<String, Pod>,
+    used_pod_names: HashSet<String>,
+}
+
+impl Topology {
+    #[must_use]
+    pub(crate) fn new(zones: &[String]) -> Self {
+        Self {
+            zones: zones.iter().cloned().collect(),
+            ..Self::default()
+        }
+    }
+
+    #[must_use]
+    pub(crate) fn nodes(&self) -> &BTreeMap<String, SimulatedNode> {
+        &self.nodes
+    }
+
+    pub(crate) fn is_ready(&self, node: &SimulatedNode) -> bool {
+        !self.lost_zones.contains(&node.zone)
+    }
+
+    pub(crate) fn ready_nodes(&self) -> impl Iterator<Item = &SimulatedNode> {
+        self.nodes.values().filter(|node| self.is_ready(node))
+    }
+
+    /// The pods by name, all of them ready.
+    #[must_use]
+    pub(crate) fn pods(&self) -> &BTreeMap<String, Pod> {
+        &self.pods
+    }
+
+    #[must_use]
+    pub(crate) fn zone_of(&self, pod: &Pod) -> &str {
+        &self.nodes[&pod.node].zone
+    }
+
+    /// Sums the CPU of ready nodes. Zones without a ready node are omitted.
+    #[must_use]
+    pub(crate) fn milli_cpu_by_zone(&self) -> BTreeMap<&str, u64> {
+        let mut zones = BTreeMap::new();
+        for node in self.ready_nodes() {
+            *zones.entry(node.zone.as_str()).or_default() += node.milli_cpu;
+        }
+        zones
+    }
+
+    /// Fails if the event is invalid in the current state. Partial changes are not rolled back.
+    pub(crate) fn apply(&mut self, event: &Event) -> Result<(), FieldError> {
+        match event {
+            Event::Start { nodes, pods } => {
+                nodes.iter().try_for_each(|node| self.add_node(node))?;
+                pods.iter().try_for_each(|pod| self.add_pod(pod))
+            }
+            Event::PodAdded(pod) => self.add_pod(pod),
+            Event::PodRemoved { pod } => self.remove_pod(pod),
+            Event::PodReplaced { pod, by } => {
+                self.remove_pod(pod)?;
+                self.add_pod(by)
+            }
+            Event::NodeAdded(node) => self.add_node(node),
+            Event::NodeRemoved { node } => self.remove_node(node),
+            Event::NodeResized { node, milli_cpu } => self.resize_node(node, *milli_cpu),
+            Event::ZoneLost { zone } => self.lose_zone(zone),
+            Event::ZoneBack { zone } => self.restore_zone(zone),
+        }
+    }
+
+    fn add_pod(&mut self, pod: &Pod) -> Result<(), FieldError> {
+        match self.nodes.get(&pod.node) {
+            None => return invalid("node", format!("there is no node {} now", pod.node)),
+            Some(node) if !self.is_ready(node) => {
+                return invalid(
+                    "node",
+                    format!("{} is not ready: its zone is lost", pod.node),
+                );
+            }
+            Some(_) => {}
+        }
+        if let Some((other, _)) = self.pods.iter().find(|(_, other)| other.ip == pod.ip) {
+            return invalid("ip", format!("{} is already used by {other}", pod.ip));
+        }
+        if !self.used_pod_names.insert(pod.pod.clone()) {
+            return invalid("pod", format!("the name {} was already used", pod.pod));
+        }
+        self.pods.insert(pod.pod.clone(), pod.clone());
+        Ok(())
+    }
+
+    fn remove_pod(&mut self, pod: &str) -> Result<(), FieldError> {
+        match self.pods.remove(pod) {
+            Some(_) => Ok(()),
+            None => invalid("pod", format!("there is no pod {pod} now")),
+        }
+    }
+
+    fn add_node(&mut self, node: &SimulatedNode) -> Result<(), FieldError> {
+        if !self.zones.contains(&node.zone) {
+            return invalid("zone", format!("the header has no zone {}", node.zone));
+        }
+        if self.lost_zones.contains(&node.zone) {
+            return invalid("zone", format!("{} is lost", node.zone));
+        }
+        check_cpu(node.milli_cpu)?;
+        if self.nodes.contains_key(&node.node) {
+            return invalid("node", format!("node {} already exists", node.node));
+        }
+        self.nodes.insert(node.node.clone(), node.clone());
+        Ok(())
+    }
+
+    fn remove_node(&mut self, node: &str) -> Result<(), FieldError> {
+        if self.nodes.remove(node).is_none() {
+            return invalid("node", format!("there is no node {node} now"));
+        }
+        self.pods.retain(|_, pod| pod.node != node);
+        Ok(())
+    }
+
+    fn resize_node(&mut self, node: &str, milli_cpu: u64) -> Result<(), FieldError> {
+        check_cpu(milli_cpu)?;
+        match self.nodes.get_mut(node) {
+            Some(state) => {
+                state.milli_cpu = milli_cpu;
+                Ok(())
+            }
+            None => invalid("node", format!("there is no node {node} now")),
+        }
+    }
+
+    fn lose_zone(&mut self, zone: &str) -> Result<(), FieldError> {
+        if !self.zones.contains(zone) || !self.lost_zones.insert(zone.to_owned()) {
+            return invalid("zone", format!("there is no zone {zone} now"));
+        }
+        let nodes = &self.nodes;
+        self.pods.retain(|_, pod| nodes[&pod.node].zone != zone);
+        Ok(())
+    }
+
+    fn restore_zone(&mut self, zone: &str) -> Result<(), FieldError> {
+        if !self.lost_zones.remove(zone) {
+            return invalid("zone", format!("zone {zone} is not lost"));
+        }
+        Ok(())
+    }
+}
+
+/// Far above any real node, and below the store's limit per node.
+const MAX_MILLI_CPU: u64 = 1_000_000_000;
+
+fn check_cpu(milli_cpu: u64) -> Result<(), FieldError> {
+    if (1..=MAX_MILLI_CPU).contains(&milli_cpu) {
+        return Ok(());
+    }
+    invalid(
+        "milliCpu",
+        format!("{milli_cpu} is not between 1 and {MAX_MILLI_CPU}"),
+    )
+}

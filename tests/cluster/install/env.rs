@@ -1,0 +1,223 @@
+//! The fixture: a cluster, helm, and zonewise's processes.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::admissionregistration::v1::{
+    MutatingWebhook, MutatingWebhookConfiguration, ValidatingWebhookConfiguration,
+};
+use k8s_openapi::api::authentication::v1::TokenRequest;
+use k8s_openapi::api::core::v1::{Namespace, Secret, ServiceAccount};
+use kube::api::{Api, Patch, PatchParams, PostParams};
+use kube::config::Kubeconfig;
+use kube::{Client, Resource};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::pods::Pods;
+use crate::chart::helm::{Helm, output_of, text};
+use crate::chart::tools::root;
+use crate::support::objects::{self, ZONES, from_json};
+use crate::support::plane::Plane;
+use crate::support::program::folder;
+use crate::support::proxy::Proxy;
+use crate::support::{env, metrics, webhook};
+
+/// zonewise's namespace.
+pub const NAMESPACE: &str = "zonewise";
+
+/// The namespace of the test Services.
+pub const SHOP: &str = "shop";
+
+/// Field order matters: fields are dropped from top to bottom.
+pub struct InstallEnv {
+    /// Acts as the webhook's Service.
+    pub proxy: Proxy,
+    pub pods: Pods,
+    /// An administrator's client.
+    pub client: Client,
+    pub helm: Helm,
+    pub dir: TempDir,
+    plane: Arc<Plane>,
+}
+
+impl InstallEnv {
+    /// Starts a cluster with three zones and nothing installed.
+    pub async fn start() -> Self {
+        let plane = Arc::new(Plane::start().await);
+        let client = plane.client.clone();
+        let namespace: Namespace = from_json(json!({"metadata": {"name": SHOP}}));
+        let namespaces: Api<Namespace> = Api::all(client.clone());
+        let created = namespaces.create(&PostParams::default(), &namespace).await;
+        created.expect("the namespace is created");
+        for zone in ZONES {
+            let number = zone.bytes().last().unwrap_or_default();
+            let network = format!("10.{number}.0.0/16");
+            let node = objects::node(&zone.replace("zone", "node"), zone, 4, &[&network], &[]);
+            env::create_node(&client, &node).await;
+        }
+        Self {
+            proxy: Proxy::over(&[]),
+            pods: Pods::default(),
+            client,
+            helm: Helm::four(),
+            dir: folder(),
+            plane,
+        }
+    }
+
+    /// A helm command for this cluster, run from the repository root.
+    pub fn helm_command(&self, arguments: &[&str]) -> std::process::Command {
+        let mut command = self.helm.command(arguments);
+        command
+            .arg("--kubeconfig")
+            .arg(self.plane.kubeconfig())
+            .current_dir(root());
+        command
+    }
+
+    /// Runs helm and returns its output.
+    pub fn helm(&self, arguments: &[&str]) -> String {
+        let mut command = self.helm_command(arguments);
+        let output = tokio::task::block_in_place(|| command.output()).expect("helm runs");
+        output_of(&output).unwrap_or_else(|said| panic!("helm {arguments:?}: {said}"))
+    }
+
+    /// Objects of a kind in zonewise's namespace.
+    pub fn own<K>(&self) -> Api<K>
+    where
+        K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
+    {
+        Api::namespaced(self.client.clone(), NAMESPACE)
+    }
+
+    /// Objects of a kind in [`SHOP`].
+    pub fn shop<K>(&self) -> Api<K>
+    where
+        K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
+    {
+        Api::namespaced(self.client.clone(), SHOP)
+    }
+
+    pub fn audit_log(&self) -> String {
+        self.plane.audit.text()
+    }
+
+    /// The kubeconfig of an administrator.
+    pub fn kubeconfig(&self) -> String {
+        text(self.plane.kubeconfig())
+    }
+
+    /// A kubeconfig whose only credential is the token of a ServiceAccount in zonewise's namespace.
+    pub async fn kubeconfig_of(&self, account: &str) -> PathBuf {
+        let accounts: Api<ServiceAccount> = self.own();
+        let request: TokenRequest = from_json(json!({"spec": {"audiences": []}, "metadata": {}}));
+        let parameters = PostParams::default();
+        let answer = accounts.create_token_request(account, &parameters, &request);
+        let answer = answer.await.expect("the ServiceAccount gets a token");
+        let token = answer.status.expect("an answer").token;
+        let own = Kubeconfig::read_from(self.plane.kubeconfig());
+        let own = own.expect("the kubeconfig can be read");
+        let kubeconfig = json!({
+            "apiVersion": "v1",
+            "kind": "Config",
+            "clusters": own.clusters,
+            "users": [{"name": "pod", "user": {"token": token}}],
+            "contexts": [{"name": "pod", "context": {"cluster": own.clusters[0].name, "user": "pod", "namespace": NAMESPACE}}],
+            "current-context": "pod",
+        });
+        let path = self.dir.path().join(format!("{account}.kubeconfig"));
+        std::fs::write(&path, kubeconfig.to_string()).expect("the kubeconfig can be written");
+        path
+    }
+
+    // === The webhook ===
+
+    /// The webhook's URL on loopback.
+    pub fn url(&self) -> String {
+        format!("https://127.0.0.1:{}/mutate", self.proxy.port)
+    }
+
+    pub fn configurations(&self) -> Api<MutatingWebhookConfiguration> {
+        Api::all(self.client.clone())
+    }
+
+    /// Points the webhooks at a URL.
+    pub async fn call(&self, url: &str) {
+        self.call_by(|path| json!({"url": url.replace("/mutate", path), "service": null}))
+            .await;
+    }
+
+    /// Points the webhooks at the chart's Service, which reaches no process.
+    pub async fn call_the_service(&self) {
+        let service = |path: &str| json!({"name": "zonewise", "namespace": NAMESPACE, "path": path, "port": 443});
+        self.call_by(|path| json!({"url": null, "service": service(path)}))
+            .await;
+    }
+
+    async fn call_by(&self, client_config: impl Fn(&str) -> Value) {
+        let parameters = PatchParams::apply("zonewise-tests");
+        let patch = |names: &[&str], path: &str| {
+            let webhook = |name| json!({"name": name, "clientConfig": client_config(path)});
+            let webhooks: Vec<Value> = names.iter().map(webhook).collect();
+            Patch::Strategic(json!({"webhooks": webhooks}))
+        };
+        let configurations = self.configurations();
+        let mutating = patch(&[webhook::NAME], "/mutate");
+        let patched = configurations.patch("zonewise", &parameters, &mutating);
+        patched.await.expect("the webhook configuration is changed");
+        let configurations: Api<ValidatingWebhookConfiguration> = Api::all(self.client.clone());
+        let validating = patch(
+            &[
+                "services.zonewise.dev",
+                "namespaces.zonewise.dev",
+                "hints.zonewise.dev",
+            ],
+            "/validate",
+        );
+        let patched = configurations.patch("zonewise", &parameters, &validating);
+        patched.await.expect("the webhook configuration is changed");
+    }
+
+    /// The only mutating webhook.
+    pub async fn webhook(&self) -> MutatingWebhook {
+        let configuration = self.configurations().get("zonewise").await;
+        let configuration = configuration.expect("there is a webhook configuration");
+        let webhooks = configuration.webhooks.into_iter().flatten();
+        webhooks.last().expect("it has a webhook")
+    }
+
+    /// The mutating webhook's CA bundle.
+    pub async fn bundle(&self) -> Option<Vec<u8>> {
+        let bundle = self.webhook().await.client_config.ca_bundle;
+        bundle.map(|bundle| bundle.0).filter(|it| !it.is_empty())
+    }
+
+    /// The Secret with the certificates.
+    pub async fn secret(&self) -> Result<Secret, String> {
+        let secret = self.own::<Secret>().get("zonewise-certificates").await;
+        secret.map_err(|error| error.to_string())
+    }
+
+    /// How many webhook calls failed open.
+    pub async fn failed_open(&self) -> f64 {
+        let request = hyper::Request::get("/metrics").body(Vec::new());
+        let request = request.expect("a path is all it needs");
+        let text = self.client.request_text(request).await;
+        let text = text.expect("the API server has metrics");
+        let metric = "apiserver_admission_webhook_fail_open_count";
+        metrics::sum(&text, metric, &[("name", webhook::NAME)])
+    }
+}
+
+/// The value of a Secret's key.
+pub fn held(secret: &Secret, key: &str) -> Vec<u8> {
+    let value = secret.data.as_ref().and_then(|data| data.get(key));
+    value.map(|value| value.0.clone()).unwrap_or_default()
+}
+
+/// Converts to JSON, where nested fields are easier to read.
+pub fn json_of(object: &impl serde::Serialize) -> Value {
+    serde_json::to_value(object).expect("Kubernetes objects are JSON")
+}

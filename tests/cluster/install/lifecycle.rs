@@ -1,0 +1,204 @@
+//! Upgrade, rollback, disable, enable and uninstall.
+
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use kube::Client;
+use kube::api::Api;
+use serde_json::{Value, json};
+
+use super::env::{InstallEnv, SHOP, held};
+use super::hints;
+use super::pods::roll_out;
+use crate::chart::helm::{Release, text};
+use crate::chart::remains::remains;
+use crate::chart::tools::{chart, text_of};
+use crate::support::program::zonewise;
+use crate::support::slices;
+use crate::support::wait::eventually;
+
+/// A copy of the chart with another version, which calls the webhooks at `url`.
+fn chart_with(env: &InstallEnv, version: &str, url: &str) -> String {
+    let folder = env.dir.path().join(version);
+    let copied = Command::new("cp")
+        .arg("-R")
+        .arg(chart())
+        .arg(&folder)
+        .status();
+    assert!(copied.is_ok_and(|status| status.success()), "cp -R failed");
+    let metadata = text_of("charts/zonewise/Chart.yaml");
+    let with = format!("\nversion: {version}\n");
+    change(
+        &folder.join("Chart.yaml"),
+        &metadata,
+        &with,
+        ("\nversion: ", "\n"),
+    );
+    for (kind, path) in [("mutating", "/mutate"), ("validating", "/validate")] {
+        let template = format!("templates/{kind}webhookconfiguration.yaml");
+        let webhook = text_of(&format!("charts/zonewise/{template}"));
+        let with = format!("\n      url: {}\n", url.replace("/mutate", path));
+        let service = ("\n      service:\n", ".Values.service.port }}\n");
+        change(&folder.join(template), &webhook, &with, service);
+    }
+    text(&folder)
+}
+
+/// Replaces the text between two markers.
+fn change(file: &Path, text: &str, with: &str, (from, to): (&str, &str)) {
+    let (before, rest) = text.split_once(from).expect("the text begins");
+    let (_, after) = rest.split_once(to).expect("the text ends");
+    let changed = format!("{before}{with}{after}");
+    std::fs::write(file, changed).expect("a file can be written");
+}
+
+fn upgrade(env: &InstallEnv, chart: &str, values: &Value) {
+    let values = text(&env.helm.values_file(values));
+    env.helm(&[
+        "-n",
+        "zonewise",
+        "upgrade",
+        "zonewise",
+        chart,
+        "--reset-then-reuse-values",
+        "--values",
+        &values,
+    ]);
+}
+
+/// Writes a slice repeatedly until stopped. Fails if a write is stored without hints.
+struct Writer {
+    ended: Arc<AtomicBool>,
+    task: tokio::task::JoinHandle<usize>,
+}
+
+impl Writer {
+    fn begin(client: Client) -> Self {
+        let ended = Arc::new(AtomicBool::new(false));
+        let flag = ended.clone();
+        let task = tokio::spawn(async move {
+            let slices = Api::namespaced(client, SHOP);
+            let mut round = 0;
+            while !flag.load(Ordering::Relaxed) {
+                round += 1;
+                let written = hints::write_by(&slices, round).await;
+                slices::assert_hinted(&[written], [3, 3, 3]);
+                tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+            }
+            round
+        });
+        Self { ended, task }
+    }
+
+    async fn end(self) -> usize {
+        self.ended.store(true, Ordering::Relaxed);
+        self.task.await.expect("every write is hinted")
+    }
+}
+
+/// Identifies the CA, to detect if it is replaced.
+async fn ca(env: &InstallEnv) -> (Option<String>, Vec<u8>, Vec<u8>) {
+    let secret = env.secret().await.expect("there is a Secret");
+    let keys = ["ca.crt", "ca.key"].map(|key| held(&secret, key));
+    let [certificate, key] = keys;
+    assert_eq!(env.bundle().await, Some(certificate.clone()));
+    (secret.metadata.uid, certificate, key)
+}
+
+async fn serving(env: &InstallEnv) -> Vec<u8> {
+    held(&env.secret().await.expect("there is a Secret"), "tls.crt")
+}
+
+/// No write bypasses the webhook, and the certificates stay the same.
+pub async fn upgrades_and_rolls_back(env: &mut InstallEnv) {
+    let (first_ca, first_certificate) = (ca(env).await, serving(env).await);
+    let failed_before = env.failed_open().await;
+    let writer = Writer::begin(env.client.clone());
+
+    let newer = chart_with(env, "0.1.1", &env.url());
+    let values = json!({"certificates": {"selfManaged": {"certificateLifetime": "24h"}}, "shutdownDelaySeconds": 1});
+    upgrade(env, &newer, &values);
+    assert_eq!(ca(env).await, first_ca);
+    roll_out(env).await;
+    eventually("the certificate is renewed, for a day", async || {
+        let renewed = serving(env).await != first_certificate;
+        renewed.then_some(()).ok_or_else(|| "it is not".to_owned())
+    })
+    .await;
+    assert_eq!(ca(env).await, first_ca);
+
+    let newest = chart_with(env, "0.2.0", &env.url());
+    upgrade(
+        env,
+        &newest,
+        &json!({"webhook": {"timeoutSeconds": 2}, "nodeGrace": "30s"}),
+    );
+    roll_out(env).await;
+    assert_eq!(env.webhook().await.timeout_seconds, Some(2));
+    assert_eq!(ca(env).await, first_ca);
+
+    env.helm(&["-n", "zonewise", "rollback", "zonewise", "2"]);
+    roll_out(env).await;
+    assert_eq!(env.webhook().await.timeout_seconds, Some(1));
+    env.pods.ended().await;
+    assert_eq!(ca(env).await, first_ca);
+
+    let count = writer.end().await;
+    assert!(count > 20, "{count} writes");
+    assert_eq!(
+        env.failed_open().await.to_string(),
+        failed_before.to_string()
+    );
+}
+
+/// Disables the release, strips the hints, then enables it and waits for the hints to return.
+pub async fn is_off_and_on_again(env: &mut InstallEnv) {
+    let before = ca(env).await;
+    let chart = chart_with(env, "0.2.1", &env.url());
+    upgrade(env, &chart, &json!({"mode": "Off"}));
+    env.pods.end();
+    env.pods.ended().await;
+    assert!(
+        env.configurations()
+            .get_opt("zonewise")
+            .await
+            .expect("an answer")
+            .is_none()
+    );
+    strip(env).await;
+    upgrade(env, &chart, &json!({"mode": "Active"}));
+    roll_out(env).await;
+    assert_eq!(ca(env).await, before);
+    hints::all_are_hinted(env, [4, 4, 4]).await;
+}
+
+async fn strip(env: &InstallEnv) {
+    let kubeconfig = env.kubeconfig();
+    let mut command = zonewise();
+    command.args(["strip", "-A", "--yes", "--kubeconfig", &kubeconfig]);
+    let output = tokio::task::block_in_place(|| command.output()).expect("zonewise runs");
+    let text = crate::chart::helm::output_of(&output).unwrap_or_else(|said| panic!("{said}"));
+    assert!(text.contains("shop/by-hand-1 lost 9 hints\n"), "{text}");
+    assert_eq!(
+        slices::unhinted(&hints::slices_of(env, "by-hand").await),
+        Ok(())
+    );
+}
+
+/// The garbage collector deletes the Secret and the Lease with the Deployment.
+pub async fn is_uninstalled(env: &mut InstallEnv) {
+    env.helm(&["-n", "zonewise", "uninstall", "zonewise"]);
+    env.pods.end();
+    env.pods.ended().await;
+    let release = Release::usual();
+    eventually("nothing is left", async || {
+        let remains = remains(&env.client, &release).await;
+        remains
+            .is_empty()
+            .then_some(())
+            .ok_or_else(|| format!("{remains:?}"))
+    })
+    .await;
+}
