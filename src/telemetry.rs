@@ -209,7 +209,7 @@ pub(crate) struct Readiness {
 }
 
 impl Readiness {
-    /// Makes `/readyz` fail with `waiting: {what}`.
+    /// Makes `/readyz` fail with `waiting for {what}`.
     pub(crate) fn wait_for(&self, what: String) {
         self.waits_for.store(Some(Arc::new(what)));
     }

@@ -85,7 +85,7 @@ const PAUSE_BEFORE_READY: Duration = Duration::from_secs(1);
 pub(crate) async fn run(certificates: CertificateDeps) {
     certificates
         .readiness
-        .wait_for(format!("for Secret {}", certificates.secret));
+        .wait_for(format!("Secret {}", certificates.secret));
     let mut controller = CertificateController::new(certificates);
     loop {
         let wrote = controller.reconcile().await;
@@ -309,7 +309,7 @@ impl CertificateController {
             Trust::Unknown(why) => Err(why),
         };
         if let (Err(why), false) = (&state, self.has_been_trusted) {
-            let waits = format!("until the API server trusts the certificate: {why}");
+            let waits = format!("the API server to trust the certificate: {why}");
             self.deps.readiness.wait_for(waits);
             return;
         }

@@ -49,7 +49,7 @@ pub(crate) async fn readyz(State(app): State<App>) -> Response {
         let _ = writeln!(text, "waiting for the first list of {}", waiting.join(", "));
     }
     if let Some(what) = app.readiness.waits_for() {
-        let _ = writeln!(text, "waiting: {what}");
+        let _ = writeln!(text, "waiting for {what}");
     }
     if text.is_empty() {
         return "ok\n".into_response();

@@ -118,7 +118,7 @@ pub async fn a_replica_waits_until_it_is_trusted(env: &CertEnv) {
     says(
         "it waits for a webhook configuration",
         &format!(
-            "waiting: until the API server trusts the certificate: there is no MutatingWebhookConfiguration {}",
+            "waiting for the API server to trust the certificate: there is no MutatingWebhookConfiguration {}",
             env.name
         ),
     )
