@@ -37,9 +37,8 @@ use self::metrics::CertificateMetrics;
 use self::plan::{CaStep, CertificatePlan, RenewalContext, plan};
 use self::rules::CertificateRules;
 use self::secret::SecretName;
-use self::state::{
-    BundleWrites, ConfigurationCache, ConfigurationRead, DesiredBundle, LastGoodBundle, TrustTimes,
-};
+use self::state::{BundleWrites, ConfigurationCache, DesiredBundle, LastGoodBundle, TrustTimes};
+use self::trust_monitor::{Issuer, check};
 use super::lease::Leadership;
 use super::owner::OwnerDeployment;
 use crate::api::ApiError;
@@ -48,7 +47,7 @@ use crate::certs::read::Certificate;
 use crate::certs::serving::{CurrentCertificate, ServingCertificate};
 use crate::change_log::ChangeLog;
 use crate::telemetry::{Metrics, Readiness};
-use crate::webhook_configuration::{ConfigurationName, Trust, WebhookConfiguration, worst};
+use crate::webhook_configuration::{ConfigurationName, Trust, WebhookConfiguration};
 
 /// The certificate controller's dependencies.
 pub(crate) struct CertificateDeps {
@@ -240,7 +239,7 @@ impl CertificateController {
             .record(contents, now.time, |ca| cache.may_trust_ca(ca));
         // During an API server outage, the last known configurations still reveal an expiry.
         let trust = match self.deps.current.get() {
-            Some(serving) => trust(self.cache.known(), &serving, now.time),
+            Some(serving) => check(self.cache.known(), serving.chain(), Issuer::Own, now.time),
             None => Trust::Distrusted(format!("Secret {} {problem}", self.deps.secret)),
         };
         self.report_trust(trust);
@@ -270,7 +269,9 @@ impl CertificateController {
         if serving.chain() == offered.serving.chain() {
             return true;
         }
-        let trust = |serving: &_| trust(self.cache.latest(), serving, now.time);
+        let trust = |serving: &ServingCertificate| {
+            check(self.cache.latest(), serving.chain(), Issuer::Own, now.time)
+        };
         let (interval, new_trust) = (self.deps.rules.interval(), trust(&offered.serving));
         let soon = now.time + interval * 2;
         let has_settled = |ca: &Certificate| {
@@ -288,33 +289,19 @@ impl CertificateController {
         }
     }
 
+    /// Until the certificate is first trusted, `/readyz` reports the problem instead of the log.
     fn report_trust(&mut self, trust: Trust) {
-        let state = match trust {
-            Trust::Trusted => {
-                self.deps.metrics.set_trusted(Some(true));
-                if !std::mem::replace(&mut self.has_been_trusted, true) {
-                    self.deps.readiness.stop_waiting();
-                    tracing::info!("the webhook configurations trust the serving certificate");
-                }
-                Ok(())
-            }
-            Trust::Distrusted(why) => {
-                self.deps.metrics.set_trusted(Some(false));
-                Err(why)
-            }
-            Trust::Unknown(why) if self.has_been_trusted => {
-                tracing::debug!(why, "can't check whether the certificate is trusted");
-                return;
-            }
-            Trust::Unknown(why) => Err(why),
-        };
-        if let (Err(why), false) = (&state, self.has_been_trusted) {
-            let waits = format!("the API server to trust the certificate: {why}");
-            self.deps.readiness.wait_for(waits);
-            return;
+        if self.has_been_trusted {
+            return trust_monitor::report(trust, &self.deps.metrics, &mut self.log);
         }
-        let state = state.map_err(|why| format!("is not trusted: {why}"));
-        self.log.report("the serving certificate", state);
+        self.deps.metrics.set_trusted(&trust);
+        if let Trust::Distrusted(why) | Trust::Unknown(why) = trust {
+            let what = format!("the API server to trust the certificate: {why}");
+            return self.deps.readiness.wait_for(what);
+        }
+        self.has_been_trusted = true;
+        self.deps.readiness.stop_waiting();
+        tracing::info!("the webhook configurations trust the serving certificate");
     }
 
     // === The leader ===
@@ -537,15 +524,6 @@ impl CertificateController {
             }
         }
     }
-}
-
-/// Whether all these webhook configurations trust the certificate.
-fn trust<'a>(
-    seen: impl Iterator<Item = (&'a ConfigurationName, &'a ConfigurationRead)>,
-    serving: &ServingCertificate,
-    now: OffsetDateTime,
-) -> Trust {
-    worst(seen.map(|(name, seen)| name.trust(seen, serving.chain(), now)))
 }
 
 /// Why the Secret can't be written, and what to do.

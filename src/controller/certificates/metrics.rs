@@ -6,6 +6,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
 use crate::telemetry::{AddMetric as _, Labels};
+use crate::webhook_configuration::Trust;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CertificateMetrics {
@@ -70,13 +71,11 @@ impl CertificateMetrics {
         self.reverts.inc();
     }
 
-    /// `None` removes the series.
-    pub(crate) fn set_trusted(&self, trusted: Option<bool>) {
-        match trusted {
-            Some(trusted) => {
-                self.trusted.get_or_create(&[]).set(i64::from(trusted));
-            }
-            None => self.trusted.clear(),
+    pub(crate) fn set_trusted(&self, trust: &Trust) {
+        if let Trust::Unknown(_) = trust {
+            return self.trusted.clear();
         }
+        let is_trusted = *trust == Trust::Trusted;
+        self.trusted.get_or_create(&[]).set(is_trusted.into());
     }
 }

@@ -1,4 +1,4 @@
-//! Reports whether the webhook configurations trust a certificate that is loaded from files. Writes nothing.
+//! Reports whether the webhook configurations trust the serving certificate, whichever source it has. Writes nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 use tokio::time::sleep;
 
 use super::metrics::CertificateMetrics;
-use super::state::ConfigurationCache;
+use super::state::{ConfigurationCache, ConfigurationRead};
 use crate::certs::serving::CurrentCertificate;
 use crate::change_log::ChangeLog;
 use crate::webhook_configuration::{ConfigurationName, Trust, worst};
@@ -23,40 +23,53 @@ pub(crate) struct TrustMonitor {
     pub metrics: CertificateMetrics,
 }
 
-/// Polls the webhook configurations until the process exits.
+/// Polls the webhook configurations for a certificate from files, until the process exits.
 pub(crate) async fn run(monitor: TrustMonitor) {
     let mut cache = ConfigurationCache::new(monitor.configurations.clone());
     let mut log = ChangeLog::default();
     loop {
         cache.refresh(&monitor.client).await;
         if let Some(serving) = monitor.current.get() {
-            let trust = check(&cache, serving.chain(), OffsetDateTime::now_utc());
-            monitor.report(trust, &mut log);
+            let now = OffsetDateTime::now_utc();
+            let trust = check(cache.known(), serving.chain(), Issuer::External, now);
+            report(trust, &monitor.metrics, &mut log);
         }
         sleep(INTERVAL).await;
     }
 }
 
-/// Whether the last known configurations trust `chain`.
-fn check(cache: &ConfigurationCache, chain: &[CertificateDer<'_>], now: OffsetDateTime) -> Trust {
-    worst(cache.known().map(|(name, seen)| match seen {
-        Ok(configuration) if configuration.uses_host_cas() => {
+/// The CA that signed the serving certificate.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Issuer {
+    /// zonewise's own CA. The API server trusts it only through a CA bundle.
+    Own,
+    /// Any other CA. It may be a system CA of the API server's host.
+    External,
+}
+
+/// Whether all `configurations` trust `chain`.
+pub(super) fn check<'a>(
+    configurations: impl Iterator<Item = (&'a ConfigurationName, &'a ConfigurationRead)>,
+    chain: &[CertificateDer<'_>],
+    issuer: Issuer,
+    now: OffsetDateTime,
+) -> Trust {
+    worst(configurations.map(|(name, read)| match read {
+        Ok(configuration) if issuer == Issuer::External && configuration.uses_host_cas() => {
             Trust::Unknown("it uses the system CAs of the API server's host".to_owned())
         }
-        seen => name.trust(seen, chain, now),
+        read => name.trust(read, chain, now),
     }))
 }
 
-impl TrustMonitor {
-    fn report(&self, trust: Trust, log: &mut ChangeLog) {
-        let (trusted, state) = match trust {
-            Trust::Trusted => (Some(true), Ok(())),
-            Trust::Unknown(_) => (None, Ok(())),
-            Trust::Distrusted(why) => (Some(false), Err(format!("is not trusted: {why}"))),
-        };
-        self.metrics.set_trusted(trusted);
-        log.report("the serving certificate", state);
-    }
+/// Updates the metric, and logs when trust is lost or restored.
+pub(super) fn report(trust: Trust, metrics: &CertificateMetrics, log: &mut ChangeLog) {
+    metrics.set_trusted(&trust);
+    let state = match trust {
+        Trust::Trusted | Trust::Unknown(_) => Ok(()),
+        Trust::Distrusted(why) => Err(format!("is not trusted: {why}")),
+    };
+    log.report("the serving certificate", state);
 }
 
 #[cfg(test)]
@@ -81,7 +94,9 @@ mod tests {
             name: "zonewise".to_owned(),
         }]);
         let now = OffsetDateTime::now_utc();
-        assert!(matches!(check(&cache, &chain, now), Trust::Unknown(_)));
+        let trust =
+            |cache: &ConfigurationCache, now| check(cache.known(), &chain, Issuer::External, now);
+        assert!(matches!(trust(&cache, now), Trust::Unknown(_)));
         let client =
             json!({"url": "https://127.0.0.1:1/mutate", "caBundle": STANDARD.encode(&made.ca)});
         let webhook = json!({"name": "a.zonewise.dev", "clientConfig": client});
@@ -89,10 +104,10 @@ mod tests {
             json!({"metadata": {}, "webhooks": [webhook]}),
         )
         .unwrap())]);
-        assert_eq!(check(&cache, &chain, now), Trust::Trusted);
+        assert_eq!(trust(&cache, now), Trust::Trusted);
         cache.record(vec![Err(ApiError::Transport("scripted".to_owned()))]);
-        assert_eq!(check(&cache, &chain, now), Trust::Trusted);
-        let expired = check(&cache, &chain, now + day * 2);
+        assert_eq!(trust(&cache, now), Trust::Trusted);
+        let expired = trust(&cache, now + day * 2);
         assert!(matches!(expired, Trust::Distrusted(_)), "{expired:?}");
     }
 }
