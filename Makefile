@@ -152,6 +152,7 @@ quantities: ## Check the CPU vectors against apimachinery's parser
 
 lint: ## Fail on code that is not formatted, and on warnings
 	$(call step,format and lint)
+	@.ci/words
 	@cargo fmt --check
 	@unformatted=$$(gofmt -l $(GO_MODULES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	@CLIPPY_CONF_DIR=$(abspath .ci) cargo clippy --workspace --all-targets -- -D warnings
