@@ -10,6 +10,7 @@ use kube::client::Body;
 use prometheus_client::registry::Registry;
 use serde_json::json;
 
+use super::state::ConfigurationRead;
 use super::*;
 use crate::controller::lease::{Elector, LeaseSettings};
 use crate::webhook_configuration::Kind;
