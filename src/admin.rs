@@ -1,10 +1,11 @@
 //! Metrics and health over plain HTTP.
 
+use std::fmt;
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::State;
-use axum::http::header;
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use prometheus_client::collector::Collector;
@@ -37,11 +38,7 @@ async fn serve_metrics(State(registry): State<Arc<Registry>>) -> Response {
     let mut text = String::new();
     match prometheus_client::encoding::text::encode(&mut text, &registry) {
         Ok(()) => ([(header::CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
-        Err(error) => (
-            axum::http::StatusCode::INTERNAL_SERVER_ERROR,
-            format!("{error}\n"),
-        )
-            .into_response(),
+        Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")).into_response(),
     }
 }
 
@@ -69,15 +66,13 @@ pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &W
 #[derive(Debug)]
 struct ClusterCollector(Arc<Cluster>);
 
-type FmtResult = Result<(), std::fmt::Error>;
-
 /// Encodes a gauge with one label.
 fn gauges<'a>(
     encoder: &mut DescriptorEncoder<'_>,
     (name, help): (&str, &str),
     label: &str,
     values: impl IntoIterator<Item = (&'a str, f64)>,
-) -> FmtResult {
+) -> fmt::Result {
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     for (value, number) in values {
         ConstGauge::new(number).encode(family.encode_family(&[(label, value)])?)?;
@@ -91,27 +86,31 @@ fn number(count: u64) -> f64 {
 }
 
 /// Encodes a gauge without labels.
-fn gauge(encoder: &mut DescriptorEncoder<'_>, (name, help): (&str, &str), value: f64) -> FmtResult {
+fn gauge(
+    encoder: &mut DescriptorEncoder<'_>,
+    (name, help): (&str, &str),
+    value: f64,
+) -> fmt::Result {
     let metric = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     ConstGauge::new(value).encode(metric)
 }
 
 impl Collector for ClusterCollector {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> FmtResult {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let measured = self.0.capacity();
         encode_zones(&mut encoder, &measured.capacity)?;
         encode_nodes(&mut encoder, &measured.capacity)?;
         let frozen = ("zonewise_frozen", "1 if capacity is frozen");
-        gauge(&mut encoder, frozen, one_if(measured.frozen))?;
+        gauge(&mut encoder, frozen, f64::from(measured.frozen))?;
         encode_resources(&mut encoder, &self.0)?;
         let build = ("zonewise_build_info", "The running version");
         gauges(&mut encoder, build, "version", [(VERSION, 1.0)])
     }
 }
 
-fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> FmtResult {
+fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> fmt::Result {
     let synced = ("zonewise_cache_synced", "1 if the initial list is cached");
-    let has_synced = Resource::ALL.map(|r| (r.as_str(), one_if(cluster.has_synced(r))));
+    let has_synced = Resource::ALL.map(|r| (r.as_str(), f64::from(cluster.has_synced(r))));
     gauges(encoder, synced, "resource", has_synced)?;
     let (name, help) = (
         "zonewise_unreadable_objects",
@@ -125,7 +124,7 @@ fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> F
     Ok(())
 }
 
-fn encode_zones(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> FmtResult {
+fn encode_zones(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> fmt::Result {
     let ratios = (
         "zonewise_zone_capacity_ratio",
         "Capacity share of each zone",
@@ -135,7 +134,7 @@ fn encode_zones(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> Fmt
     gauges(encoder, ratios, "zone", shares)
 }
 
-fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> FmtResult {
+fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> fmt::Result {
     let nodes = (
         "zonewise_nodes",
         "Nodes by state in the capacity calculation",
@@ -152,55 +151,31 @@ fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> Fmt
     gauges(encoder, nodes, "state", states)
 }
 
-fn one_if(condition: bool) -> f64 {
-    if condition { 1.0 } else { 0.0 }
-}
-
 /// The standard `process_*` metrics of Prometheus clients.
 #[derive(Debug)]
 struct ProcessCollector;
 
 impl Collector for ProcessCollector {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> FmtResult {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let process = metrics_process::collector::collect();
         if let Some(seconds) = process.cpu_seconds_total {
             let (name, help) = ("process_cpu_seconds", "CPU time used");
             let metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
             ConstCounter::new(seconds).encode(metric)?;
         }
-        let gauges = [
-            (
-                "process_open_fds",
-                "Open file descriptors",
-                process.open_fds.map(number),
-            ),
-            (
-                "process_max_fds",
-                "Maximum number of open file descriptors",
-                process.max_fds.map(number),
-            ),
-            (
-                "process_virtual_memory_bytes",
-                "Virtual memory",
-                process.virtual_memory_bytes.map(number),
-            ),
-            (
-                "process_resident_memory_bytes",
-                "Resident memory",
-                process.resident_memory_bytes.map(number),
-            ),
-            ("process_threads", "Threads", process.threads.map(number)),
-            (
-                "process_start_time_seconds",
-                "Start time in Unix seconds",
-                process.start_time_seconds.map(number),
-            ),
-        ];
-        for (name, help, value) in gauges {
-            if let Some(value) = value {
-                gauge(&mut encoder, (name, help), value)?;
-            }
-        }
-        Ok(())
+        let mut optional = |descriptor, value: Option<u64>| {
+            value.map_or(Ok(()), |v| gauge(&mut encoder, descriptor, number(v)))
+        };
+        let open_fds = ("process_open_fds", "Open file descriptors");
+        optional(open_fds, process.open_fds)?;
+        let max_fds = ("process_max_fds", "Maximum number of open file descriptors");
+        optional(max_fds, process.max_fds)?;
+        let virtual_memory = ("process_virtual_memory_bytes", "Virtual memory");
+        optional(virtual_memory, process.virtual_memory_bytes)?;
+        let resident_memory = ("process_resident_memory_bytes", "Resident memory");
+        optional(resident_memory, process.resident_memory_bytes)?;
+        optional(("process_threads", "Threads"), process.threads)?;
+        let start_time = ("process_start_time_seconds", "Start time in Unix seconds");
+        optional(start_time, process.start_time_seconds)
     }
 }
