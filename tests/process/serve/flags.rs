@@ -255,7 +255,8 @@ fn help_sorts_flags_under_headings_and_says_which_take_commas() {
     let under = |heading: &str| -> Vec<&str> {
         let lines = text.lines().skip_while(|line| *line != heading).skip(1);
         let lines = lines.take_while(|line| line.is_empty() || line.starts_with(' '));
-        let flags = lines.filter_map(|line| line.trim_start().strip_prefix("--"));
+        // Descriptions are indented further, and may wrap before a flag's name.
+        let flags = lines.filter_map(|line| line.strip_prefix("      --"));
         flags.filter_map(|flag| flag.split(' ').next()).collect()
     };
     let expected = [
