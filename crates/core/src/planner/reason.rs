@@ -289,7 +289,7 @@ pub enum Reason {
     },
     /// Hinting every endpoint for its own zone would overload an endpoint.
     #[error(
-        "With same-zone hints, the busiest endpoint would carry {} above the average (the limit is {}); spread \
+        "With same-zone hints, an endpoint would carry {} above the average (the limit is {}); spread \
          endpoints over the zones by their shares, or use the Overlap heuristic.",
         worst_overload.percent(),
         percent(*threshold)

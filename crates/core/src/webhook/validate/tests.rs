@@ -263,7 +263,7 @@ fn a_service_that_gets_no_hints_is_reported_with_the_reason() {
         json!({MODE: "zonewise.dev/PreferZone", "zonewise.dev/zone-weights": "a=6,b=1,c=1"});
     let strict = warning_for(&strict);
     assert_eq!(strict.0, "OwnZonesOverloaded");
-    let figures = "zonewise: no hints: With same-zone hints, the busiest endpoint would carry 125% above the average \
+    let figures = "zonewise: no hints: With same-zone hints, an endpoint would carry 125% above the average \
                    (the limit is 20%)";
     assert!(strict.1.starts_with(figures), "{}", strict.1);
 }
