@@ -38,7 +38,7 @@ pub async fn ca_bundles_are_restored(env: &CertEnv) {
     delete(env.mutating(), &env.name).await;
     for replica in &all {
         eventually("the replica reports it", async || {
-            let logged = format!("MutatingWebhookConfiguration {} is not there", env.name);
+            let logged = format!("MutatingWebhookConfiguration {} does not exist", env.name);
             let lines = replica.log_lines();
             lines
                 .iter()
