@@ -61,6 +61,9 @@ impl Plane {
 
     /// Like [`Self::start`], with controller rate limits and extra API server flags.
     pub async fn start_with(limits: ClientLimits, api_server: Vec<String>) -> Self {
+        // On a busy machine, concurrent starts miss their deadline and starve the running tests.
+        static STARTING: Mutex<()> = Mutex::const_new(());
+        let _starting = STARTING.lock().await;
         let start = move || ControlPlane::start(limits, &api_server);
         let control_plane = tokio::task::spawn_blocking(start).await;
         let control_plane = control_plane.unwrap_or_else(|error| resume_unwind(error.into_panic()));
