@@ -347,6 +347,8 @@ fn the_chart_knows_every_flag() {
     let mut flags: Vec<String> = help.lines().filter_map(flag).collect();
     flags.retain(|flag| flag != "--help");
     flags.sort();
+    // A description may wrap before the name of another flag.
+    flags.dedup();
     let known = std::fs::read_to_string(root().join("charts/zonewise/files/flags.yaml"));
     let known: Vec<String> = known
         .expect("the file can be read")
