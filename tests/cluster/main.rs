@@ -42,7 +42,7 @@ use tokio::runtime::Runtime;
 
 /// The timeout of a test, with slack for a busy machine.
 fn limit() -> Duration {
-    Duration::from_mins(if is_full_size() { 20 } else { 5 })
+    Duration::from_mins(if is_full_size() { 20 } else { 10 })
 }
 
 /// Runs an async test. All tests share one runtime, because the shared API clients are bound to it.

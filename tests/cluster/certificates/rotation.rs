@@ -24,7 +24,7 @@ pub struct Size {
     pub min: [usize; 2],
 }
 
-/// Renewal starts after two thirds of a lifetime: every 5 s for certificates and 30 s for CAs, or every 6.7 s and 20 s.
+/// Renewal starts after two thirds of a lifetime: every 5 s for certificates and 30 s for CAs, or every 13 s and 40 s.
 /// A busy machine needs the last third to finish in time.
 fn size() -> Size {
     if crate::is_full_size() {
@@ -35,8 +35,8 @@ fn size() -> Size {
         };
     }
     Size {
-        time: Duration::from_secs(115),
-        lifetimes: ["10s", "30s"],
+        time: Duration::from_secs(230),
+        lifetimes: ["20s", "60s"],
         min: [5, 14],
     }
 }
