@@ -9,7 +9,7 @@ mod reviews;
 mod slices;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
+use std::fmt::{Arguments, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -46,7 +46,9 @@ fn ten_thousand_reviews_match_the_golden_hashes() {
         let number = number.to_str().and_then(|number| number.parse().ok());
         let number = number.filter(|number| (1..=BATCHES).contains(number));
         let number = number.unwrap_or_else(|| panic!("{BATCH} is a number from 1 to {BATCHES}"));
-        Batch::answer(number, &mut Coverage::new(), |line| println!("{line}"));
+        Batch::answer(number, &mut Coverage::new(), |line| {
+            println!("{}", line.to_string().replace('\n', " "));
+        });
         return;
     }
     let mut coverage = Coverage::new();
@@ -144,7 +146,7 @@ struct Batch {
 
 impl Batch {
     /// Generates and answers a batch. `show` receives the inputs and effects line by line.
-    fn answer(number: usize, coverage: &mut Coverage, mut show: impl FnMut(&str)) -> Self {
+    fn answer(number: usize, coverage: &mut Coverage, mut show: impl FnMut(Arguments<'_>)) -> Self {
         let mut batch = Self {
             number,
             hash: FNV_OFFSET,
@@ -160,7 +162,7 @@ impl Batch {
                     new.settle();
                 }
                 for object in &new.objects {
-                    show(&format!("{number}/{index} cluster {object}"));
+                    show(format_args!("{number}/{index} cluster {object}"));
                 }
                 let cluster = new.load(&[]).cluster();
                 world = Some((new, cluster));
@@ -173,17 +175,17 @@ impl Batch {
                 stored => world.load(stored).cluster(),
             };
             let body = String::from_utf8_lossy(&review.body);
-            show(&format!("{number}/{index} settings {:?}", review.settings));
-            for stored in with_stored {
-                show(&format!("{number}/{index} stored {stored}"));
-            }
-            show(&format!(
-                "{number}/{index} review {}",
-                body.replace('\n', " ")
+            show(format_args!(
+                "{number}/{index} settings {:?}",
+                review.settings
             ));
+            for stored in with_stored {
+                show(format_args!("{number}/{index} stored {stored}"));
+            }
+            show(format_args!("{number}/{index} review {body}"));
             let line = answer(&review, &cluster, coverage);
             for line in line.lines() {
-                show(&format!("{number}/{index} {line}"));
+                show(format_args!("{number}/{index} {line}"));
             }
             batch.hash = fnv(batch.hash, line.as_bytes());
             let check = fnv(FNV_OFFSET, line.as_bytes()).to_be_bytes();

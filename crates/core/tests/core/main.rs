@@ -20,5 +20,6 @@ use jiff::Timestamp;
 
 /// A fixed time for loading clusters, because a node's age affects capacity.
 fn now() -> Timestamp {
-    "2026-01-01T00:00:00Z".parse().expect("a time")
+    // 2026-01-01T00:00:00Z. Parsing it on each call is slow, because jiff is not optimized.
+    const { Timestamp::constant(1_767_225_600, 0) }
 }

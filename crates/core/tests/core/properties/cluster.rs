@@ -264,11 +264,23 @@ impl Slice {
 
     /// Decides the slice, with its siblings from `cluster`.
     pub fn decide(&self, cluster: &Cluster) -> Decision {
+        Self::decide_record(&SliceRecord::read(&self.to_wire()), cluster)
+    }
+
+    /// Like [`Self::decide`] if `cluster` holds this version of the slice, but does not parse it again.
+    pub fn decide_stored(&self, cluster: &Cluster) -> Decision {
+        let snapshot = Snapshot::take(cluster, Some(SERVICE));
+        let mut slices = snapshot.service().expect("a Service").slices.iter();
+        let record = slices.find(|record| *record.name == *self.name);
+        Self::decide_record(record.expect("the slice is stored"), cluster)
+    }
+
+    fn decide_record(record: &SliceRecord, cluster: &Cluster) -> Decision {
         let snapshot = Snapshot::take(cluster, Some(SERVICE));
         decide(
             &snapshot,
             Some(SERVICE),
-            &SliceRecord::read(&self.to_wire()),
+            record,
             &StoredHints::AsSent,
             &Settings::default(),
         )
@@ -354,7 +366,7 @@ impl World {
         let cluster: Arc<Cluster> = self.load().cluster();
         self.slices
             .iter()
-            .map(|slice| slice.decide(&cluster))
+            .map(|slice| slice.decide_stored(&cluster))
             .collect()
     }
 

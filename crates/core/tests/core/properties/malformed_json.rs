@@ -3,6 +3,7 @@
 use proptest::collection::{hash_map, vec};
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
+use proptest::string::string_regex;
 use serde_json::{Value, json};
 
 /// A kind that is watched.
@@ -87,6 +88,14 @@ fn pointers(value: &Value) -> Vec<String> {
     children.into_iter().flat_map(below).collect()
 }
 
+/// The pattern of `any::<String>()`.
+pub const PRINTABLE: &str = r"\PC*";
+
+/// Strings that match `pattern`. A plain `&str` strategy would compile the pattern for every value.
+pub fn matching(pattern: &str) -> BoxedStrategy<String> {
+    string_regex(pattern).expect("a valid pattern").boxed()
+}
+
 /// Arbitrary JSON, often with keys that zonewise or `serde_json` recognizes.
 pub fn anything() -> impl Strategy<Value = Value> {
     let known = [
@@ -110,9 +119,10 @@ pub fn anything() -> impl Strategy<Value = Value> {
         "$serde_json::private::RawValue",
         "$serde_json::private::Number",
     ];
+    let printable = matching(PRINTABLE);
     let texts = prop_oneof![
         select(vec!["True", "IPv4", "zone-a", "4", "web", ""]).prop_map(String::from),
-        any::<String>()
+        printable.clone()
     ];
     let leaf = prop_oneof![
         2 => Just(Value::Null),
@@ -124,7 +134,7 @@ pub fn anything() -> impl Strategy<Value = Value> {
     ];
     leaf.prop_recursive(4, 24, 4, move |inner| {
         let keys =
-            prop_oneof![3 => select(known.to_vec()).prop_map(String::from), 1 => any::<String>()];
+            prop_oneof![3 => select(known.to_vec()).prop_map(String::from), 1 => printable.clone()];
         prop_oneof![
             vec(inner.clone(), 0..4).prop_map(Value::from),
             hash_map(keys, inner, 0..4).prop_map(|map| Value::Object(map.into_iter().collect())),

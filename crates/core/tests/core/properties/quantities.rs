@@ -3,14 +3,15 @@
 use proptest::prelude::*;
 use zonewise_core::planner::quantity::{Millicores, parse_cpu};
 
+use super::malformed_json::{PRINTABLE, matching};
 use crate::for_all::for_all;
 
 #[test]
 fn any_text_gives_a_capped_quantity_or_an_error() {
     let texts = prop_oneof![
-        any::<String>(),
-        "[-+]?[0-9]{0,30}[.]?[0-9]{0,30}[eEinumkKMGTP]{0,3}[-+]?[0-9]{0,25}",
-        "[-+0-9.eEinumkKMGTP \u{a0}\u{2003}\u{85}\t]{0,12}",
+        matching(PRINTABLE),
+        matching("[-+]?[0-9]{0,30}[.]?[0-9]{0,30}[eEinumkKMGTP]{0,3}[-+]?[0-9]{0,25}"),
+        matching("[-+0-9.eEinumkKMGTP \u{a0}\u{2003}\u{85}\t]{0,12}"),
     ];
     for_all(50_000, texts, |text| {
         prop_assert!(parse_cpu(&text).unwrap_or_default() <= Millicores::MAX);

@@ -23,14 +23,14 @@ impl World {
         dice.shuffle(&mut order);
         for index in order {
             let slice = &mut self.slices[index];
-            let decision = slice.decide(&writer.cluster());
+            let decision = slice.decide_stored(&writer.cluster());
             let hints = slice.hints_after(&decision);
-            slice
-                .endpoints
-                .iter_mut()
-                .zip(hints)
-                .for_each(|(endpoint, hint)| endpoint.hint = hint);
-            writer.apply_slice(&slice.to_wire());
+            if slice.endpoints.iter().map(|e| &e.hint).ne(&hints) {
+                for (endpoint, hint) in slice.endpoints.iter_mut().zip(hints) {
+                    endpoint.hint = hint;
+                }
+                writer.apply_slice(&slice.to_wire());
+            }
             if decision.verdict() == Verdict::Hints {
                 check_followed_hints(self, index)?;
             }
