@@ -124,9 +124,9 @@ fn describe_remedy(remedy: &RemedyReport) -> String {
             let more = words::count(*endpoints as usize, "more ready endpoint");
             let mut parts: Vec<String> = Vec::new();
             for entry in by_ports {
-                let ports = port_list(&entry.ports);
+                let names = port_list(&entry.ports);
                 let zones = entry.zones.iter();
-                parts.extend(zones.map(|(zone, more)| format!("{more} in {zone} behind {ports}")));
+                parts.extend(zones.map(|(zone, more)| format!("{more} in {zone} behind {names}")));
             }
             if by_ports.is_empty() {
                 parts.extend(zones.iter().map(|(zone, more)| format!("{more} in {zone}")));
@@ -280,17 +280,17 @@ fn exception(zone: &ZoneReport) -> Option<String> {
 
 /// Summarizes where traffic goes. `None` if there are hints but the in-zone share is unknown.
 fn summary(stats: &GroupStats<'_>) -> Option<String> {
-    let stays = stats
+    let local = stats
         .in_zone
         .map(|share| format!("{:.0}% of traffic stays in its zone", share * 100.0));
     if !stats.has_hints() {
-        let stays = stays.map(|stays| format!("; {stays}")).unwrap_or_default();
-        return Some(format!("kube-proxy uses all ready endpoints{stays}."));
+        let local = local.map(|local| format!("; {local}")).unwrap_or_default();
+        return Some(format!("kube-proxy uses all ready endpoints{local}."));
     }
     // For `Hints`, the Service's message already includes the overload.
     let worst = stats
         .worst_overload
         .filter(|_| stats.service.decision != "Hints");
     let worst = worst.map(|worst| format!("; {}", load(worst)));
-    stays.map(|stays| format!("{stays}{}.", worst.unwrap_or_default()))
+    local.map(|local| format!("{local}{}.", worst.unwrap_or_default()))
 }

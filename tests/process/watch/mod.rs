@@ -937,10 +937,10 @@ async fn an_invalid_list_is_logged_without_its_full_body() {
     zonewise.wait_for_errors(Services, 1).await;
     zonewise.is_ready().await;
     let log = zonewise.raw_log();
-    let long: Vec<String> = log
+    let too_long: Vec<String> = log
         .lines()
         .filter(|line| line.len() > 1_000)
         .map(|line| format!("{} bytes: {}", line.len(), &line[..200]))
         .collect();
-    assert!(long.is_empty(), "{long:#?}");
+    assert!(too_long.is_empty(), "{too_long:#?}");
 }

@@ -169,8 +169,8 @@ impl<'a> EndpointSet<'a> {
                 .then_with(|| snapshot.zone_of(a.record).cmp(&snapshot.zone_of(b.record)))
                 .then_with(|| hints(a).cmp(&hints(b)))
         });
-        let sent = request.and_then(|number| slices.get(number));
-        let sent_len = sent.map_or(0, |slice| slice.endpoints.len());
+        let sent_slice = request.and_then(|number| slices.get(number));
+        let sent_len = sent_slice.map_or(0, |slice| slice.endpoints.len());
         let hidden = take_hidden(&mut entries);
         let mut set = Self {
             members: Vec::with_capacity(entries.len()),

@@ -182,10 +182,10 @@ mod tests {
             capacity: capacity.clone(),
             ..Decision::bare(Reason::NotSynced)
         };
-        let patch = patch(&decision, object, old, None)
+        let bytes = patch(&decision, object, old, None)
             .finish()
             .unwrap_or_default();
-        let operations: Vec<Value> = serde_json::from_slice(&patch).unwrap_or_default();
+        let operations: Vec<Value> = serde_json::from_slice(&bytes).unwrap_or_default();
         let describe = |operation: &Value| {
             let path = operation["path"]
                 .as_str()
