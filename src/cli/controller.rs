@@ -42,6 +42,9 @@ pub(super) struct ControllerArgs {
     /// Slices resubmitted per second; by default 10,000 divided by the number of nodes, but at least 1 and at most 50
     #[arg(long, value_parser = values::qps, value_name = "NUMBER")]
     drift_qps: Option<f64>,
+    /// How long a caller's ready endpoints by zone must stay unchanged before they change the weights; waits at most 10m
+    #[arg(long, default_value = "60s", value_parser = values::delay, value_name = "DURATION")]
+    callers_settle: Duration,
     /// How often to evaluate all Services, even if nothing changed
     #[arg(long, default_value = "10m", value_parser = values::resync_period, value_name = "DURATION")]
     resync_period: Duration,
@@ -129,6 +132,7 @@ impl ControllerArgs {
                     max_quiet_wait: MAX_QUIET_WAIT,
                 },
                 qps: self.drift_qps,
+                callers_settle: self.callers_settle,
                 resync_period: self.resync_period,
                 webhook_configuration: self.webhook_configuration.clone(),
             },

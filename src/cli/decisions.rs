@@ -42,6 +42,9 @@ pub(super) struct DecisionArgs {
     /// that your data plane does not read, such as Cilium cluster mesh slices. kube-proxy reads all slices
     #[arg(long, value_parser = values::label_value, value_delimiter = ',', value_name = "MANAGER,...")]
     ignored_slice_managers: Vec<String>,
+    /// Count callers that zonewise.dev/callers names in other Namespaces; with false they weigh nothing
+    #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    callers_across_namespaces: bool,
     #[command(flatten)]
     opt_in: OptInArgs,
 }
@@ -129,6 +132,7 @@ impl DecisionArgs {
     pub(super) fn settings(&self) -> Settings {
         Settings {
             mode: self.mode,
+            callers_in_namespace_only: !self.callers_across_namespaces,
             ignored_slice_managers: without_empty(&self.ignored_slice_managers),
             ..self.opt_in.apply_to(self.plans.settings())
         }

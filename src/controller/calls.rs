@@ -2,7 +2,7 @@
 
 use kube::Client;
 use kube::api::{Patch, PatchParams};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::evaluation::SliceWrite;
 use super::removal::{self, Removal, StoredSlice};
@@ -11,6 +11,7 @@ use crate::api::{ApiError, call, objects};
 use crate::webhook_configuration::scope::Scope;
 use crate::webhook_configuration::{self, Kind};
 use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::decide::Decision;
 use zonewise_core::settings::FIELD_MANAGER;
 
@@ -25,7 +26,12 @@ pub(super) async fn write(
         .split_once('/')
         .map_or("", |(namespace, _)| namespace);
     let written = match write {
-        SliceWrite::Resubmit => resubmit(client, namespace, slice).await,
+        SliceWrite::Resubmit => merge(client, namespace, slice, json!({})).await,
+        SliceWrite::Weights(weights) => {
+            let value = weights.as_ref().map(StoredWeights::as_str);
+            let patch = json!({"metadata": {"annotations": {WEIGHTS: value}}});
+            merge(client, namespace, slice, patch).await
+        }
         SliceWrite::Remove(bare) => remove_hints(client, namespace, slice, bare, version).await,
     };
     match written {
@@ -48,10 +54,15 @@ pub(super) async fn write(
     }
 }
 
-async fn resubmit(client: &Client, namespace: &str, slice: &str) -> Result<StoredSlice, ApiError> {
+async fn merge(
+    client: &Client,
+    namespace: &str,
+    slice: &str,
+    patch: Value,
+) -> Result<StoredSlice, ApiError> {
     let slices = objects::<StoredSlice>(client, Some(namespace));
-    let (parameters, empty) = (PatchParams::apply(FIELD_MANAGER), Patch::Merge(json!({})));
-    Ok(call(slices.patch(slice, &parameters, &empty)).await?.wire)
+    let (parameters, patch) = (PatchParams::apply(FIELD_MANAGER), Patch::Merge(patch));
+    Ok(call(slices.patch(slice, &parameters, &patch)).await?.wire)
 }
 
 /// Removes the hints, but only from the evaluated version.

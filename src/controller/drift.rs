@@ -6,12 +6,14 @@
 
 mod evaluate;
 mod events;
+mod weights;
 mod writes;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use kube::Client;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
@@ -28,6 +30,7 @@ use crate::change_log::ChangeLog;
 use crate::telemetry::Labels;
 use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity};
+use zonewise_core::decide::settling::Settling;
 use zonewise_core::settings::Settings;
 
 #[derive(Debug, Clone)]
@@ -35,6 +38,8 @@ pub(crate) struct DriftSettings {
     pub(crate) delays: Delays,
     /// Slice writes per second. The default depends on the number of nodes.
     pub(crate) qps: Option<f64>,
+    /// How long a caller's count must stay unchanged.
+    pub(crate) callers_settle: Duration,
     /// How often all Services are evaluated, even without changes.
     pub(crate) resync_period: Duration,
     /// The MutatingWebhookConfiguration that calls zonewise. A change to it triggers a resync.
@@ -90,6 +95,10 @@ struct DriftController {
 /// State that is reset when leadership changes, because another leader may have acted meanwhile.
 struct Term {
     number: Option<u64>,
+    /// The start on both clocks. Later times derive from the monotonic clock, which does not jump.
+    began: (Instant, Timestamp),
+    /// Only the leader has entries, one for each Service with callers.
+    settling: HashMap<Arc<str>, Settling>,
     queue: WorkQueue,
     /// The last evaluation of each Service with slices to write.
     evaluations: HashMap<Arc<str>, ServiceEvaluation>,
@@ -115,6 +124,8 @@ impl Term {
         let is_named = deps.settings.webhook_configuration.is_some();
         Self {
             number,
+            began: (now, Timestamp::now()),
+            settling: HashMap::new(),
             queue: WorkQueue::new(deps.settings.delays),
             evaluations: HashMap::new(),
             tasks,

@@ -7,8 +7,11 @@ use std::sync::Arc;
 use zonewise_core::cluster::slice::{AddressType, SliceRecord};
 use zonewise_core::cluster::slices::Slices;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
+use zonewise_core::cluster::weights::StoredWeights;
+use zonewise_core::decide::callers::CallerCounts;
 use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, removal, summary};
+use zonewise_core::decide::weights::WeightsAction;
+use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, is_ignored, removal, summary};
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::{Mode, Settings};
 
@@ -22,9 +25,11 @@ pub struct ServiceEvaluation {
     /// One entry per address type that has slices.
     pub(crate) address_types: Vec<AddressTypeDecision>,
     pub(crate) mode: Mode,
+    /// The current counts, if callers weigh the zones.
+    pub callers: Option<CallerCounts>,
 }
 
-/// A slice whose hints differ from a fresh decision.
+/// A slice whose hints or weights differ from a fresh decision.
 #[derive(Debug, Clone)]
 pub struct DriftedSlice {
     pub(crate) name: Box<str>,
@@ -39,6 +44,8 @@ pub struct DriftedSlice {
 pub enum SliceWrite {
     /// An empty patch makes the API server call the webhook. A patch with hints would take ownership of `endpoints`.
     Resubmit,
+    /// A merge patch sets or removes `zonewise.dev/weights`. It also resubmits the slice.
+    Weights(Option<StoredWeights>),
     /// A patch removes the hints, because the webhook ignores Services that are not opted in.
     Remove(Decision),
 }
@@ -49,7 +56,7 @@ pub(crate) struct AddressTypeDecision {
     pub(crate) address_type: AddressType,
     /// The first decision that is not `Hints`, or else the last decision.
     pub(crate) decision: Decision,
-    /// Whether no slice has drifted.
+    /// Whether all slices have the decided hints.
     pub(crate) is_in_sync: bool,
 }
 
@@ -118,12 +125,20 @@ fn evaluate_slices(
         }
         let record = state.service.as_deref();
         let bare = removal::strip_stale(record, &decision, slice, leftovers.contains(&slice.name));
-        let write = match bare {
-            Some(bare) => Some(SliceWrite::Remove(bare)),
-            None => decision.differs(slice).then_some(SliceWrite::Resubmit),
+        let is_in_sync = bare.is_none() && !decision.differs(slice);
+        let write = match (bare, WeightsAction::of(snapshot, &decision)) {
+            (Some(bare), _) => Some(SliceWrite::Remove(bare)),
+            (None, WeightsAction::Set(weights))
+                if weights != slice.weights.as_ref() && decision.verdict() != Verdict::Kept =>
+            {
+                Some(SliceWrite::Weights(weights.cloned()))
+            }
+            (None, _) => (!is_in_sync).then_some(SliceWrite::Resubmit),
         };
-        let is_in_sync = write.is_none();
-        let lacks_hints = !hinted.contains(&slice.address_type);
+        if let (None, Some(callers)) = (&evaluation.callers, decision.callers()) {
+            evaluation.callers = Some(CallerCounts::take(snapshot, service, callers, settings));
+        }
+        let lacks_hints = !is_in_sync && !hinted.contains(&slice.address_type);
         evaluation.drifted.extend(write.map(|write| DriftedSlice {
             name: slice.name.clone(),
             was_bypassed: decision.verdict() == Verdict::Hints && lacks_hints,
@@ -178,6 +193,22 @@ impl ServiceEvaluation {
     pub(crate) fn slices(&self) -> impl Iterator<Item = &SliceRecord> {
         let slices = self.service.iter().flat_map(|state| state.slices.iter());
         slices.map(|slice| &**slice)
+    }
+
+    /// Replaces the planned writes: every slice that zonewise hints gets `weights`.
+    pub(crate) fn store_weights(&mut self, weights: &StoredWeights, settings: &Settings) {
+        let is_hinted = |slice: &&SliceRecord| {
+            slice.address_type != AddressType::Other && !is_ignored(slice, settings)
+        };
+        let writes = self.slices().filter(is_hinted).map(|slice| DriftedSlice {
+            name: slice.name.clone(),
+            was_bypassed: self
+                .drifted
+                .iter()
+                .any(|d| d.was_bypassed && d.name == slice.name),
+            write: SliceWrite::Weights(Some(weights.clone())),
+        });
+        self.drifted = writes.collect();
     }
 
     /// Whether any slice of this address type has a hint.

@@ -325,7 +325,7 @@ impl WorkQueue {
     }
 
     /// Schedules an evaluation no later than `at`, unless the Service waits for a quiet period.
-    fn schedule_by(&mut self, name: &Arc<str>, at: Instant) {
+    pub(crate) fn schedule_by(&mut self, name: &Arc<str>, at: Instant) {
         let service = self.services.entry(name.clone()).or_default();
         let awaits_quiet = service.awaits_quiet();
         let stays = |planned| awaits_quiet || planned <= at;

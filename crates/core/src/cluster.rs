@@ -11,6 +11,7 @@
 //! ```
 
 pub mod annotations;
+pub mod callers;
 pub mod changes;
 pub mod files;
 pub mod freeze;
@@ -23,4 +24,5 @@ pub mod service;
 pub mod slice;
 pub mod slices;
 pub mod store;
+pub mod weights;
 pub mod wire;

@@ -3,6 +3,7 @@
 //! [`decide`] takes the slice in a request, its cached siblings and the zone capacity, and returns a [`Decision`]. It
 //! does no I/O.
 
+pub mod callers;
 mod decision;
 pub mod endpoint_set;
 mod hints;
@@ -12,11 +13,13 @@ pub mod ports;
 pub mod remedy;
 pub mod removal;
 pub mod service;
+pub mod settling;
 pub mod stored;
 pub mod summary;
 pub mod traffic;
 pub mod trial;
 pub mod validation;
+pub mod weights;
 mod zoneless;
 pub mod zones;
 
@@ -35,6 +38,7 @@ use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, EndpointRecord, Location, SliceRecord};
 use crate::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
+use crate::cluster::weights::StoredWeights;
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 use crate::settings::{Mode, Settings};
@@ -46,22 +50,33 @@ pub struct Snapshot<'a> {
     capacity: Arc<MeasuredCapacity>,
     service: Option<Arc<ServiceState>>,
     namespace: Option<Arc<NamespaceRecord>>,
+    /// The newest stored weights.
+    weights: Option<StoredWeights>,
     synced: bool,
 }
 
 impl<'a> Snapshot<'a> {
     /// Captures the capacity and the state of the Service `namespace/name`.
     pub fn take(cluster: &'a Cluster, service: Option<&str>) -> Self {
+        let state = service.and_then(|name| cluster.service(name));
         Self {
             cluster,
             capacity: cluster.capacity(),
-            service: service.and_then(|name| cluster.service(name)),
+            weights: state.as_ref().and_then(|state| state.stored_weights()),
+            service: state,
             namespace: service.and_then(|name| cluster.namespace(name.split_once('/')?.0)),
             synced: cluster.all_synced(),
         }
     }
 
-    /// Returns a snapshot with `slices` instead of the cached slices.
+    /// Adds the weights of an object in a request. They count if they are the newest.
+    #[must_use]
+    pub fn with_weights(mut self, weights: Option<StoredWeights>) -> Self {
+        self.weights = self.weights.max(weights);
+        self
+    }
+
+    /// Returns a snapshot with `slices` instead of the cached slices. The stored weights stay.
     #[must_use]
     pub fn with_slices(&self, slices: Vec<Arc<SliceRecord>>) -> Self {
         let state = self.service.as_ref();
@@ -79,8 +94,11 @@ impl<'a> Snapshot<'a> {
             service: Some(Arc::new(service)),
             ..known.unwrap_or_default()
         };
+        // The leader replaces the weights of other callers at once.
+        let has_same_callers = self.service().and_then(|known| known.callers()) == state.callers();
         Self {
             service: Some(Arc::new(state)),
+            weights: self.weights.clone().filter(|_| has_same_callers),
             ..self.clone()
         }
     }
@@ -107,7 +125,11 @@ impl<'a> Snapshot<'a> {
 
     /// Resolves the zone of an endpoint from its `zone` field, or else from its node.
     pub fn zone_of(&self, record: &EndpointRecord) -> EndpointZone {
-        let zone = match record.location {
+        self.zone_at(record.location)
+    }
+
+    fn zone_at(&self, location: Location) -> EndpointZone {
+        let zone = match location {
             Location::Zone(zone) => Some(zone),
             Location::Node(node) => self.cluster.zone_of_node(node),
             Location::Unknown => None,

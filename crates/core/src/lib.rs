@@ -6,6 +6,9 @@
 //! | capacity: which nodes count, and each zone's weight | [`planner::capacity`] |
 //! | freeze: capacity is held while many nodes are NotReady | [`cluster::freeze`] |
 //! | opt-in and policy: annotations, `trafficDistribution`, Namespace, settings | [`decide::policy`] |
+//! | callers: zones weigh as much as the callers' ready endpoints | [`decide::callers`] |
+//! | settling: when the leader stores new weights | [`decide::settling`] |
+//! | stored weights: which value is the newest, and which slices carry it | [`cluster::weights`], [`decide::weights`] |
 //! | ports: which slices are planned together | [`decide::ports`] |
 //! | duplicates: one address in several slices | [`decide::endpoint_set`] |
 //! | Auto | [`planner::auto`] |

@@ -5,6 +5,7 @@
 mod dry_run;
 mod figures;
 mod notes;
+pub mod weights;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use serde_json::Value;
 
 use self::dry_run::DryRun;
 use self::figures::ServiceFigures;
+use self::weights::WeightsReport;
 use crate::cluster::files::{Objects, typed_slice};
 use crate::cluster::slice::{self, AddressType, SliceRecord};
 use crate::cluster::store::{Cluster, MeasuredCapacity};
@@ -120,6 +122,8 @@ pub struct ServiceReport {
     pub heuristic: Option<&'static str>,
     /// The overload threshold, as a fraction.
     pub threshold: f64,
+    /// Where the zones' shares come from.
+    pub weights: WeightsReport,
     /// `Hints`, `Strip`, `Kept` or `Untouched`.
     pub decision: &'static str,
     /// The reason for any decision other than `Hints`.
@@ -477,6 +481,7 @@ impl Context<'_> {
             opt_in: params.map(|params| params.source.as_str()),
             heuristic: params.map(|params| params.heuristic.as_str()),
             threshold: threshold.as_fraction(),
+            weights: WeightsReport::new(&snapshot, service, overall, self.settings),
             decision: overall.verdict().as_str(),
             reason: reason.map(Reason::as_str),
             message: reason.map_or_else(|| figures.message(), Reason::message),

@@ -12,6 +12,7 @@ pub mod sent;
 pub mod trigger_time;
 pub mod validate;
 pub mod warnings;
+mod weights;
 
 /// The URL path of the mutating webhook.
 pub const MUTATE_PATH: &str = "/mutate";

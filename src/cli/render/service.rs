@@ -52,6 +52,9 @@ impl<'a> GroupStats<'a> {
 pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     heading(out, service)?;
     paragraph(out, PLAIN, (INDENT, INDENT), &service.message)?;
+    for sentence in service.weights.sentences() {
+        paragraph(out, DIM, (INDENT, "    "), &sentence)?;
+    }
     let is_used = service.kube_proxy_chooses && service.ready_endpoints > 0;
     if is_used && service.decision != "Kept" {
         if service.ports.is_empty() {

@@ -114,6 +114,7 @@ impl DriftController {
                 self.leftovers.remove(name);
             }
         }
+        let settles_at = self.settle(name, &mut evaluation, now);
         self.retain_in_scope(name, &mut evaluation);
         if self.term.number.is_some() && self.term.configuration.is_some() && evaluation.is_active()
         {
@@ -129,6 +130,9 @@ impl DriftController {
         let drifted = evaluation.drifted.iter().map(|slice| slice.name.clone());
         let drifted: Vec<_> = drifted.collect();
         self.term.queue.record_drift(name, &drifted, now);
+        if let Some(at) = settles_at {
+            self.term.queue.schedule_by(name, at);
+        }
         let decided = evaluation.address_types.drain(..).map(|decided| {
             [
                 ("decision", decided.decision.verdict().as_str()),

@@ -254,6 +254,7 @@ fn deps(
                 max_quiet_wait: Duration::ZERO,
             },
             qps: Some(1000.0),
+            callers_settle: Duration::from_millis(200),
             resync_period: Duration::from_hours(1),
             webhook_configuration: Some("zonewise".to_owned()),
         },

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::callers::Callers;
 use super::loose::{Pairs, WireText};
 use super::wire::Metadata;
 use crate::planner::allocation::Threshold;
@@ -18,11 +19,13 @@ pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 pub const OVERLOAD_THRESHOLD: &str = "zonewise.dev/overload-threshold";
 /// Zone weights, which replace the shares derived from capacity.
 pub const ZONE_WEIGHTS: &str = "zonewise.dev/zone-weights";
+/// The Services whose ready endpoints weigh the zones.
+pub const CALLERS: &str = "zonewise.dev/callers";
 /// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
 pub const MODE: &str = "zonewise.dev/mode";
 
 /// The zonewise annotations that are valid on a Service.
-pub const ON_SERVICES: [&str; 2] = [OVERLOAD_THRESHOLD, ZONE_WEIGHTS];
+pub const ON_SERVICES: [&str; 3] = [OVERLOAD_THRESHOLD, ZONE_WEIGHTS, CALLERS];
 /// The zonewise annotations that are valid on a Namespace.
 pub const ON_NAMESPACES: [&str; 3] = [OVERLOAD_THRESHOLD, ZONE_WEIGHTS, MODE];
 
@@ -46,7 +49,9 @@ pub fn misplaced_on_service(key: &str) -> Option<String> {
 
 /// Like [`misplaced_on_service`], for a Namespace.
 pub fn misplaced_on_namespace(key: &str) -> Option<String> {
-    unknown(key, &ON_NAMESPACES, "Namespaces")
+    let on_services = || format!("{CALLERS} applies to Services and has no effect on a Namespace");
+    let is_callers = (key == CALLERS).then(on_services);
+    is_callers.or_else(|| unknown(key, &ON_NAMESPACES, "Namespaces"))
 }
 
 /// Reports a `key` that is not in `known`. The message suggests a similar key, or lists the valid keys.
@@ -137,6 +142,8 @@ pub struct Annotations {
     pub threshold: Option<ParseResult<Threshold>>,
     /// [`ZONE_WEIGHTS`].
     pub zone_weights: Option<ParseResult<Arc<ZoneWeights>>>,
+    /// [`CALLERS`].
+    pub callers: Option<ParseResult<Callers>>,
     /// [`MODE`].
     pub mode: Option<ParseResult<Mode>>,
 }
@@ -149,11 +156,13 @@ impl Annotations {
             let mode = annotation(key.key())?;
             Some((key, TopologyMode::read(mode)))
         };
+        let namespace = metadata.and_then(|metadata| metadata.namespace.text());
         let deprecated = topology_mode(AnnotationKey::TopologyAwareHints);
         Self {
             topology_mode: deprecated.or_else(|| topology_mode(AnnotationKey::TopologyMode)),
             threshold: annotation(OVERLOAD_THRESHOLD).map(read_threshold),
             zone_weights: annotation(ZONE_WEIGHTS).map(read_zone_weights),
+            callers: annotation(CALLERS).map(|value| read_callers(value, namespace)),
             mode: annotation(MODE).map(read_mode),
         }
     }
@@ -163,6 +172,7 @@ impl Annotations {
         let parameters = [
             error(self.threshold.as_ref()),
             error(self.zone_weights.as_ref()),
+            error(self.callers.as_ref()),
         ];
         self.unknown_heuristic()
             .into_iter()
@@ -171,7 +181,8 @@ impl Annotations {
 
     /// The invalid annotations of a Namespace.
     pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> {
-        self.errors().chain(error(self.mode.as_ref()))
+        let inherited = self.errors().filter(|invalid| invalid.key != CALLERS);
+        inherited.chain(error(self.mode.as_ref()))
     }
 
     /// An error if the topology mode starts with [`OWN_PREFIX`] but is not a known heuristic.
@@ -213,6 +224,11 @@ fn read_zone_weights(value: &str) -> ParseResult<Arc<ZoneWeights>> {
     ZoneWeights::parse(value)
         .map(Arc::new)
         .map_err(|error| invalid(ZONE_WEIGHTS, value, error.to_string()).into())
+}
+
+fn read_callers(value: &str, namespace: Option<&str>) -> ParseResult<Callers> {
+    Callers::parse(value, namespace.unwrap_or("default"))
+        .map_err(|error| invalid(CALLERS, value, error.to_string()).into())
 }
 
 fn read_mode(value: &str) -> ParseResult<Mode> {

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use super::loose::{Loose, Pairs, WireText};
 use super::name_hash::NameHash;
+use super::weights::StoredWeights;
 use super::wire::{Endpoint, EndpointSlice, Metadata, Port, Wire};
 
 /// The label that ties a slice to its Service.
@@ -111,7 +112,7 @@ impl std::fmt::Display for Address {
 }
 
 /// The location of an endpoint, according to its slice.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Location {
     /// The endpoint has a `zone`.
     Zone(NameHash),
@@ -204,6 +205,8 @@ pub struct SliceRecord {
     pub manager: Manager,
     /// The hash of the resourceVersion, used to detect writes.
     pub version: NameHash,
+    /// The annotation `zonewise.dev/weights`, if it is valid.
+    pub weights: Option<StoredWeights>,
     /// Whether any endpoint has node hints. zonewise never plans node hints.
     pub has_node_hints: bool,
     /// The path of the first malformed field. If set, the slice can't be planned.
@@ -230,6 +233,7 @@ impl SliceRecord {
             labels: metadata.map(read_labels).unwrap_or_default(),
             manager: Manager::read(metadata.and_then(|m| m.label(MANAGED_BY_LABEL))),
             version: NameHash::of(version.unwrap_or_default()),
+            weights: StoredWeights::read(wire),
             has_node_hints: wire.endpoints().any(Endpoint::has_node_hints),
             malformed_field: wire.malformed_field(),
         }
@@ -246,6 +250,7 @@ impl SliceRecord {
             labels: Box::default(),
             version: NameHash::of(""),
             manager: Manager::default(),
+            weights: None,
             has_node_hints: false,
             malformed_field: None,
         }

@@ -2,21 +2,27 @@
 
 mod writer;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use strum::IntoStaticStr;
 
 pub use self::writer::{StoreRules, Writer};
+use super::annotations::ParseResult;
+use super::callers::{self, CallerSpread, Callers};
 use super::changes::Changes;
 use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
 use super::service::ServiceRecord;
 use super::slices::Slices;
+use super::weights::StoredWeights;
 use crate::planner::capacity::{self, Capacity};
 
 type FastMap<K, V> = papaya::HashMap<K, V, foldhash::fast::RandomState>;
+
+/// A caller and one of its callees, both by `namespace/name`.
+pub(super) type Dependency = (NameHash, Arc<str>);
 
 /// A kind of object that is watched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr)]
@@ -104,6 +110,8 @@ pub struct ServiceState {
     pub slices: Slices,
     /// The last logged decision for each address type, encoded by `webhook::decision_log`.
     pub last_logged: Arc<[AtomicU64; 3]>,
+    /// Counted on first use, so only for callers, and once for all their callees.
+    pub(crate) spread: OnceLock<CallerSpread>,
 }
 
 impl ServiceState {
@@ -114,7 +122,28 @@ impl ServiceState {
             service: self.service.clone(),
             slices,
             last_logged: self.last_logged.clone(),
+            spread: OnceLock::new(),
         }
+    }
+
+    /// Where the ready endpoints run; `None` if the Service does not exist.
+    pub(crate) fn spread(&self) -> Option<&CallerSpread> {
+        self.service.as_ref()?;
+        Some(self.spread.get_or_init(|| callers::spread(&self.slices)))
+    }
+
+    pub(crate) fn callers(&self) -> Option<&ParseResult<Callers>> {
+        self.service.as_ref()?.annotations.callers.as_ref()
+    }
+
+    /// The newest weights on any slice, if the Service names callers.
+    pub(crate) fn stored_weights(&self) -> Option<StoredWeights> {
+        self.callers()?;
+        let values = self
+            .slices
+            .iter()
+            .filter_map(|slice| slice.weights.as_ref());
+        values.max().cloned()
     }
 }
 

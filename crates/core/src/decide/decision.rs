@@ -6,6 +6,7 @@ use strum::IntoStaticStr;
 
 use super::kept::{EndpointHints, KeptHints};
 use super::policy::PlanParams;
+use crate::cluster::callers::Callers;
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::reason::Reason;
@@ -148,6 +149,11 @@ impl Decision {
             || self.capacity.weights.to_vec(),
             |params| params.zones(&self.capacity).weights.into_owned(),
         )
+    }
+
+    /// The callers, if they weigh the zones of the Service.
+    pub fn callers(&self) -> Option<&Callers> {
+        self.params.as_ref()?.callers.as_ref()
     }
 
     /// The number of endpoints that get a planned hint.

@@ -5,11 +5,13 @@
 
 use std::sync::Arc;
 
+use super::callers::effective_weights;
 use super::zones::Zones;
 use super::{NoPlan, Snapshot};
 use crate::cluster::annotations::{
     self, AnnotationKey, Annotations, InvalidValue, ParseResult, TopologyMode, ZONE_WEIGHTS,
 };
+use crate::cluster::callers::Callers;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::{HintsUnused, ServiceRecord, TrafficDistribution};
 use crate::cluster::store::MeasuredCapacity;
@@ -70,8 +72,8 @@ impl Policy {
         }
     }
 
-    /// Like [`Self::resolve`], but also checks that the zones in the weights exist. An unknown Service is treated as
-    /// one without annotations.
+    /// Like [`Self::resolve`], but also weighs the callers and checks that the zones in `zone-weights` exist. An unknown
+    /// Service is treated as one without annotations.
     #[must_use]
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
@@ -85,6 +87,14 @@ impl Policy {
             params: policy.params.and_then(|params| match &params.zone_weights {
                 Some((owner, weights)) if let Some(invalid) = unknown_zone(snapshot, weights) => {
                     Err(invalid_annotation(name, *owner, &invalid))
+                }
+                None if let Some(callers) = &params.callers => {
+                    let weights = effective_weights(snapshot, name, callers, settings);
+                    let zone_weights = weights.map(|weights| (Owner::Service, Arc::new(weights)));
+                    Ok(PlanParams {
+                        zone_weights,
+                        ..params
+                    })
                 }
                 _ => Ok(params),
             }),
@@ -129,8 +139,10 @@ pub struct PlanParams {
     pub heuristic: Heuristic,
     /// The overload threshold.
     pub threshold: Threshold,
-    /// Weights that replace capacity, and the object that sets them.
+    /// Weights that replace capacity, from `zone-weights` or from the callers, and the object that sets them.
     pub zone_weights: Option<(Owner, Arc<ZoneWeights>)>,
+    /// The callers, unless the Service's own `zone-weights` override them.
+    pub callers: Option<Callers>,
 }
 
 impl PlanParams {
@@ -351,6 +363,9 @@ fn merge_params(
             inherited.and_then(|a| a.threshold.as_ref()),
         ),
     ])?;
+    let callers = own.callers.as_ref().filter(|_| own.zone_weights.is_none());
+    let callers = first_set([(Owner::Service, callers)])?;
+    let inherited = inherited.filter(|_| callers.is_none());
     let zone_weights = first_set([
         (Owner::Service, own.zone_weights.as_ref()),
         (
@@ -363,12 +378,13 @@ fn merge_params(
         heuristic,
         threshold: threshold.map_or(settings.threshold, |(_, threshold)| *threshold),
         zone_weights: zone_weights.map(|(owner, weights)| (owner, weights.clone())),
+        callers: callers.map(|(_, callers)| callers.clone()),
     })
 }
 
 /// The first annotation that is set, with its owner.
-fn first_set<T>(
-    values: [(Owner, Option<&ParseResult<T>>); 2],
+fn first_set<T, const N: usize>(
+    values: [(Owner, Option<&ParseResult<T>>); N],
 ) -> Result<Option<(Owner, &T)>, AnnotationError> {
     let first = values
         .into_iter()

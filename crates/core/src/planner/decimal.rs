@@ -10,7 +10,9 @@ pub fn millionths(text: &str, max: u32) -> Option<u64> {
     if !is_decimal || integer.len() > 9 || fraction.len() > PLACES {
         return None;
     }
-    let millionths: u64 = format!("{integer}{fraction:0<PLACES$}").parse().ok()?;
+    let padding = std::iter::repeat_n(b'0', PLACES - fraction.len());
+    let all = integer.bytes().chain(fraction.bytes()).chain(padding);
+    let millionths = all.fold(0, |number, digit| number * 10 + u64::from(digit - b'0'));
     (millionths <= u64::from(max) * 1_000_000).then_some(millionths)
 }
 

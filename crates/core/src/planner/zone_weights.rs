@@ -45,9 +45,8 @@ impl ZoneWeights {
                 Some((name, weight)) if !name.trim().is_empty() => (name.trim(), weight.trim()),
                 _ => return Err(WeightsError::Syntax(item.to_owned())),
             };
-            let weight = decimal::millionths(weight, MAX_WEIGHT)
-                .filter(|weight| *weight > 0)
-                .ok_or_else(|| WeightsError::Weight(weight.to_owned()))?;
+            let weight =
+                parse_weight(weight).ok_or_else(|| WeightsError::Weight(weight.to_owned()))?;
             if name.len() > MAX_NAME_LEN {
                 return Err(WeightsError::LongName);
             }
@@ -65,10 +64,28 @@ impl ZoneWeights {
         self.by_name.iter().map(|(name, _)| &**name)
     }
 
+    /// Each zone with its weight in millionths, in input order.
+    pub fn entries(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.by_name.iter().map(|(name, weight)| (&**name, *weight))
+    }
+
     /// The weight of a zone; 0 if it is not listed. Only the ratios between weights matter.
     pub fn of(&self, zone: &str) -> u64 {
         let named = self.by_name.iter().find(|(name, _)| **name == *zone);
         named.map_or(0, |(_, weight)| *weight)
+    }
+}
+
+/// Parses a weight, or the factor of a caller, into millionths.
+pub(crate) fn parse_weight(text: &str) -> Option<u64> {
+    decimal::millionths(text, MAX_WEIGHT).filter(|weight| *weight > 0)
+}
+
+impl<'a> FromIterator<(&'a str, u64)> for ZoneWeights {
+    fn from_iter<I: IntoIterator<Item = (&'a str, u64)>>(zones: I) -> Self {
+        let zones = zones.into_iter();
+        let by_name = zones.map(|(name, weight)| (name.into(), weight)).collect();
+        Self { by_name }
     }
 }
 

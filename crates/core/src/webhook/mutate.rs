@@ -6,9 +6,12 @@ use super::probe;
 use super::review::{self, BadReview, Operation, Request};
 use super::trigger_time;
 use super::warnings::warning;
+use super::weights;
 use crate::cluster::slice::{self, SliceRecord};
 use crate::cluster::store::Cluster;
+use crate::cluster::weights::StoredWeights;
 use crate::decide::stored::StoredHints;
+use crate::decide::weights::WeightsAction;
 use crate::decide::{Snapshot, Verdict, decide};
 use crate::patch::patch;
 use crate::settings::{Mode, Settings, Validation};
@@ -31,15 +34,20 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
     if let Some(service) = &service {
         settings.inject_panic(service);
     }
-    let snapshot = Snapshot::take(cluster, service.as_deref());
     let sent = SliceRecord::read(object);
+    let snapshot = Snapshot::take(cluster, service.as_deref())
+        .with_weights(sent.weights.clone())
+        .with_weights(request.stored().and_then(StoredWeights::read));
     let stored = StoredHints::of(object, request.stored());
     let decision = decide(&snapshot, service.as_deref(), &sent, &stored, settings);
     let patch = match decision.mode {
         Mode::Active => {
             let old = request.stored();
             let mut patch = patch(&decision, object, old, None);
-            trigger_time::restore(&mut patch, &decision, object, old, || request.no_op());
+            let action = WeightsAction::of(&snapshot, &decision);
+            if !weights::apply(&mut patch, action, &request) {
+                trigger_time::restore(&mut patch, &decision, object, old, || request.no_op());
+            }
             patch.finish()
         }
         Mode::Observe | Mode::Off => None,

@@ -142,6 +142,11 @@ impl<'a> SentSlice<'a> {
         })
     }
 
+    /// The JSON of `metadata.managedFields`.
+    pub(super) fn managed_fields(&self) -> Option<&'a str> {
+        self.raw.managed_fields
+    }
+
     /// Whether the endpoints differ from `stored` in their hints and in nothing else.
     pub fn changes_only_hints_of(&self, stored: &Self) -> bool {
         let mut pairs = self.endpoints().iter().zip(stored.endpoints());

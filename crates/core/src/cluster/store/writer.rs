@@ -1,12 +1,13 @@
 //! Applies lists and watch events to the store.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use jiff::Timestamp;
 
-use super::{Cluster, MeasuredCapacity, Resource, ServiceState};
+use super::{Cluster, Dependency, MeasuredCapacity, Resource, ServiceState};
+use crate::cluster::callers::Callers;
 use crate::cluster::freeze::{self, Freeze};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
@@ -92,6 +93,8 @@ pub struct Writer {
     services: EpochMap<()>,
     /// The Service of each slice.
     slices: EpochMap<Option<Box<str>>>,
+    /// Includes callers that do not exist yet.
+    dependencies: BTreeSet<Dependency>,
     capacity_is_stale: bool,
     /// When the next grace period of a node ends.
     settles_at: Option<Timestamp>,
@@ -353,12 +356,50 @@ impl Writer {
         let Some(next) = change(&current) else {
             return false;
         };
+        let next = Arc::new(next);
         if next.service.is_none() && next.slices.is_empty() {
             services.remove(name);
         } else {
-            services.insert(name.into(), Arc::new(next));
+            services.insert(name.into(), next.clone());
         }
+        drop(services);
+        self.index_callers(name, &current, &next);
+        self.notify_callees(name, &current, &next);
         true
+    }
+
+    fn index_callers(&mut self, name: &str, before: &ServiceState, after: &ServiceState) {
+        if before.callers() == after.callers() {
+            return;
+        }
+        let callee: Arc<str> = name.into();
+        let dependency = |caller| (NameHash::of(caller), callee.clone());
+        for caller in before
+            .callers()
+            .into_iter()
+            .flatten()
+            .flat_map(Callers::names)
+        {
+            self.dependencies.remove(&dependency(caller));
+        }
+        let callers = after
+            .callers()
+            .into_iter()
+            .flatten()
+            .flat_map(Callers::names);
+        self.dependencies.extend(callers.map(dependency));
+    }
+
+    /// Hints and weights are no part of a spread, so a write by zonewise notifies no callee, and cycles end.
+    fn notify_callees(&self, name: &str, before: &ServiceState, after: &ServiceState) {
+        let hash = NameHash::of(name);
+        let following = self.dependencies.range((hash, Arc::default())..);
+        let mut dependents = following
+            .take_while(|(caller, _)| *caller == hash)
+            .peekable();
+        if dependents.peek().is_some() && before.spread() != after.spread() {
+            dependents.for_each(|(_, callee)| self.cluster.changes.note_service(callee));
+        }
     }
 
     fn report_malformed<W: Wire>(&self, wire: &W, resource: Resource) {

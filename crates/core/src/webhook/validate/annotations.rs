@@ -1,7 +1,7 @@
 //! Annotation checks that Services and Namespaces share.
 
 use super::Fault;
-use crate::cluster::annotations::{InvalidValue, MODE, own_keys};
+use crate::cluster::annotations::{CALLERS, InvalidValue, MODE, own_keys};
 use crate::cluster::wire::Metadata;
 use crate::words;
 
@@ -25,7 +25,7 @@ pub(super) fn annotation_faults(
         .collect();
     let misplaced = own_keys(object).filter_map(|key| Some((key, misplaced(key)?)));
     faults.extend(misplaced.take(MAX_REPORTED).map(|(key, sentence)| Fault {
-        reason: if key == MODE {
+        reason: if key == MODE || key == CALLERS {
             "MisplacedAnnotation"
         } else {
             "UnknownAnnotation"

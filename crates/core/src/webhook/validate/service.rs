@@ -7,6 +7,7 @@ use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
 use crate::decide::Verdict;
+use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::service::{ServiceDecision, decide_service};
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
@@ -29,6 +30,10 @@ pub(super) fn faults(
     let errors = record.annotations.errors();
     let written = [object.metadata(), stored];
     let mut faults = annotation_faults(errors, misplaced_on_service, written);
+    if let Some(Ok(callers)) = &record.annotations.callers {
+        let counts = CallerCounts::take(&snapshot, &name, callers, settings);
+        faults.extend(caller_faults(&counts, &name));
+    }
     let opts_in = has_own_annotations(&record, object.metadata());
     let snapshot = snapshot.with_service(record);
     let all = decide_service(&snapshot, &name, settings);
@@ -42,6 +47,19 @@ pub(super) fn faults(
         }
     }
     Ok(faults)
+}
+
+/// Only warns, because a caller may be created after its callee. A new Service that names itself is not cached yet.
+fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = Fault> {
+    let callers = counts.callers.names().zip(&counts.counts);
+    callers.filter_map(move |(caller, count)| {
+        let problem = count.problem.filter(|_| caller != service)?;
+        (problem != CallerProblem::NoReadyEndpoints).then(|| Fault {
+            reason: "UnknownCaller",
+            sentence: format!("caller {caller} {}", problem.message()),
+            is_new: false,
+        })
+    })
 }
 
 fn has_own_annotations(record: &ServiceRecord, metadata: Option<&Metadata<Box<str>>>) -> bool {

@@ -4,6 +4,7 @@ use super::{Fault, SkipReason, snapshot};
 use crate::cluster::loose::{Loose, Text};
 use crate::cluster::slice::{self, AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
+use crate::cluster::weights::StoredWeights;
 use crate::cluster::wire::EndpointSlice;
 use crate::decide::params_for;
 use crate::decide::validation::{HintFault, validate_hints};
@@ -20,7 +21,9 @@ pub(super) fn faults(
 ) -> Result<Vec<Fault>, SkipReason> {
     let not_opted_in = SkipReason("NotOptedIn");
     let service = slice::service_in(request.namespace(), object).ok_or(not_opted_in)?;
-    let snapshot = snapshot(cluster, &service, settings)?;
+    let snapshot = snapshot(cluster, &service, settings)?
+        .with_weights(StoredWeights::read(object))
+        .with_weights(request.stored().and_then(StoredWeights::read));
     let policy = params_for(&snapshot, &service, settings).ok_or(not_opted_in)?;
     let slice = SliceRecord::read(object);
     if slice.address_type == AddressType::Other {

@@ -223,7 +223,7 @@ fn an_unknown_annotation_is_reported_with_a_suggestion() {
     let strange = json!({MODE: "Auto", "zonewise.dev/colour": "red"});
     assert_eq!(
         warning_for(&strange).1,
-        "zonewise: unknown annotation zonewise.dev/colour; Services may have overload-threshold, zone-weights"
+        "zonewise: unknown annotation zonewise.dev/colour; Services may have overload-threshold, zone-weights, callers"
     );
     let misplaced = json!({MODE: "Auto", "zonewise.dev/mode": "Off"});
     assert_eq!(

@@ -1,0 +1,129 @@
+//! The weights that the leader stores on the slices of a Service with callers.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+
+use super::loose::WireText;
+use super::wire::{EndpointSlice, Wire as _};
+use crate::planner::decimal;
+use crate::planner::zone_weights::ZoneWeights;
+
+/// The annotation on a slice, such as `2026-01-01T00:00:00Z eu-1a=5,eu-1b=7`. A time alone selects capacity.
+pub const WEIGHTS: &str = "zonewise.dev/weights";
+
+/// The limit for the sum of the weights, in millionths.
+pub(crate) const MAX_TOTAL: u64 = 200_000_000_000_000;
+
+/// Enough for 100 zones with the longest names. The webhook copies a value to every slice.
+const MAX_BYTES: usize = 8 << 10;
+
+/// Later times, from the year 6325, are malformed. No value could supersede one at the end of the calendar.
+const MAX_SECOND: i64 = 1 << 37;
+
+/// A valid value of [`WEIGHTS`]. Times have one format, so the newest value is the greatest, and the weights break a
+/// tie.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StoredWeights(Arc<str>);
+
+impl StoredWeights {
+    /// Returns `None` for a malformed value, which then counts as absent.
+    pub fn parse(text: &str) -> Option<Self> {
+        let value = (text.len() <= MAX_BYTES).then(|| Self(text.into()))?;
+        let second = value.second().filter(|s| (0..MAX_SECOND).contains(s))?;
+        let is_canonical = Timestamp::from_second(second).ok()?.to_string() == value.time();
+        let total = value
+            .items()
+            .try_fold(0, |sum, item| item?.1.checked_add(sum))?;
+        (is_canonical && total <= MAX_TOTAL).then_some(value)
+    }
+
+    /// Reads the annotation of a slice.
+    pub fn read<T: WireText>(slice: &EndpointSlice<T>) -> Option<Self> {
+        Self::parse(slice.metadata()?.annotation(WEIGHTS)?)
+    }
+
+    /// A value that is newer than `previous`, even if `now` is not.
+    pub(crate) fn after(
+        previous: Option<&Self>,
+        now: Timestamp,
+        weights: &ZoneWeights,
+    ) -> Option<Self> {
+        let earliest = previous
+            .and_then(Self::second)
+            .map_or(0, |second| second + 1);
+        let time = Timestamp::from_second(now.as_second().max(earliest)).ok()?;
+        Self::parse(format!("{time} {weights}").trim_end())
+    }
+
+    /// The text of the annotation.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// The time in RFC 3339: UTC, whole seconds.
+    pub fn time(&self) -> &str {
+        self.parts().0
+    }
+
+    /// Each zone with its weight in millionths.
+    pub fn zones(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.items().flatten()
+    }
+
+    fn parts(&self) -> (&str, &str) {
+        self.0.split_once(' ').unwrap_or((&self.0, ""))
+    }
+
+    fn second(&self) -> Option<i64> {
+        self.time().parse().ok().map(Timestamp::as_second)
+    }
+
+    fn items(&self) -> impl Iterator<Item = Option<(&str, u64)>> {
+        self.parts().1.split_terminator(',').map(|item| {
+            let (zone, weight) = item.split_once('=')?;
+            let weight = decimal::millionths(weight, u32::MAX)?;
+            (weight > 0).then_some((zone, weight))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn malformed_values_count_as_absent() {
+        for text in [
+            "",
+            "a=1",
+            "yesterday a=1",
+            "2026-01-01T01:00:00+01:00 a=1",
+            "2026-01-01T00:00:00.5Z a=1",
+            "9999-01-01T00:00:00Z a=1",
+            "2026-01-01T00:00:00Z a",
+            "2026-01-01T00:00:00Z a=0",
+            "2026-01-01T00:00:00Z a=200000000,b=1",
+            &format!("2026-01-01T00:00:00Z {}=1", "a".repeat(MAX_BYTES)),
+        ] {
+            assert_eq!(StoredWeights::parse(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_new_value_supersedes_one_from_the_future() {
+        let now = "2026-01-01T00:00:00.7Z".parse().unwrap();
+        let weights = ZoneWeights::parse("a=1.5,b=20").unwrap();
+        let after = |previous| {
+            StoredWeights::after(StoredWeights::parse(previous).as_ref(), now, &weights).unwrap()
+        };
+        assert_eq!(
+            after("2025-01-01T00:00:00Z").as_str(),
+            "2026-01-01T00:00:00Z a=1.5,b=20"
+        );
+        assert_eq!(
+            after("2999-12-31T23:59:59Z c=1").time(),
+            "3000-01-01T00:00:00Z"
+        );
+    }
+}

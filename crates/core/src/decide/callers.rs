@@ -1,0 +1,159 @@
+//! Weighs zones by the ready endpoints of a Service's callers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use super::Snapshot;
+use super::endpoint_set::EndpointZone;
+use crate::cluster::callers::Callers;
+use crate::cluster::weights::{MAX_TOTAL, StoredWeights};
+use crate::planner::zone_weights::ZoneWeights;
+use crate::settings::Settings;
+
+/// Ready endpoints by zone, sorted by name. No count is zero.
+pub type ReadyByZone = Vec<(Arc<str>, u32)>;
+
+/// The callers of a Service as they are in the cache.
+#[derive(Debug, Clone)]
+pub struct CallerCounts {
+    /// The Service's annotation.
+    pub callers: Callers,
+    /// One entry for each caller, in the order of their names.
+    pub counts: Vec<CallerCount>,
+    /// The newest value on the Service's slices.
+    pub stored: Option<StoredWeights>,
+}
+
+/// The ready endpoints of one caller.
+#[derive(Debug, Clone, Default)]
+pub struct CallerCount {
+    /// Set if there is nothing to count.
+    pub problem: Option<CallerProblem>,
+    /// Endpoints in zones with counted capacity. Only these have weight.
+    pub zones: ReadyByZone,
+    /// Endpoints in other zones.
+    pub without_capacity: u32,
+    /// Endpoints without a known zone.
+    pub without_zone: u32,
+}
+
+/// Why a caller weighs nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub enum CallerProblem {
+    /// `--callers-across-namespaces=false` excludes it, whether it exists or not.
+    OtherNamespace,
+    /// The Service does not exist.
+    NotFound,
+    /// The Service has no ready endpoint.
+    NoReadyEndpoints,
+}
+
+impl CallerProblem {
+    /// A clause that follows the caller's name.
+    pub fn message(self) -> &'static str {
+        match self {
+            Self::OtherNamespace => "weighs nothing because of --callers-across-namespaces=false",
+            Self::NotFound => {
+                "does not exist and weighs nothing; create the Service or correct the name"
+            }
+            Self::NoReadyEndpoints => "has no ready endpoint and weighs nothing",
+        }
+    }
+}
+
+impl CallerCounts {
+    /// Counts the `callers` of `service` (`namespace/name`).
+    pub fn take(
+        snapshot: &Snapshot<'_>,
+        service: &str,
+        callers: &Callers,
+        settings: &Settings,
+    ) -> Self {
+        let counts = callers.names().map(|caller| {
+            count(snapshot, service, caller, settings).unwrap_or_else(|problem| CallerCount {
+                problem: Some(problem),
+                ..CallerCount::default()
+            })
+        });
+        Self {
+            callers: callers.clone(),
+            counts: counts.collect(),
+            stored: snapshot.weights.clone(),
+        }
+    }
+
+    /// The weights that the current counts give.
+    pub fn weights(&self) -> ZoneWeights {
+        weigh(&self.callers, self.counts.iter().map(|count| &count.zones))
+    }
+}
+
+fn count(
+    snapshot: &Snapshot<'_>,
+    service: &str,
+    caller: &str,
+    settings: &Settings,
+) -> Result<CallerCount, CallerProblem> {
+    if settings.callers_in_namespace_only && caller.split('/').next() != service.split('/').next() {
+        return Err(CallerProblem::OtherNamespace);
+    }
+    let state = snapshot.cluster.service(caller);
+    let spread = state.as_ref().and_then(|state| state.spread());
+    let spread = spread.ok_or(CallerProblem::NotFound)?;
+    if spread.is_empty() {
+        return Err(CallerProblem::NoReadyEndpoints);
+    }
+    let zones = snapshot.capacity.capacity.zones.iter();
+    let mut count = CallerCount {
+        zones: zones.map(|zone| (zone.name.clone(), 0)).collect(),
+        ..CallerCount::default()
+    };
+    for &(location, ready) in spread {
+        match snapshot.zone_at(location) {
+            EndpointZone::Counted(zone) => count.zones[usize::from(zone)].1 += ready,
+            EndpointZone::NoCapacity => count.without_capacity += ready,
+            EndpointZone::Unknown => count.without_zone += ready,
+        }
+    }
+    count.zones.retain(|(_, ready)| *ready > 0);
+    Ok(count)
+}
+
+/// Sums each caller's counts times its factor. Very large weights are scaled down together.
+pub(super) fn weigh<'a>(
+    callers: &Callers,
+    counts: impl Iterator<Item = &'a ReadyByZone>,
+) -> ZoneWeights {
+    let mut sums: BTreeMap<&str, u128> = BTreeMap::new();
+    for (factor, zones) in callers.factors().zip(counts) {
+        for (zone, ready) in zones {
+            *sums.entry(zone).or_default() += u128::from(factor) * u128::from(*ready);
+        }
+    }
+    // Half the limit leaves a margin for rounding up, which keeps every weight above zero.
+    let divisor = sums.values().sum::<u128>().div_ceil((MAX_TOTAL / 2).into());
+    let scale = |sum: u128| u64::try_from(sum.div_ceil(divisor)).expect("it is scaled to fit");
+    sums.into_iter()
+        .map(|(zone, sum)| (zone, scale(sum)))
+        .collect()
+}
+
+/// The weights for a decision: the stored ones, or else the current counts. `None` selects capacity, because no zone
+/// with capacity has weight.
+pub(super) fn effective_weights(
+    snapshot: &Snapshot<'_>,
+    service: &str,
+    callers: &Callers,
+    settings: &Settings,
+) -> Option<ZoneWeights> {
+    let weights = match &snapshot.weights {
+        Some(stored) => stored.zones().collect(),
+        None => CallerCounts::take(snapshot, service, callers, settings).weights(),
+    };
+    let mut zones = snapshot.capacity.capacity.zones.iter();
+    zones
+        .any(|zone| weights.of(&zone.name) > 0)
+        .then_some(weights)
+}

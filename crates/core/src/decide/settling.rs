@@ -1,0 +1,114 @@
+//! Settling: when the leader stores new weights for a Service with callers. Reads no clock.
+//!
+//! Decisions never depend on this state, only on what is stored. Losing it delays the next value and changes no hint.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::callers::{CallerCounts, ReadyByZone, weigh};
+use crate::cluster::callers::Callers;
+use crate::cluster::weights::StoredWeights;
+use crate::planner::zone_weights::ZoneWeights;
+
+/// A count that keeps changing settles after it has differed from the settled count for this long.
+pub const MAX_UNREST: Duration = Duration::from_mins(10);
+
+/// What the leader has observed of the callers of one Service.
+#[derive(Debug, Default)]
+pub struct Settling {
+    callers: Option<Callers>,
+    histories: Vec<CountHistory>,
+    stored: Option<StoredWeights>,
+    proposed: Option<StoredWeights>,
+}
+
+#[derive(Debug)]
+struct CountHistory {
+    /// `None` if the count behind the stored weights is unknown.
+    settled: Option<ReadyByZone>,
+    pending: Option<PendingCount>,
+}
+
+#[derive(Debug)]
+struct PendingCount {
+    zones: ReadyByZone,
+    settles_at: Timestamp,
+    deadline: Timestamp,
+}
+
+impl Settling {
+    /// Returns the value to write to the slices, if the stored one is out of date. A count settles when it is unchanged
+    /// for `period`. Call this after each change of the Service or its callers, and at [`Self::wakes_at`].
+    pub fn observe(
+        &mut self,
+        current: &CallerCounts,
+        period: Duration,
+        now: Timestamp,
+    ) -> Option<StoredWeights> {
+        let stored = current.stored.as_ref();
+        let before = self.callers.replace(current.callers.clone());
+        let is_new = stored.is_none() || before.is_some_and(|before| before != current.callers);
+        let is_settled = is_new || holds(stored, &current.weights());
+        // Counts must settle again after a value from another leader. Otherwise two leaders would overwrite each other.
+        let is_foreign = current.stored != self.stored && current.stored != self.proposed;
+        self.stored.clone_from(&current.stored);
+        if is_settled || is_foreign {
+            let histories = current.counts.iter().map(|count| CountHistory {
+                settled: is_settled.then(|| count.zones.clone()),
+                pending: None,
+            });
+            self.histories = histories.collect();
+            if is_settled && !is_new {
+                return None;
+            }
+        }
+        for (history, count) in self.histories.iter_mut().zip(&current.counts) {
+            history.observe(&count.zones, period, now);
+        }
+        let settled = self
+            .histories
+            .iter()
+            .map(|history| history.settled.as_ref());
+        let settled: Vec<_> = settled.collect::<Option<_>>()?;
+        let weights = weigh(&current.callers, settled.into_iter());
+        if holds(stored, &weights) {
+            return None;
+        }
+        if self.proposed <= self.stored || !holds(self.proposed.as_ref(), &weights) {
+            // The last proposal may be stored already, but not yet cached.
+            self.proposed = StoredWeights::after(stored.max(self.proposed.as_ref()), now, &weights);
+        }
+        self.proposed.clone()
+    }
+
+    /// When the next count settles if nothing changes.
+    pub fn wakes_at(&self) -> Option<Timestamp> {
+        let pending = self.histories.iter().filter_map(|h| h.pending.as_ref());
+        pending.map(|pending| pending.settles_at).min()
+    }
+}
+
+fn holds(value: Option<&StoredWeights>, weights: &ZoneWeights) -> bool {
+    value.is_some_and(|value| value.zones().eq(weights.entries()))
+}
+
+impl CountHistory {
+    fn observe(&mut self, zones: &ReadyByZone, period: Duration, now: Timestamp) {
+        let after = |wait: Duration| now.checked_add(wait).unwrap_or(Timestamp::MAX);
+        let pending = self.pending.as_ref();
+        if self.settled.as_ref() == Some(zones) {
+            self.pending = None;
+        } else if pending.is_none_or(|pending| pending.zones != *zones) {
+            let deadline = pending.map_or(after(MAX_UNREST), |pending| pending.deadline);
+            self.pending = Some(PendingCount {
+                zones: zones.clone(),
+                settles_at: after(period).min(deadline),
+                deadline,
+            });
+        }
+        if let Some(due) = self.pending.take_if(|pending| pending.settles_at <= now) {
+            self.settled = Some(due.zones);
+        }
+    }
+}

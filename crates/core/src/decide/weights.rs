@@ -1,0 +1,34 @@
+//! Which value of `zonewise.dev/weights` a slice carries.
+
+use super::Snapshot;
+use super::decision::{Decision, Verdict};
+use crate::cluster::weights::StoredWeights;
+use crate::planner::reason::Reason;
+
+/// What happens to the annotation of a slice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WeightsAction<'a> {
+    /// The slice is not zonewise's to change.
+    Leave,
+    /// The slice gets this value. `None` removes the annotation.
+    Set(Option<&'a StoredWeights>),
+}
+
+impl<'a> WeightsAction<'a> {
+    /// A slice carries the newest value while its Service is weighted by callers, or may be.
+    pub fn of(snapshot: &'a Snapshot<'_>, decision: &Decision) -> Self {
+        match decision.reason {
+            Some(
+                Reason::ModeOff
+                | Reason::UnsupportedAddressType
+                | Reason::UnknownService { .. }
+                | Reason::IgnoredManager { .. }
+                | Reason::ReservedService,
+            ) => Self::Leave,
+            _ if decision.callers().is_some() || decision.verdict() == Verdict::Kept => {
+                Self::Set(snapshot.weights.as_ref())
+            }
+            _ => Self::Set(None),
+        }
+    }
+}

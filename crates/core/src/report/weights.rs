@@ -1,0 +1,135 @@
+//! Reports where the weights of a Service come from, and what each caller contributes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use crate::decide::callers::{CallerCounts, CallerProblem};
+use crate::decide::{Decision, Snapshot};
+use crate::planner::counts::ratio;
+use crate::settings::Settings;
+use crate::words;
+
+/// The origin of a Service's shares.
+#[derive(Debug, Serialize)]
+pub struct WeightsReport {
+    /// What the decision uses.
+    pub source: WeightsSource,
+    /// The newest `zonewise.dev/weights` on the slices of a Service with callers.
+    pub stored: Option<String>,
+    /// The current counts, sorted by name. They may not have settled yet.
+    pub callers: Vec<CallerReport>,
+}
+
+/// What weighs the zones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub enum WeightsSource {
+    /// CPU or nodes.
+    Capacity,
+    /// `zonewise.dev/zone-weights`.
+    ZoneWeights,
+    /// The current counts of the callers, because no weights are stored.
+    Callers,
+    /// The settled counts of the callers in `zonewise.dev/weights`.
+    Stored,
+}
+
+/// The ready endpoints of one caller.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CallerReport {
+    /// `namespace/name`.
+    pub name: String,
+    /// The weight of each endpoint.
+    pub factor: f64,
+    /// Set if there is nothing to count.
+    pub problem: Option<CallerProblem>,
+    /// Endpoints in zones with counted capacity.
+    pub zones: BTreeMap<Arc<str>, u32>,
+    /// Endpoints that are left out because their zone has no counted capacity.
+    pub without_capacity: u32,
+    /// Endpoints that are left out because their zone is unknown.
+    pub without_zone: u32,
+}
+
+impl WeightsReport {
+    pub(super) fn new(
+        snapshot: &Snapshot<'_>,
+        service: &str,
+        decision: &Decision,
+        settings: &Settings,
+    ) -> Self {
+        let count = |callers| CallerCounts::take(snapshot, service, callers, settings);
+        let counts = decision.callers().map(count);
+        let stored = counts.as_ref().and_then(|counts| counts.stored.as_ref());
+        let params = decision.params.as_ref();
+        let weights = params.and_then(|params| params.zone_weights.as_ref());
+        Self {
+            source: match (weights, &counts, stored) {
+                (None, ..) => WeightsSource::Capacity,
+                (_, None, _) => WeightsSource::ZoneWeights,
+                (.., None) => WeightsSource::Callers,
+                _ => WeightsSource::Stored,
+            },
+            stored: stored.map(|stored| stored.as_str().to_owned()),
+            callers: counts.iter().flat_map(CallerReport::all).collect(),
+        }
+    }
+
+    /// One sentence for the source and one for each caller; empty without callers.
+    pub fn sentences(&self) -> Vec<String> {
+        let source = match (self.source, &self.stored) {
+            _ if self.callers.is_empty() => return Vec::new(),
+            (WeightsSource::Capacity, None) => {
+                "capacity, because no caller has a ready endpoint in a zone with capacity".into()
+            }
+            (WeightsSource::Capacity, Some(stored)) => {
+                format!(
+                    "capacity, because the stored weights {stored:?} name no zone with capacity"
+                )
+            }
+            (_, Some(stored)) => format!("the callers, by the stored weights {stored:?}"),
+            (_, None) => "the callers as they are now; no weights are stored".into(),
+        };
+        let callers = self.callers.iter().map(CallerReport::sentence);
+        std::iter::once(format!("Shares follow {source}."))
+            .chain(callers)
+            .collect()
+    }
+}
+
+impl CallerReport {
+    fn all(counts: &CallerCounts) -> impl Iterator<Item = Self> {
+        let callers = counts.callers.names().zip(counts.callers.factors());
+        callers
+            .zip(&counts.counts)
+            .map(|((name, factor), count)| Self {
+                name: name.to_owned(),
+                factor: ratio(factor, 1_000_000),
+                problem: count.problem,
+                zones: count.zones.iter().cloned().collect(),
+                without_capacity: count.without_capacity,
+                without_zone: count.without_zone,
+            })
+    }
+
+    fn sentence(&self) -> String {
+        let Self { name, factor, .. } = self;
+        if let Some(problem) = self.problem {
+            return format!("Caller {name} {}.", problem.message());
+        }
+        let zones = self.zones.iter().map(|(zone, ready)| (&**zone, *ready));
+        let all = zones.chain([
+            ("zones without capacity (left out)", self.without_capacity),
+            ("no known zone (left out)", self.without_zone),
+        ]);
+        let total = all.clone().map(|(_, ready)| ready as usize).sum();
+        let parts = all.filter(|(_, ready)| *ready > 0);
+        let parts: Vec<_> = parts
+            .map(|(zone, ready)| format!("{ready} in {zone}"))
+            .collect();
+        let (total, parts) = (words::count(total, "ready endpoint"), parts.join(", "));
+        format!("Caller {name} (factor {factor}) has {total}: {parts}.")
+    }
+}

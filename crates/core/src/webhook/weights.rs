@@ -1,0 +1,61 @@
+//! Patches `zonewise.dev/weights`: restores it if a write loses it, and removes it when it no longer applies.
+
+use serde::Deserialize;
+use serde_json::json;
+
+use super::review::Request;
+use crate::cluster::loose::Text;
+use crate::cluster::weights::{StoredWeights, WEIGHTS};
+use crate::cluster::wire::{EndpointSlice, Wire as _};
+use crate::decide::weights::WeightsAction;
+use crate::patch::Patch;
+use crate::settings::FIELD_MANAGER;
+
+const PATH: &str = "/metadata/annotations/zonewise.dev~1weights";
+
+/// Extends the patch. Returns whether it changes the annotation.
+pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Request<'_>) -> bool {
+    let metadata = request.slice().and_then(EndpointSlice::metadata);
+    let (WeightsAction::Set(desired), Some(metadata)) = (action, metadata) else {
+        return false;
+    };
+    let (sent, desired) = (
+        metadata.annotation(WEIGHTS),
+        desired.map(StoredWeights::as_str),
+    );
+    if sent.is_some() && sent != request.stored().and_then(annotation) {
+        drop_own_manager(patch, request);
+    }
+    if sent == desired || metadata.annotations.is_malformed() {
+        return false;
+    }
+    match desired {
+        None => patch.add("remove", PATH, None),
+        Some(value) if metadata.annotations.get().is_some() => {
+            patch.add("add", PATH, Some(&json!(value).to_string()));
+        }
+        Some(value) => {
+            let annotations = json!({WEIGHTS: value}).to_string();
+            patch.add("add", "/metadata/annotations", Some(&annotations));
+        }
+    }
+    true
+}
+
+fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {
+    slice.metadata()?.annotation(WEIGHTS)
+}
+
+/// Removes the entry that the leader's patch adds to managedFields. The API server sorts that list by time, so the next
+/// write of the slice's controller would reorder it, and be stored even if it changes nothing else.
+fn drop_own_manager(patch: &mut Patch, request: &Request<'_>) {
+    #[derive(Deserialize)]
+    struct ManagedFieldsEntry {
+        manager: Box<str>,
+    }
+    let list = request.object.managed_fields().unwrap_or_default();
+    let entries: Vec<ManagedFieldsEntry> = serde_json::from_str(list).unwrap_or_default();
+    if let Some(index) = entries.iter().position(|e| *e.manager == *FIELD_MANAGER) {
+        patch.add("remove", &format!("/metadata/managedFields/{index}"), None);
+    }
+}

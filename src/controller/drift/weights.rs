@@ -1,0 +1,31 @@
+//! Lets the counts of callers settle in the leader, and plans the writes that store new weights.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::DriftController;
+use crate::controller::evaluation::ServiceEvaluation;
+
+impl DriftController {
+    /// Adds the writes of newly settled weights to `evaluation`. Returns when the next count settles.
+    pub(super) fn settle(
+        &mut self,
+        name: &Arc<str>,
+        evaluation: &mut ServiceEvaluation,
+        now: Instant,
+    ) -> Option<Instant> {
+        let may_store = self.term.number.is_some() && evaluation.is_active();
+        let Some(counts) = evaluation.callers.take().filter(|_| may_store) else {
+            self.term.settling.remove(name);
+            return None;
+        };
+        let (began, began_at) = self.term.began;
+        let time = began_at + (now - began);
+        let settling = self.term.settling.entry(name.clone()).or_default();
+        if let Some(weights) = settling.observe(&counts, self.deps.settings.callers_settle, time) {
+            evaluation.store_weights(&weights, &self.deps.decisions);
+        }
+        Some(now + settling.wakes_at()?.duration_since(time).unsigned_abs())
+    }
+}
