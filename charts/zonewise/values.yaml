@@ -84,6 +84,14 @@ capacityNodeSelector: ""
 # @section -- Behavior
 nodeInfoTolerance: 0
 
+# -- Count callers that `zonewise.dev/callers` names in other Namespaces. With `false` they weigh nothing.
+# @section -- Behavior
+callersAcrossNamespaces: true
+
+# -- How long a caller's ready endpoints by zone must stay unchanged before they change the weights; at most 600.
+# @section -- Behavior
+callersSettleSeconds: 60
+
 controller:
   # -- Run the controller: one replica leads, resubmits drifted slices and posts events on Services and nodes. Without it, hints follow
   # nodes only when slices are written, and the chart grants none of its permissions. Self-managed certificates need it.

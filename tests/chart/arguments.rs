@@ -194,6 +194,8 @@ fn edges() -> Vec<Value> {
             "pool in ()",
         ],
     ));
+    edges.extend(each("callersAcrossNamespaces", [false]));
+    edges.extend(each("callersSettleSeconds", [0, 600]));
     edges.extend(each("nodeInfoTolerance", [0.0, 0.000_001, 0.05, 1.0]));
     edges.extend(each("freezeNotReady", [0.0, 0.001, 1.0 / 3.0, 1.0]));
     edges.extend(each("listenAddress", ["[::]", "0.0.0.0"]));

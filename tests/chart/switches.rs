@@ -88,6 +88,8 @@ fn decisions() -> Vec<Switch> {
             json!("pool=web,tier in (a,b),!spot"),
         ),
         switch("nodeInfoTolerance", json!(0.05)),
+        switch("callersAcrossNamespaces", json!(false)),
+        switch("callersSettleSeconds", json!(30)),
         switch("overloadThreshold", json!(0.35)),
         switch("nodeGrace", json!("1m30s")),
         switch("freezeNotReady", json!(1)),

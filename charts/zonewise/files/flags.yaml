@@ -1,5 +1,7 @@
 # The flags of `zonewise serve`, for templates/_validate.tpl; a test compares them with the program's.
 - --ca-lifetime
+- --callers-across-namespaces
+- --callers-settle
 - --capacity
 - --capacity-node-selector
 - --certificate-lifetime

@@ -193,6 +193,7 @@ Flags that affect decisions. --excluded-node-labels is passed even if empty, bec
 - {{ printf "--capacity-node-selector=%s" . | quote }}
 {{- end }}
 - --node-info-tolerance={{ include "zonewise.decimal" .Values.nodeInfoTolerance }}
+- --callers-across-namespaces={{ .Values.callersAcrossNamespaces }}
 - --own-service={{ include "zonewise.namespace" . }}/{{ include "zonewise.fullname" . }}
 {{- end }}
 
@@ -248,6 +249,7 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 {{- end }}
 - --controller={{ .Values.controller.enabled }}
 {{- if .Values.controller.enabled }}
+- --callers-settle={{ int64 .Values.callersSettleSeconds }}s
 - --lease-namespace={{ $namespace }}
 - --lease-name={{ $fullname }}
 - --owner-deployment={{ $fullname }}
