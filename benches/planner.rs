@@ -5,7 +5,8 @@
 //!   endpoint in eight is new. `auto` runs on the same endpoints, and gives up if they are too few.
 //! - `decide`: the work of one request: take a snapshot, and plan one slice among its siblings.
 //! - `decide_one_slice`: the same with all endpoints in one slice, comparable to one call of `AddHints`.
-//! - `evaluate_all`: evaluates 10,000 Services of 10 endpoints on 5,000 nodes, as after a capacity change.
+//! - `evaluate_all`: evaluates 10,000 Services of 10 endpoints on 5,000 nodes, as after a capacity change. In
+//!   `two_callers`, each Service has two callers and stored weights.
 //! - `evaluate_large`: evaluates one large Service in slices of 100. The time is quadratic in the endpoints.
 
 use std::collections::HashSet;
@@ -29,6 +30,8 @@ use zonewise_core::planner::keep::KeepRules;
 use zonewise_core::planner::zone_set::ZoneSet;
 use zonewise_core::planner::{overlap, plan};
 use zonewise_core::settings::Settings;
+
+const SERVICES: usize = 10_000;
 
 const SIZES: [usize; 3] = [12, 100, 1000];
 
@@ -171,14 +174,40 @@ fn time_decisions(criterion: &mut Criterion) {
 }
 
 fn time_evaluations(criterion: &mut Criterion) {
-    const SERVICES: usize = 10_000;
-    let cluster = large_cluster(5000, SERVICES);
+    let mut objects = large_cluster(5000, SERVICES);
+    time_all(criterion, BenchmarkId::from_parameter(SERVICES), &objects);
+    for (i, (service, slice)) in objects
+        .services
+        .iter_mut()
+        .zip(&mut objects.slices)
+        .enumerate()
+    {
+        let callers = format!(
+            "web-{}, web-{}=3",
+            (i + 1) % SERVICES,
+            (i + 5000) % SERVICES
+        );
+        service["metadata"]["annotations"]["zonewise.dev/callers"] = callers.into();
+        let weights = "2026-01-01T00:00:00Z zone-a=8,zone-b=20,zone-c=12";
+        slice["metadata"]["annotations"] = json!({"zonewise.dev/weights": weights});
+    }
+    time_all(
+        criterion,
+        BenchmarkId::new("two_callers", SERVICES),
+        &objects,
+    );
+}
+
+fn time_all(criterion: &mut Criterion, id: BenchmarkId, objects: &Objects) {
+    let cluster = objects
+        .load(StoreRules::default(), Timestamp::now())
+        .cluster();
     let settings = Settings::default();
     let names = cluster.service_names();
     assert_eq!(names.len(), SERVICES);
     let mut group = criterion.benchmark_group("evaluate_all");
     group.throughput(throughput(SERVICES)).sample_size(10);
-    group.bench_function(BenchmarkId::from_parameter(SERVICES), |bencher| {
+    group.bench_function(id, |bencher| {
         bencher.iter(|| {
             let none = HashSet::new();
             let evaluations = names.iter();
@@ -208,7 +237,7 @@ fn time_large_evaluations(criterion: &mut Criterion) {
     group.finish();
 }
 
-fn large_cluster(nodes: usize, services: usize) -> Arc<Cluster> {
+fn large_cluster(nodes: usize, services: usize) -> Objects {
     let node = |i: usize| {
         json!({
             "metadata": {"name": format!("node-{i}"), "labels": {"topology.kubernetes.io/zone": ZONES[i % 3]}},
@@ -234,15 +263,12 @@ fn large_cluster(nodes: usize, services: usize) -> Arc<Cluster> {
         slice["metadata"]["labels"]["kubernetes.io/service-name"] = format!("web-{i}").into();
         slice
     };
-    let objects = Objects {
+    Objects {
         namespaces: Vec::new(),
         nodes: (0..nodes).map(node).collect(),
         services: (0..services).map(service).collect(),
         slices: (0..services).map(slice).collect(),
-    };
-    objects
-        .load(StoreRules::default(), Timestamp::now())
-        .cluster()
+    }
 }
 
 /// A Service in a cluster.

@@ -1,6 +1,7 @@
 //! The controller: the leader resubmits drifted slices, records Events, and writes nothing when idle. Each test has its
 //! own control plane, because metrics and Events cover the whole cluster.
 
+mod callers;
 mod env;
 mod ledger;
 mod left_to_kubernetes;
@@ -21,6 +22,7 @@ tests![
     two_leaders::two_leaders_do_no_harm(),
     two_leaders::a_zone_outage_that_kills_the_leader_is_reported(),
     webhook_gone::the_webhook_comes_back(),
+    callers::weights_follow_the_callers(),
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),
     rollout::a_rollout_is_left_alone(),

@@ -20,6 +20,7 @@ use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::cluster::wire::{EndpointSlice, Node, Service};
 use zonewise_core::decide::Decision;
 use zonewise_core::planner::reason::Reason;
+use zonewise_core::settings::Mode;
 
 /// A fake API server with one Lease. It records Events and patches, and applies JSON patches to stored slices.
 #[derive(Clone)]
@@ -595,4 +596,23 @@ async fn slices_out_of_scope_are_neither_resubmitted_nor_counted() {
     assert!(patched.iter().all(|slice| slice == "api-1"), "{patched:?}");
     assert_eq!(replica.metrics.drifted.get(), 1);
     assert_eq!(replica.metrics.bypassed.get(), 0);
+}
+
+#[tokio::test]
+async fn weights_are_stored_even_if_the_hints_fit_but_not_in_observe_mode() {
+    let mut web = service("web", true);
+    web["metadata"]["annotations"]["zonewise.dev/callers"] = "web".into();
+    let [observing, active] = [Mode::Observe, Mode::Active].map(|mode| {
+        let writer = cluster(vec![web.clone()], vec![slice("web", 3, true)]);
+        let settings = Settings {
+            mode,
+            ..Settings::default()
+        };
+        DriftReplica::start_with(writer, &ApiServer::new(), settings, Duration::ZERO)
+    });
+    until("it leads", || observing.metrics.leader.get() == 1).await;
+    active.await_patch("web-1").await;
+    assert_eq!(observing.services("Hints", ""), 1);
+    assert_eq!(observing.metrics.drifted.get(), 0);
+    assert_eq!(observing.server.stored().patched, Vec::<String>::new());
 }

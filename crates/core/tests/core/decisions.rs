@@ -1,5 +1,6 @@
 //! Tests decisions and their patches on small clusters.
 
+mod callers;
 mod heuristics;
 
 use std::path::Path;

@@ -693,3 +693,30 @@ fn services_and_slices_are_skipped_until_caches_sync() {
         assert_eq!(send_to(&empty, &settings, &review), allowed("NotSynced"));
     }
 }
+
+#[test]
+fn an_unknown_caller_warns_and_an_invalid_or_misplaced_list_is_denied() {
+    let send = |object: Value| send_as(Validation::Enforce, &review(&object, None));
+    let callers = |list: &str| json!({MODE: "Auto", "zonewise.dev/callers": list});
+    let unknown = send(service("new", &callers("web, plain, new, batch/gone")));
+    assert_eq!(
+        (unknown.decision, unknown.reason),
+        ("Warned", "UnknownCaller")
+    );
+    assert_eq!(
+        unknown.warnings,
+        [
+            "zonewise: caller batch/gone does not exist and weighs nothing; create the Service or correct the name"
+        ]
+    );
+    let twice = send(service("new", &callers("web, shop/web")));
+    assert_eq!(
+        (twice.decision, twice.reason),
+        ("Denied", "InvalidAnnotation")
+    );
+    let misplaced = send(namespace(&callers("?")));
+    assert_eq!(
+        (misplaced.decision, misplaced.reason),
+        ("Denied", "MisplacedAnnotation")
+    );
+}

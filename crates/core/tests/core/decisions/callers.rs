@@ -1,0 +1,294 @@
+//! Tests callers: counting, precedence, stored weights, and which Services a change affects.
+
+mod settling;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use serde_json::{Value, json};
+use zonewise_core::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
+use zonewise_core::cluster::files::typed_slice;
+use zonewise_core::cluster::store::{Cluster, Writer};
+use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_core::report::weights::WeightsReport;
+use zonewise_core::report::{Filter, Report};
+use zonewise_core::settings::{Mode, Settings};
+use zonewise_core::webhook::mutate::mutate;
+use zonewise_core::webhook::trigger_time::TRIGGER_TIME;
+
+use super::{Fixture, annotate, annotated, hinted, slice, slice_from};
+
+const CPU: [u64; 3] = [4000; 3];
+const OLD: &str = "2026-01-01T00:00:00Z c=1";
+const NEW: &str = "2026-01-01T00:00:01Z b=1";
+
+fn with(mut object: Value, key: &str, value: &str) -> Value {
+    annotate(&mut object, key, value);
+    object
+}
+
+fn headless(service: &str) -> Value {
+    let (namespace, name) = service.split_once('/').unwrap();
+    json!({"kind": "Service", "metadata": {"name": name, "namespace": namespace}, "spec": {"clusterIP": "None"}})
+}
+
+/// Like [`slice_from`], for any Service and without ports.
+fn caller_slice(service: &str, zones: &str, first: usize) -> Value {
+    let (namespace, name) = service.split_once('/').unwrap();
+    let mut slice = slice_from(&format!("{name}-{first}"), zones, first);
+    slice["metadata"]["namespace"] = namespace.into();
+    slice["metadata"]["labels"]["kubernetes.io/service-name"] = name.into();
+    slice["ports"] = Value::Null;
+    slice
+}
+
+/// shop/web names `callers`. shop/front runs in zones a, a and b, batch/worker in c, and shop/idle is not ready.
+fn called_by(callers: &str) -> Fixture {
+    let mut env = Fixture::new(with(annotated("Auto"), CALLERS, callers));
+    for (name, zones) in [
+        ("shop/front", "aab"),
+        ("batch/worker", "c"),
+        ("shop/idle", "A"),
+    ] {
+        env.add(headless(name)).add(caller_slice(name, zones, 1));
+    }
+    env
+}
+
+fn weights(env: &Fixture) -> Vec<u64> {
+    env.decide(&slice("abc"), None).weights()
+}
+
+fn explained(env: &Fixture) -> WeightsReport {
+    let filter = Filter {
+        namespace: None,
+        name: Some("web".into()),
+    };
+    let mut report = Report::new(
+        &env.writer().cluster(),
+        &env.settings,
+        &env.objects,
+        &filter,
+    );
+    report.services.remove(0).weights
+}
+
+fn answer(cluster: &Cluster, settings: &Settings, sent: &Value, old: &Value) -> Vec<u8> {
+    let review = json!({"request": {"uid": "u", "operation": "UPDATE", "object": sent, "oldObject": old,
+        "kind": {"group": "discovery.k8s.io", "version": "v1", "kind": "EndpointSlice"}}});
+    mutate(review.to_string().as_bytes(), cluster, settings)
+        .unwrap()
+        .body
+}
+
+fn patched(mut sent: Value, answer: &[u8]) -> Value {
+    let answer: Value = serde_json::from_slice(answer).unwrap();
+    if let Some(patch) = answer["response"]["patch"].as_str() {
+        let patch: json_patch::Patch =
+            serde_json::from_slice(&BASE64.decode(patch).unwrap()).unwrap();
+        json_patch::patch(&mut sent, &patch).unwrap();
+    }
+    sent
+}
+
+fn admitted(env: &Fixture, sent: &Value, old: &Value) -> Value {
+    patched(
+        sent.clone(),
+        &answer(&env.writer().cluster(), &env.settings, sent, old),
+    )
+}
+
+fn weighted(value: &str) -> Value {
+    with(slice("abc"), WEIGHTS, value)
+}
+
+#[test]
+fn zones_weigh_as_much_as_ready_callers_times_their_factor() {
+    let env = called_by("front, batch/worker=2.5, idle, gone");
+    assert_eq!(weights(&env), [2_000_000, 1_000_000, 2_500_000]);
+    assert_eq!(
+        called_by("front").stored_hints(&slice("abc"), None),
+        "a b a"
+    );
+    assert_eq!(weights(&called_by("idle, gone")), CPU);
+    assert_eq!(
+        called_by("batch/").verdict(&slice("abc")),
+        "Kept InvalidAnnotation"
+    );
+}
+
+#[test]
+fn an_address_counts_once_in_the_address_type_that_has_most() {
+    let mut env = called_by("front");
+    let mut more = caller_slice("shop/front", "b?Ax??", 3);
+    more["endpoints"][1]["nodeName"] = "node-c".into();
+    let ipv6 = |count: usize| {
+        let mut slice = caller_slice("shop/front", &"c".repeat(count), 50);
+        slice["addressType"] = "IPv6".into();
+        slice
+    };
+    env.add(more).add(ipv6(7));
+    let report = explained(&env);
+    assert_eq!(
+        json!(report),
+        json!({"source": "Callers", "stored": null, "callers": [{
+        "name": "shop/front", "factor": 1.0, "problem": null, "zones": {"a": 2, "b": 1, "c": 1},
+        "withoutCapacity": 1, "withoutZone": 2}]})
+    );
+    assert_eq!(
+        report.sentences()[1],
+        "Caller shop/front (factor 1) has 7 ready endpoints: 2 in a, 1 in b, 1 in c, \
+         1 in zones without capacity (left out), 2 in no known zone (left out)."
+    );
+    *env.objects.slices.last_mut().unwrap() = ipv6(8);
+    assert_eq!(weights(&env), [0, 0, 8_000_000]);
+}
+
+#[test]
+fn huge_weights_are_scaled_and_none_becomes_zero() {
+    let mut env = called_by("front=1000000, batch/worker=0.000001");
+    env.add(caller_slice("shop/front", &"a".repeat(148), 10));
+    assert_eq!(weights(&env), [75_000_000_000_000, 500_000_000_000, 1]);
+}
+
+#[test]
+fn explain_says_why_a_caller_weighs_nothing() {
+    let mut env = called_by("batch/worker, gone, idle");
+    env.add(caller_slice("shop/gone", "a", 1));
+    env.settings.callers_in_namespace_only = true;
+    assert_eq!(
+        explained(&env).sentences(),
+        [
+            "Shares follow capacity, because no caller has a ready endpoint in a zone with capacity.",
+            "Caller batch/worker weighs nothing because of --callers-across-namespaces=false.",
+            "Caller shop/gone does not exist and weighs nothing; create the Service or correct the name.",
+            "Caller shop/idle has no ready endpoint and weighs nothing.",
+        ]
+    );
+}
+
+#[test]
+fn callers_rank_between_the_zone_weights_of_service_and_namespace() {
+    let namespace = json!({"kind": "Namespace", "metadata": {"name": "shop"}});
+    for (callers, expected) in [("front", [2_000_000, 1_000_000, 0]), ("idle", CPU)] {
+        let mut env = called_by(callers);
+        env.add(with(namespace.clone(), ZONE_WEIGHTS, "c=1"));
+        assert_eq!(weights(&env), expected);
+        annotate(&mut env.objects.services[0], ZONE_WEIGHTS, "b=1");
+        assert_eq!(weights(&env), [0, 1_000_000, 0]);
+    }
+    let mut env = Fixture::auto();
+    env.add(with(namespace, CALLERS, "shop/web"))
+        .add(slice("a"));
+    assert_eq!(weights(&env), CPU);
+}
+
+#[test]
+fn the_newest_value_decides_and_is_written() {
+    let same_time = "2026-01-01T00:00:01Z a=1";
+    for [sent, old, sibling] in [
+        [NEW, OLD, OLD],
+        ["soon a=1", NEW, OLD],
+        [same_time, OLD, NEW],
+    ] {
+        let mut env = called_by("front");
+        env.add(with(slice_from("web-2", "", 9), WEIGHTS, sibling));
+        let stored = admitted(&env, &weighted(sent), &weighted(old));
+        assert_eq!(stored, hinted(weighted(NEW), "b b b"));
+    }
+}
+
+#[test]
+fn stored_zones_without_capacity_are_left_out() {
+    for (zones, expected, source) in [
+        (" a=1,x=9", [1_000_000, 0, 0], "Stored"),
+        (" x=9", CPU, "Capacity"),
+        ("", CPU, "Capacity"),
+    ] {
+        let mut env = called_by("front");
+        env.add(weighted(&format!("2026-01-01T00:00:00Z{zones}")));
+        assert_eq!(weights(&env), expected);
+        assert_eq!(json!(explained(&env).source), source);
+    }
+}
+
+#[test]
+fn a_lost_value_is_restored_unless_zonewise_only_observes() {
+    let stored = hinted(weighted(NEW), "b b b");
+    let old = with(stored.clone(), TRIGGER_TIME, "1");
+    for callers in ["front", "not valid"] {
+        let mut env = called_by(callers);
+        assert_eq!(admitted(&env, &slice("abc"), &old), stored);
+        env.settings.mode = Mode::Observe;
+        assert_eq!(admitted(&env, &slice("abc"), &old), slice("abc"));
+    }
+}
+
+#[test]
+fn the_value_goes_with_the_annotation_or_the_opt_in() {
+    let called = |service| with(service, CALLERS, "front");
+    let overridden = with(annotated("Auto"), ZONE_WEIGHTS, "a=1");
+    for service in [
+        annotated("Auto"),
+        called(json!({})),
+        called(annotated("Disabled")),
+        called(overridden),
+    ] {
+        let stored = admitted(&Fixture::new(service), &weighted(NEW), &weighted(NEW));
+        assert_eq!(stored["metadata"]["annotations"], json!({}));
+    }
+}
+
+#[test]
+fn the_leaders_patch_adds_no_manager_and_later_no_ops_store_nothing() {
+    let env = called_by("front");
+    let mut sent = with(weighted(NEW), TRIGGER_TIME, "1");
+    sent["metadata"]["managedFields"] = json!([{"manager": "other"}, {"manager": "zonewise"}]);
+    let stored = admitted(&env, &sent, &weighted(OLD));
+    assert_eq!(
+        stored["metadata"]["managedFields"],
+        json!([{"manager": "other"}])
+    );
+    let no_op = with(stored.clone(), TRIGGER_TIME, "2");
+    assert_eq!(admitted(&env, &no_op, &stored), stored);
+}
+
+#[test]
+fn a_changed_spread_affects_the_callees_and_no_other_service() {
+    let mut writer = called_by("front, web, late").writer();
+    writer.cluster().changes().subscribe(|| ());
+    let changed = |writer: &Writer| {
+        let mut names: Vec<_> = writer
+            .cluster()
+            .changes()
+            .take()
+            .services
+            .into_keys()
+            .collect();
+        names.sort();
+        names.join(" ").replace("shop/", "")
+    };
+    let front = |zones, first| caller_slice("shop/front", zones, first);
+    for (object, expected) in [
+        (front("abb", 1), "front web"),
+        (hinted(front("bbaC", 1), "a a a"), "front"),
+        (caller_slice("shop/idle", "a", 1), "idle"),
+        (with(headless("shop/late"), CALLERS, "web"), "late web"),
+        (slice("abc"), "late web"),
+        (weighted(NEW), "web"),
+        (with(headless("shop/web"), CALLERS, "idle"), "web"),
+        (front("c", 7), "front"),
+    ] {
+        if object["kind"] == "Service" {
+            writer.apply_service(&serde_json::from_value(object).unwrap());
+        } else {
+            writer.apply_slice(&typed_slice(&object).unwrap());
+        }
+        assert_eq!(changed(&writer), expected);
+    }
+    writer.remove_slice("shop/idle-1");
+    assert_eq!(changed(&writer), "idle web");
+    writer.remove_service("shop/web");
+    assert_eq!(changed(&writer), "late web");
+    writer.remove_service("shop/idle");
+    assert_eq!(changed(&writer), "idle");
+}
