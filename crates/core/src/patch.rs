@@ -129,6 +129,13 @@ impl Patch {
         self.end();
     }
 
+    /// Moves an endpoint. Later operations see the new indexes.
+    pub(crate) fn move_endpoint(&mut self, from: usize, to: usize) {
+        self.begin("move");
+        self.write(&format!(r#"/endpoints/{to}","from":"/endpoints/{from}""#));
+        self.end();
+    }
+
     /// Makes the API server reject the patch if the slice has changed: with 422, or with 409 during concurrent writes.
     fn test_version(&mut self, version: &str) {
         let version = serde_json::Value::from(version).to_string();

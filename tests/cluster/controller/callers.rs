@@ -11,7 +11,6 @@ use zonewise_core::cluster::weights::WEIGHTS;
 
 use super::env::{ControllerEnv, node_name};
 use super::ledger::Ledger;
-use crate::support::env::say;
 use crate::support::objects::{TOPOLOGY_MODE, ZONES, from_json, mode, no_selector, service};
 use crate::support::slices;
 use crate::support::wait::eventually;
@@ -52,10 +51,7 @@ pub async fn weights_follow_the_callers() {
     let updates = ledger.since(0);
     let [web, mirrored] =
         CALLEES.map(|name| updates.iter().filter(|u| u.slice.contains(name)).count());
-    say(&format!(
-        "         versions stored: {web} of web, {mirrored} of mirrored"
-    ));
-    assert_eq!(web, 1, "{updates:?}");
+    assert_eq!([web, mirrored], [1, 1], "{updates:?}");
     has_weights(&env, Some("zone-a=2,zone-b=4")).await;
 
     env.patch_service("web", &annotation(CALLERS, None)).await;

@@ -7,7 +7,7 @@ use super::review::{self, BadReview, Operation, Request};
 use super::trigger_time;
 use super::warnings::warning;
 use super::weights;
-use crate::cluster::slice::{self, SliceRecord};
+use crate::cluster::slice::{self, Manager, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::stored::StoredHints;
@@ -47,6 +47,8 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
             let action = WeightsAction::of(&snapshot, &decision);
             if !weights::apply(&mut patch, action, &request) {
                 trigger_time::restore(&mut patch, &decision, object, old, || request.no_op());
+            } else if sent.manager == Manager::EndpointSliceMirroringController {
+                weights::restore_order(&mut patch, &stored);
             }
             patch.finish()
         }

@@ -7,6 +7,7 @@ use super::review::Request;
 use crate::cluster::loose::Text;
 use crate::cluster::weights::{StoredWeights, WEIGHTS};
 use crate::cluster::wire::{EndpointSlice, Wire as _};
+use crate::decide::stored::StoredHints;
 use crate::decide::weights::WeightsAction;
 use crate::patch::Patch;
 use crate::settings::FIELD_MANAGER;
@@ -40,6 +41,25 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
         }
     }
     true
+}
+
+/// Puts the endpoints in their stored order, with new ones last. This must be the end of the patch.
+///
+/// The mirroring controller rewrites a slice with a foreign annotation in every sync, in random order. A new order would
+/// be stored, and could trigger the next sync.
+pub(super) fn restore_order(patch: &mut Patch, stored: &StoredHints) {
+    let StoredHints::Of(stored) = stored else {
+        return;
+    };
+    let mut sorted = Vec::new();
+    for (from, hint) in stored.iter().enumerate() {
+        let rank = hint.as_ref().map_or(usize::MAX, |hint| hint.index);
+        let to = sorted.partition_point(|other| *other <= rank);
+        sorted.insert(to, rank);
+        if to != from {
+            patch.move_endpoint(from, to);
+        }
+    }
 }
 
 fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {

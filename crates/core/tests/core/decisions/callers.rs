@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use zonewise_core::cluster::files::typed_slice;
+use zonewise_core::cluster::slice::MANAGED_BY_LABEL;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::report::weights::WeightsReport;
@@ -16,6 +17,7 @@ use zonewise_core::webhook::mutate::mutate;
 use zonewise_core::webhook::trigger_time::TRIGGER_TIME;
 
 use super::{Fixture, annotate, annotated, hinted, slice, slice_from};
+use crate::dice::Dice;
 
 const CPU: [u64; 3] = [4000; 3];
 const OLD: &str = "2026-01-01T00:00:00Z c=1";
@@ -220,6 +222,23 @@ fn a_lost_value_is_restored_unless_zonewise_only_observes() {
         assert_eq!(admitted(&env, &slice("abc"), &old), stored);
         env.settings.mode = Mode::Observe;
         assert_eq!(admitted(&env, &slice("abc"), &old), slice("abc"));
+    }
+}
+
+#[test]
+fn a_rewrite_by_the_mirroring_controller_changes_nothing() {
+    let env = called_by("front");
+    let mut sent = slice("aabbcc");
+    sent["metadata"]["labels"][MANAGED_BY_LABEL] =
+        "endpointslicemirroring-controller.k8s.io".into();
+    let stored = admitted(
+        &env,
+        &with(sent.clone(), WEIGHTS, "2026-01-01T00:00:00Z a=2,b=1"),
+        &sent,
+    );
+    for seed in 0..10 {
+        Dice(seed).shuffle(sent["endpoints"].as_array_mut().unwrap());
+        assert_eq!(admitted(&env, &sent, &stored), stored);
     }
 }
 
