@@ -485,6 +485,7 @@ fn a_service_left_to_kubernetes_loses_only_hints_that_kubernetes_never_writes() 
         let evaluation = evaluation::evaluate(&writer.cluster(), &settings, "shop/web", &leftovers);
         let evaluation = evaluation.unwrap();
         match evaluation.drifted.first().map(|slice| &slice.write) {
+            Some(SliceWrite::Weights(_)) => panic!("the Service has no callers"),
             None => false,
             Some(SliceWrite::Remove(_)) => true,
             Some(SliceWrite::Resubmit) => panic!("nothing is planned"),
