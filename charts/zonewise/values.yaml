@@ -52,6 +52,15 @@ defaultMode: None
 # @section -- Behavior
 overloadThreshold: 0.2
 
+# -- The Node label that holds the region. With two or more regions, hints keep traffic in its region. An empty value
+# treats the cluster as one region.
+# @section -- Behavior
+regionLabel: topology.kubernetes.io/region
+
+# -- The maximum average load of a region above the cluster's average; `1` is 100 %. Above it, a Service gets no hints.
+# @section -- Behavior
+regionOverload: 1
+
 # -- How long a new node without a zone or CPU is ignored, such as `90s` or `1m30s` (largest unit first).
 # @section -- Behavior
 nodeGrace: 60s

@@ -10,6 +10,7 @@ use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::capacity::{CapacityRules, Measure};
 use zonewise_core::planner::keep::KeepRules;
+use zonewise_core::planner::regions::{REGION_LABEL, RegionLimit};
 use zonewise_core::settings::{Mode, Settings};
 
 #[derive(Debug, clap::Args)]
@@ -28,6 +29,10 @@ pub(super) struct DecisionArgs {
     /// node-role.kubernetes.io/control-plane,node-role.kubernetes.io/master]
     #[arg(long, default_values = CONTROL_PLANE_LABELS, hide_default_value = true, value_parser = values::label_key, value_delimiter = ',', value_name = "LABEL,...")]
     excluded_node_labels: Vec<String>,
+    /// Node label that holds the region. With two or more regions, hints keep traffic in its region. An empty value
+    /// treats the cluster as one region
+    #[arg(long, default_value = REGION_LABEL, value_parser = values::label_key, value_name = "LABEL")]
+    region_label: String,
     /// How to measure a zone's capacity
     #[arg(long, default_value = "cpu", value_parser = values::one_of(values::MEASURES), ignore_case = true)]
     capacity: Measure,
@@ -77,6 +82,9 @@ pub(super) struct PlanArgs {
     /// Maximum load of an endpoint above the average: 0.2 is 20%
     #[arg(long, default_value = "0.2", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     overload_threshold: Threshold,
+    /// Maximum average load of a region above the cluster's average: 1 is 100%. Above it, a Service gets no hints
+    #[arg(long, default_value = "1", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
+    region_overload: Threshold,
     /// Hints that meet the threshold stay unless a fresh plan lowers the worst overload by more than this
     #[arg(long, default_value = "0.10", value_parser = values::fraction, allow_negative_numbers = true, value_name = "FRACTION")]
     keep_overload: f64,
@@ -92,6 +100,7 @@ impl PlanArgs {
     pub(super) fn settings(&self) -> Settings {
         Settings {
             threshold: self.overload_threshold,
+            region_overload: RegionLimit(self.region_overload),
             keep: KeepRules {
                 overload: self.keep_overload,
                 in_zone: self.keep_in_zone,
@@ -143,6 +152,7 @@ impl DecisionArgs {
             nodes: NodeRules {
                 excluded_labels: without_empty(&self.excluded_node_labels),
                 selector: self.capacity_node_selector.clone(),
+                region_label: self.region_label.clone(),
                 capacity: CapacityRules {
                     measure: self.capacity,
                     tolerance: self.node_info_tolerance,

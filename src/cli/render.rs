@@ -2,6 +2,7 @@
 
 mod service;
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Color, Style};
@@ -155,6 +156,20 @@ impl Columns {
 
 const GAP: &str = "  ";
 
+/// Lists the zones of each region, if there are several regions.
+fn regions(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
+    let mut regions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for zone in &capacity.zones {
+        if let Some(region) = &zone.region {
+            regions.entry(region).or_default().push(&zone.name);
+        }
+    }
+    regions.iter().try_for_each(|(region, zones)| {
+        let text = format!("region {region}: {}", zones.join(", "));
+        paragraph(out, PLAIN, (INDENT, "    "), &text)
+    })
+}
+
 /// Prints the zones' shares, the nodes without zone or CPU, and the ignored nodes.
 fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
     const OTHER_COLUMNS_WIDTH: usize = 36;
@@ -176,6 +191,7 @@ fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
             words::count(zone.nodes as usize, "node"),
         )?;
     }
+    regions(out, capacity)?;
     if capacity.frozen {
         let frozen = "capacity is frozen: too many nodes are NotReady at once";
         paragraph(out, YELLOW, (INDENT, INDENT), frozen)?;

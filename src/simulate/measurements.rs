@@ -51,7 +51,7 @@ impl MeasuredState {
             });
             hints.insert(endpoint.pod.clone(), endpoint.hints.clone());
         }
-        let traffic = (!weights.is_empty()).then(|| Traffic::follow(&weights, &routed));
+        let traffic = (!weights.is_empty()).then(|| Traffic::follow(&weights, None, &routed));
         let traffic = traffic.as_ref();
         let is_hinted = !routed.is_empty() && routed.iter().all(|endpoint| endpoint.hinted);
         Self {
@@ -59,7 +59,8 @@ impl MeasuredState {
             // Rounding can make an even load slightly negative.
             worst_overload: traffic.and_then(|t| t.worst_overload).map(|o| o.max(0.0)),
             in_zone_share: traffic.and_then(|t| t.in_zone_share),
-            is_violation: is_hinted && !evaluate(&weights, &routed).holds(heuristic, threshold),
+            is_violation: is_hinted
+                && !evaluate(&weights, None, &routed).holds(heuristic, threshold),
             hints,
         }
     }

@@ -197,6 +197,8 @@ fn edges() -> Vec<Value> {
     edges.extend(each("callersAcrossNamespaces", [false]));
     edges.extend(each("callersSettleSeconds", [0, 600]));
     edges.extend(each("nodeInfoTolerance", [0.0, 0.000_001, 0.05, 1.0]));
+    edges.extend(each("regionLabel", ["", "b.example/c_D"]));
+    edges.extend(each("regionOverload", [0.0, 0.000_001, 10.0]));
     edges.extend(each("freezeNotReady", [0.0, 0.001, 1.0 / 3.0, 1.0]));
     edges.extend(each("listenAddress", ["[::]", "0.0.0.0"]));
     edges.extend(each("mode", ["Active", "Observe", "Off"]));

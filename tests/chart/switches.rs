@@ -91,6 +91,8 @@ fn decisions() -> Vec<Switch> {
         switch("callersAcrossNamespaces", json!(false)),
         switch("callersSettleSeconds", json!(30)),
         switch("overloadThreshold", json!(0.35)),
+        switch("regionLabel", json!("example.com/site")),
+        switch("regionOverload", json!(0.5)),
         switch("nodeGrace", json!("1m30s")),
         switch("freezeNotReady", json!(1)),
         switch(

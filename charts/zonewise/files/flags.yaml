@@ -39,6 +39,8 @@
 - --overload-threshold
 - --own-service
 - --owner-deployment
+- --region-label
+- --region-overload
 - --replica-name
 - --request-timeout
 - --resync-period

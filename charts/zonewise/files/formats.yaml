@@ -17,7 +17,7 @@
     - helmTest.serviceAccountName
   pattern: '^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$'
   remedy: set it to an object's name, of lower-case letters, digits, dashes and dots.
-- values: [overloadThreshold]
+- values: [overloadThreshold, regionOverload]
   pattern: '^(10(\.0{1,6})?|[0-9](\.[0-9]{1,6})?)$'
   remedy: set it to a decimal from 0 to 10 with at most six decimal places, such as 0.2.
 - values: [freezeNotReady]
@@ -32,6 +32,9 @@
 - values: [excludedNodeLabels]
   pattern: '^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'
   remedy: give only the label's key, such as node-role.kubernetes.io/infra.
+- values: [regionLabel]
+  pattern: '^(([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'
+  remedy: give only the label's key, such as topology.kubernetes.io/region, or leave it empty.
 - values: [ignoredSliceManagers]
   pattern: '^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'
   remedy: give the value of a slice's label endpointslice.kubernetes.io/managed-by, such as endpointslice-mesh-controller.cilium.io.

@@ -182,6 +182,8 @@ Flags that affect decisions. --excluded-node-labels is passed even if empty, bec
 - --traffic-distribution={{ include "zonewise.trafficDistribution" . }}
 - --default-mode={{ .Values.defaultMode }}
 - --overload-threshold={{ include "zonewise.decimal" .Values.overloadThreshold }}
+- --region-label={{ .Values.regionLabel }}
+- --region-overload={{ include "zonewise.decimal" .Values.regionOverload }}
 - --node-grace={{ .Values.nodeGrace }}
 - --freeze-not-ready={{ include "zonewise.decimal" .Values.freezeNotReady }}
 - --excluded-node-labels={{ join "," .Values.excludedNodeLabels }}

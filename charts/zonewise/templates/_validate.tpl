@@ -179,7 +179,7 @@ The remedy for a reserved flag.
 {{- define "zonewise.flagRemedy" -}}
 {{- $flag := trimPrefix "--" . -}}
 {{- $values := dict "validation" "validation.mode" "controller" "controller.enabled" "callers-settle" "callersSettleSeconds" "certificate-lifetime" "certificates.selfManaged.certificateLifetime" "ca-lifetime" "certificates.selfManaged.caLifetime" "certificate-secret" "certificates.mode" "tls-cert-file" "certificates.mode and certificates.provided" "tls-private-key-file" "certificates.mode and certificates.provided" "certificate-names" "fullnameOverride" "client-ca-file" "clientAuthentication.caConfigMap" "client-subject-names" "clientAuthentication.subjectNames" "webhook-bind-address" "listenAddress and ports.webhook" "metrics-bind-address" "listenAddress and ports.metrics" "shutdown-delay-duration" "shutdownDelaySeconds" "log-level" "log.level" "log-format" "log.format" "honor-traffic-distribution" "trafficDistribution" "default-heuristic" "trafficDistribution" -}}
-{{- range list "mode" "traffic-distribution" "default-mode" "overload-threshold" "node-grace" "freeze-not-ready" "excluded-node-labels" "ignored-slice-managers" "capacity" "capacity-node-selector" "node-info-tolerance" "callers-across-namespaces" -}}
+{{- range list "mode" "traffic-distribution" "default-mode" "overload-threshold" "region-label" "region-overload" "node-grace" "freeze-not-ready" "excluded-node-labels" "ignored-slice-managers" "capacity" "capacity-node-selector" "node-info-tolerance" "callers-across-namespaces" -}}
 {{- $_ := set $values . (camelcase . | untitle) -}}
 {{- end -}}
 {{- with get $values $flag -}}

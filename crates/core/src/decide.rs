@@ -125,7 +125,7 @@ impl<'a> Snapshot<'a> {
 
     /// Resolves the zone of an endpoint from its `zone` field, or else from its node.
     pub fn zone_of(&self, record: &EndpointRecord) -> EndpointZone {
-        self.zone_at(record.location)
+        self.zone_at(record.location())
     }
 
     fn zone_at(&self, location: Location) -> EndpointZone {
@@ -284,9 +284,9 @@ fn plan_slice(
         .and_then(|()| hints::plan(snapshot, &zones, &slices, &set, rules));
     match hints {
         Ok(hints) => Ok(hints),
-        // The hints that Kubernetes wrote are at least as good.
+        // The hints that Kubernetes wrote are at least as good, unless they cross regions.
         Err(reason @ Reason::NoBetterThanNone { .. })
-            if params.source == OptInSource::TrafficDistribution =>
+            if params.source == OptInSource::TrafficDistribution && zones.regions().is_none() =>
         {
             Err(NoPlan::untouched(reason))
         }
@@ -323,5 +323,6 @@ fn plan_rules(params: &PlanParams, settings: &Settings) -> PlanRules {
         heuristic: params.heuristic,
         threshold: params.threshold,
         keep: settings.keep,
+        region_limit: settings.region_overload,
     }
 }

@@ -11,6 +11,8 @@
 //! | stored weights: which value is the newest, and which slices carry it | [`cluster::weights`], [`decide::weights`] |
 //! | ports: which slices are planned together | [`decide::ports`] |
 //! | duplicates: one address in several slices | [`decide::endpoint_set`] |
+//! | regions: membership, average load and its limit | [`planner::regions`] |
+//! | regions: a separate plan for each | `decide/hints/regions.rs` |
 //! | Auto | [`planner::auto`] |
 //! | Overlap | [`planner::overlap`] |
 //! | PreferZone | [`planner::prefer_zone`] |

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`quantity`] | parses CPU quantities such as `3920m` |
 //! | [`capacity`] | each zone's capacity, and the nodes that lack a zone or CPU |
+//! | [`regions`] | the region of each zone, and the load of each region |
 //! | [`allocation`] | how many endpoints a zone needs under the overload threshold |
 //! | [`auto`] | the Auto heuristic: how many endpoints serve each zone |
 //! | [`plan`] | assigns one zone hint to each endpoint |
@@ -39,6 +40,7 @@ pub mod plan;
 pub mod prefer_zone;
 pub mod quantity;
 pub mod reason;
+pub mod regions;
 pub mod zone_set;
 pub mod zone_weights;
 pub mod zoneless;

@@ -5,6 +5,7 @@
 mod dry_run;
 mod figures;
 mod notes;
+mod regions;
 pub mod weights;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use serde_json::Value;
 
 use self::dry_run::DryRun;
 use self::figures::ServiceFigures;
+pub use self::regions::{RegionReport, RegionalReport};
 use self::weights::WeightsReport;
 use crate::cluster::files::{Objects, typed_slice};
 use crate::cluster::slice::{self, AddressType, SliceRecord};
@@ -77,6 +79,9 @@ pub struct CapacityReport {
 pub struct ZoneCapacityReport {
     /// The value of the zone label.
     pub name: Arc<str>,
+    /// Absent if the cluster is one region.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub region: Option<Arc<str>>,
     /// Allocatable CPU of its counted nodes, in millicores.
     #[serde(rename = "milliCPU")]
     pub milli_cpu: u64,
@@ -141,7 +146,7 @@ pub struct ServiceReport {
     pub in_zone_share: Option<f64>,
     /// Overload and in-zone share under the current hints. Includes ignored slices, because kube-proxy reads them.
     pub now: QualityReport,
-    /// The lowest threshold at which Auto has a plan; `None` if ports differ.
+    /// The lowest threshold at which Auto has a plan; `None` if ports differ or the cluster has several regions.
     pub least_threshold: Option<f64>,
     /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it.
     pub remedies: Vec<RemedyReport>,
@@ -150,6 +155,9 @@ pub struct ServiceReport {
     pub trade_offs: Vec<TradeOffReport>,
     /// Other findings, as sentences.
     pub notes: Vec<String>,
+    /// The figures by region; absent if the cluster is one region, or if ports differ.
+    #[serde(flatten)]
+    pub regional: Option<RegionalReport>,
     /// The zones with capacity; empty if ports differ.
     pub zones: Vec<ZoneReport>,
     /// One entry for each group of ports with the same endpoints; empty unless ports differ.
@@ -200,6 +208,9 @@ pub struct PortsReport {
     pub in_zone_share: Option<f64>,
     /// The lowest threshold at which Auto has a plan for these ports.
     pub least_threshold: Option<f64>,
+    /// The figures by region; absent if the cluster is one region.
+    #[serde(flatten)]
+    pub regional: Option<RegionalReport>,
     /// The zones with capacity.
     pub zones: Vec<ZoneReport>,
 }
@@ -269,7 +280,7 @@ pub struct ZoneReport {
     pub share: f64,
     /// The number of ready endpoints located in the zone.
     pub endpoints: usize,
-    /// `share` times the number of ready endpoints in all zones.
+    /// The zone's proportional number of the ready endpoints in its region.
     pub desired: f64,
     /// The fewest endpoints that can serve the zone and stay under the ceiling.
     pub minimum: u32,
@@ -403,6 +414,9 @@ impl CapacityReport {
         let obstacle = capacity.obstacle();
         let zone = |(i, zone): (usize, &Zone)| ZoneCapacityReport {
             name: zone.name.clone(),
+            region: measured
+                .regions()
+                .map(|regions| regions.name_of_zone(i).clone()),
             milli_cpu: zone.cpu.0,
             share: capacity.share(i),
             nodes: zone.nodes,
@@ -467,12 +481,9 @@ impl Context<'_> {
             figures::trade_offs(remedy::trade_offs(trial, current, threshold), current)
         });
         let (namespace, name) = split(service);
-        let (zones, ports) = match figures.ports(proxied) {
-            all if all.len() == 1 => (
-                all.into_iter().flat_map(|all| all.zones).collect(),
-                Vec::new(),
-            ),
-            ports => (Vec::new(), ports),
+        let (regional, zones, ports) = match <[_; 1]>::try_from(figures.ports(proxied)) {
+            Ok([all]) => (all.regional, all.zones, Vec::new()),
+            Err(ports) => (None, Vec::new(), ports),
         };
         ServiceReport {
             namespace: namespace.to_owned(),
@@ -494,6 +505,7 @@ impl Context<'_> {
             remedies: remedies.collect(),
             trade_offs: trade_offs.unwrap_or_default(),
             notes: notes::for_service(self.cluster, self.objects, service, &run, self.settings),
+            regional,
             zones,
             ports,
             kube_proxy_chooses: proxied,

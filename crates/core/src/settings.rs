@@ -5,6 +5,7 @@ use strum::IntoStaticStr;
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::KeepRules;
+use crate::planner::regions::RegionLimit;
 
 /// The field manager of zonewise's writes.
 pub const FIELD_MANAGER: &str = "zonewise";
@@ -52,6 +53,8 @@ pub struct Settings {
     pub validation: Validation,
     /// The overload threshold.
     pub threshold: Threshold,
+    /// How far a region's average load may exceed the cluster's.
+    pub region_overload: RegionLimit,
     /// When a fresh plan replaces valid hints.
     pub keep: KeepRules,
     /// The heuristic for Services that only set `trafficDistribution: PreferSameZone`. `None` leaves them to

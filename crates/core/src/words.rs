@@ -104,6 +104,11 @@ fn has_cause(text: &str, cause: &str) -> bool {
     })
 }
 
+/// ` behind port "http"`, or an empty string without a port.
+pub(crate) fn behind_port(port: Option<&str>) -> String {
+    port.map_or_else(String::new, |port| format!(" behind port {port:?}"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

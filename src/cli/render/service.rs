@@ -8,7 +8,8 @@ use super::{
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::report::{
-    PortsReport, RemedyReport, ServiceReport, TradeOffReport, ZoneReport, load, port_list,
+    PortsReport, RegionalReport, RemedyReport, ServiceReport, TradeOffReport, ZoneReport, load,
+    port_list,
 };
 use zonewise_core::words;
 
@@ -16,6 +17,7 @@ use zonewise_core::words;
 struct GroupStats<'a> {
     service: &'a ServiceReport,
     zones: &'a [ZoneReport],
+    regional: Option<&'a RegionalReport>,
     ready: usize,
     in_zone: Option<f64>,
     worst_overload: Option<f64>,
@@ -26,6 +28,7 @@ impl<'a> GroupStats<'a> {
         Self {
             service,
             zones: &service.zones,
+            regional: service.regional.as_ref(),
             ready: service.ready_endpoints,
             in_zone: service.in_zone_share,
             worst_overload: service.worst_overload,
@@ -36,6 +39,7 @@ impl<'a> GroupStats<'a> {
         Self {
             service,
             zones: &ports.zones,
+            regional: ports.regional.as_ref(),
             ready: ports.ready_endpoints,
             in_zone: ports.in_zone_share,
             worst_overload: ports.worst_overload,
@@ -83,6 +87,9 @@ fn stats(out: &mut impl Write, stats: &GroupStats<'_>) -> io::Result<()> {
         exceptions(out, stats.zones)?;
     } else if stats.service.decision == "Strip" {
         zones(out, stats, false)?;
+        stats
+            .regional
+            .map_or(Ok(()), |regional| regions(out, regional))?;
     }
     let summary = summary(stats);
     paragraph(out, DIM, (INDENT, INDENT), &summary.unwrap_or_default())
@@ -227,6 +234,23 @@ fn zones(out: &mut impl Write, stats: &GroupStats<'_>, has_hints: bool) -> io::R
     Ok(())
 }
 
+/// Prints the load that hints would give each region. For a hinted Service, the message has these figures.
+fn regions(out: &mut impl Write, regional: &RegionalReport) -> io::Result<()> {
+    const HEADINGS: &str = "   share  ready  load with hints";
+    let names = regional.regions.iter().map(|region| &*region.name);
+    let columns = Columns::new(names.chain(["region"]), HEADINGS.len());
+    writeln!(out, "{}{DIM}{HEADINGS}{DIM:#}", columns.name("region"))?;
+    for region in &regional.regions {
+        let (name, share) = (columns.name(&region.name), region.share * 100.0);
+        let load = region
+            .average_load
+            .map(|load| format!("{:.0}%", load * 100.0));
+        let (ready, load) = (region.endpoints, load.as_deref().unwrap_or("-"));
+        writeln!(out, "{name}  {share:>5.1}%  {ready:>5}  {load:>15}")?;
+    }
+    Ok(())
+}
+
 /// The minimum does not apply to Overlap, which shares endpoints between zones.
 fn minimum(service: &ServiceReport, zone: &ZoneReport) -> String {
     if service.heuristic == Some(Heuristic::Overlap.as_str()) {
@@ -283,9 +307,17 @@ fn exception(zone: &ZoneReport) -> Option<String> {
 
 /// Summarizes where traffic goes. `None` if there are hints but the in-zone share is unknown.
 fn summary(stats: &GroupStats<'_>) -> Option<String> {
-    let local = stats
-        .in_zone
-        .map(|share| format!("{:.0}% of traffic stays in its zone", share * 100.0));
+    let in_region = stats
+        .regional
+        .map(|regional| regional.in_region_share * 100.0);
+    let in_region =
+        in_region.map_or_else(String::new, |share| format!(", {share:.0}% in its region"));
+    let local = stats.in_zone.map(|share| {
+        format!(
+            "{:.0}% of traffic stays in its zone{in_region}",
+            share * 100.0
+        )
+    });
     if !stats.has_hints() {
         let local = local.map(|local| format!("; {local}")).unwrap_or_default();
         return Some(format!("kube-proxy uses all ready endpoints{local}."));

@@ -75,7 +75,7 @@ pub(super) fn spread(slices: &Slices) -> CallerSpread {
     let mut ready = Vec::new();
     for slice in slices.iter() {
         let endpoints = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
-        ready.extend(endpoints.map(|e| (slice.address_type, e.address, e.location)));
+        ready.extend(endpoints.map(|e| (slice.address_type, e.address, e.location())));
     }
     // Of duplicates, the first with a location counts. Name hashes differ between replicas, so they must not decide.
     ready.sort_by_key(|&(kind, address, location)| (kind, address, location == Location::Unknown));

@@ -10,6 +10,7 @@ use super::selector::NodeSelector;
 use super::wire::{Condition, Node, Wire};
 use crate::planner::capacity::{self, CapacityRules, Cpu, Exclusion, ZONE_LABEL};
 use crate::planner::quantity::parse_cpu;
+use crate::planner::regions::REGION_LABEL;
 
 /// A node has this taint until the cloud provider initializes it and sets its zone (k8s.io/cloud-provider/api
 /// `TaintExternalCloudProvider`).
@@ -28,11 +29,13 @@ pub struct NodeRules {
     pub excluded_labels: Vec<String>,
     /// If set, only matching nodes count.
     pub selector: Option<NodeSelector>,
+    /// The label that holds a node's region. If empty, the cluster is one region.
+    pub region_label: String,
     /// How capacity is measured.
     pub capacity: CapacityRules,
     /// How long a new node may lack a zone or CPU before it blocks hints.
     pub grace: Duration,
-    /// How long a node keeps its previous zone or CPU after losing it. Tools often remove a label and restore it.
+    /// How long a node keeps its previous zone, region or CPU after losing it. Tools often remove a label and restore it.
     pub loss_grace: Duration,
 }
 
@@ -41,6 +44,7 @@ impl Default for NodeRules {
         Self {
             excluded_labels: CONTROL_PLANE_LABELS.map(str::to_owned).to_vec(),
             selector: None,
+            region_label: REGION_LABEL.to_owned(),
             capacity: CapacityRules::default(),
             grace: Duration::from_mins(1),
             loss_grace: Duration::from_mins(1),
@@ -74,11 +78,12 @@ pub struct NodeRecord {
     loss: Option<PendingLoss>,
 }
 
-/// The actual zone and CPU of a node that lost one of them. They take effect at `until`.
+/// The actual zone, region and CPU of a node that lost one of them. They take effect at `until`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct PendingLoss {
     until: Timestamp,
     zone: Option<Arc<str>>,
+    region: Option<Box<str>>,
     cpu: Cpu,
 }
 
@@ -88,12 +93,14 @@ impl NodeRecord {
         let metadata = wire.metadata();
         let name = metadata.and_then(|m| m.name.text());
         let zone = metadata.and_then(|m| m.label(ZONE_LABEL));
+        let region = metadata.and_then(|m| m.label(&rules.region_label));
         let created = metadata.and_then(|m| m.creation_timestamp.text()?.parse().ok());
         let ready = ready_condition(wire);
         let mut record = Self {
             node: capacity::CapacityNode {
                 name: name.unwrap_or_default().into(),
                 zone: zone.filter(|zone| !zone.is_empty()).map(Arc::from),
+                region: region.filter(|region| !region.is_empty()).map(Box::from),
                 cpu: read_cpu(wire),
                 ready: ready.is_some_and(is_true),
                 excluded: rules.excludes(metadata.and_then(|m| m.labels.get())),
@@ -118,11 +125,11 @@ impl NodeRecord {
     pub fn expire_grace(&mut self, now: Timestamp) {
         self.node.settling = self.uninitialized || self.new_until.is_some_and(|until| now < until);
         if let Some(loss) = self.loss.take_if(|loss| loss.until <= now) {
-            (self.node.zone, self.node.cpu) = (loss.zone, loss.cpu);
+            (self.node.zone, self.node.region, self.node.cpu) = (loss.zone, loss.region, loss.cpu);
         }
     }
 
-    /// Carries over the history that the Node object lacks: when it was last Ready, and its previous zone and CPU.
+    /// Carries over the history that the Node object lacks: when it was last Ready, and its previous labels and CPU.
     pub fn carry_over(&mut self, before: Option<&Self>, rules: &NodeRules, now: Timestamp) {
         let Some(before) = before else { return };
         self.ready_until = match before.ready_until {
@@ -131,10 +138,9 @@ impl NodeRecord {
             since => since,
         };
         let measure = rules.capacity.measure;
-        if before.node.has_capacity(measure)
-            && !self.node.has_capacity(measure)
-            && self.node.excluded.is_none()
-        {
+        let lost_capacity = before.node.has_capacity(measure) && !self.node.has_capacity(measure);
+        let lost_region = before.node.region.is_some() && self.node.region.is_none();
+        if (lost_capacity || lost_region) && self.node.excluded.is_none() {
             self.defer_loss(before, rules, now);
         }
     }
@@ -146,6 +152,7 @@ impl NodeRecord {
             return;
         };
         let zone = self.node.zone.clone().or(before.node.zone.clone());
+        let region = self.node.region.clone().or(before.node.region.clone());
         let cpu = if self.node.cpu.counts() {
             self.node.cpu.clone()
         } else {
@@ -154,6 +161,7 @@ impl NodeRecord {
         self.loss = Some(PendingLoss {
             until,
             zone: std::mem::replace(&mut self.node.zone, zone),
+            region: std::mem::replace(&mut self.node.region, region),
             cpu: std::mem::replace(&mut self.node.cpu, cpu),
         });
     }

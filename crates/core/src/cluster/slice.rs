@@ -167,14 +167,24 @@ impl FromIterator<NameHash> for HintSet {
 pub struct EndpointRecord {
     /// The first address; kube-proxy ignores the others.
     pub address: Address,
-    /// The zone, or else the node.
-    pub location: Location,
+    /// The `zone` field, unless it is empty.
+    pub zone: Option<NameHash>,
+    /// The `nodeName` field, unless it is empty.
+    pub node: Option<NameHash>,
     /// The zones in `hints.forZones`.
     pub hints: HintSet,
     /// The `ready` condition; true if absent, as in kube-proxy.
     pub ready: bool,
     /// The `terminating` condition; false if absent.
     pub terminating: bool,
+}
+
+impl EndpointRecord {
+    /// The zone, or else the node.
+    pub fn location(&self) -> Location {
+        let node = self.node.map_or(Location::Unknown, Location::Node);
+        self.zone.map_or(node, Location::Zone)
+    }
 }
 
 /// Identifies a port. kube-proxy merges endpoints by port name and protocol, regardless of the number.
@@ -312,11 +322,10 @@ fn read_endpoint<T: WireText>(wire: &Loose<Endpoint<T>>) -> EndpointRecord {
     let endpoint = wire.get();
     let zone = endpoint.and_then(|e| e.zone.text());
     let node = endpoint.and_then(|e| e.node_name.text());
-    let location = NameHash::of_present(zone).map(Location::Zone);
-    let location = location.or_else(|| NameHash::of_present(node).map(Location::Node));
     EndpointRecord {
         address: Address::of(endpoint.and_then(Endpoint::address).unwrap_or_default()),
-        location: location.unwrap_or(Location::Unknown),
+        zone: NameHash::of_present(zone),
+        node: NameHash::of_present(node),
         hints: HintSet::of(endpoint.into_iter().flat_map(Endpoint::zone_hints)),
         ready: endpoint.is_some_and(Endpoint::is_ready),
         terminating: endpoint.is_some_and(Endpoint::is_terminating),
@@ -345,7 +354,10 @@ mod tests {
     #[test]
     fn an_empty_zone_and_node_name_give_an_unknown_location() {
         let slice = read(r#"{"endpoints":[{"addresses":["10.0.0.1"],"zone":"","nodeName":""}]}"#);
-        assert_eq!(slice.endpoints[0].location, Location::Unknown);
+        assert_eq!(
+            (slice.endpoints[0].zone, slice.endpoints[0].node),
+            (None, None)
+        );
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 mod writer;
 
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -18,6 +19,7 @@ use super::service::ServiceRecord;
 use super::slices::Slices;
 use super::weights::StoredWeights;
 use crate::planner::capacity::{self, Capacity};
+use crate::planner::regions::Regions;
 
 type FastMap<K, V> = papaya::HashMap<K, V, foldhash::fast::RandomState>;
 
@@ -66,6 +68,8 @@ pub struct MeasuredCapacity {
     hashes: Box<[NameHash]>,
     /// Zone numbers, sorted by name hash.
     by_hash: Box<[(NameHash, u16)]>,
+    /// The region of each Node that has a known one, counted or not. Empty if the cluster is one region.
+    node_regions: HashMap<NameHash, u16>,
 }
 
 impl MeasuredCapacity {
@@ -81,8 +85,40 @@ impl MeasuredCapacity {
             hashes,
             weights: capacity.weights().into(),
             by_hash,
+            node_regions: HashMap::new(),
             frozen,
             capacity,
+        }
+    }
+
+    /// Records each node's region: the region of its zone, or else the region in its label.
+    fn index_regions<'a>(&mut self, nodes: impl Iterator<Item = &'a capacity::CapacityNode>) {
+        let Some(regions) = self.regions() else {
+            return;
+        };
+        let entries = nodes.filter_map(|node| {
+            let zone = NameHash::of_present(node.zone.as_deref());
+            let region = match zone.and_then(|zone| self.zone_number(zone)) {
+                Some(zone) => regions.by_zone[usize::from(zone)],
+                None => regions.index(node.region.as_deref()?)?,
+            };
+            Some((NameHash::of(&node.name), region))
+        });
+        self.node_regions = entries.collect();
+    }
+
+    /// `None` if all zones are in one region.
+    pub fn regions(&self) -> Option<&Regions> {
+        self.capacity.regions.as_ref()
+    }
+
+    /// The region of an endpoint: the region of its counted `zone`, or else of its `node`. `None` if neither is known,
+    /// or if the cluster is one region.
+    pub fn region_of(&self, zone: Option<u16>, node: Option<NameHash>) -> Option<u16> {
+        let regions = self.regions()?;
+        match zone {
+            Some(zone) => Some(regions.by_zone[usize::from(zone)]),
+            None => self.node_regions.get(&node?).copied(),
         }
     }
 

@@ -19,6 +19,8 @@ pub struct Member<'a> {
     pub record: &'a EndpointRecord,
     /// The zone of `record`.
     pub zone: EndpointZone,
+    /// The region of `record`; `None` if it is unknown or the cluster is one region.
+    pub region: Option<u16>,
     /// The index of the slice that contains `record`.
     pub slice: usize,
     /// The index of `record` in that slice.
@@ -43,6 +45,16 @@ pub enum EndpointZone {
     NoCapacity,
     /// Neither the endpoint nor its node has a known zone.
     Unknown,
+}
+
+impl EndpointZone {
+    /// The zone's number, if it has counted capacity.
+    pub fn counted(self) -> Option<u16> {
+        match self {
+            Self::Counted(zone) => Some(zone),
+            Self::NoCapacity | Self::Unknown => None,
+        }
+    }
 }
 
 /// An endpoint in one of the slices.
@@ -211,9 +223,13 @@ impl<'a> EndpointSet<'a> {
                 for entry in entries.iter().filter(|e| e.in_request && e.record.ready) {
                     self.sources[entry.index] = HintSource::Member(self.members.len());
                 }
+                let zone = snapshot.zone_of(used.record);
                 self.members.push(Member {
                     record: used.record,
-                    zone: snapshot.zone_of(used.record),
+                    zone,
+                    region: snapshot
+                        .capacity()
+                        .region_of(zone.counted(), used.record.node),
                     slice: used.slice,
                     index: used.index,
                     in_request: used.in_request,
@@ -236,6 +252,24 @@ impl<'a> EndpointSet<'a> {
             if let Ok(member) = member {
                 self.members[member].needs_hint = true;
             }
+        }
+    }
+
+    /// The members in `region`, in the same order. The result supports planning, but not [`Self::project`].
+    pub(super) fn in_region(&self, region: u16) -> Self {
+        let members = self.members.iter().filter(|m| m.region == Some(region));
+        let mut members: Vec<Member<'a>> = members.cloned().collect();
+        let mut entries = Vec::with_capacity(members.len());
+        for member in &mut members {
+            let start = entries.len();
+            entries.extend_from_slice(&self.entries[member.entries.clone()]);
+            member.entries = start..entries.len();
+        }
+        Self {
+            entries,
+            members,
+            sources: Vec::new(),
+            ..*self
         }
     }
 

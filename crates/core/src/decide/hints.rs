@@ -3,6 +3,7 @@
 mod auto;
 mod not_ready;
 mod overloaded;
+mod regions;
 mod shared;
 
 pub(super) use not_ready::ServedZones;
@@ -21,6 +22,7 @@ use crate::planner::evaluation::Evaluation;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::KeepRules;
 use crate::planner::reason::Reason;
+use crate::planner::regions::{RegionLimit, Regions};
 use crate::planner::zone_set::ZoneSet;
 
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +31,7 @@ pub(super) struct PlanRules {
     pub threshold: Threshold,
     /// When better hints replace valid hints.
     pub keep: KeepRules,
+    pub region_limit: RegionLimit,
 }
 
 /// Plans a hint for each endpoint of the request's slice, which is `slices[0]`. `set` must be built from `slices`.
@@ -42,15 +45,11 @@ pub(super) fn plan(
     set: &EndpointSet<'_>,
     rules: PlanRules,
 ) -> Result<Vec<ZoneSet>, Reason> {
-    let input = PlanInput::new(zones, slices, set, rules)?;
-    let hints = match rules.heuristic {
-        _ if set.members().is_empty() => input.auto(),
-        Heuristic::Auto => input.auto(),
-        Heuristic::Overlap => shared::overlap(&input),
-        Heuristic::PreferZone => shared::prefer_zone(&input),
-    };
-    let members = input.complete(hints?);
-    input.check_absent(&members)?;
+    let input = PlanInput::new(zones, slices, set, rules, PlanScope::of(zones))?;
+    let members = match input.scope {
+        PlanScope::AllRegions(regions) if !set.members().is_empty() => input.plan_regions(regions),
+        _ => input.plan_members(),
+    }?;
     if input.leaves_zones_to_unready(&members) {
         return Err(input.siblings_out_of_step());
     }
@@ -69,7 +68,24 @@ pub(super) fn overloaded(
     set: &EndpointSet<'_>,
     rules: PlanRules,
 ) -> Result<Option<Overloaded>, Reason> {
-    Ok(PlanInput::new(zones, slices, set, rules)?.overloaded())
+    Ok(PlanInput::new(zones, slices, set, rules, PlanScope::of(zones))?.overloaded())
+}
+
+/// The part of the cluster that a [`PlanInput`] covers.
+#[derive(Clone, Copy)]
+enum PlanScope<'a> {
+    /// A cluster with a single region.
+    Cluster,
+    /// A cluster with several regions.
+    AllRegions(&'a Regions),
+    /// One of several regions.
+    OneRegion,
+}
+
+impl<'a> PlanScope<'a> {
+    fn of(zones: &Zones<'a>) -> Self {
+        zones.regions().map_or(Self::Cluster, Self::AllRegions)
+    }
 }
 
 /// The input that all heuristics share.
@@ -82,6 +98,7 @@ struct PlanInput<'a> {
     /// The port groups to check separately; empty if ports are even (all have the same endpoints).
     ports: Vec<PortGroup<'a>>,
     rules: PlanRules,
+    scope: PlanScope<'a>,
 }
 
 impl<'a> PlanInput<'a> {
@@ -90,6 +107,7 @@ impl<'a> PlanInput<'a> {
         slices: &'a [&'a SliceRecord],
         set: &'a EndpointSet<'a>,
         rules: PlanRules,
+        scope: PlanScope<'a>,
     ) -> Result<Self, Reason> {
         let origin = |member: &Member<'_>| match member.zone {
             EndpointZone::Counted(zone) if zones.has_weight(zone) => Origin::Zone(zone),
@@ -104,7 +122,48 @@ impl<'a> PlanInput<'a> {
             origins: set.members().iter().map(origin).collect(),
             ports: ports::uneven(slices)?,
             rules,
+            scope,
         })
+    }
+
+    fn is_one_region(&self) -> bool {
+        matches!(self.scope, PlanScope::OneRegion)
+    }
+
+    /// Runs the heuristic. Returns a hint for each member.
+    fn plan_members(&self) -> Result<Vec<ZoneSet>, Reason> {
+        let hints = match self.rules.heuristic {
+            _ if self.origins.is_empty() => self.auto(),
+            Heuristic::Auto => self.auto(),
+            Heuristic::Overlap => shared::overlap(self),
+            Heuristic::PreferZone => shared::prefer_zone(self),
+        };
+        let hints = self.complete(hints?);
+        self.check_absent(&hints)?;
+        Ok(hints)
+    }
+
+    /// Evaluates pairs of a member's index and its hint.
+    fn evaluation(&self, hints: impl Iterator<Item = (usize, ZoneSet)> + Clone) -> Evaluation<'_> {
+        let by_zone = hints
+            .clone()
+            .map(|(member, zones)| (self.origins[member], zones));
+        let evaluation = Evaluation::of(&self.zones.weights, by_zone);
+        let PlanScope::AllRegions(regions) = self.scope else {
+            return evaluation;
+        };
+        let members = self.set.members();
+        evaluation.with_regions(regions, hints.map(|(i, zones)| (members[i].region, zones)))
+    }
+
+    /// Whether the evaluated hints meet the ceiling and keep traffic in its region.
+    fn accepts(&self, evaluation: &Evaluation<'_>, heuristic: Heuristic) -> bool {
+        let stays_in_region = match self.scope {
+            PlanScope::Cluster => true,
+            PlanScope::AllRegions(_) => evaluation.separates_regions(),
+            PlanScope::OneRegion => evaluation.names_every_zone(),
+        };
+        stays_in_region && evaluation.holds(heuristic, self.rules.threshold)
     }
 
     fn auto(&self) -> Result<Vec<ZoneSet>, Reason> {
@@ -176,20 +235,18 @@ impl<'a> PlanInput<'a> {
     }
 
     /// Whether the endpoints stay under the ceiling, by the rules of `heuristic`.
-    fn holds(&self, serving: &[(Origin, Coverage)], heuristic: Heuristic) -> bool {
+    fn holds(&self, serving: &[(usize, Coverage)], heuristic: Heuristic) -> bool {
         let is_auto = heuristic == Heuristic::Auto;
-        let zones = |&(origin, serves): &(Origin, Coverage)| match serves {
+        let zones = |&(member, serves): &(usize, Coverage)| match serves {
             // Auto does not model the load of multi-zone hints.
             Coverage::Zones(zones) if is_auto && zones.zones().len() > 1 => None,
-            Coverage::Zones(zones) => Some((origin, zones)),
+            Coverage::Zones(zones) => Some((member, zones)),
             // No zone can rely on this endpoint.
-            Coverage::OneOfSeveral if is_auto => Some((origin, ZoneSet::EMPTY)),
+            Coverage::OneOfSeveral if is_auto => Some((member, ZoneSet::EMPTY)),
             Coverage::OneOfSeveral | Coverage::Ambiguous => None,
         };
         let served: Option<Vec<_>> = serving.iter().map(zones).collect();
-        let threshold = self.rules.threshold;
-        served
-            .is_some_and(|all| Evaluation::of(&self.zones.weights, all).holds(heuristic, threshold))
+        served.is_some_and(|all| self.accepts(&self.evaluation(all.iter().copied()), heuristic))
     }
 
     /// Checks that the ceiling holds even if kube-proxy picks unready duplicates. Assumes that all slices have `hints`.
@@ -229,7 +286,7 @@ impl<'a> PlanInput<'a> {
             } else if serves.is_none() {
                 return true;
             }
-            serving.push((self.origins[backend.member], serves.unwrap_or(NO_ZONE)));
+            serving.push((backend.member, serves.unwrap_or(NO_ZONE)));
         }
         let is_followed = absent.iter().all(|(_, serves)| serves.is_some());
         if is_followed && !self.holds(&serving, heuristic) {
@@ -291,7 +348,9 @@ impl<'a> PlanInput<'a> {
         let served = hints
             .iter()
             .find_map(|zones| zones.zones().first().copied());
-        let served = served.unwrap_or_else(|| self.zones.first_with_weight());
+        let served = served
+            .or_else(|| self.zones.with_weight().next())
+            .unwrap_or(0);
         let own = |origin: &Origin| match origin {
             Origin::Zone(zone) if hints.iter().any(|zones| zones.contains(*zone)) => *zone,
             _ => served,

@@ -10,7 +10,7 @@ use super::hints::ServedZones;
 use super::stored::StoredHints;
 use super::zones::Zones;
 use crate::cluster::name_hash::NameHash;
-use crate::cluster::slice::{EndpointRecord, HintSet, Location, SliceRecord};
+use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::planner::zone_set::ZoneSet;
 
 /// The hints that one endpoint of the sent slice gets.
@@ -101,11 +101,7 @@ fn complete<'a>(
             return EndpointHints::Zones(zones);
         }
         // No zones are known until the caches sync, so reuse the hint of a ready endpoint.
-        let own_zone = match &endpoint.location {
-            Location::Zone(zone) => Some(zone),
-            Location::Node(_) | Location::Unknown => None,
-        };
-        let mut wanted = own_zones.iter().chain(own_zone);
+        let mut wanted = own_zones.iter().chain(&endpoint.zone);
         let matching = wanted.find_map(|zone| served.get(zone).copied());
         let first = ready.first().map(|(from, _)| *from);
         matching.or(first).unwrap_or(EndpointHints::Empty)
@@ -165,12 +161,12 @@ mod tests {
             ..Capacity::default()
         };
         let capacity = Arc::new(MeasuredCapacity::new(capacity, false));
-        let zone_of = |record: &EndpointRecord| match record.location {
-            Location::Zone(zone) => {
+        let zone_of = |record: &EndpointRecord| match record.zone {
+            Some(zone) => {
                 let number = capacity.zone_number(zone);
                 number.map_or(EndpointZone::NoCapacity, EndpointZone::Counted)
             }
-            Location::Node(_) | Location::Unknown => EndpointZone::Unknown,
+            None => EndpointZone::Unknown,
         };
         let decision = Decision {
             action: Action::Keep(KeptHints::of(

@@ -149,8 +149,10 @@ impl RemedySearch<'_> {
     fn more_for_port_set(&self, trial: &Trial<'_>) -> Option<Vec<u32>> {
         let own = trial.ready_in_zones(trial.port_sets().next()?);
         let fewest = match self.heuristic {
-            Heuristic::Auto => extra_needed(&self.weights, trial.ready()?, self.threshold)?,
-            Heuristic::Overlap | Heuristic::PreferZone => 1,
+            Heuristic::Auto if !trial.has_regions() => {
+                extra_needed(&self.weights, trial.ready()?, self.threshold)?
+            }
+            Heuristic::Auto | Heuristic::Overlap | Heuristic::PreferZone => 1,
         };
         if fewest == 1
             && let Some(one) = self.one_more(trial, &own)
@@ -212,7 +214,7 @@ impl RemedySearch<'_> {
     }
 
     fn auto_threshold(&self) -> Option<Threshold> {
-        least_threshold(&self.weights, self.trial.ready()?)
+        least_threshold(&self.weights, self.trial.ready()?).filter(|_| !self.trial.has_regions())
     }
 
     /// The threshold that same-zone hints need. Returns two candidates to allow for rounding errors.

@@ -3,7 +3,7 @@
 use super::decision::{Action, Decision};
 use super::policy::OptInSource;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
-use crate::cluster::slice::{EndpointRecord, HintSet, Location, Manager, SliceRecord};
+use crate::cluster::slice::{EndpointRecord, HintSet, Manager, SliceRecord};
 use crate::planner::reason::Reason;
 
 /// Converts an `Untouched` decision to `Strip` if the slice still has hints from an earlier opt-in.
@@ -40,7 +40,7 @@ fn is_hinted(endpoint: &EndpointRecord) -> bool {
 /// The EndpointSlice controller hints an endpoint only for its own zone (k8s.io/endpointslice/trafficdist).
 fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
     let mut zones = endpoint.hints.zones().iter();
-    zones.any(|zone| endpoint.location != Location::Zone(*zone))
+    zones.any(|zone| endpoint.zone != Some(*zone))
 }
 
 /// What `zonewise strip` does with the hints of a slice.
@@ -69,8 +69,8 @@ impl Strip {
 ///
 /// The controller hints each ready endpoint for its own zone. It keeps the hint when an endpoint stops being ready.
 pub fn has_kubernetes_hints(slice: &SliceRecord) -> bool {
-    let is_own_zone = |endpoint: &EndpointRecord| match (&endpoint.hints, endpoint.location) {
-        (HintSet::One(zone), Location::Zone(own)) => *zone == own,
+    let is_own_zone = |endpoint: &EndpointRecord| match (&endpoint.hints, endpoint.zone) {
+        (HintSet::One(zone), Some(own)) => *zone == own,
         (HintSet::Empty, _) => !endpoint.ready,
         _ => false,
     };

@@ -5,6 +5,7 @@ use super::{Decision, Snapshot};
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::capacity::Measure;
+use crate::planner::regions::RegionLoad;
 use crate::words;
 
 /// Summarizes a Service that gets hints.
@@ -38,11 +39,12 @@ pub(crate) fn summarize(
             "serve"
         };
         format!(
-            "{} {serve} {} in proportion to {measure}; {}; {}.",
+            "{} {serve} {} in proportion to {measure}; {}; {}{}.",
             words::count(endpoints.len(), "ready endpoint"),
             words::count(zones, "zone"),
             zones_served(port),
-            load(port.traffic.worst_overload.unwrap_or_default())
+            load(port.traffic.worst_overload.unwrap_or_default()),
+            regions(&port.traffic.regions)
         )
     };
     if let [all] = ports {
@@ -52,6 +54,20 @@ pub(crate) fn summarize(
     let sentences =
         used.map(|port| format!("Behind {}, {}", port_list(&port.ports), sentence(port)));
     sentences.collect::<Vec<_>>().join(" ")
+}
+
+/// Continues the sentence about load with each region's average.
+fn regions(regions: &[RegionLoad]) -> String {
+    if regions.is_empty() {
+        return String::new();
+    }
+    let describe = |region: &RegionLoad| match region.average() {
+        Some(average) => format!("{} {:.0}%", region.name, average * 100.0),
+        None => format!("{} has no ready endpoint", region.name),
+    };
+    let averages: Vec<String> = regions.iter().map(describe).collect();
+    let averages = averages.join(", ");
+    format!(" within a region. Average load relative to the cluster: {averages}")
 }
 
 fn zones_served(port: &PortTraffic) -> String {

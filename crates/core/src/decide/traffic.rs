@@ -1,7 +1,7 @@
 //! Computes how kube-proxy distributes the traffic of each port under the slices' hints.
 
 use super::Snapshot;
-use super::endpoint_set::{Backend, EndpointSet, EndpointZone};
+use super::endpoint_set::{Backend, EndpointSet};
 use super::ports;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{PortKey, SliceRecord};
@@ -35,11 +35,10 @@ pub fn by_port(
         let entry = set.used_entry(backend);
         let hints = entry.record.hints.zones();
         let nodes = zones_of_node_hints(entry.slice, entry.index);
+        let member = &set.members()[backend.member];
         RoutedEndpoint {
-            zone: match set.members()[backend.member].zone {
-                EndpointZone::Counted(zone) => Some(usize::from(zone)),
-                EndpointZone::NoCapacity | EndpointZone::Unknown => None,
-            },
+            zone: member.zone.counted().map(usize::from),
+            region: member.region,
             hinted: !hints.is_empty(),
             hints: hints.iter().filter_map(number).collect(),
             node_hinted: !nodes.is_empty(),
@@ -50,7 +49,7 @@ pub fn by_port(
         let endpoints: Vec<RoutedEndpoint> = backends.into_iter().map(endpoint).collect();
         PortTraffic {
             ports: ports.into_iter().map(label).collect(),
-            traffic: Traffic::follow(weights, &endpoints),
+            traffic: Traffic::follow(weights, capacity.regions(), &endpoints),
             endpoints,
         }
     };

@@ -11,7 +11,7 @@ use super::traffic::{self, by_port};
 use super::{Snapshot, Verdict, decide, is_ignored, service};
 use crate::cluster::annotations::{AnnotationKey, TopologyMode};
 use crate::cluster::service::ServiceRecord;
-use crate::cluster::slice::{Address, EndpointRecord, HintSet, Location, SliceRecord};
+use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -113,6 +113,11 @@ impl<'a> Trial<'a> {
         params.zones(self.snapshot.capacity()).weights.into_owned()
     }
 
+    /// Whether the cluster has two or more regions.
+    pub fn has_regions(&self) -> bool {
+        self.snapshot.capacity().regions().is_some()
+    }
+
     /// Sets the annotation `zonewise.dev/overload-threshold`.
     #[must_use]
     pub fn with_threshold(&self, threshold: Threshold) -> Self {
@@ -150,7 +155,8 @@ impl<'a> Trial<'a> {
         self.added += 1;
         let new = EndpointRecord {
             address: Address::of(&address.to_string()),
-            location: Location::Zone(self.snapshot.capacity().zone_hash(zone)),
+            zone: Some(self.snapshot.capacity().zone_hash(zone)),
+            node: None,
             hints: HintSet::Empty,
             ready: true,
             terminating: false,

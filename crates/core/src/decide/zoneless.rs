@@ -3,13 +3,14 @@
 use super::Snapshot;
 use super::endpoint_set::{EndpointSet, EndpointZone, Member};
 use crate::cluster::name_hash::NameHash;
-use crate::cluster::slice::{Location, Manager, SliceRecord};
+use crate::cluster::slice::{Manager, SliceRecord};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::planner::zoneless::{Cause, Zoneless};
 use crate::words::MAX_LISTED;
 
 /// Auto and PreferZone fail if any ready endpoint lacks a zone, as Kubernetes does. Overlap fails only if all lack one.
+/// With two or more regions, every endpoint needs a known region, and that is enough for Overlap.
 ///
 /// # Errors
 /// [`Reason::NoZoneSpecified`] or [`Reason::NoBetterThanNone`].
@@ -19,11 +20,17 @@ pub(super) fn check(
     set: &EndpointSet<'_>,
     heuristic: Heuristic,
 ) -> Result<(), Reason> {
-    let is_zoneless = |member: &&Member<'_>| member.zone == EndpointZone::Unknown;
+    let has_regions = snapshot.capacity().regions().is_some();
+    let is_overlap = heuristic == Heuristic::Overlap;
+    let is_zoneless = |member: &&Member<'_>| match member.region {
+        None if has_regions => true,
+        Some(_) if is_overlap => false,
+        _ => member.zone == EndpointZone::Unknown,
+    };
     let zoneless = || set.members().iter().filter(is_zoneless);
     let count = zoneless().count();
-    let all = count == set.members().len();
-    if count == 0 || (heuristic == Heuristic::Overlap && !all) {
+    let tolerates_some = is_overlap && !has_regions;
+    if count == 0 || (tolerates_some && count < set.members().len()) {
         return Ok(());
     }
     let listed = zoneless().take(MAX_LISTED);
@@ -39,18 +46,18 @@ pub(super) fn check(
         more: count.saturating_sub(MAX_LISTED),
         causes: causes.into(),
     };
-    Err(match heuristic {
-        Heuristic::Auto | Heuristic::PreferZone => Reason::NoZoneSpecified(zoneless),
-        Heuristic::Overlap => Reason::NoBetterThanNone {
-            zoneless: Some(Box::new(zoneless)),
-        },
-    })
+    if tolerates_some {
+        let zoneless = Some(Box::new(zoneless));
+        return Err(Reason::NoBetterThanNone { zoneless });
+    }
+    Err(Reason::NoZoneSpecified(zoneless))
 }
 
 fn cause(snapshot: &Snapshot<'_>, slices: &[&SliceRecord], member: &Member<'_>) -> Cause {
     let slice = slices[member.slice];
-    match (member.record.location, &slice.manager) {
-        (Location::Node(node), _) => name_of(snapshot, node)
+    match (member.record.node, &slice.manager) {
+        _ if member.zone == EndpointZone::NoCapacity => Cause::UnknownRegion,
+        (Some(node), _) => name_of(snapshot, node)
             .map_or(Cause::UnknownNode, |node| Cause::UnlabelledNode { node }),
         (_, Manager::EndpointSliceMirroringController) => Cause::Mirrored,
         (_, manager) => Cause::Slice {

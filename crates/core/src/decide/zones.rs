@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::store::MeasuredCapacity;
+use crate::planner::regions::Regions;
 use crate::planner::zone_weights::ZoneWeights;
 
 /// The zones with capacity, indexed by zone number and weighted for one Service.
@@ -36,10 +37,25 @@ impl<'a> Zones<'a> {
         self.weights[usize::from(zone)] > 0
     }
 
-    /// The first zone with a share of the traffic, or 0 if there is none.
-    pub fn first_with_weight(&self) -> u16 {
-        let first = self.weights.iter().position(|weight| *weight > 0);
-        first.and_then(|zone| zone.try_into().ok()).unwrap_or(0)
+    /// The zones with a share of the traffic.
+    pub fn with_weight(&self) -> impl Iterator<Item = u16> {
+        let zones = (0..).take(self.weights.len());
+        zones.filter(|zone| self.has_weight(*zone))
+    }
+
+    /// `None` if all zones are in one region.
+    pub fn regions(&self) -> Option<&'a Regions> {
+        self.capacity.regions()
+    }
+
+    /// The same zones, with weight 0 outside `region`.
+    pub(super) fn in_region(&self, regions: &Regions, region: u16) -> Self {
+        let zones = self.weights.iter().zip(&regions.by_zone);
+        let weights = zones.map(|(&weight, &own)| if own == region { weight } else { 0 });
+        Self {
+            weights: weights.collect(),
+            ..*self
+        }
     }
 
     /// Maps a zone number to its name.

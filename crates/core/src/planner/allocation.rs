@@ -1,13 +1,37 @@
 //! How many endpoints each zone needs, in exact arithmetic.
 
+use std::cmp::Ordering;
+
 use strum::{IntoStaticStr, VariantNames};
 
+use super::counts::gcd;
 use super::decimal;
 
-/// The overload threshold: how far above the average an endpoint may be loaded, in millionths of the average.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// The overload threshold: how far above the average an endpoint may be loaded, as an exact fraction of the average.
+#[derive(Debug, Clone, Copy, Eq)]
 pub struct Threshold {
-    millionths: u32,
+    numerator: u32,
+    /// A million for every threshold that a user sets, and never more.
+    denominator: u32,
+}
+
+impl Ord for Threshold {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let product = |a: &Self, b: &Self| u64::from(a.numerator) * u64::from(b.denominator);
+        product(self, other).cmp(&product(other, self))
+    }
+}
+
+impl PartialOrd for Threshold {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Threshold {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
 }
 
 impl Default for Threshold {
@@ -21,47 +45,67 @@ impl Threshold {
     pub const FORM: &str = "decimal from 0 to 10 such as 0.35, with up to six decimal places";
 
     /// Kubernetes' own threshold, `OverloadThreshold` in k8s.io/endpointslice: 20 %.
-    pub const KUBERNETES: Self = Self {
-        millionths: 200_000,
-    };
+    pub const KUBERNETES: Self = Self::from_millionths(200_000);
 
     /// Takes millionths of the average load.
     pub const fn from_millionths(millionths: u32) -> Self {
-        Self { millionths }
+        Self {
+            numerator: millionths,
+            denominator: MILLION,
+        }
     }
 
-    /// In millionths of the average load.
-    pub const fn millionths(self) -> u32 {
-        self.millionths
+    /// In millionths of the average load, rounded down.
+    pub fn millionths(self) -> u32 {
+        let millionths =
+            u64::from(self.numerator) * u64::from(MILLION) / u64::from(self.denominator);
+        millionths.try_into().unwrap_or(u32::MAX)
     }
 
     /// The highest threshold that users can set.
-    pub const MAX: Self = Self {
-        millionths: MAX_THRESHOLD * MILLION,
-    };
+    pub const MAX: Self = Self::from_millionths(MAX_THRESHOLD * MILLION);
 
     /// The lowest threshold that allows `overload`, a fraction of the average; `None` if it exceeds [`Self::MAX`].
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     pub fn at_least(overload: f64) -> Option<Self> {
         let millionths = (overload * f64::from(MILLION)).ceil().max(0.0);
-        (millionths <= f64::from(Self::MAX.millionths)).then_some(Self {
-            millionths: millionths as u32,
-        })
+        (millionths <= f64::from(Self::MAX.millionths()))
+            .then_some(Self::from_millionths(millionths as u32))
     }
 
     /// Parses a decimal from 0 to 10 with up to six decimal places, such as `0.35`.
     pub fn parse(text: &str) -> Option<Self> {
         let millionths = u32::try_from(decimal::millionths(text, MAX_THRESHOLD)?).ok()?;
-        Some(Self { millionths })
+        Some(Self::from_millionths(millionths))
     }
 
     /// As a fraction of the average load, for display and JSON.
     pub fn as_fraction(self) -> f64 {
-        f64::from(self.millionths) / f64::from(MILLION)
+        f64::from(self.numerator) / f64::from(self.denominator)
     }
 
-    pub(super) fn ceiling(self) -> u128 {
-        u128::from(MILLION) + u128::from(self.millionths)
+    /// `1 + threshold`, as numerator and denominator.
+    pub(super) fn ceiling(self) -> (u64, u64) {
+        let unit = u64::from(self.denominator);
+        (unit + u64::from(self.numerator), unit)
+    }
+
+    /// The threshold times `factor / divisor`, up to [`Self::MAX`]. It is exact if the reduced denominator is at most a
+    /// million, and otherwise rounded down to millionths.
+    pub(super) fn scaled(self, factor: u128, divisor: u128) -> Self {
+        let millionths = u128::from(self.millionths()) * factor;
+        let unit = u128::from(MILLION) * divisor;
+        let common = gcd(millionths, unit);
+        let scaled = match ((millionths / common).try_into(), (unit / common).try_into()) {
+            (Ok(numerator), Ok(denominator @ ..=MILLION)) => Self {
+                numerator,
+                denominator,
+            },
+            _ => (millionths / divisor)
+                .try_into()
+                .map_or(Self::MAX, Self::from_millionths),
+        };
+        scaled.min(Self::MAX)
     }
 }
 
@@ -225,8 +269,9 @@ pub fn minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) ->
         return 0;
     }
     let least = small_minimum(weight, total, endpoints, threshold).unwrap_or_else(|| {
-        let numerator = u128::from(weight) * u128::from(endpoints) * u128::from(MILLION);
-        let least = numerator.div_ceil(u128::from(total) * threshold.ceiling());
+        let (ceiling, unit) = threshold.ceiling();
+        let numerator = u128::from(weight) * u128::from(endpoints) * u128::from(unit);
+        let least = numerator.div_ceil(u128::from(total) * u128::from(ceiling));
         u64::try_from(least).unwrap_or(u64::MAX)
     });
     u32::try_from(least).expect("a share of the endpoints is no more than the endpoints")
@@ -234,10 +279,10 @@ pub fn minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) ->
 
 /// The 64-bit fast path of [`minimum`], enough for every real cluster. 128-bit division is slow.
 fn small_minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) -> Option<u64> {
+    let (ceiling, unit) = threshold.ceiling();
     let numerator = weight
         .checked_mul(u64::from(endpoints))?
-        .checked_mul(u64::from(MILLION))?;
-    let ceiling = u64::from(MILLION) + u64::from(threshold.millionths);
+        .checked_mul(unit)?;
     Some(numerator.div_ceil(total.checked_mul(ceiling)?))
 }
 
@@ -276,7 +321,7 @@ pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
         .div_ceil(u128::from(total) * u128::from(served_by));
     let over = load.saturating_sub(u128::from(MILLION));
     let millionths = u32::try_from(over).unwrap_or(u32::MAX);
-    Some(Threshold { millionths })
+    Some(Threshold::from_millionths(millionths))
 }
 
 /// The zone with the fewest endpoints in `own` relative to its weight. The first zone wins a tie.
@@ -308,7 +353,7 @@ mod tests {
 
     #[test]
     fn thresholds_are_decimals_of_six_digits() {
-        let millionths = |text| Threshold::parse(text).map(|threshold| threshold.millionths);
+        let millionths = |text| Threshold::parse(text).map(|threshold| threshold.millionths());
         assert_eq!(millionths("0.2"), Some(200_000));
         assert_eq!(millionths("0.333334"), Some(333_334));
         assert_eq!(millionths("10"), Some(10_000_000));
@@ -357,7 +402,7 @@ mod tests {
                 Needs::new(
                     weights,
                     endpoints,
-                    Threshold::from_millionths(least.millionths - 1)
+                    Threshold::from_millionths(least.millionths() - 1)
                 )
                 .is_err()
             );

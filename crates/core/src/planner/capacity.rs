@@ -6,6 +6,7 @@ use std::sync::Arc;
 use strum::IntoStaticStr;
 
 use super::quantity::Millicores;
+use super::regions::{CpuByRegion, Regions};
 
 /// The label that kube-proxy reads a node's zone from (k8s.io/api/core/v1 `LabelTopologyZone`).
 pub const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
@@ -35,6 +36,8 @@ pub struct CapacityNode {
     pub name: Box<str>,
     /// The value of [`ZONE_LABEL`], unless it is empty.
     pub zone: Option<Arc<str>>,
+    /// The value of the region label, unless it is empty.
+    pub region: Option<Box<str>>,
     /// Its allocatable CPU.
     pub cpu: Cpu,
     /// Whether its `Ready` condition is `True`.
@@ -148,6 +151,8 @@ pub struct Zone {
 pub struct Capacity {
     /// Zones with capacity, sorted by name. All zone indices refer to this list.
     pub zones: Vec<Zone>,
+    /// `None` if all zones are in one region.
+    pub regions: Option<Regions>,
     /// Counted nodes without zone or CPU, sorted by name.
     pub insufficient: Vec<InsufficientNode>,
     /// Nodes that do not count, sorted by name.
@@ -170,7 +175,7 @@ impl Capacity {
         nodes: impl IntoIterator<Item = (&'a CapacityNode, bool)>,
         rules: CapacityRules,
     ) -> Self {
-        let mut zones: BTreeMap<&Arc<str>, (Millicores, u32)> = BTreeMap::new();
+        let mut zones: BTreeMap<&Arc<str>, (Millicores, u32, CpuByRegion<'_>)> = BTreeMap::new();
         let mut capacity = Self {
             rules,
             ..Self::default()
@@ -178,9 +183,12 @@ impl Capacity {
         for (node, ready) in nodes {
             match assess(node, ready, rules.measure) {
                 Assessment::Counts { zone, cpu } => {
-                    let (sum, count) = zones.entry(zone).or_default();
+                    let (sum, count, regions) = zones.entry(zone).or_default();
                     sum.0 = sum.0.saturating_add(cpu.0);
                     *count += 1;
+                    if let Some(region) = &node.region {
+                        *regions.entry(region).or_default() += cpu.0;
+                    }
                 }
                 Assessment::Ignored(cause) => capacity.ignored.push((node.name.clone(), cause)),
                 Assessment::Insufficient(missing) => {
@@ -191,7 +199,9 @@ impl Capacity {
                 }
             }
         }
-        let zone = |(name, (cpu, nodes)): (&Arc<str>, _)| Zone {
+        let labels: Vec<_> = zones.values().map(|(.., regions)| regions).collect();
+        capacity.regions = Regions::of(&labels);
+        let zone = |(name, (cpu, nodes, _)): (&Arc<str>, _)| Zone {
             name: name.clone(),
             cpu,
             nodes,
@@ -351,6 +361,7 @@ mod tests {
             zone: (!zone.is_empty()).then(|| zone.into()),
             cpu: Cpu::Millicores(Millicores(millicores)),
             ready: true,
+            region: None,
             excluded: None,
             settling: false,
         }

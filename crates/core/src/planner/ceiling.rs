@@ -1,6 +1,6 @@
 //! Checks an endpoint's load against the ceiling, exactly.
 
-use super::allocation::{MILLION, Threshold};
+use super::allocation::Threshold;
 use super::counts::ROUNDING;
 
 /// The load limit for a Service's endpoints: `1 + threshold` times the average.
@@ -38,6 +38,11 @@ impl Ceiling {
         weight as f64 * f64::from(self.endpoints) / (self.total as f64 * f64::from(served_by))
     }
 
+    /// The load of an endpoint. `zones` yields `(weight, served_by)` for each zone that it serves.
+    pub(super) fn load(&self, zones: impl Iterator<Item = (u64, u32)>) -> f64 {
+        zones.map(|(weight, by)| self.part(weight, by)).sum()
+    }
+
     /// Whether an endpoint stays under the ceiling. `load` is its approximate load. `zones` yields `(weight,
     /// served_by)` for each zone that it serves.
     pub(super) fn allows(&self, load: f64, zones: impl Iterator<Item = (u64, u32)>) -> bool {
@@ -45,9 +50,10 @@ impl Ceiling {
         if (load - limit).abs() > ROUNDING * limit {
             return load < limit;
         }
-        let scale = u128::from(self.endpoints) * u128::from(MILLION);
+        let (ceiling, unit) = self.threshold.ceiling();
+        let scale = u128::from(self.endpoints) * u128::from(unit);
         let fractions = zones.map(|(weight, served_by)| (u128::from(weight) * scale, served_by));
-        sum_is_at_most(fractions, u128::from(self.total) * self.threshold.ceiling())
+        sum_is_at_most(fractions, u128::from(self.total) * u128::from(ceiling))
     }
 }
 

@@ -21,3 +21,8 @@ pub fn ratio(part: u64, total: u64) -> f64 {
         part as f64 / total as f64
     }
 }
+
+/// The greatest common divisor; 0 if both numbers are 0.
+pub(crate) fn gcd<T: Copy + Default + PartialEq + std::ops::Rem<Output = T>>(a: T, b: T) -> T {
+    if b == T::default() { a } else { gcd(b, a % b) }
+}

@@ -1,12 +1,15 @@
 //! The effect of hints when kube-proxy follows them: each endpoint's load, the in-zone share, and whether the guarantee
 //! holds. All reported figures and all checks use this module.
 
+use std::collections::BTreeSet;
+
 use super::allocation::{Needs, Threshold, minimum};
 use super::auto::Origin;
 use super::ceiling::Ceiling;
 use super::counts::ratio;
 use super::heuristic::Heuristic;
 use super::keep::Quality;
+use super::regions::{RegionLoad, Regions};
 use super::zone_set::ZoneSet;
 
 /// Evaluates the hints of all endpoints behind one port of a Service.
@@ -25,6 +28,9 @@ pub struct Evaluation<'a> {
     unnamed: u64,
     /// Each endpoint's hints and load, without consecutive repeats. A load of 1 is the average.
     loads: Vec<(ZoneSet, f64)>,
+    /// The region of each entry in `loads`, if the hints separate regions.
+    regions: Option<Vec<RegionLoad>>,
+    in_region: Option<f64>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -61,6 +67,8 @@ impl<'a> Evaluation<'a> {
             zones: vec![ZoneUse::default(); weights.len()],
             unnamed: 0,
             loads: Vec::new(),
+            regions: None,
+            in_region: None,
         };
         for (origin, hints) in endpoints.clone() {
             evaluation.count(origin, hints);
@@ -97,18 +105,88 @@ impl<'a> Evaluation<'a> {
         Ceiling::new(self.total, self.endpoints, threshold)
     }
 
-    /// For each zone that an endpoint with these hints serves: the zone's weight and its number of endpoints.
-    fn served(&self, hints: &ZoneSet) -> impl Iterator<Item = (u64, u32)> + Clone {
+    /// Takes regions into account, given each endpoint's region and hints.
+    ///
+    /// If the hints keep all traffic in its region, each load becomes relative to the average of its region. Otherwise
+    /// the regions share their traffic, and the cluster's average remains the reference.
+    #[must_use]
+    pub fn with_regions(
+        mut self,
+        regions: &Regions,
+        endpoints: impl Iterator<Item = (Option<u16>, ZoneSet)> + Clone,
+    ) -> Self {
+        let loads = regions.loads(
+            self.weights,
+            endpoints.clone().filter_map(|(region, _)| region),
+        );
+        let mut named_locally = vec![0; self.zones.len()];
+        for (region, hints) in endpoints.clone() {
+            for zone in hints.zones().iter().copied().map(usize::from) {
+                named_locally[zone] += u32::from(region == Some(regions.by_zone[zone]));
+            }
+        }
+        let (mut in_region, mut is_separate) = (0.0, true);
+        for (zone, &weight) in self.weights.iter().enumerate().filter(|(_, w)| **w > 0) {
+            let available = loads[usize::from(regions.by_zone[zone])].endpoints;
+            let named_by = self.zones[zone].named_by;
+            let (local, all) = match named_by {
+                0 => (available, self.endpoints),
+                _ => (named_locally[zone], named_by),
+            };
+            in_region += ratio(weight, self.total) * ratio(local.into(), all.into());
+            is_separate &= named_locally[zone] == named_by && (named_by > 0 || available == 0);
+        }
+        self.in_region = Some(in_region);
+        let located = endpoints.map(|(region, hints)| Some((usize::from(region?), hints)));
+        if is_separate && let Some(hints) = located.collect::<Option<BTreeSet<_>>>() {
+            let relative = hints.iter().map(|(region, hints)| {
+                let average = loads[*region].average().filter(|average| *average > 0.0);
+                (
+                    *hints,
+                    average.map_or(1.0, |average| self.load(hints) / average),
+                )
+            });
+            self.loads = relative.collect();
+            self.regions = Some(
+                hints
+                    .iter()
+                    .map(|(region, _)| loads[*region].clone())
+                    .collect(),
+            );
+        }
+        self
+    }
+
+    /// For each zone in `hints`: its weight and its number of endpoints.
+    fn named(&self, hints: &ZoneSet) -> impl Iterator<Item = (u64, u32)> + Clone {
         let named = hints.zones().iter().map(|&zone| usize::from(zone));
-        let named = named.map(|zone| (self.weights[zone], self.zones[zone].named_by));
-        named.chain(std::iter::once((self.unnamed, self.endpoints)))
+        named.map(|zone| (self.weights[zone], self.zones[zone].named_by))
+    }
+
+    /// Like [`Self::named`], plus the zones that use all endpoints.
+    fn served(&self, hints: &ZoneSet) -> impl Iterator<Item = (u64, u32)> + Clone {
+        self.named(hints)
+            .chain(std::iter::once((self.unnamed, self.endpoints)))
     }
 
     fn load(&self, hints: &ZoneSet) -> f64 {
         // Any threshold works here: the load does not depend on it.
-        let ceiling = self.ceiling(Threshold::KUBERNETES);
-        let parts = self.served(hints);
-        parts.map(|(weight, by)| ceiling.part(weight, by)).sum()
+        self.ceiling(Threshold::KUBERNETES).load(self.served(hints))
+    }
+
+    /// Whether every zone with weight appears in a hint, or there are no endpoints.
+    pub fn names_every_zone(&self) -> bool {
+        self.unnamed == 0 || self.endpoints == 0
+    }
+
+    /// Whether each region with endpoints is served by its own, and no hint names a region without endpoints.
+    pub fn separates_regions(&self) -> bool {
+        self.regions.is_some()
+    }
+
+    /// The share of the traffic that stays in its region, from 0 to 1; `None` without [`Self::with_regions`].
+    pub fn in_region(&self) -> Option<f64> {
+        self.in_region
     }
 
     /// How many endpoints there are.
@@ -129,6 +207,13 @@ impl<'a> Evaluation<'a> {
     /// Whether every endpoint carries at most `1 + threshold`, exactly.
     #[must_use]
     pub fn meets(&self, threshold: Threshold) -> bool {
+        if let Some(regions) = &self.regions {
+            return self.loads.iter().zip(regions).all(|((hints, _), region)| {
+                let threshold = region.local_threshold(threshold);
+                let ceiling = Ceiling::new(region.weight, region.endpoints, threshold);
+                ceiling.allows(ceiling.load(self.named(hints)), self.named(hints))
+            });
+        }
         let ceiling = self.ceiling(threshold);
         let mut loads = self.loads.iter();
         loads.all(|(hints, load)| ceiling.allows(*load, self.served(hints)))

@@ -8,6 +8,7 @@ use strum::IntoStaticStr;
 
 use super::auto::Origin;
 use super::evaluation::Evaluation;
+use super::regions::{RegionLoad, Regions};
 use super::zone_set::ZoneSet;
 
 /// How an endpoint's zone hints, or its node hints, match one node.
@@ -104,6 +105,8 @@ pub fn mode(endpoints: impl IntoIterator<Item = ReadyEndpoint>) -> TrafficMode {
 pub struct RoutedEndpoint {
     /// Its own zone, if that zone has capacity.
     pub zone: Option<usize>,
+    /// Its region, if the cluster has several.
+    pub region: Option<u16>,
     /// Whether it has any zone hint, even for a zone without capacity.
     pub hinted: bool,
     /// The zones with capacity that it is hinted for.
@@ -149,18 +152,27 @@ pub struct Traffic {
     pub worst_overload: Option<f64>,
     /// The share of the traffic that stays in its zone, from 0 to 1. `None` without endpoints.
     pub in_zone_share: Option<f64>,
+    /// The share of the traffic that stays in its region. `None` without endpoints, or if the cluster is one region.
+    pub in_region_share: Option<f64>,
+    /// The load that each region has if traffic stays in its region. Empty if the cluster is one region.
+    pub regions: Vec<RegionLoad>,
 }
 
 impl Traffic {
     /// Follows the hints of every ready endpoint of a Service.
-    pub fn follow(weights: &[u64], endpoints: &[RoutedEndpoint]) -> Self {
+    pub fn follow(
+        weights: &[u64],
+        regions: Option<&Regions>,
+        endpoints: &[RoutedEndpoint],
+    ) -> Self {
         let zones = 0..weights.len();
         let on_named = |zone| mode(endpoints.iter().map(|e| e.on_named_node(zone)));
         let elsewhere = |zone| mode(endpoints.iter().map(|e| e.on_other_node(zone)));
         let modes: Vec<TrafficMode> = zones.clone().map(on_named).collect();
         let has_loads = !endpoints.is_empty() && !modes.contains(&TrafficMode::PreferSameNode);
-        let evaluation = has_loads.then(|| evaluate(weights, endpoints));
+        let evaluation = has_loads.then(|| evaluate(weights, regions, endpoints));
         let evaluation = evaluation.as_ref();
+        let located = endpoints.iter().filter_map(|endpoint| endpoint.region);
         Self {
             modes_elsewhere: zones.clone().map(elsewhere).collect(),
             overload: zones
@@ -168,23 +180,33 @@ impl Traffic {
                 .collect(),
             worst_overload: evaluation.map(Evaluation::worst_overload),
             in_zone_share: evaluation.map(Evaluation::in_zone),
+            in_region_share: evaluation.and_then(Evaluation::in_region),
+            regions: regions.map_or_else(Vec::new, |regions| regions.loads(weights, located)),
             modes,
         }
     }
 }
 
 /// Evaluates the zone hints of a Service's ready endpoints. If one endpoint has no hint, kube-proxy ignores all hints.
-pub fn evaluate<'a>(weights: &'a [u64], endpoints: &[RoutedEndpoint]) -> Evaluation<'a> {
+pub fn evaluate<'a>(
+    weights: &'a [u64],
+    regions: Option<&Regions>,
+    endpoints: &[RoutedEndpoint],
+) -> Evaluation<'a> {
     let is_followed = endpoints.iter().all(|endpoint| endpoint.hinted);
-    let endpoint = |endpoint: &RoutedEndpoint| {
-        let origin = endpoint.zone.and_then(number);
+    let hints = |endpoint: &RoutedEndpoint| -> ZoneSet {
         let hints = endpoint.hints.iter().filter(|_| is_followed);
-        (
-            origin.map_or(Origin::Uncounted, Origin::Zone),
-            hints.filter_map(|zone| number(*zone)).collect::<ZoneSet>(),
-        )
+        hints.filter_map(|zone| number(*zone)).collect()
     };
-    Evaluation::of(weights, endpoints.iter().map(endpoint))
+    let origin = |endpoint: &RoutedEndpoint| {
+        let zone = endpoint.zone.and_then(number);
+        zone.map_or(Origin::Uncounted, Origin::Zone)
+    };
+    let evaluation = Evaluation::of(weights, endpoints.iter().map(|e| (origin(e), hints(e))));
+    let Some(regions) = regions else {
+        return evaluation;
+    };
+    evaluation.with_regions(regions, endpoints.iter().map(|e| (e.region, hints(e))))
 }
 
 fn number(zone: usize) -> Option<u16> {
@@ -261,7 +283,7 @@ mod tests {
             node_hints: vec![zone],
             ..RoutedEndpoint::default()
         };
-        let traffic = Traffic::follow(&[1, 1, 1], &[on_node_of(0), on_node_of(2)]);
+        let traffic = Traffic::follow(&[1, 1, 1], None, &[on_node_of(0), on_node_of(2)]);
         let without = TrafficMode::Cluster(FallbackCause::EndpointWithoutHint);
         assert_eq!(
             traffic.modes,
@@ -289,6 +311,7 @@ mod tests {
         };
         let traffic = Traffic::follow(
             &[1, 1],
+            None,
             &[hinted(0, 0), hinted(0, 1), hinted(0, 1), hinted(1, 1)],
         );
         assert_eq!(traffic.modes, [TrafficMode::PreferSameZone; 2]);
@@ -303,7 +326,7 @@ mod tests {
             zone: Some(zone),
             ..RoutedEndpoint::default()
         };
-        let traffic = Traffic::follow(&[3, 1], &[bare(0), bare(1)]);
+        let traffic = Traffic::follow(&[3, 1], None, &[bare(0), bare(1)]);
         assert_eq!(
             traffic.modes,
             [TrafficMode::Cluster(FallbackCause::EndpointWithoutHint); 2]

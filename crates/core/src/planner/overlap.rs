@@ -105,3 +105,18 @@ pub fn plan(
 ) -> Result<Plan, PlanError> {
     OverlapPlanner::new(weights, threshold, endpoints)?.plan(keep)
 }
+
+/// Like [`plan`], but the hints name every zone with weight, so that no zone uses endpoints of other regions.
+///
+/// # Errors
+/// [`PlanError`] if no plan raises the in-zone share.
+pub fn plan_region(
+    weights: &[u64],
+    threshold: Threshold,
+    keep: KeepRules,
+    endpoints: &[OverlapEndpoint],
+) -> Result<Plan, PlanError> {
+    let mut planner = OverlapPlanner::new(weights, threshold, endpoints)?;
+    planner.names_every_zone = true;
+    planner.plan(keep)
+}

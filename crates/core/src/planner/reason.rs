@@ -10,6 +10,7 @@ use super::allocation::{
 };
 use super::capacity::{Capacity, InsufficientNode, Missing, ZONE_LABEL};
 use super::heuristic::Heuristic;
+use super::regions::{RegionLimit, RegionLoad};
 use super::zone_set::ZoneSet;
 use super::zoneless::Zoneless;
 use crate::words::{self, MAX_LISTED, and_more};
@@ -25,14 +26,23 @@ impl Shortfall {
         if self.endpoints == 0 {
             return NONE_READY.into();
         }
+        // Advice for one port may not be enough for another port.
+        let advice = match self.behind {
+            PortScope::EveryPort => self.advice(),
+            PortScope::Port(_) | PortScope::SomePort => String::new(),
+        };
+        self.problem() + &advice + "."
+    }
+
+    fn problem(&self) -> String {
         let ready = words::count(self.endpoints as usize, "ready endpoint");
         let zones = self.zones();
         let behind = match &self.behind {
             PortScope::EveryPort => String::new(),
-            PortScope::Port(port) => format!(" behind port {port:?}"),
+            PortScope::Port(port) => words::behind_port(Some(port)),
             PortScope::SomePort => " behind ports that differ".to_owned(),
         };
-        let problem = match self.kind {
+        match self.kind {
             ShortfallKind::Endpoints => {
                 format!("{ready}{behind} for {zones} zones, and each zone needs one of its own")
             }
@@ -41,13 +51,7 @@ impl Shortfall {
                  at least {needed}",
                 percent(self.threshold)
             ),
-        };
-        // Advice for one port may not be enough for another port.
-        let advice = match self.behind {
-            PortScope::EveryPort => self.advice(),
-            PortScope::Port(_) | PortScope::SomePort => String::new(),
-        };
-        problem + &advice + "."
+        }
     }
 
     /// The fewest additional ready endpoints and the lowest threshold that give Auto a plan.
@@ -126,6 +130,36 @@ pub enum Reason {
     /// `InsufficientNumberOfEndpoints` or `MinAllocationExceedsOverloadThreshold`.
     #[error("{}", .0.message())]
     Shortfall(Shortfall),
+    /// One of several regions has no plan. It is reported under the name of the inner reason.
+    #[error("{}", in_region(region, reason))]
+    InRegion {
+        /// The value of the region label.
+        region: Arc<str>,
+        /// Why the region has no plan.
+        reason: Box<Self>,
+    },
+    /// Keeping traffic in its region would load one region far above the others.
+    #[error("{}", region_overloaded(load, port.as_deref(), *limit))]
+    RegionOverloaded {
+        /// The first such region.
+        load: RegionLoad,
+        /// The affected port, if ports have different endpoints.
+        port: Option<Box<str>>,
+        /// `--region-overload`.
+        limit: RegionLimit,
+    },
+    /// PreferZone would leave a zone unnamed, so that it uses the endpoints of other regions.
+    #[error(
+        "Zone {zone} has no ready endpoint{}, and PreferZone needs one in each zone to keep traffic in its region; add one, \
+         or use the Overlap heuristic.",
+        words::behind_port(port.as_deref())
+    )]
+    ZoneWithoutEndpoints {
+        /// The first such zone.
+        zone: Arc<str>,
+        /// The affected port, if ports have different endpoints.
+        port: Option<Box<str>>,
+    },
     /// Ready endpoints without a known zone.
     #[error("{}", .0.message())]
     NoZoneSpecified(Zoneless),
@@ -353,18 +387,46 @@ impl Reason {
         }
     }
 
+    /// Attributes the reason to a region. Its plan covers only local traffic, so this converts the figures back to the
+    /// region's total load and the `configured` threshold.
+    pub(crate) fn in_region(mut self, load: &RegionLoad, configured: Threshold) -> Self {
+        match &mut self {
+            Self::Shortfall(shortfall) => shortfall.threshold = configured,
+            Self::OwnZonesOverloaded {
+                worst_overload,
+                threshold,
+            }
+            | Self::PortOverloaded {
+                worst_overload,
+                threshold,
+                ..
+            } => {
+                let local = load.average().map_or(1.0, |all| load.local_average() / all);
+                *worst_overload =
+                    Overload::of(f64::from(worst_overload.thousandths) / 1000.0 * local);
+                *threshold = configured;
+            }
+            _ => {}
+        }
+        let (region, reason) = (load.name.clone(), Box::new(self));
+        Self::InRegion { region, reason }
+    }
+
     /// The name used in JSON, metrics and logs.
     #[must_use]
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::Shortfall(shortfall) => shortfall.kind.into(),
+            Self::InRegion { reason, .. } => reason.as_str(),
             _ => self.into(),
         }
     }
 
     /// All possible values of [`Self::as_str`].
     pub fn names() -> impl Iterator<Item = &'static str> {
-        let own = Self::VARIANTS.iter().filter(|name| **name != "Shortfall");
+        let own = Self::VARIANTS
+            .iter()
+            .filter(|name| !["Shortfall", "InRegion"].contains(name));
         own.chain(ShortfallKind::VARIANTS).copied()
     }
 
@@ -389,6 +451,35 @@ fn no_better_than_none(zoneless: Option<&Zoneless>) -> String {
             zoneless.message()
         ),
     }
+}
+
+fn in_region(region: &str, reason: &Reason) -> String {
+    match reason {
+        // Advice for one region may not be enough for the others.
+        Reason::Shortfall(shortfall) => format!("Region {region}: {}.", shortfall.problem()),
+        _ => format!("Region {region}: {reason}"),
+    }
+}
+
+fn region_overloaded(load: &RegionLoad, port: Option<&str>, limit: RegionLimit) -> String {
+    let remedy = match load.missing_endpoints(limit) {
+        Some(more) => format!(
+            "it needs at least {}",
+            words::count(more, "more ready endpoint")
+        ),
+        None => "raise the limit".to_owned(),
+    };
+    format!(
+        "Region {} has {:.0}% of the traffic but {} of {} ready endpoints{}, so its load would be {} above the cluster's \
+         average, and --region-overload allows {}; {remedy}.",
+        load.name,
+        load.share() * 100.0,
+        load.endpoints,
+        load.total_endpoints,
+        words::behind_port(port),
+        Overload::of(load.average().unwrap_or(1.0) - 1.0).percent(),
+        percent(limit.0),
+    )
 }
 
 fn no_overlap(endpoints: u32, threshold: Threshold) -> String {
@@ -494,6 +585,7 @@ mod tests {
 
     use super::*;
     use crate::planner::allocation::Needs;
+    use crate::planner::regions::Regions;
     use crate::planner::zoneless::Cause;
 
     #[test]
@@ -544,6 +636,9 @@ mod tests {
             Reason::InvalidAnnotation { .. } | Reason::UnreadableObject { .. } => {
                 "until it is corrected"
             }
+            Reason::InRegion { reason, .. } => advice(reason),
+            Reason::RegionOverloaded { .. } => "needs at least 1 more ready endpoint",
+            Reason::ZoneWithoutEndpoints { .. } => "add one, or use the Overlap heuristic",
             Reason::TooManyZones { .. } => "give the Service enough endpoints",
             Reason::NoBetterThanNone { .. } => "Hints can't keep more traffic in its zone",
             Reason::NoOverlap { .. } => "can't be shared between the zones",
@@ -610,6 +705,18 @@ mod tests {
                 problem: text(),
             },
             Reason::TooManyZones { zones: 9 },
+            Reason::ZoneWithoutEndpoints {
+                zone: "a".into(),
+                port: None,
+            },
+            Reason::RegionOverloaded {
+                load: Regions::of(&[&[("a", 1)].into(), &[("b", 1)].into()])
+                    .unwrap()
+                    .loads(&[1, 1], [0, 1, 1, 1, 1].into_iter())
+                    .remove(0),
+                port: None,
+                limit: RegionLimit::default(),
+            },
             Reason::NoBetterThanNone { zoneless: None },
             Reason::NoOverlap {
                 endpoints: 2,

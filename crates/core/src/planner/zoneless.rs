@@ -26,6 +26,8 @@ pub enum Cause {
     },
     /// It names a Node that does not exist.
     UnknownNode,
+    /// Its zone has no counted node, and its Node is in none of the known regions.
+    UnknownRegion,
     /// Its EndpointSlice is mirrored from an Endpoints object, which names no Node.
     Mirrored,
     /// Its EndpointSlice names neither zone nor Node.
@@ -62,6 +64,10 @@ impl Cause {
             }
             Self::UnknownNode => {
                 "nodeName names a Node that does not exist, so correct nodeName or set zone"
+                    .to_owned()
+            }
+            Self::UnknownRegion => {
+                "the zone has no counted node and belongs to no known region, so correct zone or make a node there count"
                     .to_owned()
             }
             Self::Mirrored => {

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::dry_run::DryRun;
-use super::{EndpointsBehind, PortsReport, RemedyReport, TradeOffReport, ZoneReport};
+use super::{
+    EndpointsBehind, PortsReport, RegionalReport, RemedyReport, TradeOffReport, ZoneReport,
+};
 use crate::cluster::files::typed_slice;
 use crate::cluster::loose::Loose;
 use crate::cluster::name_hash::NameHash;
@@ -91,6 +93,7 @@ impl ServiceFigures {
 
     fn least_threshold_for(&self, endpoints: usize) -> Option<f64> {
         let least = allocation::least_threshold(&self.weights, count(endpoints));
+        let least = least.filter(|_| self.capacity.regions().is_none());
         least.map(Threshold::as_fraction)
     }
 
@@ -102,6 +105,7 @@ impl ServiceFigures {
             worst_overload: port.traffic.worst_overload.filter(|_| proxied),
             in_zone_share: port.traffic.in_zone_share.filter(|_| proxied),
             least_threshold: self.least_threshold_for(port.endpoints.len()),
+            regional: RegionalReport::of(&port.traffic).filter(|_| proxied),
             zones: self.zones(port),
         };
         self.ports.iter().map(report).collect()
@@ -109,22 +113,36 @@ impl ServiceFigures {
 
     fn zones(&self, port: &PortTraffic) -> Vec<ZoneReport> {
         let total: u64 = self.weights.iter().sum();
-        let endpoints = count(port.endpoints.len());
-        let zone = |(i, zone): (usize, &Zone)| ZoneReport {
-            name: zone.name.clone(),
-            share: ratio(self.weights[i], total),
-            endpoints: port.endpoints.iter().filter(|e| e.zone == Some(i)).count(),
-            desired: ratio(self.weights[i], total) * f64::from(endpoints),
-            minimum: allocation::minimum(self.weights[i], total, endpoints, self.threshold),
-            hinted: port
-                .endpoints
-                .iter()
-                .filter(|e| e.hints.contains(&i))
-                .count(),
-            overload: port.traffic.overload[i],
-            kube_proxy: port.traffic.modes[i].as_str(),
-            mode: port.traffic.modes[i],
-            mode_elsewhere: port.traffic.modes_elsewhere[i],
+        let zone = |(i, zone): (usize, &Zone)| {
+            let region = self
+                .capacity
+                .regions()
+                .map(|regions| usize::from(regions.by_zone[i]));
+            let (weight, endpoints, threshold) =
+                match region.map(|region| &port.traffic.regions[region]) {
+                    Some(region) => (
+                        region.weight,
+                        region.endpoints,
+                        region.local_threshold(self.threshold),
+                    ),
+                    None => (total, count(port.endpoints.len()), self.threshold),
+                };
+            ZoneReport {
+                name: zone.name.clone(),
+                share: ratio(self.weights[i], total),
+                endpoints: port.endpoints.iter().filter(|e| e.zone == Some(i)).count(),
+                desired: ratio(self.weights[i], weight) * f64::from(endpoints),
+                minimum: allocation::minimum(self.weights[i], weight, endpoints, threshold),
+                hinted: port
+                    .endpoints
+                    .iter()
+                    .filter(|e| e.hints.contains(&i))
+                    .count(),
+                overload: port.traffic.overload[i],
+                kube_proxy: port.traffic.modes[i].as_str(),
+                mode: port.traffic.modes[i],
+                mode_elsewhere: port.traffic.modes_elsewhere[i],
+            }
         };
         let zones = self.capacity.capacity.zones.iter();
         zones.enumerate().map(zone).collect()
@@ -202,6 +220,8 @@ fn may_have_remedy(reason: &Reason) -> bool {
     matches!(
         reason,
         Reason::Shortfall(_)
+            | Reason::InRegion { .. }
+            | Reason::RegionOverloaded { .. }
             | Reason::TooManyZones { .. }
             | Reason::NoBetterThanNone { zoneless: None }
             | Reason::NoOverlap { .. }

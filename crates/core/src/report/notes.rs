@@ -17,16 +17,21 @@ use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::cluster::wire::{Endpoint, EndpointSlice, Service, Wire as _};
 use crate::decide::{Verdict, is_ignored};
 use crate::planner::capacity::{ZONE_LABEL, Zone};
+use crate::planner::counts::gcd;
 use crate::settings::Settings;
 use crate::words;
 
 /// The limit on misspelt annotations reported for one Service.
 const MAX_MISSPELT: usize = 10;
 
-/// Reports cordoned nodes, empty zone labels and similar zone names.
+/// Reports cordoned nodes, empty zone labels, conflicting region labels and similar zone names.
 pub(super) fn for_nodes(nodes: &[Value], capacity: &MeasuredCapacity) -> Vec<String> {
     let zones = &capacity.capacity.zones;
-    let found = [cordoned(nodes, capacity), empty_labels(nodes)];
+    let found = [
+        cordoned(nodes, capacity),
+        empty_labels(nodes),
+        mixed_regions(capacity),
+    ];
     found.into_iter().flatten().chain(similar(zones)).collect()
 }
 
@@ -84,18 +89,25 @@ fn cordoned(nodes: &[Value], capacity: &MeasuredCapacity) -> Option<String> {
 /// Formats the zones' CPU as a `zone-weights` value, reduced to the smallest integers.
 fn weights(zones: &[&Zone]) -> String {
     const MAX_WEIGHT: u64 = 1_000_000;
-    let gcd = |mut one: u64, mut other: u64| {
-        while other != 0 {
-            (one, other) = (other, one % other);
-        }
-        one
-    };
     let cpus = || zones.iter().map(|zone| zone.cpu.0);
     let unit = cpus().fold(0, gcd).max(1);
     let unit = unit.max(cpus().max().unwrap_or(0).div_ceil(MAX_WEIGHT));
     let weight = |zone: &&Zone| format!("{}={}", zone.name, (zone.cpu.0 / unit).max(1));
     let weights: Vec<String> = zones.iter().map(weight).collect();
     weights.join(",")
+}
+
+fn mixed_regions(capacity: &MeasuredCapacity) -> Option<String> {
+    let (zones, regions) = (&capacity.capacity.zones, capacity.regions()?);
+    let describe = |&zone: &usize| format!("{} ({})", zones[zone].name, regions.name_of_zone(zone));
+    let mixed: Vec<String> = regions.mixed_zones.iter().map(describe).collect();
+    (!mixed.is_empty()).then(|| {
+        format!(
+            "Nodes of one zone have different region labels, so the zone counts for the region with most of its CPU: {}. \
+             Correct the labels, or give each region its own zone names.",
+            words::first(&mixed)
+        )
+    })
 }
 
 fn empty_labels(nodes: &[Value]) -> Option<String> {

@@ -34,6 +34,7 @@ impl Vector {
             zone: Some(zone.as_str().into()),
             cpu: Cpu::Millicores(Millicores(*cpu)),
             ready: true,
+            region: None,
             excluded: None,
             settling: false,
         };

@@ -324,3 +324,26 @@ fn misspelt_annotations_and_zones_are_reported() {
         ]
     );
 }
+
+#[test]
+fn one_endpoint_per_zone_in_two_regions_serves_its_own_zone() {
+    let service = Case::read("two-regions-small").service();
+    for endpoint in &service.slices[0].endpoints {
+        assert_eq!(endpoint.hints, endpoint.zone.as_slice());
+    }
+    assert_eq!(rounded(service.in_zone_share), 100);
+    assert_eq!(rounded(service.worst_overload), 0);
+}
+
+#[test]
+fn a_zone_without_endpoints_is_served_from_its_own_region() {
+    let service = Case::read("two-regions-large-cloud").service();
+    for endpoint in &service.slices[0].endpoints {
+        match endpoint.zone.as_deref() {
+            Some("eu-1a") => assert_eq!(endpoint.hints, ["eu-1a", "eu-1b"]),
+            _ => assert_eq!(endpoint.hints, endpoint.zone.as_slice()),
+        }
+    }
+    assert_eq!(rounded(service.in_zone_share), 56);
+    assert_eq!(rounded(service.regional.map(|r| r.in_region_share)), 100);
+}

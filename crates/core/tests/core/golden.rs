@@ -296,7 +296,8 @@ fn check_coverage(coverage: &Coverage) {
     };
     let unreached = Reason::names().filter(|word| !is_reached(word));
     let unreached: Vec<&str> = unreached.collect();
-    assert_eq!(unreached, Vec::<&str>::new());
+    // The random clusters have one region. `regions.rs` tests these reasons.
+    assert_eq!(unreached, ["RegionOverloaded", "ZoneWithoutEndpoints"]);
 }
 
 /// FNV-1a, 64 bits.

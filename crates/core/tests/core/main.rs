@@ -14,6 +14,7 @@ mod golden;
 mod layers;
 mod properties;
 mod quantity_vectors;
+mod regions;
 mod replica_table;
 
 use jiff::Timestamp;

@@ -106,7 +106,7 @@ impl Replicas {
             ..RoutedEndpoint::default()
         };
         let endpoints: Vec<RoutedEndpoint> = hints.into_iter().enumerate().map(endpoint).collect();
-        let traffic = Traffic::follow(&vec![1; self.zones], &endpoints);
+        let traffic = Traffic::follow(&vec![1; self.zones], None, &endpoints);
         let percent = |part: Option<f64>| (100.0 * part.expect("there is traffic")).round().abs();
         let in_zone = percent(traffic.in_zone_share);
         format!("{in_zone}% +{}%", percent(traffic.worst_overload))

@@ -307,16 +307,18 @@ impl Writer {
     fn measure(&mut self, now: Timestamp) {
         let nodes = self.nodes.entries.values().map(|(record, _)| record);
         let result = freeze::measure(
-            nodes,
+            nodes.clone(),
             self.rules.nodes.capacity,
             self.rules.freeze_not_ready,
             self.freeze,
             now,
         );
         self.freeze = result.freeze;
-        let next = MeasuredCapacity::new(result.capacity, result.frozen);
+        let mut next = MeasuredCapacity::new(result.capacity, result.frozen);
+        next.index_regions(nodes.map(|record| &record.node));
         let current = self.cluster.capacity.load_full();
-        if next.capacity == current.capacity && next.frozen == current.frozen {
+        let regions_changed = next.node_regions != current.node_regions;
+        if next.capacity == current.capacity && next.frozen == current.frozen && !regions_changed {
             return;
         }
         let freeze_changed = next.frozen != current.frozen;
@@ -330,6 +332,7 @@ impl Writer {
             tracing::warn!(frozen = next.frozen, not_ready, "capacity is {state}");
         }
         let has_changed = freeze_changed
+            || regions_changed
             || next.capacity.zones != current.capacity.zones
             || next.capacity.insufficient != current.capacity.insufficient;
         self.cluster.capacity.store(Arc::new(next));

@@ -39,8 +39,7 @@ pub struct ShortZone {
 impl Overloaded {
     /// One sentence, without its full stop.
     pub fn message(&self) -> String {
-        let port = self.port.as_ref();
-        let port = port.map_or(String::new(), |port| format!(" behind port {port:?}"));
+        let port = words::behind_port(self.port.as_deref());
         let load = format!(
             "an endpoint{port} would carry {} above the average ({} is allowed)",
             self.worst_overload.percent(),
@@ -80,7 +79,10 @@ impl PlanInput<'_> {
                 port: port.map(|port| port.name().into()),
                 worst_overload: Overload::of(evaluation.worst_overload()),
                 threshold,
-                short: self.short_zone(&evaluation),
+                // The minima assume a single region.
+                short: self
+                    .short_zone(&evaluation)
+                    .filter(|_| !evaluation.separates_regions()),
             })
         })
     }

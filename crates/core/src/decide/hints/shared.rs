@@ -24,15 +24,18 @@ use crate::planner::zone_set::ZoneSet;
 /// The reason why the slice gets no hints.
 pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
     let in_zone = |hints: &[ZoneSet]| input.evaluate(0..hints.len(), hints).in_zone();
+    let is_large = input.origins.len() > overlap::MAX_ENDPOINTS;
     let auto = input.auto().and_then(|hints| {
         let endpoints = input.origins.iter().copied().zip(hints.iter().copied());
-        let gains = overlap::gains(&input.zones.weights, endpoints);
+        // A large region needs hints even without a gain, and only Auto can plan it.
+        let gains =
+            (is_large && input.is_one_region()) || overlap::gains(&input.zones.weights, endpoints);
         gains
             .then_some(hints)
             .ok_or(Reason::NoBetterThanNone { zoneless: None })
     });
-    if input.origins.len() > overlap::MAX_ENDPOINTS {
-        return auto;
+    if is_large {
+        return auto.or_else(|reason| input.if_safe(input.spread_evenly(reason)?));
     }
     if let Ok(hints) = &auto
         && in_zone(hints) > 1.0 - ROUNDING
@@ -66,6 +69,7 @@ pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
 /// # Errors
 /// The reason why the slice gets no hints.
 pub(super) fn prefer_zone(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
+    input.check_empty_zones()?;
     let kept = input.own_zones(|member| input.zone_set(&member.record.hints));
     let hints = match input.excess(&kept) {
         None => kept,
@@ -105,7 +109,8 @@ impl PlanInput<'_> {
         let has_fixed = stored.iter().any(Option::is_some);
         let local = has_fixed.then(|| self.plan_overlap(&stored).ok()).flatten();
         let local = local.filter(|hints| self.can_write(hints));
-        let global = match self.plan_overlap(&vec![None; stored.len()]) {
+        let global = self.plan_overlap(&vec![None; stored.len()]);
+        let global = match global.or_else(|reason| self.spread_evenly(reason)) {
             Ok(global) => global,
             Err(reason) => return local.ok_or(reason),
         };
@@ -223,7 +228,12 @@ impl PlanInput<'_> {
         };
         let endpoints: Vec<OverlapEndpoint> = members.iter().map(endpoint).collect();
         let (threshold, keep) = (self.rules.threshold, self.rules.keep);
-        overlap::plan(&self.zones.weights, threshold, keep, &endpoints)
+        let plan = if self.is_one_region() {
+            overlap::plan_region
+        } else {
+            overlap::plan
+        };
+        plan(&self.zones.weights, threshold, keep, &endpoints)
             .map(|plan| plan.hints)
             .map_err(|refusal| self.reason_for(&refusal, members.len()))
     }
@@ -287,7 +297,7 @@ impl PlanInput<'_> {
         behind.find_map(|(port, backends)| {
             let members = backends.iter().map(|backend| backend.member);
             let evaluation = self.evaluate(members, hints);
-            (!evaluation.meets(self.rules.threshold)).then(|| Excess {
+            (!self.accepts(&evaluation, self.rules.heuristic)).then(|| Excess {
                 port: port.map(PortGroup::name),
                 worst_overload: Overload::of(evaluation.worst_overload()),
             })
@@ -307,8 +317,7 @@ impl PlanInput<'_> {
         members: impl Iterator<Item = usize> + Clone,
         hints: &[ZoneSet],
     ) -> Evaluation<'_> {
-        let served = members.map(|member| (self.origins[member], hints[member]));
-        Evaluation::of(&self.zones.weights, served)
+        self.evaluation(members.map(|member| (member, hints[member])))
     }
 
     /// Whether the ceiling holds if only the request's slice gets `hints`.

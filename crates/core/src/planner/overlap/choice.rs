@@ -107,8 +107,8 @@ pub(super) fn some(
 /// Serves the zone with all endpoints. Returns `None` if the fixed hints prevent that.
 pub(super) fn shared(input: &Population, zone: usize, fixed: &FixedCounts) -> Option<Choice> {
     let naming = match (fixed.serving, fixed.all) {
-        (0, 0) => NamedBy::AllOrNone,
-        (0, _) => NamedBy::None,
+        (0, 0) if !input.names_every_zone => NamedBy::AllOrNone,
+        (0, _) if !input.names_every_zone => NamedBy::None,
         (serving, all) if serving == all => NamedBy::All,
         _ => return None,
     };

@@ -30,6 +30,7 @@ pub(super) struct OverlapPlanner<'a> {
     endpoints: &'a [OverlapEndpoint],
     /// Each endpoint's current hints, restricted to the `counted` zones.
     hints: Vec<ZoneSet>,
+    pub(super) names_every_zone: bool,
 }
 
 /// Hints for all endpoints. They meet the threshold.
@@ -83,6 +84,7 @@ impl<'a> OverlapPlanner<'a> {
         };
         Ok(Self {
             hints: endpoints.iter().map(only_counted).collect(),
+            names_every_zone: false,
             all_weights: weights,
             counted,
             weights: weights_of_counted,
@@ -173,7 +175,8 @@ impl<'a> OverlapPlanner<'a> {
         let origins = self.endpoints.iter().map(|endpoint| endpoint.origin);
         let endpoints = origins.zip(hints.iter().copied());
         let evaluation = Evaluation::of(self.all_weights, endpoints);
-        let meets = evaluation.meets(self.threshold);
+        let is_named = !self.names_every_zone || evaluation.names_every_zone();
+        let meets = is_named && evaluation.meets(self.threshold);
         let quality = evaluation.quality();
         meets.then_some(ScoredHints { hints, quality })
     }
@@ -207,6 +210,7 @@ impl<'a> OverlapPlanner<'a> {
             self.threshold,
             free,
             population::merge(fixed),
+            self.names_every_zone,
         )
     }
 

@@ -113,6 +113,8 @@ pub(super) struct Population {
     /// Free and fixed endpoints together.
     pub(super) endpoints: u32,
     pub(super) ceiling: Ceiling,
+    /// Whether hints must also name a zone that all endpoints serve.
+    pub(super) names_every_zone: bool,
 }
 
 impl Population {
@@ -122,6 +124,7 @@ impl Population {
         threshold: Threshold,
         free: [u32; MAX_ZONES + 1],
         fixed: Vec<Group>,
+        names_every_zone: bool,
     ) -> Self {
         let total = weights.iter().sum();
         let fixed_count: u32 = fixed.iter().map(|group| group.count).sum();
@@ -135,6 +138,7 @@ impl Population {
             fixed,
             endpoints,
             ceiling: Ceiling::new(total, endpoints, threshold),
+            names_every_zone,
         };
         for (zone, &weight) in weights.iter().enumerate() {
             input.weights[zone] = weight;

@@ -86,10 +86,7 @@ fn views(slices: &[Arc<SliceRecord>]) -> Vec<Vec<(u8, BTreeSet<u8>)>> {
     for entries in entries.into_values() {
         let with = |view: &Vec<(u8, BTreeSet<u8>)>| {
             let entries = entries.iter().map(|entry| {
-                let zone = match entry.location {
-                    zonewise_core::cluster::slice::Location::Zone(zone) => number(zone),
-                    other => panic!("{other:?}"),
-                };
+                let zone = number(entry.zone.expect("it has a zone"));
                 let hints = entry.hints.zones().iter().map(|zone| number(*zone));
                 entry.ready.then(|| (zone, hints.collect()))
             });

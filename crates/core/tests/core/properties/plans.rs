@@ -176,6 +176,7 @@ fn node(name: &str, zone: &str, millicores: u64) -> CapacityNode {
         zone: Some(zone.into()),
         cpu: Cpu::Millicores(Millicores(millicores)),
         ready: true,
+        region: None,
         excluded: None,
         settling: false,
     }
@@ -278,7 +279,7 @@ fn no_endpoint_is_loaded_above_the_ceiling_when_kube_proxy_follows_a_plan() {
             ..RoutedEndpoint::default()
         };
         let endpoints: Vec<_> = origins.iter().zip(hints).map(endpoint).collect();
-        let traffic = Traffic::follow(&weights, &endpoints);
+        let traffic = Traffic::follow(&weights, None, &endpoints);
         prop_assert_eq!(
             traffic.modes,
             vec![TrafficMode::PreferSameZone; weights.len()]

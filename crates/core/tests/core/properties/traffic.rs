@@ -74,7 +74,11 @@ fn each_zone_spreads_its_traffic_evenly_over_its_endpoints() {
             hints: hints.iter().copied().map(usize::from).collect(),
             ..kube_proxy::RoutedEndpoint::default()
         };
-        let traffic = Traffic::follow(&weights, &endpoints.iter().map(known).collect::<Vec<_>>());
+        let traffic = Traffic::follow(
+            &weights,
+            None,
+            &endpoints.iter().map(known).collect::<Vec<_>>(),
+        );
         let (loads, in_zone) = model::traffic(&weights, &endpoints);
         prop_assert!(
             (traffic.in_zone_share.unwrap_or(0.0) - in_zone).abs() < 1e-9,

@@ -1,0 +1,165 @@
+//! Plans each region separately, so that traffic stays in its region.
+//!
+//! Within a region the heuristics work as in a cluster, with one difference: hints must name every zone with weight.
+//! kube-proxy in an unnamed zone would use the endpoints of all regions.
+
+use super::{PlanInput, PlanRules, PlanScope};
+use crate::decide::endpoint_set::{Backend, EndpointZone};
+use crate::decide::ports::PortGroup;
+use crate::planner::auto::Origin;
+use crate::planner::heuristic::Heuristic;
+use crate::planner::reason::Reason;
+use crate::planner::regions::{RegionLoad, Regions};
+use crate::planner::zone_set::ZoneSet;
+
+/// The load of each region behind a port. The port is `None` if all ports have the same endpoints.
+type PortLoads<'a> = (Option<&'a str>, Vec<RegionLoad>);
+
+impl PlanInput<'_> {
+    /// Plans a hint for each member. Every member must have a region.
+    pub(super) fn plan_regions(&self, regions: &Regions) -> Result<Vec<ZoneSet>, Reason> {
+        self.check_region_limit(regions)?;
+        let loads = self.region_loads(regions, self.ports.iter());
+        let members = self.set.members();
+        let mut hints = vec![ZoneSet::EMPTY; members.len()];
+        let mut is_in_step = true;
+        for region in (0..).take(regions.names.len()) {
+            match self.plan_region(regions, region, &loads) {
+                Ok(planned) => {
+                    let indices = (0..members.len()).filter(|&i| members[i].region == Some(region));
+                    indices.zip(planned).for_each(|(i, zones)| hints[i] = zones);
+                }
+                // Another region may fail for a permanent reason, which is more useful to report.
+                Err(Reason::SiblingsOutOfStep { .. }) => is_in_step = false,
+                Err(reason) => return Err(reason),
+            }
+        }
+        if is_in_step && !self.has_effect(&hints) {
+            return Err(Reason::NoBetterThanNone { zoneless: None });
+        }
+        // Only this check sees stored hints that cross regions. It compares loads, whichever heuristic made the plan.
+        if !is_in_step || !self.is_safe_now(&hints, Heuristic::Overlap) {
+            return Err(self.siblings_out_of_step());
+        }
+        self.hint_idle_regions(regions, &mut hints);
+        Ok(hints)
+    }
+
+    fn region_loads<'g>(
+        &'g self,
+        regions: &Regions,
+        ports: impl Iterator<Item = &'g PortGroup<'g>>,
+    ) -> Vec<PortLoads<'g>> {
+        let region = |backend: &Backend<'_>| self.set.members()[backend.member].region;
+        let loads = self.behind(ports).map(|(port, backends)| {
+            let loads = regions.loads(&self.zones.weights, backends.iter().filter_map(region));
+            (port.map(PortGroup::name), loads)
+        });
+        loads.collect()
+    }
+
+    fn check_region_limit(&self, regions: &Regions) -> Result<(), Reason> {
+        let limit = self.rules.region_limit;
+        for (port, loads) in self.region_loads(regions, self.connected_ports()) {
+            if let Some(load) = loads.into_iter().find(|load| load.exceeds(limit)) {
+                let port = port.map(Into::into);
+                return Err(Reason::RegionOverloaded { load, port, limit });
+            }
+        }
+        Ok(())
+    }
+
+    /// Plans the members in `region`. Returns no hints if the region has no traffic or no endpoints.
+    fn plan_region(
+        &self,
+        regions: &Regions,
+        region: u16,
+        loads: &[PortLoads<'_>],
+    ) -> Result<Vec<ZoneSet>, Reason> {
+        let loads = loads
+            .iter()
+            .map(|(port, all)| (*port, &all[usize::from(region)]));
+        let mut loads = loads.filter(|(_, load)| load.weight > 0 && load.endpoints > 0);
+        // A hint applies to all ports of its slice, so the strictest port sets the threshold.
+        let local = |load: &&RegionLoad| load.local_threshold(self.rules.threshold);
+        let Some(strictest) = loads.clone().map(|(_, load)| load).min_by_key(local) else {
+            return Ok(Vec::new());
+        };
+        let rules = PlanRules {
+            threshold: local(&strictest),
+            ..self.rules
+        };
+        let (zones, set) = (
+            self.zones.in_region(regions, region),
+            self.set.in_region(region),
+        );
+        let input = PlanInput::new(&zones, self.slices, &set, rules, PlanScope::OneRegion)?;
+        input.plan_members().map_err(|reason| {
+            let overloaded = match &reason {
+                Reason::SiblingsOutOfStep { .. } | Reason::DuplicatesDisagree { .. } => {
+                    return reason;
+                }
+                Reason::PortOverloaded { port, .. } => loads.find(|(name, _)| *name == Some(port)),
+                _ => None,
+            };
+            let load = overloaded.map_or(strictest, |(_, load)| load);
+            reason.in_region(load, self.rules.threshold)
+        })
+    }
+
+    /// Whether kube-proxy routes any traffic differently with `hints` than without hints.
+    fn has_effect(&self, hints: &[ZoneSet]) -> bool {
+        self.behind(self.connected_ports()).any(|(_, backends)| {
+            let mut pairs = backends.windows(2);
+            pairs.any(|pair| hints[pair[0].member] != hints[pair[1].member])
+        })
+    }
+
+    /// Hints the members of regions without traffic: for their own zone, or else for the first zone of their region.
+    fn hint_idle_regions(&self, regions: &Regions, hints: &mut [ZoneSet]) {
+        let members = self.set.members().iter().zip(hints);
+        for (member, zones) in
+            members.filter(|(member, zones)| member.needs_hint && zones.is_empty())
+        {
+            *zones = if let EndpointZone::Counted(zone) = member.zone {
+                ZoneSet::one(zone)
+            } else {
+                let mut all = (0..).zip(&regions.by_zone);
+                let first = all.find(|(_, region)| Some(**region) == member.region);
+                first.map(|(zone, _)| zone).into()
+            };
+        }
+    }
+
+    /// Overlap's fallback within a region: each endpoint serves all zones. Outside a region, returns `reason`.
+    pub(super) fn spread_evenly(&self, reason: Reason) -> Result<Vec<ZoneSet>, Reason> {
+        if !self.is_one_region() || matches!(reason, Reason::SiblingsOutOfStep { .. }) {
+            return Err(reason);
+        }
+        let zones = self.zones.with_weight().count();
+        if zones > ZoneSet::MAX {
+            return Err(Reason::TooManyZones { zones });
+        }
+        Ok(vec![self.zones.with_weight().collect(); self.origins.len()])
+    }
+
+    /// Within a region, PreferZone needs an endpoint in every zone with weight.
+    pub(super) fn check_empty_zones(&self) -> Result<(), Reason> {
+        if !self.is_one_region() {
+            return Ok(());
+        }
+        for (port, backends) in self.behind(self.connected_ports()) {
+            let origins = backends.iter().map(|backend| self.origins[backend.member]);
+            let is_empty = |zone: &u16| origins.clone().all(|origin| origin != Origin::Zone(*zone));
+            if !backends.is_empty()
+                && let Some(zone) = self.zones.with_weight().find(is_empty)
+            {
+                return Err(Reason::ZoneWithoutEndpoints {
+                    zone: self.zones.name(zone.into()),
+                    port: port.map(|port| port.name().into()),
+                });
+            }
+        }
+        Ok(())
+    }
+}

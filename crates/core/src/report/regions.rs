@@ -1,0 +1,47 @@
+//! The figures by region, for clusters with several regions.
+
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use crate::planner::kube_proxy::Traffic;
+use crate::planner::regions::RegionLoad;
+
+/// The regions of a Service, or of one group of its ports.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RegionalReport {
+    /// The fraction of traffic that stays in its region after the decision.
+    pub in_region_share: f64,
+    /// Sorted by name.
+    pub regions: Vec<RegionReport>,
+}
+
+/// The endpoints and load of one region.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RegionReport {
+    /// The value of the region label, or `(unlabelled)`.
+    pub name: Arc<str>,
+    /// The region's share of the traffic, from 0 to 1.
+    pub share: f64,
+    /// The number of ready endpoints in the region.
+    pub endpoints: u32,
+    /// Their average load if traffic stays in its region, as a multiple of the cluster's average.
+    pub average_load: Option<f64>,
+}
+
+impl RegionalReport {
+    pub(super) fn of(traffic: &Traffic) -> Option<Self> {
+        let region = |load: &RegionLoad| RegionReport {
+            name: load.name.clone(),
+            share: load.share(),
+            endpoints: load.endpoints,
+            average_load: load.average(),
+        };
+        Some(Self {
+            in_region_share: traffic.in_region_share?,
+            regions: traffic.regions.iter().map(region).collect(),
+        })
+    }
+}

@@ -1,0 +1,212 @@
+//! Small clusters with several regions, one for each rule.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use zonewise_core::cluster::files::Objects;
+use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::planner::heuristic::Heuristic::{self, Auto, Overlap, PreferZone};
+use zonewise_core::report::{Filter, Report, ServiceReport};
+use zonewise_core::settings::Settings;
+
+use crate::decisions::annotate;
+
+const REGION: &str = "topology.kubernetes.io/region";
+const ZONE: &str = "topology.kubernetes.io/zone";
+
+fn node(name: &str, labels: &Value) -> Value {
+    let status =
+        json!({"allocatable": {"cpu": "4"}, "conditions": [{"type": "Ready", "status": "True"}]});
+    json!({"kind": "Node", "metadata": {"name": name, "labels": labels}, "status": status})
+}
+
+/// Zones of equal CPU, each with a number of endpoints. The first letter of a zone is its region.
+fn cluster(heuristic: Heuristic, zones: &[(&str, usize)]) -> Objects {
+    let pods = zones
+        .iter()
+        .flat_map(|(zone, count)| std::iter::repeat_n(zone, *count));
+    let endpoint =
+        |(i, zone)| json!({"addresses": [format!("10.0.{}.{}", i / 200, i % 200)], "zone": zone});
+    let endpoints: Vec<Value> = pods.enumerate().map(endpoint).collect();
+    let mut items = vec![json!({
+        "kind": "Service",
+        "metadata": {"name": "web", "namespace": "shop", "annotations": {"service.kubernetes.io/topology-mode": heuristic.annotation()}},
+        "spec": {"clusterIP": "10.96.0.1"},
+    })];
+    items.extend(endpoints.chunks(500).enumerate().map(|(i, endpoints)| json!({
+        "kind": "EndpointSlice",
+        "metadata": {"name": format!("web-{i}"), "namespace": "shop", "labels": {"kubernetes.io/service-name": "web"}},
+        "addressType": "IPv4", "ports": [{"port": 80}], "endpoints": endpoints,
+    })));
+    items.extend(
+        zones
+            .iter()
+            .map(|(zone, _)| node(zone, &json!({ZONE: zone, REGION: zone[..1]}))),
+    );
+    let mut objects = Objects::default();
+    let list = json!({"kind": "List", "items": items}).to_string();
+    objects
+        .add_text(Path::new("cluster"), &list)
+        .expect("it is a list");
+    objects
+}
+
+fn report(objects: &Objects) -> Report {
+    let cluster = objects.load(StoreRules::default(), crate::now()).cluster();
+    Report::new(&cluster, &Settings::default(), objects, &Filter::default())
+}
+
+fn service(objects: &Objects) -> ServiceReport {
+    report(objects).services.remove(0)
+}
+
+/// The hints of each endpoint, or the reason why there are none.
+fn result(objects: &Objects) -> String {
+    let service = service(objects);
+    let hints: Vec<String> = service.slices[0]
+        .endpoints
+        .iter()
+        .map(|e| e.hints.join("+"))
+        .collect();
+    service.reason.map_or(hints.join(" "), str::to_owned)
+}
+
+#[test]
+fn a_region_without_a_plan_is_spread_by_overlap_and_stripped_by_the_others() {
+    let with = |heuristic| cluster(heuristic, &[("a1", 2), ("a2", 1), ("b1", 1)]);
+    assert_eq!(result(&with(Overlap)), "a1+a2 a1+a2 a1+a2 b1");
+    assert_eq!(result(&with(PreferZone)), "OwnZonesOverloaded");
+    assert_eq!(result(&with(Auto)), "MinAllocationExceedsOverloadThreshold");
+    assert!(
+        service(&with(Auto))
+            .message
+            .starts_with("Region a: 3 ready endpoints over 2 zones")
+    );
+}
+
+#[test]
+fn a_zone_without_endpoints_is_named_by_its_region() {
+    let with = |heuristic| cluster(heuristic, &[("a1", 1), ("a2", 1), ("a3", 0), ("b1", 1)]);
+    assert_eq!(result(&with(Overlap)), "a1+a3 a2+a3 b1");
+    assert_eq!(result(&with(PreferZone)), "ZoneWithoutEndpoints");
+}
+
+#[test]
+fn a_region_without_endpoints_is_not_named_and_counts_toward_the_ceiling() {
+    // Local traffic alone would load a2 25% above the average.
+    let objects = cluster(PreferZone, &[("a1", 3), ("a2", 2), ("b1", 0)]);
+    assert_eq!(result(&objects), "a1 a1 a1 a2 a2");
+    let message = service(&objects).message;
+    assert!(message.ends_with("17% above the average within a region. Average load relative to the cluster: a 100%, b has no ready endpoint."), "{message}");
+    let message = service(&cluster(PreferZone, &[("a1", 2), ("a2", 1), ("b1", 0)])).message;
+    assert!(
+        message.contains("33.4%") && message.contains("20%"),
+        "{message}"
+    );
+}
+
+#[test]
+fn a_region_without_weight_names_its_own_zones() {
+    let mut objects = cluster(Auto, &[("a1", 2), ("b1", 1), ("b2", 1)]);
+    annotate(
+        &mut objects.services[0],
+        "zonewise.dev/zone-weights",
+        "a1=1",
+    );
+    assert_eq!(result(&objects), "a1 a1 b1 b2");
+}
+
+#[test]
+fn hints_that_route_like_none_are_not_written() {
+    for heuristic in Heuristic::ALL {
+        assert_eq!(
+            result(&cluster(heuristic, &[("a1", 2), ("b1", 0)])),
+            "NoBetterThanNone"
+        );
+    }
+}
+
+#[test]
+fn the_limit_of_eight_zones_applies_to_each_region() {
+    let with = |count: usize| {
+        let names: Vec<String> = (0..count).map(|i| format!("a{i}")).collect();
+        let mut zones: Vec<_> = names
+            .iter()
+            .map(|name| (&**name, usize::from(name == "a0")))
+            .collect();
+        zones.push(("b1", 1));
+        result(&cluster(Overlap, &zones))
+    };
+    assert_eq!(with(8), "a0+a1+a2+a3+a4+a5+a6+a7 b1");
+    assert_eq!(with(9), "TooManyZones");
+}
+
+#[test]
+fn a_region_too_large_for_the_overlap_search_is_hinted() {
+    let service = service(&cluster(Overlap, &[("a1", 1100), ("a2", 0), ("b1", 400)]));
+    let hinted: Vec<usize> = service.zones.iter().map(|zone| zone.hinted).collect();
+    assert_eq!(
+        (service.decision, hinted[0] + hinted[1], hinted[2]),
+        ("Hints", 1100, 400)
+    );
+}
+
+#[test]
+fn an_overloaded_region_names_the_endpoints_that_it_lacks() {
+    let with = |pods| service(&cluster(Overlap, &[("a1", pods), ("b1", 9)]));
+    assert_eq!(
+        with(1).message,
+        "Region a has 50% of the traffic but 1 of 10 ready endpoints, so its load would be 400% above the cluster's \
+         average, and --region-overload allows 100%; it needs at least 2 more ready endpoints."
+    );
+    assert_eq!(
+        json!(with(1).remedies),
+        json!([{"kind": "Endpoints", "endpoints": 2, "zones": {"a1": 2}}])
+    );
+    assert_eq!(with(2).reason, Some("RegionOverloaded"));
+    assert_eq!(with(3).decision, "Hints");
+    assert_eq!(
+        json!(with(3))["regions"][0],
+        json!({"name": "a", "share": 0.5, "endpoints": 3, "averageLoad": 2.0})
+    );
+}
+
+#[test]
+fn an_endpoint_outside_the_counted_zones_has_the_region_of_its_node() {
+    let with = |zone: Option<&str>, node_name: Option<&str>| {
+        let mut objects = cluster(Overlap, &[("a1", 2), ("b1", 1)]);
+        objects.nodes.push(node(
+            "edge",
+            &json!({REGION: "b", "node-role.kubernetes.io/control-plane": ""}),
+        ));
+        objects.slices[0]["endpoints"][0] =
+            json!({"addresses": ["10.0.0.0"], "zone": zone, "nodeName": node_name});
+        result(&objects)
+    };
+    for zone in [None, Some("unknown")] {
+        assert_eq!(with(zone, Some("edge")), "b1 a1 b1");
+        assert_eq!(with(zone, None), "NoZoneSpecified");
+    }
+}
+
+#[test]
+fn explain_names_a_zone_whose_nodes_differ_in_region() {
+    let mut objects = cluster(Overlap, &[("a1", 1), ("b1", 1)]);
+    objects
+        .nodes
+        .push(node("stray", &json!({ZONE: "a1", REGION: "b"})));
+    let notes = report(&objects).capacity.notes;
+    assert!(notes[0].contains("most of its CPU: a1 (a)."), "{notes:?}");
+}
+
+#[test]
+fn a_lost_region_label_counts_until_the_grace_period_ends() {
+    let objects = cluster(Overlap, &[("a1", 1), ("a2", 1)]);
+    let mut writer = objects.load(StoreRules::default(), crate::now());
+    let unlabelled = serde_json::from_value(node("a2", &json!({ZONE: "a2"}))).expect("a Node");
+    writer.apply_node(&unlabelled, crate::now());
+    let end = writer.settle(crate::now()).expect("a grace period");
+    assert_eq!(writer.cluster().capacity().regions(), None);
+    writer.settle(end);
+    assert!(writer.cluster().capacity().regions().is_some());
+}
