@@ -6,13 +6,17 @@ pub(crate) mod generate;
 #[cfg(test)]
 mod guarantee;
 pub(crate) mod measurements;
+#[cfg(test)]
+mod settling;
 pub(crate) mod simulator;
 pub(crate) mod slices;
 pub(crate) mod topology;
 pub(crate) mod trace;
 
+use std::time::Duration;
+
 use self::measurements::{MeasuredState, Measurements};
-use self::simulator::{Simulator, WriteCounts};
+use self::simulator::Simulator;
 use self::trace::Trace;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::planner::heuristic::Heuristic;
@@ -24,6 +28,22 @@ pub(crate) struct ReplayConfig {
     pub slice_size: usize,
     pub settings: Settings,
     pub store: StoreRules,
+    pub callers_settle: Duration,
+    /// Whether the Service lacks `zonewise.dev/callers` although the trace has callers.
+    pub ignore_callers: bool,
+}
+
+#[cfg(test)]
+impl ReplayConfig {
+    fn with_slice_size(slice_size: usize) -> Self {
+        Self {
+            slice_size,
+            settings: Settings::default(),
+            store: StoreRules::default(),
+            callers_settle: Duration::from_mins(1),
+            ignore_callers: false,
+        }
+    }
 }
 
 /// A chart's data point: the state after one event.
@@ -45,18 +65,12 @@ pub(crate) fn replay(
     measurements: &mut Measurements,
     mut on_point: impl FnMut(Point),
 ) {
-    let mut simulator = Simulator::new(&trace.header.zones, heuristic, config.clone());
+    let mut simulator = Simulator::new(trace, heuristic, config.clone());
     let mut before: Option<MeasuredState> = None;
     let changes_at_start = measurements.total.hint_changes;
     for event in &trace.events {
-        let writes: WriteCounts = simulator.apply(event).expect("traces are validated");
-        let threshold = config.settings.threshold;
-        let after = MeasuredState::of(
-            simulator.topology(),
-            simulator.endpoints(),
-            heuristic,
-            threshold,
-        );
+        let writes = simulator.apply(event).expect("traces are validated");
+        let after = simulator.measure();
         if let Some(before) = &before {
             measurements.add(event, before, &after, writes);
             on_point(Point {

@@ -42,9 +42,8 @@ pub(super) struct ControllerArgs {
     /// Slices resubmitted per second; by default 10,000 divided by the number of nodes, but at least 1 and at most 50
     #[arg(long, value_parser = values::qps, value_name = "NUMBER")]
     drift_qps: Option<f64>,
-    /// How long a caller's ready endpoints by zone must stay unchanged before they change the weights; waits at most 10m
-    #[arg(long, default_value = "60s", value_parser = values::delay, value_name = "DURATION")]
-    callers_settle: Duration,
+    #[command(flatten)]
+    settling: SettlingArgs,
     /// How often to evaluate all Services, even if nothing changed
     #[arg(long, default_value = "10m", value_parser = values::resync_period, value_name = "DURATION")]
     resync_period: Duration,
@@ -75,6 +74,14 @@ const MAX_QUIET_WAIT: Duration = Duration::from_secs(30);
 pub(super) struct ControllerTasks {
     pub(super) elector: Elector,
     pub(super) drift: DriftDeps,
+}
+
+// The controller flag that `simulate` takes too.
+#[derive(Debug, clap::Args)]
+pub(super) struct SettlingArgs {
+    /// How long a caller's ready endpoints by zone must stay unchanged before they change the weights; waits at most 10m
+    #[arg(long, default_value = "60s", value_parser = values::delay, value_name = "DURATION")]
+    pub(super) callers_settle: Duration,
 }
 
 impl ControllerArgs {
@@ -132,7 +139,7 @@ impl ControllerArgs {
                     max_quiet_wait: MAX_QUIET_WAIT,
                 },
                 qps: self.drift_qps,
-                callers_settle: self.callers_settle,
+                callers_settle: self.settling.callers_settle,
                 resync_period: self.resync_period,
                 webhook_configuration: self.webhook_configuration.clone(),
             },

@@ -9,11 +9,12 @@ use anstyle::Style;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
+use super::controller::SettlingArgs;
 use super::decisions::PlanArgs;
 use super::render::{self, BOLD, Output, PLAIN};
 use super::{Failure, values};
 use crate::simulate::chart;
-use crate::simulate::generate::{NodeChanges, TraceShape, generate};
+use crate::simulate::generate::{MAX_REGIONS, NodeChanges, TraceShape, generate};
 use crate::simulate::measurements::Measurements;
 use crate::simulate::trace::{self, Trace};
 use crate::simulate::{self, Point, ReplayConfig};
@@ -24,7 +25,8 @@ use zonewise_core::words;
 ///
 /// Replays a trace of pod, node and zone changes through the webhook's decision logic. The trace is generated from a
 /// seed or read from a file. Shows how often hints change or turn on and off, the worst overload, threshold violations,
-/// and how much traffic stays in its zone. It needs no cluster.
+/// and how much traffic stays in its zone and region. If a trace has caller pods, they send the traffic and weigh the
+/// zones. It needs no cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise simulate
@@ -32,6 +34,8 @@ use zonewise_core::words;
   zonewise simulate --seeds 60 -o json | jq '.heuristics[].meanInZoneShare'
   zonewise simulate --seed 7 --write-trace seven.jsonl
   zonewise simulate --trace seven.jsonl --overload-threshold 0.3
+  zonewise simulate --regions 2 --heuristic Auto,Overlap
+  zonewise simulate --trace examples/callers/ingress.jsonl --ignore-callers
 
 Exit status:
   0  success, regardless of the results
@@ -58,9 +62,17 @@ pub(super) struct SimulateArgs {
     /// Minimum and maximum number of pods in a generated trace, such as 2-14
     #[arg(long, default_value = "6-90", value_parser = values::pods, value_name = "MIN-MAX")]
     pods: (usize, usize),
+    /// Number of regions in a generated trace; with two or more, each has 1 to 3 zones
+    #[arg(long, default_value_t = 1, value_name = "NUMBER", value_parser = values::up_to::<usize>(MAX_REGIONS), allow_negative_numbers = true)]
+    regions: usize,
     /// Replay the traces in these files instead of generating traces; - is standard input
-    #[arg(long, num_args = 1.., value_delimiter = ',', value_name = "FILE", conflicts_with_all = ["seed", "seeds", "events", "node_changes", "pods"])]
+    #[arg(long, num_args = 1.., value_delimiter = ',', value_name = "FILE", conflicts_with_all = ["seed", "seeds", "events", "node_changes", "pods", "regions"])]
     trace: Vec<PathBuf>,
+    /// Weigh zones by CPU, as without zonewise.dev/callers. The trace's callers still send the traffic
+    #[arg(long)]
+    ignore_callers: bool,
+    #[command(flatten)]
+    settling: SettlingArgs,
     /// Write the traces to this file, for use with --trace
     #[arg(long, value_name = "FILE")]
     write_trace: Option<PathBuf>,
@@ -159,7 +171,7 @@ impl Traces {
                 events: args.events,
                 node_changes: args.node_changes,
                 pods: args.pods,
-                ..TraceShape::default()
+                regions: args.regions,
             };
             let first = args.seed;
             let seeds = (0..args.seeds as u64).map(move |number| first.wrapping_add(number));
@@ -207,6 +219,8 @@ fn replay(args: &SimulateArgs, traces: Traces) -> Result<SimulationReport, Failu
         slice_size: args.slice_size,
         settings: args.plans.settings(),
         store: args.plans.store_rules(),
+        callers_settle: args.settling.callers_settle,
+        ignore_callers: args.ignore_callers,
     };
     let mut report = SimulationReport {
         schema_version: 1,
@@ -340,17 +354,18 @@ fn table(out: &mut impl Write, report: &SimulationReport) -> io::Result<()> {
 }
 
 /// The label and value of each table row, for one heuristic.
-fn rows(measurements: &Measurements) -> [(&'static str, String); 11] {
+fn rows(measurements: &Measurements) -> Vec<(&'static str, String)> {
     let (m, total) = (measurements, measurements.total);
     let toggled = total.hint_changes - total.moved_hints;
     let percent = |share: f64, digits: usize| format!("{:.digits$}%", 100.0 * share);
-    [
+    let mut rows = vec![
         (
             "hint changes on existing endpoints",
             total.hint_changes.to_string(),
         ),
         ("  from one zone to another", total.moved_hints.to_string()),
         ("  added or removed", toggled.to_string()),
+        ("events that changed hints", m.plan_changes.to_string()),
         ("hints turned on or off", total.flips.to_string()),
         ("events with hints", m.hinted_states.to_string()),
         ("violations of the guarantee", m.violations.to_string()),
@@ -360,12 +375,18 @@ fn rows(measurements: &Measurements) -> [(&'static str, String); 11] {
             "traffic in its zone, mean",
             percent(m.mean_in_zone_share, 2),
         ),
+    ];
+    if let Some(share) = m.mean_in_region_share {
+        rows.push(("traffic in its region, mean", percent(share, 2)));
+    }
+    rows.extend([
         (
             "slices written by the controller",
             m.controller_writes.to_string(),
         ),
         ("slices resubmitted after drift", m.drift_writes.to_string()),
-    ]
+    ]);
+    rows
 }
 
 fn row(

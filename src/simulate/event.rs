@@ -14,7 +14,7 @@ pub(crate) struct SimulatedNode {
     pub milli_cpu: u64,
 }
 
-/// A pod of the Service, ready from the start.
+/// A pod of the Service or of its caller, ready from the start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[expect(clippy::struct_field_names, reason = "as in the JSON")]
@@ -23,6 +23,9 @@ pub(crate) struct Pod {
     pub pod: String,
     pub node: String,
     pub ip: Ipv4Addr,
+    /// Whether the pod sends traffic to the Service instead of serving it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub caller: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
@@ -62,6 +65,8 @@ pub(crate) enum Event {
     ZoneLost { zone: String },
     /// All nodes of a lost zone are ready again, with no pod on them.
     ZoneBack { zone: String },
+    /// Only time passes.
+    Wait {},
 }
 
 impl Event {
@@ -71,10 +76,18 @@ impl Event {
         self.into()
     }
 
+    pub(crate) fn adds_caller(&self) -> bool {
+        match self {
+            Self::Start { pods, .. } => pods.iter().any(|pod| pod.caller),
+            Self::PodAdded(pod) | Self::PodReplaced { by: pod, .. } => pod.caller,
+            _ => false,
+        }
+    }
+
     pub(crate) fn changes_nodes(&self) -> bool {
         !matches!(
             self,
-            Self::PodAdded(_) | Self::PodRemoved { .. } | Self::PodReplaced { .. }
+            Self::PodAdded(_) | Self::PodRemoved { .. } | Self::PodReplaced { .. } | Self::Wait {}
         )
     }
 }

@@ -16,8 +16,8 @@ pub(crate) struct TraceShape {
     pub events: usize,
     /// Minimum and maximum number of pods.
     pub pods: (usize, usize),
-    /// Minimum and maximum number of zones, at most 26.
-    pub zones: (usize, usize),
+    /// From 1 to [`MAX_REGIONS`].
+    pub regions: usize,
     pub node_changes: NodeChanges,
 }
 
@@ -36,7 +36,7 @@ impl Default for TraceShape {
         Self {
             events: 200,
             pods: (6, 90),
-            zones: (2, 4),
+            regions: 1,
             node_changes: NodeChanges::default(),
         }
     }
@@ -46,6 +46,9 @@ impl Default for TraceShape {
 const NODE_SIZES: [u64; 4] = [1930, 3920, 7910, 15_890];
 
 const MAX_NODES_PER_ZONE: usize = 6;
+
+/// Each zone is named after a letter, and a region has up to three.
+pub(crate) const MAX_REGIONS: u64 = 8;
 
 /// SplitMix64, so that a seed gives the same trace in every version and on every machine.
 struct SplitMix64(u64);
@@ -78,17 +81,15 @@ impl SplitMix64 {
 #[must_use]
 pub(crate) fn generate(seed: u64, shape: TraceShape) -> Trace {
     let mut rng = SplitMix64(seed);
-    let zones = rng.between(shape.zones);
-    let zones = (b'a'..).take(zones);
-    let zones: Vec<String> = zones.map(|z| format!("zone-{}", char::from(z))).collect();
+    let header = header(&mut rng, seed, shape.regions);
     let mut generator = Generator {
-        topology: Topology::new(&zones),
+        topology: Topology::new(&header.zones, &header.regions),
         events: Vec::with_capacity(shape.events + 1),
         addresses: BTreeMap::new(),
         pods_created: 0,
         nodes_created: 0,
         in_outage: false,
-        zones,
+        zones: header.zones.clone(),
         rng,
         shape,
     };
@@ -96,13 +97,28 @@ pub(crate) fn generate(seed: u64, shape: TraceShape) -> Trace {
     while !generator.is_done() {
         generator.scenario();
     }
-    Trace {
-        header: Header {
-            version: VERSION,
-            seed: Some(seed),
-            zones: generator.zones,
+    let events = generator.events;
+    Trace { header, events }
+}
+
+/// A single region has 2 to 4 zones and no name. Several regions have 1 to 3 zones each.
+fn header(rng: &mut SplitMix64, seed: u64, regions: usize) -> Header {
+    let mut names = ('a'..='z').map(|letter| format!("zone-{letter}"));
+    let mut by_zone = BTreeMap::new();
+    for region in 1..=regions {
+        let zones = rng.between(if regions == 1 { (2, 4) } else { (1, 3) });
+        let zones = names.by_ref().take(zones);
+        by_zone.extend(zones.map(|zone| (zone, format!("region-{region}"))));
+    }
+    Header {
+        version: VERSION,
+        seed: Some(seed),
+        zones: by_zone.keys().cloned().collect(),
+        regions: if regions == 1 {
+            BTreeMap::new()
+        } else {
+            by_zone
         },
-        events: generator.events,
     }
 }
 
@@ -343,6 +359,7 @@ impl Generator {
             pod: format!("web-{}", self.pods_created),
             node,
             ip,
+            caller: false,
         }
     }
 
@@ -407,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn traces_have_their_length_and_every_kind_of_event() {
+    fn traces_have_their_length_and_every_kind_of_change() {
         let mut kinds = BTreeSet::new();
         for seed in 0..60 {
             let shape = TraceShape {

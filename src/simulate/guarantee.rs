@@ -3,65 +3,60 @@
 use std::cell::Cell;
 
 use super::ReplayConfig;
+use super::event::Event;
 use super::generate::{TraceShape, generate};
-use super::measurements::MeasuredState;
 use super::simulator::{Simulator, WriteKind};
 use super::trace::Trace;
 use proptest::prelude::*;
-use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::Settings;
 
 use crate::for_all::{for_all, is_often};
 
 /// Small Services are the hard cases, and short traces allow many runs.
-fn traces() -> impl Strategy<Value = Trace> {
-    let shape = (1..6usize, 3..18usize);
-    (any::<u64>(), shape).prop_map(|(seed, (events, pods))| {
+fn traces(regions: usize) -> impl Strategy<Value = Trace> {
+    let shape = (1..6usize, 3..18 * regions);
+    (any::<u64>(), shape).prop_map(move |(seed, (events, pods))| {
         let shape = TraceShape {
             events,
             pods: (2, pods),
+            regions,
             ..TraceShape::default()
         };
         generate(seed, shape)
     })
 }
 
-fn simulator(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Simulator {
-    let config = ReplayConfig {
-        slice_size,
-        settings: Settings::default(),
-        store: StoreRules::default(),
-    };
-    Simulator::new(&trace.header.zones, heuristic, config)
-}
-
-fn state(simulator: &Simulator, heuristic: Heuristic) -> MeasuredState {
-    MeasuredState::of(
-        simulator.topology(),
-        simulator.endpoints(),
-        heuristic,
-        Settings::default().threshold,
-    )
+/// Turns every third pod into a caller. Waits after every second event, so that some counts settle.
+fn with_callers(mut trace: Trace) -> Trace {
+    let pods = trace.events.iter_mut().flat_map(|event| match event {
+        Event::Start { pods, .. } => pods.as_mut_slice(),
+        Event::PodAdded(pod) | Event::PodReplaced { by: pod, .. } => std::slice::from_mut(pod),
+        _ => &mut [],
+    });
+    pods.step_by(3).for_each(|pod| pod.caller = true);
+    let minute = vec![Event::Wait {}; 4];
+    let pairs = trace.events.chunks(2);
+    trace.events = pairs.flat_map(|pair| [pair, &minute].concat()).collect();
+    trace
 }
 
 /// Checks that no slice write breaks the guarantee, and that after every event the guarantee holds and no slice has
 /// drifted. Returns the number of states with hints.
 fn check(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Result<u32, TestCaseError> {
-    let mut simulator = simulator(trace, heuristic, slice_size);
+    let mut simulator = Simulator::new(trace, heuristic, ReplayConfig::with_slice_size(slice_size));
     let mut hinted = 0;
     for event in &trace.events {
         let mut broken = false;
         // A capacity change may break the guarantee before the first write.
         let mut held = !event.changes_nodes();
         let writes = simulator.apply_with(event, |now, write| {
-            let holds = !state(now, heuristic).is_violation;
+            let holds = !now.measure().is_violation;
             broken |= held && !holds && write == WriteKind::Admitted;
             held = holds;
         });
         writes.map_err(|error| TestCaseError::fail(error.problem))?;
         prop_assert!(!broken, "a write breaks the guarantee: {:?}", event);
-        let after = state(&simulator, heuristic);
+        let after = simulator.measure();
         prop_assert!(!after.is_violation, "{:?} leads to {:?}", event, after);
         prop_assert_eq!(
             simulator.drifted_slices(),
@@ -75,13 +70,26 @@ fn check(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Result<u32, 
 }
 
 fn for_all_traces(cases: u32, heuristic: Heuristic, slice_size: usize) {
+    check_all(cases, cases, traces(1), heuristic, slice_size);
+}
+
+fn check_all(
+    cases: u32,
+    min_hinted: u32,
+    traces: impl Strategy<Value = Trace>,
+    heuristic: Heuristic,
+    slice_size: usize,
+) {
     let hinted = Cell::new(0);
-    for_all(cases, traces(), |trace| {
+    for_all(cases, traces, |trace| {
         hinted.set(hinted.get() + check(&trace, heuristic, slice_size)?);
         Ok(())
     });
     let hinted = hinted.get();
-    assert!(is_often(hinted, cases), "only {hinted} states have hints");
+    assert!(
+        is_often(hinted, min_hinted),
+        "only {hinted} states have hints"
+    );
 }
 
 #[test]
@@ -104,4 +112,21 @@ fn overlap_and_prefer_zone_stay_under_the_ceiling_with_one_slice() {
 fn overlap_and_prefer_zone_stay_under_the_ceiling_with_several_slices() {
     for_all_traces(3_000, Heuristic::Overlap, 5);
     for_all_traces(1_000, Heuristic::PreferZone, 5);
+}
+
+#[test]
+fn hints_separate_regions_and_stay_under_the_ceiling_of_each() {
+    for heuristic in Heuristic::ALL {
+        check_all(400, 100, traces(2), heuristic, 100);
+        check_all(400, 100, (2..4usize).prop_flat_map(traces), heuristic, 5);
+    }
+}
+
+#[test]
+fn the_guarantee_holds_by_the_stored_weights_of_callers() {
+    let traces = || (1..3usize).prop_flat_map(traces).prop_map(with_callers);
+    for heuristic in Heuristic::ALL {
+        check_all(300, 100, traces(), heuristic, 100);
+        check_all(300, 100, traces(), heuristic, 5);
+    }
 }

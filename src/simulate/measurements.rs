@@ -1,17 +1,44 @@
 //! Measurements of a replayed trace. `benches/peers` measures Kubernetes by the same definitions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Serialize;
 
 use super::event::Event;
-use super::simulator::WriteCounts;
 use super::slices::SliceEndpoint;
 use super::topology::Topology;
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::planner::kube_proxy::{self, Traffic, evaluate};
+use zonewise_core::planner::kube_proxy::{RoutedEndpoint, Traffic, evaluate};
+use zonewise_core::planner::regions::Regions;
+use zonewise_core::planner::zone_weights::ZoneWeights;
+
+/// What zonewise promises for the hints of the Service.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Guarantee<'a> {
+    pub heuristic: Heuristic,
+    pub threshold: Threshold,
+    /// The stored weights. `None` selects CPU.
+    pub weights: Option<&'a ZoneWeights>,
+}
+
+impl Guarantee<'_> {
+    fn holds(
+        self,
+        cpu_by_zone: &BTreeMap<&str, u64>,
+        regions: Option<&Regions>,
+        endpoints: &[RoutedEndpoint],
+    ) -> bool {
+        let weight = |(zone, cpu): (&&str, &u64)| self.weights.map_or(*cpu, |w| w.of(zone));
+        let weights: Vec<u64> = cpu_by_zone.iter().map(weight).collect();
+        let evaluation = evaluate(&weights, regions, endpoints);
+        match regions {
+            Some(_) => evaluation.separates_regions() && evaluation.meets(self.threshold),
+            None => evaluation.holds(self.heuristic, self.threshold),
+        }
+    }
+}
 
 /// The stored hints and the resulting traffic, after all controllers have handled an event.
 #[derive(Debug, Clone, PartialEq)]
@@ -19,39 +46,47 @@ pub(crate) struct MeasuredState {
     hints: BTreeMap<String, Vec<Arc<str>>>,
     /// Whether every endpoint has a hint, so that kube-proxy follows them.
     pub is_hinted: bool,
-    /// The busiest endpoint's load above the average: 0.2 is 20%. `None` without endpoints or clients.
+    /// The busiest endpoint's load above the average, which is its region's if hints separate regions: 0.2 is 20%.
+    /// `None` without endpoints or clients.
     pub worst_overload: Option<f64>,
     /// The fraction of traffic that stays in its zone. `None` without endpoints or clients.
     pub in_zone_share: Option<f64>,
-    /// Whether kube-proxy follows hints that break the guarantee. With Auto, a zone with clients is below its minimum.
-    /// With other heuristics, an endpoint is above the ceiling.
+    /// The fraction of traffic that stays in its region. Also `None` if the trace has no regions.
+    pub in_region_share: Option<f64>,
+    /// Whether kube-proxy follows hints that break the [`Guarantee`].
     pub is_violation: bool,
 }
 
 impl MeasuredState {
-    /// Assumes that each zone sends traffic in proportion to the CPU of its ready nodes.
+    /// Each zone sends traffic in proportion to its caller pods or, if no zone has any, to the CPU of its ready nodes.
     #[must_use]
     pub(crate) fn of<'a>(
         topology: &Topology,
         endpoints: impl Iterator<Item = &'a SliceEndpoint>,
-        heuristic: Heuristic,
-        threshold: Threshold,
+        guarantee: Guarantee<'_>,
     ) -> Self {
         let zones = topology.milli_cpu_by_zone();
-        let weights: Vec<u64> = zones.values().copied().collect();
+        let mut sent: Vec<u64> = zones.keys().map(|zone| topology.callers_in(zone)).collect();
+        if sent.iter().all(|callers| *callers == 0) {
+            sent = zones.values().copied().collect();
+        }
+        let labels: Vec<&str> = zones.keys().filter_map(|z| topology.region_of(z)).collect();
+        let regions = regions(&labels);
+        let regions = regions.as_ref();
         let index = |zone: &str| zones.keys().position(|name| *name == zone);
         let mut hints = BTreeMap::new();
         let mut routed = Vec::new();
         for endpoint in endpoints {
-            routed.push(kube_proxy::RoutedEndpoint {
+            routed.push(RoutedEndpoint {
                 zone: index(&endpoint.zone),
+                region: regions.and_then(|all| all.index(topology.region_of(&endpoint.zone)?)),
                 hinted: !endpoint.hints.is_empty(),
                 hints: endpoint.hints.iter().filter_map(|z| index(z)).collect(),
                 ..Default::default()
             });
             hints.insert(endpoint.pod.clone(), endpoint.hints.clone());
         }
-        let traffic = (!weights.is_empty()).then(|| Traffic::follow(&weights, None, &routed));
+        let traffic = (!sent.is_empty()).then(|| Traffic::follow(&sent, regions, &routed));
         let traffic = traffic.as_ref();
         let is_hinted = !routed.is_empty() && routed.iter().all(|endpoint| endpoint.hinted);
         Self {
@@ -59,8 +94,11 @@ impl MeasuredState {
             // Rounding can make an even load slightly negative.
             worst_overload: traffic.and_then(|t| t.worst_overload).map(|o| o.max(0.0)),
             in_zone_share: traffic.and_then(|t| t.in_zone_share),
-            is_violation: is_hinted
-                && !evaluate(&weights, None, &routed).holds(heuristic, threshold),
+            // If only one region is left, all traffic stays in it.
+            in_region_share: traffic
+                .filter(|_| !labels.is_empty() && !routed.is_empty())
+                .map(|t| t.in_region_share.unwrap_or(1.0)),
+            is_violation: is_hinted && !guarantee.holds(&zones, regions, &routed),
             hints,
         }
     }
@@ -76,6 +114,26 @@ impl MeasuredState {
         }
         (changes, moves)
     }
+}
+
+/// Takes the region of each zone. The store's regions would not do: its zones differ while capacity is frozen.
+fn regions(labels: &[&str]) -> Option<Regions> {
+    let names: BTreeSet<&str> = labels.iter().copied().collect();
+    let indices: BTreeMap<&str, u16> = names.iter().copied().zip(0..).collect();
+    (names.len() > 1).then(|| Regions {
+        names: names.into_iter().map(Arc::from).collect(),
+        by_zone: labels.iter().map(|label| indices[label]).collect(),
+        mixed_zones: Vec::new(),
+    })
+}
+
+/// Slice writes caused by one event.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct WriteCounts {
+    /// By the EndpointSlice controller.
+    pub controller: u64,
+    /// By zonewise's controller.
+    pub drift: u64,
 }
 
 /// Totals over a set of events.
@@ -98,6 +156,8 @@ pub(crate) struct Measurements {
     /// All events except start events.
     #[serde(flatten)]
     pub total: EventCounts,
+    /// Events that changed the hints of an existing endpoint.
+    pub plan_changes: u64,
     /// States in which hints are followed.
     pub hinted_states: u64,
     /// States in which hints are followed and the guarantee is broken.
@@ -108,14 +168,18 @@ pub(crate) struct Measurements {
     pub mean_overload: f64,
     /// The in-zone fraction of traffic, averaged over all states.
     pub mean_in_zone_share: f64,
+    /// The in-region fraction of traffic, averaged over the states of traces with regions.
+    pub mean_in_region_share: Option<f64>,
     /// Slices that the EndpointSlice controller wrote or deleted.
     pub controller_writes: u64,
-    /// Slices resubmitted because they drifted.
+    /// Slices resubmitted because they drifted, or to store weights.
     pub drift_writes: u64,
     /// By [`Event::kind`].
     pub by_event: BTreeMap<&'static str, EventCounts>,
     #[serde(skip)]
     in_zone: RunningMean,
+    #[serde(skip)]
+    in_region: RunningMean,
     #[serde(skip)]
     overload: RunningMean,
 }
@@ -137,12 +201,16 @@ impl Measurements {
             counts.moved_hints += moves;
             counts.flips += u64::from(after.is_hinted != before.is_hinted);
         }
+        self.plan_changes += u64::from(changes > 0);
         self.hinted_states += u64::from(after.is_hinted);
         self.violations += u64::from(after.is_violation);
         self.controller_writes += writes.controller;
         self.drift_writes += writes.drift;
         if let Some(share) = after.in_zone_share {
             self.mean_in_zone_share = self.in_zone.push(share);
+        }
+        if let Some(share) = after.in_region_share {
+            self.mean_in_region_share = Some(self.in_region.push(share));
         }
         if let Some(overload) = after.worst_overload {
             self.worst_overload = self.worst_overload.max(overload);
@@ -170,9 +238,13 @@ mod tests {
     use super::super::event::{Event, Pod, SimulatedNode};
     use super::*;
 
-    fn topology() -> Topology {
-        let zones = ["zone-a", "zone-b"];
-        let mut topology = Topology::new(&zones.map(str::to_owned));
+    fn topology(regions: &[&str]) -> Topology {
+        let zones = ["zone-a", "zone-b"].map(str::to_owned);
+        let regions = zones
+            .iter()
+            .cloned()
+            .zip(regions.iter().map(ToString::to_string));
+        let mut topology = Topology::new(&zones, &regions.collect());
         let node = |(node, zone): (&str, &str)| SimulatedNode {
             node: node.into(),
             zone: zone.into(),
@@ -188,6 +260,14 @@ mod tests {
 
     /// Each endpoint is `(zone, hint)`.
     fn state(endpoints: &[(&str, &str)]) -> MeasuredState {
+        state_in(&[], None, endpoints)
+    }
+
+    fn state_in(
+        regions: &[&str],
+        weights: Option<&ZoneWeights>,
+        endpoints: &[(&str, &str)],
+    ) -> MeasuredState {
         let endpoints = endpoints
             .iter()
             .zip(1u8..)
@@ -203,8 +283,39 @@ mod tests {
                 },
             });
         let endpoints: Vec<SliceEndpoint> = endpoints.collect();
-        let (heuristic, threshold) = (Heuristic::Auto, Threshold::KUBERNETES);
-        MeasuredState::of(&topology(), endpoints.iter(), heuristic, threshold)
+        let guarantee = Guarantee {
+            heuristic: Heuristic::Auto,
+            threshold: Threshold::KUBERNETES,
+            weights,
+        };
+        MeasuredState::of(&topology(regions), endpoints.iter(), guarantee)
+    }
+
+    #[test]
+    fn load_is_relative_to_the_region_and_hints_must_not_cross_regions() {
+        let (a, b) = ("zone-a", "zone-b");
+        let measure = |regions: &[&str], hint| {
+            let state = state_in(regions, None, &[(a, a), (b, hint), (b, b), (b, b)]);
+            let percent = state.worst_overload.map(|load| (100.0 * load).round());
+            (state.is_violation, percent, state.in_region_share)
+        };
+        assert_eq!(measure(&[], b), (true, Some(100.0), None));
+        assert_eq!(measure(&["eu", "eu"], b), (true, Some(100.0), Some(1.0)));
+        assert_eq!(measure(&["eu", "us"], b), (false, Some(0.0), Some(1.0)));
+        assert_eq!(measure(&["eu", "us"], a), (true, Some(0.0), Some(0.75)));
+        assert_eq!(measure(&["eu", "us"], ""), (false, Some(0.0), Some(0.5)));
+    }
+
+    #[test]
+    fn stored_weights_decide_violations_but_not_loads() {
+        let (a, b) = ("zone-a", "zone-b");
+        let weights = ZoneWeights::parse("zone-a=1,zone-b=3").unwrap();
+        let measure = |hint| {
+            let state = state_in(&[], Some(&weights), &[(a, a), (a, hint), (b, b), (b, b)]);
+            (state.is_violation, state.worst_overload)
+        };
+        assert_eq!(measure(b), (false, Some(1.0)));
+        assert_eq!(measure(a), (true, Some(0.0)));
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! Replays events. Each write of the EndpointSlice controller passes through [`decide`], as in the webhook, and is
-//! stored. Then drifted slices are resubmitted, as zonewise's controller does.
+//! stored. Then settled weights are stored and drifted slices are resubmitted, as zonewise's controller does.
 
 use std::sync::Arc;
 
@@ -8,15 +8,23 @@ use serde_json::json;
 
 use super::ReplayConfig;
 use super::event::{Event, SimulatedNode};
-use super::slices::{self, NAMESPACE, SERVICE, SliceEndpoint, SliceMap};
+use super::measurements::{Guarantee, MeasuredState, WriteCounts};
+use super::slices::{self, CALLER, NAMESPACE, SERVICE, SliceEndpoint, SliceMap};
 use super::topology::{FieldError, Topology};
+use super::trace::Trace;
+use zonewise_core::cluster::annotations::{CALLERS, TOPOLOGY_MODE};
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
+use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::cluster::wire::Node;
+use zonewise_core::decide::callers::CallerCounts;
+use zonewise_core::decide::policy::PlanParams;
+use zonewise_core::decide::settling::Settling;
 use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{EndpointHints, Snapshot, decide};
+use zonewise_core::decide::{EndpointHints, Snapshot, decide, params_for};
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_core::planner::regions::REGION_LABEL;
 
 /// Limits the drift passes over all slices after an event.
 const MAX_ROUNDS: usize = 3;
@@ -24,7 +32,7 @@ const MAX_ROUNDS: usize = 3;
 /// Simulated time between events.
 const EVENT_INTERVAL: SignedDuration = SignedDuration::from_secs(15);
 
-/// A simulated cluster with one Service and one heuristic.
+/// A simulated cluster with one hinted Service, its caller and one heuristic.
 #[derive(Debug)]
 pub(crate) struct Simulator {
     topology: Topology,
@@ -33,16 +41,12 @@ pub(crate) struct Simulator {
     config: ReplayConfig,
     slices: SliceMap,
     slices_created: usize,
+    /// The hinted Service, as `namespace/name`.
+    service: String,
+    settling: Settling,
+    /// The annotation that each written slice carries.
+    weights: Option<StoredWeights>,
     now: Timestamp,
-}
-
-/// Slice writes caused by one event.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct WriteCounts {
-    /// By the EndpointSlice controller.
-    pub controller: u64,
-    /// By zonewise's controller.
-    pub drift: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,40 +59,57 @@ pub(crate) enum WriteKind {
 
 impl Simulator {
     #[must_use]
-    pub(crate) fn new(zones: &[String], heuristic: Heuristic, config: ReplayConfig) -> Self {
+    pub(crate) fn new(trace: &Trace, heuristic: Heuristic, config: ReplayConfig) -> Self {
         let now = Timestamp::UNIX_EPOCH;
         let mut writer = Writer::new(config.store.clone());
         for resource in Resource::ALL {
             writer.begin(resource);
             writer.finish(resource, now);
         }
+        let mut annotations = json!({TOPOLOGY_MODE: heuristic.annotation()});
+        if !config.ignore_callers && trace.events.iter().any(Event::adds_caller) {
+            annotations[CALLERS] = CALLER.into();
+        }
         writer.apply_service(&from_json(json!({
-            "metadata": {
-                "namespace": NAMESPACE,
-                "name": SERVICE,
-                "annotations": {"service.kubernetes.io/topology-mode": heuristic.annotation()},
-            },
+            "metadata": {"namespace": NAMESPACE, "name": SERVICE, "annotations": annotations},
             "spec": {"type": "ClusterIP", "clusterIP": "10.96.0.10"},
         })));
+        writer.apply_service(&from_json(json!({
+            "metadata": {"namespace": NAMESPACE, "name": CALLER},
+            "spec": {"type": "ClusterIP", "clusterIP": "None"},
+        })));
         Self {
-            topology: Topology::new(zones),
+            topology: Topology::new(&trace.header.zones, &trace.header.regions),
             cluster: writer.cluster(),
             writer,
             config,
             slices: SliceMap::new(),
             slices_created: 0,
+            service: format!("{NAMESPACE}/{SERVICE}"),
+            settling: Settling::default(),
+            weights: None,
             now,
         }
     }
 
-    #[must_use]
-    pub(crate) fn topology(&self) -> &Topology {
-        &self.topology
+    /// Measures the stored slices.
+    pub(crate) fn measure(&self) -> MeasuredState {
+        let params = self.params();
+        let guarantee = Guarantee {
+            heuristic: params.heuristic,
+            threshold: params.threshold,
+            weights: params.zone_weights.as_ref().map(|(_, weights)| &**weights),
+        };
+        MeasuredState::of(&self.topology, self.slices.values().flatten(), guarantee)
     }
 
-    /// The endpoints of all stored slices.
-    pub(crate) fn endpoints(&self) -> impl Iterator<Item = &SliceEndpoint> {
-        self.slices.values().flatten()
+    fn snapshot(&self) -> Snapshot<'_> {
+        Snapshot::take(&self.cluster, Some(&self.service))
+    }
+
+    fn params(&self) -> PlanParams {
+        let params = params_for(&self.snapshot(), &self.service, &self.config.settings);
+        params.expect("the Service is opted in")
     }
 
     /// Applies an event and runs both controllers. Fails if the event is invalid in the current state.
@@ -102,21 +123,25 @@ impl Simulator {
         event: &Event,
         mut on_write: impl FnMut(&Self, WriteKind),
     ) -> Result<WriteCounts, FieldError> {
-        self.topology.apply(event)?;
         self.now = self
             .now
             .checked_add(EVENT_INTERVAL)
             .expect("no trace is that long");
+        // The leader has a timer, so a count can settle between two events.
+        let mut drift = self.settle(&mut on_write);
+        self.topology.apply(event)?;
         self.sync_nodes(event);
+        let callers = slices::to_wire(CALLER, CALLER, &self.endpoints_of(CALLER), None);
+        self.writer.apply_slice(&callers);
         let controller = self.reconcile(&mut on_write);
-        let drift = self.drift(&mut on_write);
+        drift += self.settle(&mut on_write) + self.drift(&mut on_write);
         Ok(WriteCounts { controller, drift })
     }
 
     fn sync_nodes(&mut self, event: &Event) {
         if event.changes_nodes() {
             for node in self.topology.nodes().values() {
-                let node = node_object(node, self.topology.is_ready(node));
+                let node = node_object(node, &self.topology);
                 self.writer.apply_node(&node, self.now);
             }
         }
@@ -128,22 +153,17 @@ impl Simulator {
 
     /// Performs the EndpointSlice controller's writes and returns their number.
     fn reconcile(&mut self, on_write: &mut impl FnMut(&Self, WriteKind)) -> u64 {
-        let changes = slices::reconcile(&self.slices, self.desired(), self.config.slice_size);
+        let desired = self.endpoints_of(SERVICE);
+        let changes = slices::reconcile(&self.slices, desired, self.config.slice_size);
         let mut writes = 0;
         let created = changes.create.into_iter().map(|e| (None, e));
         let updated = changes.update.into_iter().map(|(name, e)| (Some(name), e));
-        for (name, mut endpoints) in created.chain(updated) {
+        for (name, endpoints) in created.chain(updated) {
             let name = name.unwrap_or_else(|| {
                 self.slices_created += 1;
                 format!("{SERVICE}-{:04}", self.slices_created)
             });
-            for (hints, endpoint) in self
-                .decide(&name, &endpoints)
-                .into_iter()
-                .zip(&mut endpoints)
-            {
-                endpoint.hints = hints;
-            }
+            let endpoints = self.admit(&name, endpoints);
             self.store(name, endpoints);
             on_write(self, WriteKind::Admitted);
             writes += 1;
@@ -157,8 +177,9 @@ impl Simulator {
         writes
     }
 
-    fn desired(&self) -> Vec<SliceEndpoint> {
+    fn endpoints_of(&self, service: &str) -> Vec<SliceEndpoint> {
         let pods = self.topology.pods().iter();
+        let pods = pods.filter(|(_, pod)| pod.caller == (service == CALLER));
         pods.map(|(name, pod)| SliceEndpoint {
             pod: name.clone(),
             ip: pod.ip,
@@ -167,6 +188,27 @@ impl Simulator {
             hints: Vec::new(),
         })
         .collect()
+    }
+
+    /// Stores newly settled weights on every slice. Returns the number of writes.
+    fn settle(&mut self, on_write: &mut impl FnMut(&Self, WriteKind)) -> u64 {
+        let Some(callers) = self.params().callers.filter(|_| !self.slices.is_empty()) else {
+            // Stored weights are lost with the last slice.
+            (self.settling, self.weights) = Default::default();
+            return 0;
+        };
+        let (settings, period) = (&self.config.settings, self.config.callers_settle);
+        let counts = CallerCounts::take(&self.snapshot(), &self.service, &callers, settings);
+        let Some(weights) = self.settling.observe(&counts, period, self.now) else {
+            return 0;
+        };
+        self.weights = Some(weights);
+        for (name, endpoints) in self.slices.clone() {
+            let endpoints = self.admit(&name, endpoints);
+            self.store(name, endpoints);
+            on_write(self, WriteKind::Admitted);
+        }
+        self.slices.len() as u64
     }
 
     /// Resubmits drifted slices until none is left. Returns the number of writes.
@@ -191,11 +233,7 @@ impl Simulator {
     /// The slice's endpoints after a fresh decision, or `None` if no hint changes.
     fn reevaluate(&self, name: &str) -> Option<Vec<SliceEndpoint>> {
         let stored = &self.slices[name];
-        let hints = self.decide(name, stored);
-        let mut endpoints = stored.clone();
-        for (endpoint, hints) in endpoints.iter_mut().zip(hints) {
-            endpoint.hints = hints;
-        }
+        let endpoints = self.admit(name, stored.clone());
         (endpoints != *stored).then_some(endpoints)
     }
 
@@ -207,16 +245,14 @@ impl Simulator {
             .collect()
     }
 
-    /// The hints of the `sent` endpoints after admission.
-    fn decide(&self, name: &str, sent: &[SliceEndpoint]) -> Vec<Vec<Arc<str>>> {
-        let object = slices::to_wire(name, sent);
+    /// The `sent` endpoints with their hints after admission.
+    fn admit(&self, name: &str, mut sent: Vec<SliceEndpoint>) -> Vec<SliceEndpoint> {
+        let object = slices::to_wire(SERVICE, name, &sent, self.weights.as_ref());
         let stored = self.slices.get(name);
-        let old = stored.map(|endpoints| slices::to_wire(name, endpoints));
-        let service = format!("{NAMESPACE}/{SERVICE}");
-        let snapshot = Snapshot::take(&self.cluster, Some(&service));
+        let old = stored.map(|endpoints| slices::to_wire(SERVICE, name, endpoints, None));
         let decision = decide(
-            &snapshot,
-            Some(&service),
+            &self.snapshot().with_weights(StoredWeights::read(&object)),
+            Some(&self.service),
             &SliceRecord::read(&object),
             &StoredHints::of(&object, old.as_ref()),
             &self.config.settings,
@@ -231,19 +267,29 @@ impl Simulator {
                 stored.map_or_else(Vec::new, |stored| stored[index].hints.clone())
             }
         };
-        (0..sent.len()).map(hints).collect()
+        let hints: Vec<_> = (0..sent.len()).map(hints).collect();
+        for (endpoint, hints) in sent.iter_mut().zip(hints) {
+            endpoint.hints = hints;
+        }
+        sent
     }
 
     fn store(&mut self, name: String, endpoints: Vec<SliceEndpoint>) {
-        self.writer.apply_slice(&slices::to_wire(&name, &endpoints));
+        let slice = slices::to_wire(SERVICE, &name, &endpoints, self.weights.as_ref());
+        self.writer.apply_slice(&slice);
         self.slices.insert(name, endpoints);
     }
 }
 
-fn node_object(node: &SimulatedNode, is_ready: bool) -> Node<Box<str>> {
+fn node_object(node: &SimulatedNode, topology: &Topology) -> Node<Box<str>> {
+    let mut labels = json!({ZONE_LABEL: node.zone});
+    if let Some(region) = topology.region_of(&node.zone) {
+        labels[REGION_LABEL] = region.into();
+    }
+    let is_ready = topology.is_ready(node);
     let ready = if is_ready { "True" } else { "Unknown" };
     from_json(json!({
-        "metadata": {"name": node.node, "labels": {ZONE_LABEL: node.zone}},
+        "metadata": {"name": node.node, "labels": labels},
         "status": {
             "allocatable": {"cpu": format!("{}m", node.milli_cpu)},
             "conditions": [{"type": "Ready", "status": ready}],

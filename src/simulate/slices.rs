@@ -7,12 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use serde_json::json;
+
 use zonewise_core::cluster::loose::Loose;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
+use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::cluster::wire;
 
 pub(crate) const NAMESPACE: &str = "simulated";
 pub(crate) const SERVICE: &str = "web";
+pub(crate) const CALLER: &str = "frontend";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SliceEndpoint {
@@ -58,13 +62,19 @@ fn text(text: &str) -> Loose<Box<str>> {
 }
 
 #[must_use]
-pub(crate) fn to_wire(name: &str, endpoints: &[SliceEndpoint]) -> wire::EndpointSlice<Box<str>> {
-    let labels = serde_json::json!({ SERVICE_NAME_LABEL: SERVICE });
+pub(crate) fn to_wire(
+    service: &str,
+    name: &str,
+    endpoints: &[SliceEndpoint],
+    weights: Option<&StoredWeights>,
+) -> wire::EndpointSlice<Box<str>> {
+    let pairs = |json| Loose::Value(serde_json::from_value(json).expect("it is an object"));
     wire::EndpointSlice {
         metadata: Loose::Value(wire::Metadata {
             name: text(name),
             namespace: text(NAMESPACE),
-            labels: Loose::Value(serde_json::from_value(labels).expect("labels are pairs")),
+            labels: pairs(json!({SERVICE_NAME_LABEL: service})),
+            annotations: weights.map_or(Loose::Absent, |w| pairs(json!({WEIGHTS: w.as_str()}))),
             ..Default::default()
         }),
         address_type: text("IPv4"),

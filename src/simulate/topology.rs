@@ -24,6 +24,7 @@ pub(crate) fn invalid<T>(
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Topology {
     zones: BTreeSet<String>,
+    regions: BTreeMap<String, String>,
     lost_zones: BTreeSet<String>,
     nodes: BTreeMap<String, SimulatedNode>,
     pods: BTreeMap<String, Pod>,
@@ -32,9 +33,10 @@ pub(crate) struct Topology {
 
 impl Topology {
     #[must_use]
-    pub(crate) fn new(zones: &[String]) -> Self {
+    pub(crate) fn new(zones: &[String], regions: &BTreeMap<String, String>) -> Self {
         Self {
             zones: zones.iter().cloned().collect(),
+            regions: regions.clone(),
             ..Self::default()
         }
     }
@@ -61,6 +63,16 @@ impl Topology {
     #[must_use]
     pub(crate) fn zone_of(&self, pod: &Pod) -> &str {
         &self.nodes[&pod.node].zone
+    }
+
+    /// `None` if the trace has no regions.
+    pub(crate) fn region_of(&self, zone: &str) -> Option<&str> {
+        self.regions.get(zone).map(String::as_str)
+    }
+
+    pub(crate) fn callers_in(&self, zone: &str) -> u64 {
+        let callers = self.pods.values().filter(|pod| pod.caller);
+        callers.filter(|pod| self.zone_of(pod) == zone).count() as u64
     }
 
     /// Sums the CPU of ready nodes. Zones without a ready node are omitted.
@@ -91,6 +103,7 @@ impl Topology {
             Event::NodeResized { node, milli_cpu } => self.resize_node(node, *milli_cpu),
             Event::ZoneLost { zone } => self.lose_zone(zone),
             Event::ZoneBack { zone } => self.restore_zone(zone),
+            Event::Wait {} => Ok(()),
         }
     }
 

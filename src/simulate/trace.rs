@@ -1,8 +1,8 @@
-//! Reads and writes traces. A trace lists changes to a cluster's nodes and one Service's pods, as JSON lines.
+//! Reads and writes traces. A trace lists changes to a cluster's nodes and pods, as JSON lines.
 //!
 //! `docs/simulate.md` describes the format.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read as _, Write};
 
 use serde::de::DeserializeOwned;
@@ -26,6 +26,9 @@ pub(crate) struct Header {
     pub seed: Option<u64>,
     /// All zones that nodes may use.
     pub zones: Vec<String>,
+    /// The region of each zone, or empty.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub regions: BTreeMap<String, String>,
 }
 
 /// A validated trace: its events apply in order without errors.
@@ -118,7 +121,13 @@ impl TraceReader {
             let problem = "must list at least one zone, without duplicates or empty names";
             return invalid("header.zones", problem);
         }
-        self.topology = Topology::new(&header.zones);
+        let regions = &header.regions;
+        let is_complete = regions.keys().eq(zones) && !regions.values().any(String::is_empty);
+        if !regions.is_empty() && !is_complete {
+            let problem = "must map each zone of header.zones, and no other, to a region name";
+            return invalid("header.regions", problem);
+        }
+        self.topology = Topology::new(&header.zones, regions);
         let events = Vec::new();
         self.traces.push(Trace { header, events });
         Ok(())
@@ -199,6 +208,17 @@ mod tests {
         let mut written = Vec::new();
         write(&mut written, &traces[0]).unwrap();
         assert_eq!(String::from_utf8(written).unwrap(), text);
+    }
+
+    #[test]
+    fn regions_must_cover_exactly_the_zones() {
+        for rest in ["", r#","zone-b":"""#, r#","zone-b":"eu","zone-c":"us""#] {
+            let header = HEADER.replace(']', &format!(r#"],"regions":{{"zone-a":"eu"{rest}}}"#));
+            assert_eq!(
+                problem(&[&header, START]),
+                "a.jsonl:1: header.regions: must map each zone of header.zones, and no other, to a region name"
+            );
+        }
     }
 
     #[test]

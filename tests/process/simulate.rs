@@ -40,6 +40,11 @@ fn example() -> String {
     root.join("examples/trace.jsonl").display().to_string()
 }
 
+fn with_callers(name: &str) -> String {
+    let root = env!("CARGO_MANIFEST_DIR");
+    format!("{root}/examples/callers/{name}.jsonl")
+}
+
 #[test]
 fn the_example_has_the_measures_that_can_be_worked_out_by_hand() {
     let outcome = measured(&["--trace", &example()]);
@@ -96,6 +101,53 @@ fn a_trace_that_is_written_and_read_again_measures_the_same() {
     assert_eq!([&played["traces"], &played["firstSeed"]], [3, 5]);
     assert_eq!(played["heuristics"][0]["events"], 120);
     assert_eq!(measured(&["--trace", &path, "--slice-size", "20"]), played);
+}
+
+#[test]
+fn regions_are_generated_written_and_measured() {
+    let folder = TempDir::new().unwrap();
+    let path = folder.path().join("regions.jsonl").display().to_string();
+    let played = measured(&[
+        "--regions=3",
+        "--events=10",
+        "--pods=60-90",
+        "--write-trace",
+        &path,
+    ]);
+    let share = played["heuristics"][0]["meanInRegionShare"].as_f64();
+    assert!((share.unwrap() - 1.0).abs() < 1e-9, "{played}");
+    assert_eq!(measured(&["--trace", &path]), played);
+    assert!(succeeded(&["--trace", &path]).contains("traffic in its region, mean"));
+    assert!(!succeeded(&["--trace", &example()]).contains("region"));
+}
+
+#[test]
+fn callers_send_the_traffic_whichever_weights_the_plan_uses() {
+    // Twelve endpoints, four in each zone. The results are the worst overload and the in-zone share.
+    for (name, flag, expected) in [
+        ("two-zones", "--ignore-callers", [0.5, 1.0]),
+        ("two-zones", "--heuristic=Auto", [0.0, 4.0 / 6.0]),
+        ("ingress", "--ignore-callers", [2.0, 1.0]),
+        ("ingress", "--heuristic=Auto", [0.0, 4.0 / 12.0]),
+    ] {
+        let result = &measured(&["--trace", &with_callers(name), flag])["heuristics"][0];
+        assert_eq!(result["violations"], 0);
+        for (key, expected) in ["worstOverload", "meanInZoneShare"].iter().zip(expected) {
+            let value = result[key].as_f64().unwrap();
+            assert!((value - expected).abs() < 1e-9, "{name} {flag}: {result}");
+        }
+    }
+}
+
+#[test]
+fn settling_trades_overload_for_fewer_changes_of_plan() {
+    let trace = with_callers("moving");
+    let settled = &measured(&["--trace", &trace])["heuristics"][0];
+    let eager = &measured(&["--trace", &trace, "--callers-settle=0s"])["heuristics"][0];
+    assert_eq!(settled["planChanges"], 3);
+    assert!(settled["worstOverload"].as_f64().unwrap() > 0.5);
+    assert!(eager["planChanges"].as_u64().unwrap() > 10);
+    assert!(eager["worstOverload"].as_f64().unwrap() < 0.2 + 1e-9);
 }
 
 #[test]
