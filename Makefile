@@ -166,7 +166,7 @@ docs: ## Build the documentation of the code
 bench: ## Compare speed with a Go peer and a handler that only reads (needs wrk)
 	@benches/run.sh
 
-simulate-bench: ## Compare hints on random traces with Kubernetes' own (ARGS of `zonewise simulate`)
+simulate-bench: ## Compare hints on random traces with Kubernetes' own (ARGS of `zonewise simulate`, or `callers`)
 	@benches/simulate.sh $(ARGS)
 
 replica-table: ## Write the table of docs/heuristics.md: hints by number of pods, with Kubernetes' own

@@ -3,6 +3,8 @@
 #
 # Environment variables: SEEDS (60), FIRST_SEED (1), EVENTS per trace (200), SLICE_SIZE (100). Arguments go to `zonewise
 # simulate`, as in `benches/simulate.sh --keep-in-zone 0.08`.
+#
+# `benches/simulate.sh callers` plays examples/callers/ instead, and compares weights by CPU with weights by callers.
 set -eu
 
 seeds=${SEEDS:-60} first=${FIRST_SEED:-1} events=${EVENTS:-200} slice_size=${SLICE_SIZE:-100}
@@ -99,9 +101,40 @@ $(verdict 'violations' 0 "$(measure zonewise violations)" "$(measure zonewise vi
 END
 }
 
+# callers_cell COMMAND…: plays $trace, and prints the worst overload and the in-zone share.
+callers_cell() {
+  "$@" --trace "$trace" >"$bench/simulate-callers.json"
+  calculate ' %.0f %% / %.0f %% |' "100 * $(measure callers worstOverload), 100 * $(measure callers meanInZoneShare)"
+}
+
+callers_report() {
+  cat <<END
+Worst overload / traffic in its zone, by the callers' true traffic:
+
+| trace | Kubernetes' Auto | Auto, CPU | Overlap, CPU | Auto, callers | Overlap, callers |
+|---|--:|--:|--:|--:|--:|
+END
+  set -- "$target/debug/zonewise" simulate --output json "$@"
+  for name in two-zones same-zones ingress moving; do
+    trace=examples/callers/$name.jsonl
+    printf '| %s |' "$name"
+    callers_cell "$bench/peers" replay
+    callers_cell "$@" --heuristic Auto --ignore-callers
+    callers_cell "$@" --heuristic Overlap --ignore-callers
+    callers_cell "$@" --heuristic Auto
+    callers_cell "$@" --heuristic Overlap
+    echo
+  done
+}
+
 flags=$*
 build
 say 'Playing …'
+if [ "${1:-}" = callers ]; then
+  shift
+  callers_report "$@"
+  exit
+fi
 "$target/debug/zonewise" simulate --seed "$first" --seeds "$seeds" --events "$events" --slice-size "$slice_size" \
   --write-trace "$traces" --output json "$@" >"$bench/simulate-zonewise.json"
 "$bench/peers" replay --trace "$traces" --slice-size "$slice_size" >"$bench/simulate-kubernetes.json"

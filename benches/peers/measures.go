@@ -136,11 +136,24 @@ func (r *replay) observe() *state {
 		}
 	}
 	s.hinted = s.hinted && len(endpoints) > 0
-	s.route(r.milliCPUByZone(), endpoints)
+	s.violation = s.hinted && isBelowMinimum(r.milliCPUByZone(), endpoints)
+	s.route(r.trafficByZone(), endpoints)
 	return s
 }
 
-// milliCPUByZone sums the CPU of ready nodes, which is assumed to be proportional to a zone's traffic.
+// trafficByZone counts the caller pods. Without any, traffic is proportional to CPU.
+func (r *replay) trafficByZone() map[string]int64 {
+	if len(r.callers) == 0 {
+		return r.milliCPUByZone()
+	}
+	zones := map[string]int64{}
+	for _, pod := range r.callers {
+		zones[r.nodes[pod.Spec.NodeName].Labels[corev1.LabelTopologyZone]]++
+	}
+	return zones
+}
+
+// milliCPUByZone sums the CPU of ready nodes.
 func (r *replay) milliCPUByZone() map[string]int64 {
 	zones := map[string]int64{}
 	for _, node := range r.nodes {
@@ -158,20 +171,13 @@ func (s *state) route(zones map[string]int64, endpoints []hintedEndpoint) {
 		return
 	}
 	s.hasTraffic = true
-	var total int64
-	for _, cpu := range zones {
-		total += cpu
-	}
 	load := make([]float64, len(endpoints))
-	for zone, cpu := range zones {
+	for zone, weight := range zones {
 		targets := hintedFor(endpoints, zone)
-		if s.hinted && int64(len(targets)) < minimum(cpu, total, int64(len(endpoints))) {
-			s.violation = true
-		}
 		if !s.hinted || len(targets) == 0 {
 			targets = all(endpoints)
 		}
-		share := float64(cpu) / float64(total)
+		share := float64(weight) / float64(totalOf(zones))
 		local := 0
 		for _, i := range targets {
 			load[i] += share * float64(len(endpoints)) / float64(len(targets))
@@ -180,6 +186,22 @@ func (s *state) route(zones map[string]int64, endpoints []hintedEndpoint) {
 		s.inZoneShare += share * float64(local) / float64(len(targets))
 	}
 	s.worstOverload = slices.Max(load) - 1
+}
+
+func isBelowMinimum(zones map[string]int64, endpoints []hintedEndpoint) bool {
+	for zone, cpu := range zones {
+		if int64(len(hintedFor(endpoints, zone))) < minimum(cpu, totalOf(zones), int64(len(endpoints))) {
+			return true
+		}
+	}
+	return false
+}
+
+func totalOf(zones map[string]int64) (total int64) {
+	for _, weight := range zones {
+		total += weight
+	}
+	return total
 }
 
 func hintedFor(endpoints []hintedEndpoint, zone string) []int {

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"strings"
 	"time"
@@ -45,9 +46,10 @@ type (
 		MilliCPU int64  `json:"milliCpu"`
 	}
 	tracePod struct {
-		Pod  string `json:"pod"`
-		Node string `json:"node"`
-		IP   string `json:"ip"`
+		Pod    string `json:"pod"`
+		Node   string `json:"node"`
+		IP     string `json:"ip"`
+		Caller bool   `json:"caller"`
 	}
 	// traceLine is a header or an event, whichever is set.
 	traceLine struct {
@@ -74,6 +76,7 @@ type (
 		ZoneBack *struct {
 			Zone string `json:"zone"`
 		} `json:"zoneBack"`
+		Wait *struct{} `json:"wait"`
 	}
 	podReplaced struct {
 		Pod string   `json:"pod"`
@@ -146,6 +149,7 @@ func replayFile(ctx context.Context, path string, sliceSize int, measures *measu
 type replay struct {
 	nodes      map[string]*corev1.Node
 	pods       map[string]*corev1.Pod
+	callers    map[string]*corev1.Pod
 	slices     map[string]*discoveryv1.EndpointSlice
 	names      int
 	writes     int
@@ -160,6 +164,7 @@ func newReplay(sliceSize int) *replay {
 	r := &replay{
 		nodes:     map[string]*corev1.Node{},
 		pods:      map[string]*corev1.Pod{},
+		callers:   map[string]*corev1.Pod{},
 		slices:    map[string]*discoveryv1.EndpointSlice{},
 		nodeIndex: cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{}),
 		cache:     topologycache.NewTopologyCache(),
@@ -280,18 +285,18 @@ func (r *replay) apply(line *traceLine) (kind string, distribution bool, err err
 			r.setNode(&node, true)
 		}
 		for _, pod := range line.Start.Pods {
-			r.pods[pod.Pod] = r.newPod(&pod)
+			r.addPod(&pod)
 		}
 		return "start", true, nil
 	case line.PodAdded != nil:
-		r.pods[line.PodAdded.Pod] = r.newPod(line.PodAdded)
+		r.addPod(line.PodAdded)
 		return "podAdded", false, nil
 	case line.PodRemoved != nil:
-		delete(r.pods, line.PodRemoved.Pod)
+		r.removePod(line.PodRemoved.Pod)
 		return "podRemoved", false, nil
 	case line.PodReplaced != nil:
-		delete(r.pods, line.PodReplaced.Pod)
-		r.pods[line.PodReplaced.By.Pod] = r.newPod(&line.PodReplaced.By)
+		r.removePod(line.PodReplaced.Pod)
+		r.addPod(&line.PodReplaced.By)
 		return "podReplaced", false, nil
 	case line.NodeAdded != nil:
 		r.setNode(line.NodeAdded, true)
@@ -312,6 +317,8 @@ func (r *replay) apply(line *traceLine) (kind string, distribution bool, err err
 	case line.ZoneBack != nil:
 		r.setReady(line.ZoneBack.Zone, true)
 		return "zoneBack", true, nil
+	case line.Wait != nil:
+		return "wait", false, nil
 	}
 	return "", false, errors.New("unknown kind of event")
 }
@@ -359,15 +366,22 @@ func (r *replay) setReady(zone string, ready bool) {
 }
 
 func (r *replay) removePodsOn(node string) {
-	for name, pod := range r.pods {
-		if pod.Spec.NodeName == node {
-			delete(r.pods, name)
-		}
-	}
+	isOnNode := func(_ string, pod *corev1.Pod) bool { return pod.Spec.NodeName == node }
+	maps.DeleteFunc(r.pods, isOnNode)
+	maps.DeleteFunc(r.callers, isOnNode)
 }
 
-func (r *replay) newPod(spec *tracePod) *corev1.Pod {
-	return &corev1.Pod{
+func (r *replay) removePod(name string) {
+	delete(r.pods, name)
+	delete(r.callers, name)
+}
+
+func (r *replay) addPod(spec *tracePod) {
+	pods := r.pods
+	if spec.Caller {
+		pods = r.callers
+	}
+	pods[spec.Pod] = &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: spec.Pod, UID: types.UID(spec.Pod)},
 		Spec:       corev1.PodSpec{NodeName: spec.Node},
 		Status: corev1.PodStatus{

@@ -47,6 +47,14 @@ func TestTheExampleMatchesAManualCalculation(t *testing.T) {
 	}
 }
 
+// All traffic reaches four of twelve endpoints, although the hints are right by CPU.
+func TestCallersSendTheTraffic(t *testing.T) {
+	got := replayed(t, "--trace", "../../examples/callers/ingress.jsonl")
+	if got.WorstOverload != 2 || got.MeanInZoneShare != 1 || got.Violations != 0 {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestSlicesRespectTheSizeLimit(t *testing.T) {
 	r := newReplay(3)
 	line := traceLine{}
