@@ -15,28 +15,26 @@ use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::report::{ServiceReport, ZoneReport};
 
 use crate::support::env::say;
-use crate::support::for_all::{for_all, is_often, scaled};
+use crate::support::for_all::{for_all, scaled};
 use crate::support::kube_proxy::{KubeProxy, Node, Selection};
+use crate::support::tally::Tally;
 use cases::{Case, PortName};
 use ours::{Model, PortEndpoint};
 
 const CASES: u32 = 10_000;
 
-/// How often the random cases covered each situation of interest.
-type Tally = BTreeMap<&'static str, u32>;
-
 #[test]
 fn the_model_of_kube_proxy_uses_the_endpoints_that_kube_proxy_itself_uses() {
-    let (kube_proxy, tally) = (RefCell::new(KubeProxy::start()), RefCell::default());
+    let (kube_proxy, tally) = (RefCell::new(KubeProxy::start()), Tally::default());
     let started = Instant::now();
     for_all(CASES, cases::cases(), |case| {
-        check(&case, &mut kube_proxy.borrow_mut(), &mut tally.borrow_mut())
+        check(&case, &mut kube_proxy.borrow_mut(), &tally)
     });
-    let (tally, took): (Tally, _) = (tally.into_inner(), started.elapsed());
+    let took = started.elapsed();
     let cases = scaled(CASES);
     let rate = f64::from(cases) / took.as_secs_f64();
     say(&format!(
-        "         {cases} cases in {took:.1?}, {rate:.0} a second: {tally:?}"
+        "         {cases} cases in {took:.1?}, {rate:.0} a second"
     ));
     let tried = [
         "PreferSameNode",
@@ -50,14 +48,11 @@ fn the_model_of_kube_proxy_uses_the_endpoints_that_kube_proxy_itself_uses() {
         "reported with node hints",
         "reported of one of several ports",
     ];
-    for what in tried {
-        let times = tally.get(what).copied().unwrap_or_default();
-        assert!(is_often(times, 200), "{what}: {tally:?}");
-    }
+    tally.assert_often(&tried, 200);
 }
 
 /// Checks that both pick the same endpoints for each node and port, and that `explain` agrees for each zone.
-fn check(case: &Case, kube_proxy: &mut KubeProxy, tally: &mut Tally) -> TestCaseResult {
+fn check(case: &Case, kube_proxy: &mut KubeProxy, tally: &Tally) -> TestCaseResult {
     let ours = Model::new(case);
     let mut ports: BTreeMap<PortName, PortEndpoints> = BTreeMap::new();
     for theirs in kube_proxy.uses(&case.nodes, &case.slices_json()) {
@@ -92,7 +87,7 @@ fn check_use(
     theirs: &Selection,
     node: &Node,
     behind: &PortEndpoints,
-    tally: &mut Tally,
+    tally: &Tally,
 ) -> TestCaseResult {
     let used = |seen: &Vec<PortEndpoint>| ours::used(seen, node, ours::mode(seen, node));
     let possible: BTreeSet<Vec<(String, i64)>> = behind.merged.iter().map(used).collect();
@@ -133,7 +128,7 @@ fn check_report<'a>(
     case: &Case,
     report: &ServiceReport,
     ports: impl Iterator<Item = (&'a PortName, &'a PortEndpoints)>,
-    tally: &mut Tally,
+    tally: &Tally,
 ) -> TestCaseResult {
     let is_clear = |behind: &PortEndpoints| behind.merged.len() == 1 && !behind.seen.is_empty();
     for (port, behind) in ports.filter(|(_, behind)| is_clear(behind)) {
@@ -194,6 +189,6 @@ fn nodes_with_zones<'a>(
     nodes.filter_map(move |node| Some((node, zone(node)?)))
 }
 
-fn count(tally: &mut Tally, what: &'static str, happened: bool) {
-    *tally.entry(what).or_default() += u32::from(happened);
+fn count(tally: &Tally, what: &'static str, happened: bool) {
+    tally.add(happened.then_some(what));
 }

@@ -1,32 +1,38 @@
 //! Uses kube-proxy's own code to check that no endpoint exceeds the ceiling. The random Services include endpoints that
-//! are not ready or have no known zone.
+//! are not ready or have no known zone. A second test adds regions, weights, uneven ports and duplicates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::cluster::files::{Objects, typed_slice};
+use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::report::{Filter, Report};
+use zonewise_core::decide::stored::StoredHints;
+use zonewise_core::decide::{Snapshot, decide};
+use zonewise_core::report::{Filter, Report, ServiceReport};
 use zonewise_core::settings::Settings;
 
 use crate::support::dice::Dice;
-use crate::support::for_all::{cases, is_often};
-use crate::support::kube_proxy::{KubeProxy, Node};
+use crate::support::for_all::cases;
+use crate::support::geography::{Geography, SOURCES, Target};
+use crate::support::kube_proxy::{KubeProxy, Node, Selection};
+use crate::support::tally::Tally;
 
-const ZONES: [&str; 4] = ["zone-a", "zone-b", "zone-c", "zone-d"];
+const ZONES: [&str; 6] = ["zone-a", "zone-b", "zone-c", "zone-d", "zone-e", "zone-f"];
 const MODES: [&str; 3] = ["zonewise.dev/Overlap", "Auto", "zonewise.dev/PreferZone"];
 
 /// One node in each zone, and a Service.
 struct Case {
     nodes: Vec<Node>,
-    /// Millicores of each node.
-    cpu: Vec<u64>,
+    /// The number of slices of the Service. Its callers' slices follow them.
+    slices: usize,
     objects: Objects,
 }
 
 impl Case {
-    fn random(dice: &mut Dice) -> Self {
-        let zones = &ZONES[..2 + dice.below(3)];
+    fn random(dice: &mut Dice, max_zones: usize) -> Self {
+        let zones = &ZONES[..2 + dice.below(max_zones - 1)];
         let equal = dice.below(2) == 0;
         let cpu = zones.iter().map(|_| {
             if equal {
@@ -70,68 +76,185 @@ impl Case {
                 .iter()
                 .map(|zone| Node::new(&name(zone), zone))
                 .collect(),
+            slices: slices.len(),
             objects: Objects {
                 namespaces: Vec::new(),
                 nodes: zones.iter().zip(&cpu).map(node).collect(),
                 services: vec![service],
                 slices,
             },
-            cpu,
         }
     }
 
-    /// Applies decisions until no slice changes.
-    fn converge(&mut self) -> Report {
+    fn slices(&self) -> &[Value] {
+        &self.objects.slices[..self.slices]
+    }
+
+    /// Gives some slices other ports, and copies some endpoints to a new slice. A duplicate is the same pod, or a
+    /// terminating pod in any zone, so kube-proxy's choice does not depend on the order of a map.
+    fn vary_slices(&mut self, dice: &mut Dice) {
+        if dice.one_in(3) {
+            let mut duplicates: Vec<Value> =
+                self.slices().iter().flat_map(endpoints).cloned().collect();
+            duplicates.retain(|_| dice.one_in(3));
+            for duplicate in &mut duplicates {
+                if dice.one_in(3) {
+                    duplicate["conditions"] =
+                        json!({"ready": false, "serving": false, "terminating": true});
+                    duplicate["zone"] = dice.pick(&ZONES[..self.nodes.len()]).into();
+                }
+            }
+            self.objects.slices.push(slice(self.slices));
+            self.objects.slices[self.slices]["endpoints"] = duplicates.into();
+            self.slices += 1;
+        }
+        for slice in &mut self.objects.slices {
+            let grpc = json!({"name": "grpc", "protocol": "TCP", "port": 90});
+            let ports = slice["ports"].as_array_mut().expect("a list");
+            match dice.below(10) {
+                0 => ports[0]["port"] = 8080.into(),
+                1 => ports[0] = grpc,
+                2 => ports.push(grpc),
+                _ => {}
+            }
+        }
+    }
+
+    /// Applies decisions until no slice changes or waits for its siblings.
+    fn converge(&mut self) -> ServiceReport {
         let now = "2026-01-01T00:00:00Z".parse().expect("a time");
-        for _ in 0..6 {
-            let cluster = self.objects.load(StoreRules::default(), now).cluster();
-            let report = Report::new(
-                &cluster,
-                &Settings::default(),
-                &self.objects,
-                &Filter::default(),
-            );
-            let before = self.objects.slices.clone();
-            let service = &report.services[0];
-            for (index, stored) in service.input_indexes.iter().zip(&service.stored) {
-                self.objects.slices[*index] = stored.clone();
-            }
-            if self.objects.slices == before {
-                return report;
+        let cluster = self.objects.load(StoreRules::default(), now).cluster();
+        // The store has the callers now. Reports on their slices would only take time.
+        self.objects.slices.truncate(self.slices);
+        let (name, settings) = (Some("shop/web"), Settings::default());
+        let read =
+            |slice: &Value| Arc::new(SliceRecord::read(&typed_slice(slice).expect("a slice")));
+        for _ in 0..5 {
+            let report = Report::new(&cluster, &settings, &self.objects, &Filter::default());
+            let service = report.services.into_iter().find(|s| s.name == "web");
+            let mut service = service.expect("it is reported");
+            self.objects.slices = std::mem::take(&mut service.stored);
+            let records: Vec<_> = self.slices().iter().map(read).collect();
+            let snapshot = Snapshot::take(&cluster, name).with_slices(records.clone());
+            let differs = |slice: &Arc<SliceRecord>| {
+                decide(&snapshot, name, slice, &StoredHints::AsSent, &settings).differs(slice)
+            };
+            if service.reason != Some("SiblingsOutOfStep") && !records.iter().any(differs) {
+                return service;
             }
         }
-        panic!("the slices do not come to rest: {:#?}", self.objects.slices);
+        panic!("the slices do not converge: {}", json!(self.slices()));
     }
 
-    /// The load that kube-proxy puts on each ready endpoint, where 1 is the average.
-    #[expect(clippy::cast_precision_loss)]
-    fn loads(&self, kube_proxy: &mut KubeProxy) -> BTreeMap<String, f64> {
-        let endpoints = self
-            .objects
-            .slices
-            .iter()
-            .filter_map(|slice| slice["endpoints"].as_array());
-        let ready = endpoints
-            .flatten()
-            .filter(|e| e["conditions"]["ready"] == true);
-        let address = |endpoint: &Value| endpoint["addresses"][0].as_str().map(str::to_owned);
-        let mut loads: BTreeMap<String, f64> = ready
-            .filter_map(address)
-            .map(|address| (address, 0.0))
-            .collect();
-        let count = loads.len() as f64;
-        let total: u64 = self.cpu.iter().sum();
-        for of_node in kube_proxy.uses(&self.nodes, &self.objects.slices) {
-            let node = self.nodes.iter().position(|node| node.name == of_node.node);
-            let share = self.cpu[node.expect("one of ours")] as f64 / total as f64;
-            let used = of_node.cluster.unwrap_or_default();
-            for endpoint in &used {
-                let load = loads.get_mut(&endpoint.address).expect("it is ready");
-                *load += share * count / used.len() as f64;
+    /// The ready endpoints behind each port, by address and port number.
+    fn ports(&self) -> BTreeMap<&str, BTreeMap<(&str, i64), &Value>> {
+        let mut ports: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        for slice in self.slices() {
+            for endpoint in endpoints(slice).filter(|endpoint| is_ready(endpoint)) {
+                let address = endpoint["addresses"][0].as_str().expect("an address");
+                for port in slice["ports"].as_array().expect("a list") {
+                    let number = port["port"].as_i64().expect("a number");
+                    let behind = ports.entry(port["name"].as_str().expect("a name"));
+                    behind.or_default().insert((address, number), endpoint);
+                }
             }
         }
-        loads
+        ports
     }
+
+    /// Checks what kube-proxy does on each port with hints. Returns the features of the Service if it is hinted.
+    fn check(&mut self, geography: &Geography, kube_proxy: &mut KubeProxy) -> Vec<&'static str> {
+        let service = self.converge();
+        let selections = kube_proxy.uses(&self.nodes, self.slices());
+        let dump = || {
+            format!(
+                "{:?}, {geography}: {}",
+                service.heuristic,
+                json!(self.slices())
+            )
+        };
+        let (mut busiest, mut all_targets) = (0.0_f64, Vec::new());
+        for (port, ready) in self.ports() {
+            if ready.values().any(|endpoint| endpoint["hints"].is_null()) {
+                assert_ne!(service.decision, "Hints", "{}", dump());
+                continue;
+            }
+            let targets = ready.iter().map(|(key, endpoint)| {
+                let target = geography.target(endpoint, |zone| uses(&selections, zone, port, *key));
+                target.unwrap_or_else(|| panic!("{key:?} has no region: {}", dump()))
+            });
+            let targets: Vec<Target> = targets.collect();
+            let mut behind = selections.iter().filter(|selection| selection.port == port);
+            let is_served = |selection: &Selection| {
+                let used = selection.cluster.as_deref().unwrap_or_default();
+                !used.is_empty()
+                    && used
+                        .iter()
+                        .all(|e| ready.contains_key(&(&e.address, e.port)))
+            };
+            assert!(behind.all(is_served), "{port}: {}", dump());
+            let loads = geography.loads(&targets);
+            assert!(loads.meets(200_000), "{port}: {}", dump());
+            assert!(
+                geography.keeps_regions_apart(&targets),
+                "{port}: {}",
+                dump()
+            );
+            assert!(
+                !geography.overloads_a_region(&targets),
+                "{port}: {}",
+                dump()
+            );
+            busiest = busiest.max(loads.worst_overload());
+            all_targets.extend(targets);
+        }
+        if service.decision != "Hints" {
+            return Vec::new();
+        }
+        let reported = service.worst_overload.expect("it is known");
+        assert!(
+            (reported - busiest).abs() < 1e-9,
+            "{reported} is not {busiest}: {}",
+            dump()
+        );
+        let all = || self.slices().iter().flat_map(endpoints);
+        let addresses: BTreeSet<_> = all().map(|e| e["addresses"][0].as_str()).collect();
+        let features = [
+            ("zoneless", all_targets.iter().any(|t| t.zone.is_none())),
+            ("not ready", !all().all(is_ready)),
+            ("several slices", self.slices > 1),
+            ("ports differ", service.ports_differ),
+            ("duplicates", addresses.len() < all().count()),
+            ("empty region", geography.unserved(&all_targets) > 0),
+            ("weightless zone", geography.weights.contains(&0)),
+        ];
+        let features = features
+            .into_iter()
+            .filter_map(|(name, has)| has.then_some(name));
+        features
+            .chain(["hinted", geography.source])
+            .chain(service.heuristic)
+            .collect()
+    }
+}
+
+/// Whether kube-proxy in `zone` uses an address and port number for `port`.
+fn uses(selections: &[Selection], zone: &str, port: &str, endpoint: (&str, i64)) -> bool {
+    let selection = selections.iter().find(|s| s.zone == zone && s.port == port);
+    let mut used = selection
+        .expect("each zone has a node")
+        .cluster
+        .iter()
+        .flatten();
+    used.any(|used| (&*used.address, used.port) == endpoint)
+}
+
+fn endpoints(slice: &Value) -> impl Iterator<Item = &Value> {
+    slice["endpoints"].as_array().into_iter().flatten()
+}
+
+fn is_ready(endpoint: &Value) -> bool {
+    endpoint["conditions"]["ready"] == true
 }
 
 fn slice(number: usize) -> Value {
@@ -163,32 +286,40 @@ fn endpoint(dice: &mut Dice, zones: &[&str], number: usize) -> Value {
 
 #[test]
 fn no_endpoint_carries_more_than_the_threshold_allows() {
-    const CASES: u32 = 20_000;
-    let mut kube_proxy = KubeProxy::start();
+    let (mut kube_proxy, tally) = (KubeProxy::start(), Tally::default());
     let mut dice = Dice(20_260_101);
-    let (mut hinted, mut zoneless) = (0_u32, 0_u32);
-    for _ in cases(CASES) {
-        let mut case = Case::random(&mut dice);
-        let report = case.converge();
-        let service = &report.services[0];
-        let loads = case.loads(&mut kube_proxy);
-        if service.decision != "Hints" {
-            continue;
-        }
-        hinted += 1;
-        let mut endpoints = service.slices.iter().flat_map(|slice| &slice.endpoints);
-        zoneless += u32::from(endpoints.any(|e| e.ready && e.zone.is_none()));
-        let busiest = loads.values().copied().fold(0.0, f64::max);
-        assert!(busiest <= 1.2 + 1e-9, "{busiest}: {:#?}", case.objects);
-        let said = 1.0 + service.worst_overload.expect("it is known");
-        assert!(
-            (said - busiest).abs() < 1e-9,
-            "{said} is not {busiest}: {:#?}",
-            case.objects
-        );
+    for _ in cases(20_000) {
+        let mut case = Case::random(&mut dice, 4);
+        let geography = Geography::of(&case.objects.nodes);
+        tally.add(case.check(&geography, &mut kube_proxy));
     }
-    assert!(
-        is_often(hinted, 8000) && is_often(zoneless, 1500),
-        "{hinted}, {zoneless}"
-    );
+    tally.assert_often(&["hinted"], 8000);
+    tally.assert_often(&["zoneless"], 1500);
+}
+
+#[test]
+fn traffic_stays_in_its_region_and_under_the_ceiling_of_that_region() {
+    let (mut kube_proxy, tally) = (KubeProxy::start(), Tally::default());
+    let mut dice = Dice(20_260_102);
+    for _ in cases(20_000) {
+        let mut case = Case::random(&mut dice, ZONES.len());
+        case.vary_slices(&mut dice);
+        let geography = Geography::random(&mut case.objects, &mut dice);
+        let features = case.check(&geography, &mut kube_proxy);
+        if geography.has_regions() {
+            tally.add(features);
+        }
+    }
+    let features = [
+        "zoneless",
+        "not ready",
+        "several slices",
+        "ports differ",
+        "duplicates",
+        "empty region",
+        "weightless zone",
+    ];
+    tally.assert_often(&["hinted"], 8000);
+    tally.assert_often(&[&features[..], &SOURCES].concat(), 800);
+    tally.assert_often(&["Auto", "Overlap", "PreferZone"], 150);
 }

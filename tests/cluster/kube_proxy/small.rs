@@ -60,7 +60,7 @@ fn checked(slices: &[Slice]) -> BTreeMap<String, usize> {
         slices: slices.to_vec(),
     };
     let mut kube_proxy = KubeProxy::start();
-    check(&case, &mut kube_proxy, &mut Tally::new()).expect("all agree");
+    check(&case, &mut kube_proxy, &Tally::default()).expect("all agree");
     let uses = kube_proxy.uses(&case.nodes, &case.slices_json());
     let on_first = uses
         .into_iter()

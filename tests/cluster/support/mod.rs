@@ -13,6 +13,8 @@ pub mod env;
 #[path = "../../support/for_all.rs"]
 #[allow(dead_code, reason = "the tests of the library use the rest")]
 pub mod for_all;
+#[path = "../../support/geography.rs"]
+pub mod geography;
 #[path = "../../support/http.rs"]
 pub mod http;
 pub mod kube_proxy;
@@ -22,6 +24,9 @@ pub mod kube_proxy;
     reason = "the tests with a scripted API server use the rest"
 )]
 pub mod leader;
+#[path = "../../support/loads.rs"]
+#[expect(dead_code, reason = "the tests of the core crate use the rest")]
+pub mod loads;
 #[path = "../../support/metrics.rs"]
 pub mod metrics;
 pub mod namespace;
@@ -38,6 +43,8 @@ pub mod program;
 pub mod proxy;
 pub mod replica;
 pub mod slices;
+#[path = "../../support/tally.rs"]
+pub mod tally;
 #[path = "../../support/wait.rs"]
 pub mod wait;
 pub mod webhook;

@@ -10,12 +10,18 @@ mod decisions;
 mod dice;
 #[path = "../../../../tests/support/for_all.rs"]
 mod for_all;
+#[path = "../../../../tests/support/geography.rs"]
+mod geography;
 mod golden;
 mod layers;
+#[path = "../../../../tests/support/loads.rs"]
+mod loads;
 mod properties;
 mod quantity_vectors;
 mod regions;
 mod replica_table;
+#[path = "../../../../tests/support/tally.rs"]
+mod tally;
 
 use jiff::Timestamp;
 

@@ -22,6 +22,7 @@ mod model;
 mod overlap;
 mod plans;
 mod quantities;
+mod regions;
 mod remedies;
 mod rounds;
 mod trade_offs;

@@ -1,5 +1,6 @@
 //! Checks the Overlap heuristic against an integer model of kube-proxy and against a brute-force search.
 
+use zonewise_core::cluster::files::Objects;
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::auto::Origin;
 use zonewise_core::planner::evaluation::Evaluation;
@@ -8,58 +9,13 @@ use zonewise_core::planner::overlap::{self, OverlapEndpoint, Plan, PlanError};
 use zonewise_core::planner::plan;
 use zonewise_core::planner::zone_set::ZoneSet;
 
+use super::cluster::{Node, NodeState, World, endpoint, http_slice};
+use super::remedies::{THRESHOLD, TOPOLOGY_MODE, report};
+use crate::decisions::annotate;
 use crate::dice::Dice;
 use crate::for_all::{cases, is_often, scaled};
-
-/// The least common multiple of 1 to 40, so that a zone's traffic divides evenly over up to 40 endpoints.
-const PARTS: u128 = 5_342_931_457_063_200;
-
-/// The traffic that results from hints, in integers. The total is `PARTS · total weight`.
-struct Loads {
-    /// The highest load, times the number of endpoints.
-    max: u128,
-    in_zone: u128,
-    all: u128,
-}
-
-impl Loads {
-    /// An endpoint is a pair of its zone, if any, and its hints as a bit set.
-    fn of(weights: &[u64], endpoints: &[(Option<usize>, u32)]) -> Self {
-        let count = endpoints.len() as u128;
-        let mut loads = vec![0; endpoints.len()];
-        let mut in_zone = 0;
-        for (zone, &weight) in weights.iter().enumerate() {
-            let is_named_by = |&&(_, hints): &&(Option<usize>, u32)| hints & (1 << zone) != 0;
-            let named = endpoints.iter().filter(is_named_by).count() as u128;
-            let users = if named == 0 { count } else { named };
-            let part = PARTS / users * u128::from(weight);
-            for (load, endpoint) in loads.iter_mut().zip(endpoints) {
-                if named == 0 || is_named_by(&endpoint) {
-                    *load += part;
-                    in_zone += if endpoint.0 == Some(zone) { part } else { 0 };
-                }
-            }
-        }
-        Self {
-            max: loads.into_iter().max().unwrap_or(0) * count,
-            in_zone,
-            all: PARTS * u128::from(weights.iter().sum::<u64>()),
-        }
-    }
-
-    /// Whether the most loaded endpoint is within the threshold, in millionths of the average.
-    fn meets(&self, threshold: u32) -> bool {
-        self.max * 1_000_000 <= self.all * (1_000_000 + u128::from(threshold))
-    }
-
-    fn in_zone(&self) -> f64 {
-        self.in_zone as f64 / self.all as f64
-    }
-
-    fn worst_overload(&self) -> f64 {
-        self.max as f64 / self.all as f64 - 1.0
-    }
-}
+use crate::geography::{Geography, Target, set_region};
+use crate::loads::Loads;
 
 /// A Service with fewer than six endpoints per zone.
 #[derive(Debug, Clone)]
@@ -469,6 +425,134 @@ fn the_in_zone_share_is_optimal_in_four_zones() {
     assert!(below.is_empty(), "{below:?}");
 }
 
+/// Two regions of up to three zones and five endpoints each. Sometimes a third region has no endpoints.
+fn small_regions(dice: &mut Dice) -> Vec<Service> {
+    let mut weights = weights(dice, 9).into_iter();
+    let regions = 0..dice.pick(&[2, 2, 3]);
+    let region = |region: usize| {
+        let mut counts = vec![0; dice.pick(&[1, 2, 2, 3, 3])];
+        let weights: Vec<u64> = weights.by_ref().take(counts.len()).collect();
+        for _ in 0..[1 + dice.below(5), dice.below(6), 0][region] {
+            counts[dice.below(weights.len())] += 1;
+        }
+        Service::new(&weights, &counts)
+    };
+    regions.map(region).collect()
+}
+
+/// One node for each zone, and one slice. Zones and endpoints are in the order of `regions`.
+fn objects_of(regions: &[Service], threshold: u32) -> Objects {
+    let (mut nodes, mut labels, mut endpoints) = (Vec::new(), Vec::new(), Vec::new());
+    for (region, service) in regions.iter().enumerate() {
+        let name = |zone: usize| format!("zone-{region}-{zone}");
+        for (zone, &millicores) in service.weights.iter().enumerate() {
+            labels.push(region);
+            nodes.push(Node {
+                name: name(zone),
+                zone: Some(name(zone)),
+                millicores,
+                state: NodeState::Ready,
+            });
+        }
+        for zone in service.endpoints.iter().filter_map(home) {
+            endpoints.push(endpoint(endpoints.len(), &name(zone)));
+        }
+    }
+    let slices = vec![http_slice(1, endpoints)];
+    let mut objects = World { nodes, slices }.objects();
+    for (node, region) in objects.nodes.iter_mut().zip(labels) {
+        set_region(node, region);
+    }
+    let service = &mut objects.services[0];
+    annotate(service, TOPOLOGY_MODE, "zonewise.dev/Overlap");
+    annotate(
+        service,
+        THRESHOLD,
+        &(f64::from(threshold) / 1e6).to_string(),
+    );
+    objects
+}
+
+/// The most traffic that can stay in its zone. Starts from an even spread and tries all hints of one region at a time,
+/// because they do not affect the loads in other regions.
+fn brute_force_regions(
+    geography: &Geography,
+    regions: &[Service],
+    targets: &[Target],
+    threshold: u32,
+) -> u128 {
+    let first_zone =
+        |region: usize| -> usize { regions[..region].iter().map(|r| r.weights.len()).sum() };
+    let names = |region: usize| 1..1_u32 << regions[region].weights.len();
+    let mut best = targets.to_vec();
+    for target in &mut best {
+        target.serves = (names(target.region).end - 1) << first_zone(target.region);
+    }
+    let mut in_zone = geography.loads(&best).in_zone;
+    for (region, service) in regions.iter().enumerate() {
+        let mut tried = best.clone();
+        let mut hints = vec![(None, 0); service.endpoints.len()];
+        try_hints(&mut hints, service, 0, names(region), &mut |hints| {
+            let own = tried.iter_mut().filter(|target| target.region == region);
+            for (target, (_, zones)) in own.zip(hints) {
+                target.serves = zones << first_zone(region);
+            }
+            let loads = geography.loads(&tried);
+            if loads.in_zone > in_zone
+                && loads.meets(threshold)
+                && geography.keeps_regions_apart(&tried)
+            {
+                in_zone = loads.in_zone;
+                best.clone_from(&tried);
+            }
+        });
+    }
+    in_zone
+}
+
+#[test]
+fn the_in_zone_share_is_optimal_in_two_regions() {
+    let mut dice = Dice(10);
+    let (mut hinted, mut unserved, mut overloaded) = (0, 0, 0);
+    for _ in cases(3000) {
+        let regions = small_regions(&mut dice);
+        let threshold = dice.pick(&[200_000, 200_000, 200_000, 0, 50_000, 500_000]);
+        let objects = objects_of(&regions, threshold);
+        let geography = Geography::of(&objects.nodes);
+        let service = &report(&objects).services[0];
+        let mut targets = Vec::new();
+        for (index, decided) in service.slices[0].endpoints.iter().enumerate() {
+            let serves = |zone: &str| decided.hints.iter().any(|hint| hint == zone);
+            targets.extend(geography.target(&objects.slices[0]["endpoints"][index], serves));
+        }
+        let dump = format!("{geography}, {threshold}: {targets:?}: {}", service.message);
+        if geography.overloads_a_region(&targets) {
+            assert_eq!(service.reason, Some("RegionOverloaded"), "{dump}");
+            overloaded += 1;
+            continue;
+        }
+        let loads = geography.loads(&targets);
+        let best = brute_force_regions(&geography, &regions, &targets, threshold);
+        assert!(loads.meets(threshold), "{dump}");
+        assert!(geography.keeps_regions_apart(&targets), "{dump}");
+        assert_eq!(loads.in_zone, best, "{dump}");
+        let bare: Vec<_> = targets.iter().map(|target| (target.zone, 0)).collect();
+        let gains = best > Loads::of(&geography.weights, &bare).in_zone;
+        assert_eq!(
+            service.reason,
+            (!gains).then_some("NoBetterThanNone"),
+            "{dump}"
+        );
+        hinted += u32::from(gains);
+        unserved += u32::from(gains && geography.unserved(&targets) > 0);
+    }
+    println!("{hinted} {unserved} {overloaded}");
+    assert!(
+        is_often(hinted, 2000) && is_often(unserved, 500) && is_often(overloaded, 100),
+        "{hinted}, {unserved}, {overloaded}"
+    );
+}
+
 #[test]
 fn the_in_zone_share_is_at_least_as_high_as_with_auto() {
     let mut dice = Dice(9);
@@ -662,7 +746,7 @@ fn the_evaluation_agrees_exactly_with_integer_arithmetic() {
         let loads = service.loads(&hints);
         // Test the thresholds just above and just below the actual overload.
         let nearest = (loads.max * 1_000_000)
-            .div_ceil(loads.all)
+            .div_ceil(loads.average)
             .saturating_sub(1_000_000) as u32;
         for threshold in [nearest, nearest.saturating_sub(1), service.threshold] {
             let evaluation = evaluate(&service, &hints);
@@ -674,7 +758,7 @@ fn the_evaluation_agrees_exactly_with_integer_arithmetic() {
             assert!(overload.abs() < 1e-9, "{service:?}");
         }
         on_the_edge +=
-            usize::from(loads.max * 1_000_000 == loads.all * (1_000_000 + u128::from(nearest)));
+            usize::from(loads.max * 1_000_000 == loads.average * (1_000_000 + u128::from(nearest)));
     }
     assert!(is_often(on_the_edge, 100), "{on_the_edge}");
 }

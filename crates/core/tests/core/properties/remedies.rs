@@ -1,6 +1,5 @@
 //! The remedies that `explain` suggests work.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -16,19 +15,23 @@ use zonewise_core::patch::patch;
 use zonewise_core::report::{Filter, RemedyReport, Report, ServiceReport};
 use zonewise_core::settings::Settings;
 
-use super::cluster::{CLEAR_DUPS, SERVICE, small_worlds};
+use super::cluster::{CLEAR_DUPS, SERVICE, World, small_worlds};
 use crate::decisions::annotate;
-use crate::for_all::{for_all, is_often};
+use crate::dice::Dice;
+use crate::for_all::for_all;
+use crate::geography::{Geography, SOURCES};
 use crate::now;
+use crate::tally::Tally;
 
-const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
-const THRESHOLD: &str = "zonewise.dev/overload-threshold";
+pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
+pub const THRESHOLD: &str = "zonewise.dev/overload-threshold";
 
-/// How often each kind of remedy was applied.
-type Tally = BTreeMap<&'static str, u32>;
+const KINDS: [&str; 3] = ["Endpoints", "Threshold", "Overlap"];
 
-#[test]
-fn every_remedy_gives_the_hints_that_it_promises() {
+/// A world, its topology mode and its threshold.
+type RemedyCase = (World, &'static str, &'static str);
+
+fn cases() -> impl Strategy<Value = RemedyCase> {
     let modes = [
         "Auto",
         "zonewise.dev/Overlap",
@@ -36,58 +39,100 @@ fn every_remedy_gives_the_hints_that_it_promises() {
         "",
     ];
     let thresholds = ["0.2", "0", "0.07"];
-    let tally: RefCell<Tally> = RefCell::default();
-    let cases = (
+    (
         small_worlds(CLEAR_DUPS),
         select(modes.to_vec()),
         select(thresholds.to_vec()),
-    );
-    for_all(10_000, cases, |(world, mode, threshold)| {
-        let mut objects: Objects = world.objects();
-        let service = &mut objects.services[0];
-        annotate(service, THRESHOLD, threshold);
-        if mode.is_empty() {
-            let metadata = service["metadata"].as_object_mut().expect("metadata");
-            metadata.remove("annotations");
-        } else {
-            annotate(service, TOPOLOGY_MODE, mode);
+    )
+}
+
+fn objects((world, mode, threshold): RemedyCase) -> Objects {
+    let mut objects = world.objects();
+    let service = &mut objects.services[0];
+    annotate(service, THRESHOLD, threshold);
+    if mode.is_empty() {
+        let metadata = service["metadata"].as_object_mut().expect("metadata");
+        metadata.remove("annotations");
+    } else {
+        annotate(service, TOPOLOGY_MODE, mode);
+    }
+    objects
+}
+
+/// Applies each remedy. Returns the kind of each, and the reason that it removed.
+fn check_remedies(objects: &Objects) -> Result<Vec<&'static str>, TestCaseError> {
+    let mut seen = Vec::new();
+    for service in report(objects).services {
+        for remedy in &service.remedies {
+            let (kind, promised) = promise(remedy);
+            seen.push(kind);
+            seen.extend(service.reason);
+            let helped = report(&settle(applied(remedy, &service, objects.clone())));
+            let of_type = |other: &&ServiceReport| other.address_type == service.address_type;
+            let helped = helped.services.iter().find(of_type).expect("it is there");
+            prop_assert_eq!(helped.decision, "Hints", "{:?}: {}", remedy, helped.message);
+            let in_zone = helped.in_zone_share.unwrap_or_default();
+            prop_assert!(in_zone > promised - 1e-9, "{:?} gives {}", remedy, in_zone);
         }
-        for service in report(&objects).services {
-            for remedy in &service.remedies {
-                let (kind, promised) = promise(remedy);
-                *tally.borrow_mut().entry(kind).or_default() += 1;
-                let helped = report(&settle(applied(remedy, &service, objects.clone())));
-                let of_type = |other: &&ServiceReport| other.address_type == service.address_type;
-                let helped = helped.services.iter().find(of_type).expect("it is there");
-                prop_assert_eq!(helped.decision, "Hints", "{:?}: {}", remedy, helped.message);
-                let in_zone = helped.in_zone_share.unwrap_or_default();
-                prop_assert!(in_zone > promised - 1e-9, "{:?} gives {}", remedy, in_zone);
-            }
+    }
+    Ok(seen)
+}
+
+#[test]
+fn every_remedy_gives_the_hints_that_it_promises() {
+    let tally = Tally::default();
+    for_all(10_000, cases(), |case| {
+        tally.add(check_remedies(&objects(case))?);
+        Ok(())
+    });
+    tally.assert_often(&KINDS, 500);
+}
+
+#[test]
+fn every_remedy_gives_its_hints_with_regions_and_callers() {
+    let tally = Tally::default();
+    for_all(1500, (cases(), any::<u64>()), |(case, seed)| {
+        let mut objects = objects(case);
+        let geography = Geography::random(&mut objects, &mut Dice(seed));
+        let seen = check_remedies(&objects);
+        let seen = seen.map_err(|error| TestCaseError::fail(format!("{error}\n{geography}")))?;
+        if geography.has_regions() && !seen.is_empty() {
+            tally.add(seen.into_iter().chain([geography.source]));
         }
         Ok(())
     });
-    let tally = tally.into_inner();
-    for kind in ["Endpoints", "Threshold", "Overlap"] {
-        let times = tally.get(kind).copied().unwrap_or_default();
-        assert!(is_often(times, 500), "{tally:?}");
-    }
+    tally.assert_often(&[&KINDS[..], &SOURCES, &["RegionOverloaded"]].concat(), 30);
 }
 
-fn report(objects: &Objects) -> Report {
+/// The report on the Service, without its callers.
+pub fn report(objects: &Objects) -> Report {
     let cluster = objects.load(StoreRules::default(), now()).cluster();
-    Report::new(&cluster, &Settings::default(), objects, &Filter::default())
+    let mut report = Report::new(&cluster, &Settings::default(), objects, &Filter::default());
+    report.services.retain(|service| service.name == "web");
+    report
+}
+
+fn read(slice: &Value) -> Arc<SliceRecord> {
+    Arc::new(SliceRecord::read(&typed_slice(slice).expect("a slice")))
+}
+
+/// The slices of the Service, which come before its callers' slices.
+pub fn records(objects: &Objects) -> Vec<Arc<SliceRecord>> {
+    let records = objects.slices.iter().map(read);
+    records
+        .take_while(|slice| slice.name.starts_with("web"))
+        .collect()
 }
 
 /// Decides and patches the slices until none changes.
 pub fn settle(mut objects: Objects) -> Objects {
     let cluster = objects.load(StoreRules::default(), now()).cluster();
     let settings = Settings::default();
-    let read = |slice: &Value| Arc::new(SliceRecord::read(&typed_slice(slice).expect("a slice")));
-    let mut records: Vec<Arc<SliceRecord>> = objects.slices.iter().map(read).collect();
+    let mut records = records(&objects);
     let snapshot = Snapshot::take(&cluster, Some(SERVICE));
     for _ in 0..8 {
         let mut stable = true;
-        for (index, slice) in objects.slices.iter_mut().enumerate() {
+        for (index, slice) in objects.slices[..records.len()].iter_mut().enumerate() {
             let snapshot = snapshot.with_slices(records.clone());
             let decision = decide(
                 &snapshot,

@@ -39,7 +39,7 @@ impl World {
     }
 
     /// Stores random hints: half for the endpoint's own zone, most others for a random zone.
-    fn hint_randomly(&mut self, dice: &mut Dice) {
+    pub fn hint_randomly(&mut self, dice: &mut Dice) {
         let zones: Vec<String> = model::capacity(self)
             .unwrap_or_default()
             .into_keys()
