@@ -126,6 +126,24 @@ fn hints_that_route_like_none_are_not_written() {
     }
 }
 
+/// Two regions with one endpoint each, and a second slice.
+fn with_sibling(heuristic: Heuristic, port: &str, endpoints: Value) -> Objects {
+    let mut objects = cluster(heuristic, &[("a1", 1), ("b1", 1)]);
+    let mut sibling = objects.slices[0].clone();
+    sibling["metadata"]["name"] = "web-1".into();
+    sibling["ports"][0]["name"] = port.into();
+    sibling["endpoints"] = endpoints;
+    objects.slices.push(sibling);
+    objects
+}
+
+#[test]
+fn a_port_without_ready_endpoints_does_not_strip_the_service() {
+    for heuristic in Heuristic::ALL {
+        assert_eq!(result(&with_sibling(heuristic, "grpc", json!([]))), "a1 b1");
+    }
+}
+
 #[test]
 fn the_limit_of_eight_zones_applies_to_each_region() {
     let with = |count: usize| {

@@ -107,12 +107,18 @@ impl PlanInput<'_> {
         })
     }
 
-    /// Whether kube-proxy routes any traffic differently with `hints` than without hints.
+    /// Whether kube-proxy routes any traffic differently with `hints` than without hints. A slice whose ports
+    /// have no ready endpoint routes nothing, so it is no reason to strip the Service.
     fn has_effect(&self, hints: &[ZoneSet]) -> bool {
-        self.behind(self.connected_ports()).any(|(_, backends)| {
-            let mut pairs = backends.windows(2);
-            pairs.any(|pair| hints[pair[0].member] != hints[pair[1].member])
-        })
+        let ports = self.behind(self.connected_ports());
+        let mut ports = ports
+            .filter(|(_, backends)| !backends.is_empty())
+            .peekable();
+        ports.peek().is_none()
+            || ports.any(|(_, backends)| {
+                let mut pairs = backends.windows(2);
+                pairs.any(|pair| hints[pair[0].member] != hints[pair[1].member])
+            })
     }
 
     /// Hints the members of regions without traffic: for their own zone, or else for the first zone of their region.
