@@ -47,7 +47,10 @@ pub(super) fn plan(
 ) -> Result<Vec<ZoneSet>, Reason> {
     let input = PlanInput::new(zones, slices, set, rules, PlanScope::of(zones))?;
     let members = match input.scope {
-        PlanScope::AllRegions(regions) if !set.members().is_empty() => input.plan_regions(regions),
+        PlanScope::AllRegions(regions) if !set.members().is_empty() => {
+            input.check_duplicate_regions(snapshot)?;
+            input.plan_regions(regions)
+        }
         _ => input.plan_members(),
     }?;
     if input.leaves_zones_to_unready(&members) {
@@ -259,7 +262,10 @@ impl<'a> PlanInput<'a> {
             {
                 let address = self.set.members()[absent.member].record.address;
                 let address = address.to_string().into();
-                return Err(Reason::DuplicatesDisagree { address });
+                return Err(Reason::DuplicatesDisagree {
+                    address,
+                    across_regions: false,
+                });
             }
         }
         Ok(())

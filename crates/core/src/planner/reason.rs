@@ -186,13 +186,12 @@ pub enum Reason {
     TooManyPorts,
     /// An address is ready in one slice and not ready in another. kube-proxy may drop it, and hints would then break
     /// the guarantee.
-    #[error(
-        "{address} is ready in one slice and not ready in another, so kube-proxy may drop it and overload the other \
-         endpoints; there are no hints until the slices agree."
-    )]
+    #[error("{}", duplicates_disagree(address, *across_regions))]
     DuplicatesDisagree {
         /// The duplicate address.
         address: Box<str>,
+        /// Whether the duplicates differ in their region instead.
+        across_regions: bool,
     },
     /// Given the current hints of its siblings, no hints for this slice keep the guarantee.
     #[error("{}", siblings_out_of_step(*siblings))]
@@ -498,6 +497,15 @@ fn one_zone_only(zone: &str, nodes: u32) -> String {
     format!("{nodes} in zone {zone}; hints need Ready nodes in at least two zones.")
 }
 
+fn duplicates_disagree(address: &str, across_regions: bool) -> String {
+    let conflict = if across_regions {
+        "is in different regions in two slices"
+    } else {
+        "is ready in one slice and not ready in another, so kube-proxy may drop it and overload the other endpoints"
+    };
+    format!("{address} {conflict}; there are no hints until the slices agree.")
+}
+
 fn siblings_out_of_step(siblings: usize) -> String {
     let others = match siblings {
         1 => "the Service's other EndpointSlice".to_owned(),
@@ -682,7 +690,10 @@ mod tests {
                 minimum: 2,
             },
             Reason::TooManyPorts,
-            Reason::DuplicatesDisagree { address: text() },
+            Reason::DuplicatesDisagree {
+                address: text(),
+                across_regions: false,
+            },
             Reason::SiblingsOutOfStep { siblings: 1 },
             Reason::OptedOut,
             Reason::NotOptedIn,

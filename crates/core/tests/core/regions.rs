@@ -145,6 +145,21 @@ fn a_port_without_ready_endpoints_does_not_strip_the_service() {
 }
 
 #[test]
+fn an_address_that_kube_proxy_may_use_in_two_regions_strips_the_service() {
+    let with = |port, terminating: bool| {
+        let duplicate = json!({"addresses": ["10.0.0.0"], "zone": "b1", "conditions": {"terminating": terminating}});
+        with_sibling(Auto, port, json!([duplicate]))
+    };
+    assert_eq!(result(&with("", true)), "a1 b1");
+    assert_eq!(result(&with("grpc", true)), "DuplicatesDisagree");
+    let message = service(&with("", false)).message;
+    assert!(
+        message.contains("10.0.0.0 is in different regions"),
+        "{message}"
+    );
+}
+
+#[test]
 fn the_limit_of_eight_zones_applies_to_each_region() {
     let with = |count: usize| {
         let names: Vec<String> = (0..count).map(|i| format!("a{i}")).collect();

@@ -4,6 +4,7 @@
 //! kube-proxy in an unnamed zone would use the endpoints of all regions.
 
 use super::{PlanInput, PlanRules, PlanScope};
+use crate::decide::Snapshot;
 use crate::decide::endpoint_set::{Backend, EndpointZone};
 use crate::decide::ports::PortGroup;
 use crate::planner::auto::Origin;
@@ -43,6 +44,26 @@ impl PlanInput<'_> {
         }
         self.hint_idle_regions(regions, &mut hints);
         Ok(hints)
+    }
+
+    /// Duplicates share one hint, so all that kube-proxy may use must be in one region.
+    pub(super) fn check_duplicate_regions(&self, snapshot: &Snapshot<'_>) -> Result<(), Reason> {
+        if !self.set.has_duplicates() {
+            return Ok(());
+        }
+        for backend in self.behind(self.ports.iter()).flat_map(|(_, all)| all) {
+            let member = &self.set.members()[backend.member];
+            for (_, entry) in self.set.usable_entries(backend) {
+                let zone = snapshot.zone_of(entry).counted();
+                if snapshot.capacity().region_of(zone, entry.node) != member.region {
+                    return Err(Reason::DuplicatesDisagree {
+                        address: entry.address.to_string().into(),
+                        across_regions: true,
+                    });
+                }
+            }
+        }
+        Ok(())
     }
 
     fn region_loads<'g>(
