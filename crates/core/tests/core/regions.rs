@@ -160,6 +160,17 @@ fn an_address_that_kube_proxy_may_use_in_two_regions_strips_the_service() {
 }
 
 #[test]
+fn slices_do_not_wait_for_each_other_on_a_port_without_ready_endpoints() {
+    let starting = json!({"addresses": ["10.0.1.1"], "zone": "a1", "conditions": {"ready": false}});
+    let mut objects = with_sibling(Auto, "grpc", json!([starting]));
+    let mut empty = objects.slices[1].clone();
+    empty["metadata"]["name"] = "web-2".into();
+    empty["endpoints"] = json!([]);
+    objects.slices.push(empty);
+    assert_eq!(result(&objects), "a1 b1");
+}
+
+#[test]
 fn the_limit_of_eight_zones_applies_to_each_region() {
     let with = |count: usize| {
         let names: Vec<String> = (0..count).map(|i| format!("a{i}")).collect();

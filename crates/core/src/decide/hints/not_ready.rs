@@ -51,7 +51,9 @@ impl PlanInput<'_> {
             };
             let others = (1..self.slices.len()).filter(has_port);
             let zones: Vec<ZoneSet> = others.flat_map(unready).collect();
-            if zones.iter().all(ZoneSet::is_empty) {
+            // A port without ready endpoints has no backend to lose.
+            let is_idle = backends.is_empty() && self.zones.regions().is_some();
+            if is_idle || zones.iter().all(ZoneSet::is_empty) {
                 return false;
             }
             // One endpoint without a hint disables all hints.
