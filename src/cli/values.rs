@@ -169,7 +169,7 @@ pub(super) fn optional_heuristic(text: &str) -> Result<OptionalHeuristic, String
     heuristic.map(Some)
 }
 
-/// The flag `--honor-traffic-distribution`, which `--traffic-distribution` replaces.
+/// Rejects `--honor-traffic-distribution`, which `--traffic-distribution` replaces.
 pub(super) fn honor_traffic_distribution(text: &str) -> Result<Infallible, String> {
     let is_off = text.eq_ignore_ascii_case("false");
     let value = if is_off {
@@ -182,7 +182,7 @@ pub(super) fn honor_traffic_distribution(text: &str) -> Result<Infallible, Strin
     ))
 }
 
-/// The flag `--default-heuristic`, which `--traffic-distribution` replaces.
+/// Rejects `--default-heuristic`, which `--traffic-distribution` replaces.
 pub(super) fn default_heuristic(text: &str) -> Result<Infallible, String> {
     let heuristic = heuristic(text).unwrap_or(Heuristic::Overlap).as_str();
     Err(format!(

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// A body of more bytes counts as large. A review with the old and new slice of 100 endpoints is far smaller.
+/// A body above this size is large. A review with the old and new slice of 100 endpoints is far smaller.
 pub(super) const LARGE: usize = 256 * 1024;
 
 /// Bytes per permit, because a semaphore can't count to 4 GiB.
@@ -19,7 +19,7 @@ pub(super) struct OverBudget;
 
 /// The budget that all requests share.
 ///
-/// It excludes working memory. At most one small request per CPU and half as many large ones are processed at once.
+/// It excludes working memory. At most one small request per CPU and one large request per two CPUs run at once.
 /// Each uses up to about 20 MiB plus 2.5 times its body size until its response is reserved.
 #[derive(Debug, Clone)]
 pub(super) struct MemoryBudget {

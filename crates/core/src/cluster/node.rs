@@ -73,7 +73,7 @@ pub struct NodeRecord {
     pub node: capacity::CapacityNode,
     uninitialized: bool,
     new_until: Option<Timestamp>,
-    /// When the node stopped being Ready. `None` if it is Ready or is not known to have been.
+    /// When the node stopped being Ready. `None` if it is Ready or there is no evidence that it ever was.
     pub ready_until: Option<Timestamp>,
     loss: Option<PendingLoss>,
 }
@@ -111,7 +111,7 @@ impl NodeRecord {
             ready_until: None,
             loss: None,
         };
-        // A node that has been NotReady since it was new has never counted.
+        // A node that became NotReady within its grace period is treated as never Ready.
         let not_ready = ready.filter(|condition| !is_true(condition));
         let since = not_ready.and_then(|c| c.last_transition_time.text()?.parse().ok());
         record.ready_until = since

@@ -106,7 +106,7 @@ pub struct Backend<'g> {
 }
 
 impl Backend<'_> {
-    /// A backend for all ports. Use it if ports are even.
+    /// A backend for all ports. Use it if every port has the same endpoints.
     pub fn behind_all(member: usize) -> Self {
         Self { member, port: None }
     }
@@ -142,8 +142,8 @@ pub struct EndpointSet<'a> {
 impl<'a> EndpointSet<'a> {
     /// Merges the slices that have a usable port. The first slice is the request's.
     ///
-    /// Duplicates count once; rank and then zone select the entry. They count once for each of the [`ports::variants`],
-    /// because kube-proxy sends traffic to each port number. A ready entry in the request's slice needs a hint, so it
+    /// Duplicates count once for each of the [`ports::variants`], because kube-proxy sends traffic to each port number.
+    /// Rank, then zone, selects the entry that counts. A ready entry in the request's slice needs a hint, so it
     /// always counts unless a duplicate in the same slice hides it.
     pub fn gather(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         Self::merged(slices, Some(0), snapshot)
@@ -318,7 +318,7 @@ impl<'a> EndpointSet<'a> {
         used.or_else(|| all.iter().find(counts)).unwrap_or(&all[0])
     }
 
-    /// The port set ID of the member's best entry; the lowest ID wins a tie. `ports` holds the ID of each slice.
+    /// The port set ID of the member's best entry; the lowest ID wins a tie. `ports` maps slices to port set IDs.
     ///
     /// The result does not depend on which slice is in the request.
     pub fn part_of(&self, member: usize, ports: &[usize]) -> usize {
@@ -398,7 +398,7 @@ fn take_hidden<'a>(entries: &mut Vec<SliceEntry<'a>>) -> Vec<SliceEntry<'a>> {
     entries.extract_if(.., is_hidden).collect()
 }
 
-/// Collects the port number IDs of one address, and whether the address is ready on each. `entries` is sorted best
+/// Fills `numbers` with `(port number ID, is ready)` for one address. `entries` is sorted best
 /// first.
 fn find_numbers(
     entries: &[SliceEntry<'_>],

@@ -17,8 +17,8 @@ pub struct ServiceDecision {
 
 /// Decides once for each address type of a Service (`namespace/name`), as if one slice held all its endpoints.
 ///
-/// A Service without slices is treated as one empty slice. An address type with uneven ports is skipped, because one
-/// decision can't describe every port.
+/// A Service without slices is treated as one empty slice. An address type is skipped if its ports have different
+/// endpoints, because one decision can't describe every port.
 pub fn decide_service(
     snapshot: &Snapshot<'_>,
     service: &str,

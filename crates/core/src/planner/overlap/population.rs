@@ -177,7 +177,7 @@ impl Population {
             .sum()
     }
 
-    /// A zone's contribution to the in-zone share if `at_home` of its `served_by` endpoints run in it.
+    /// A zone's contribution to the in-zone share. `served_by` endpoints serve the zone; `at_home` of them run in it.
     pub(super) fn in_zone(&self, zone: usize, at_home: u32, served_by: u32) -> f64 {
         self.shares[zone] * f64::from(at_home) / f64::from(served_by)
     }
