@@ -9,12 +9,12 @@ use kube::{Api, Client};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer};
 use tokio::time::timeout;
 
-use crate::telemetry::Human;
+use crate::telemetry::HumanDuration;
 use zonewise_core::cluster::wire::{Metadata, Wire};
 use zonewise_core::words::{for_log, with_causes};
 
-/// The timeout for reading or writing one object. This plus the renew deadline (10 s) is below the lease duration (15
-/// s), so a former leader's writes end before the next leader starts.
+/// The timeout for reading or writing one object. The timeout and the renew deadline (10 s) add up to less than the
+/// lease duration (15 s), so a former leader's writes end before the next leader starts.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
@@ -72,7 +72,7 @@ impl ApiError {
     }
 
     pub(crate) fn timeout(limit: Duration) -> Self {
-        Self::Transport(format!("no answer within {}", Human(limit)))
+        Self::Transport(format!("no answer within {}", HumanDuration(limit)))
     }
 
     /// The message, plus a remedy if one is known: grant the permission that the call `needs`, or check the network.
@@ -122,7 +122,7 @@ where
     }
 }
 
-/// The objects of a kind in one namespace, or in all.
+/// Returns the `Api` for a kind. `None` selects all namespaces.
 pub(crate) fn objects<W: Wire>(client: &Client, namespace: Option<&str>) -> Api<WireObject<W>> {
     match namespace {
         Some(namespace) => Api::namespaced_with(client.clone(), namespace, &()),

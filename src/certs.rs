@@ -34,7 +34,7 @@ impl CertificateError {
     }
 }
 
-/// The crypto provider of every TLS connection here.
+/// The crypto provider for all TLS connections.
 #[must_use]
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
@@ -82,8 +82,8 @@ impl Validity {
         }
     }
 
-    /// The time from issue to expiry, assuming [`Self::BACKDATE`]. Too short by that much for a certificate that was
-    /// not backdated.
+    /// The time from issue to expiry, assuming [`Self::BACKDATE`]. If the certificate was not backdated, the result is
+    /// one hour too short.
     #[must_use]
     pub fn lifetime(&self) -> Duration {
         (self.until - self.from - Self::BACKDATE).max(Duration::ZERO)

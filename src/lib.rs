@@ -16,8 +16,8 @@ pub mod certs;
 mod change_log;
 pub mod cli;
 pub mod controller;
+mod file_sync;
 mod file_watch;
-mod follow;
 #[cfg(test)]
 #[expect(unreachable_pub, reason = "shared with integration tests")]
 #[expect(dead_code, reason = "some properties generate their own cases")]

@@ -29,7 +29,7 @@ pub(crate) struct ReplayConfig {
     pub settings: Settings,
     pub store: StoreRules,
     pub callers_settle: Duration,
-    /// Whether the Service lacks `zonewise.dev/callers` although the trace has callers.
+    /// Omits `zonewise.dev/callers` from the Service even if the trace has callers.
     pub ignore_callers: bool,
 }
 

@@ -3,7 +3,7 @@
 //! Each resource is listed in pages, then watched from the list's resourceVersion. Objects are converted to records as
 //! they arrive. Failures are retried with jittered backoff, and the store keeps its contents meanwhile.
 //!
-//! This module does not use kube's `watcher`, because that:
+//! This module does not use kube's `watcher`, which:
 //!
 //! - reopens a watch without backoff if it ends immediately;
 //! - never recovers if the watch request gets status 410;
@@ -42,7 +42,7 @@ fn max_silence(timeout_seconds: u32) -> Duration {
     limit + limit / 24
 }
 
-/// A watch that ends sooner without progress causes backoff.
+/// If a watch ends within this time without a new resourceVersion, the reflector backs off.
 const SHORT_WATCH: Duration = Duration::from_secs(1);
 
 /// Sets client timeouts and disables kube's retries, which hide failures and obey any `Retry-After`.

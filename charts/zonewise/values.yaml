@@ -244,7 +244,7 @@ podDisruptionBudget:
 
 # -- CPU and memory. The memory request follows a measurement: 62 MiB with 5,000 nodes and 10,000 Services of 10
 # endpoints each. That is 14 MiB plus about 500 bytes per endpoint. Webhook calls in flight can add 64 MiB
-# (`--max-in-flight-bytes`), and parsing a large one about 10 MiB. Set the limit to at least 90 MiB + 1,000 bytes per
+# (`--max-in-flight-bytes`), and parsing a large one up to 8 MiB. Set the limit to at least 90 MiB + 1,000 bytes per
 # endpoint: 256Mi covers 170,000 endpoints. There is no CPU limit, because throttling delays responses.
 # @section -- Pods
 resources:

@@ -76,7 +76,7 @@ pub(super) struct ControllerTasks {
     pub(super) drift: DriftDeps,
 }
 
-// The controller flag that `simulate` takes too.
+// `serve` and `simulate` share this flag.
 #[derive(Debug, clap::Args)]
 pub(super) struct SettlingArgs {
     /// How long a caller's ready endpoints by zone must stay unchanged before they change the weights; waits at most 10m

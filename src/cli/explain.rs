@@ -143,7 +143,7 @@ fn no_match_message(cluster: &Cluster, filter: &Filter) -> String {
         .filter(|(other, _)| namespace.is_none_or(|n| n == *other));
     let candidates: Vec<&str> = candidates.map(|(_, name)| *name).collect();
     let suggestion = if !found_in.is_empty() {
-        format!("it exists in {}", words::first(&found_in))
+        format!("it exists in {}", words::short_list(&found_in))
     } else if let Some(similar) =
         name.and_then(|name| words::nearest(name, candidates.iter().copied()))
     {
@@ -151,11 +151,11 @@ fn no_match_message(cluster: &Cluster, filter: &Filter) -> String {
     } else if let [only] = candidates[..] {
         format!("the only Service is {only}")
     } else if !candidates.is_empty() {
-        format!("found {}", words::first(&candidates))
+        format!("found {}", words::short_list(&candidates))
     } else {
         let mut namespaces: Vec<&str> = known.iter().map(|(namespace, _)| *namespace).collect();
         namespaces.dedup();
-        format!("found Services in {}", words::first(&namespaces))
+        format!("found Services in {}", words::short_list(&namespaces))
     };
     format!("there is no Service{name_suffix} in {scope}; {suggestion}")
 }

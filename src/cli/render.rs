@@ -206,7 +206,7 @@ fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
             .collect();
         let tolerated = format!(
             "without zone or CPU, as --node-info-tolerance allows: {}",
-            words::first(&names)
+            words::short_list(&names)
         );
         paragraph(out, YELLOW, (INDENT, INDENT), &tolerated)?;
     }
@@ -237,7 +237,7 @@ fn ignored_nodes(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Resul
             .map(|node| &*node.name)
             .collect();
         if !names.is_empty() {
-            let text = format!("{} ({label})", words::first(&names));
+            let text = format!("{} ({label})", words::short_list(&names));
             paragraph(out, DIM, (heading, "            "), &text)?;
             heading = "            ";
         }

@@ -19,7 +19,7 @@ use super::{Failure, Signals};
 use crate::admin;
 use crate::certs::serving::CurrentCertificate;
 use crate::controller::drift;
-use crate::follow::{FileStamps, follow};
+use crate::file_sync::{self, FileStamps};
 use crate::server::app::App;
 use crate::server::clients::ClientCa;
 use crate::server::connection::Timeouts;
@@ -28,7 +28,7 @@ use crate::server::request::BodyLimits;
 use crate::server::routes;
 use crate::server::tls;
 use crate::server::{Limits, Server, bind, descriptors};
-use crate::telemetry::{self, Human, LogFormat, Metrics, Readiness};
+use crate::telemetry::{self, HumanDuration, LogFormat, Metrics, Readiness};
 use crate::watch::{self, WatchMetrics};
 use zonewise_core::VERSION;
 use zonewise_core::cluster::files::{self, LeanObjects};
@@ -423,7 +423,7 @@ async fn start_source(
     );
     let objects = LeanObjects::read(&paths).map_err(Failure::usage)?;
     objects.apply(&mut writer, Timestamp::now());
-    tasks.spawn("the file watch", follow(paths, stamps, writer));
+    tasks.spawn("the file watch", file_sync::run(paths, stamps, writer));
     Ok(None)
 }
 
@@ -469,7 +469,7 @@ async fn run_until_shutdown(
     }
     tracing::info!(
         "shutting down: /readyz now fails, draining for {}; a second signal ends the process at once",
-        Human(delay)
+        HumanDuration(delay)
     );
     readiness.shut_down();
     control.enter(Phase::Draining);

@@ -139,7 +139,8 @@ pub(super) fn run(args: &SimulateArgs) -> Result<(), Failure> {
     printed.or_else(super::ignore_closed_pipe)
 }
 
-/// Rejects `-`, because the results use standard output, and the same file for both flags.
+/// Checks that `--svg` and `--write-trace` name different files. Neither may be `-`, because the results go to standard
+/// output.
 fn check_files(args: &SimulateArgs) -> Result<(), Failure> {
     let files = [("--svg", &args.svg), ("--write-trace", &args.write_trace)];
     for (flag, path) in files {
@@ -281,7 +282,7 @@ fn progress(steps: u64) -> ProgressBar {
     ProgressBar::new(steps).with_style(style)
 }
 
-/// Every heuristic sees the same events, so the first one's count is enough.
+/// Every heuristic sees the same events, so this counts only the events of the first heuristic.
 fn events(report: &SimulationReport) -> String {
     let events = report
         .heuristics

@@ -147,7 +147,7 @@ fn refuse_unknown(scope: &Selection, services: &OptIns) -> Result<(), Failure> {
     let location = location.map_or("any namespace".to_owned(), |n| format!("namespace {n}"));
     Err(Failure::usage(format!(
         "there is no Service {} in {location}",
-        words::first(&unknown)
+        words::short_list(&unknown)
     )))
 }
 
@@ -209,7 +209,7 @@ fn confirm(plan: &StripPlan, qps: f64) -> Result<(), Failure> {
         "Strip {} of all hints, in about {seconds} s: {}{}?\n\
          Their Services are opted in to zonewise, but a slice does not record who set its hints. [y/N] ",
         words::count(count, "slice"),
-        words::first(&names),
+        words::short_list(&names),
         kept_suffix(plan)
     );
     let mut answer = String::new();

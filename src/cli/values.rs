@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 
-use crate::telemetry::Human;
+use crate::telemetry::HumanDuration;
 use zonewise_core::cluster::selector::{self, NodeSelector};
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::capacity::Measure;
@@ -78,7 +78,7 @@ fn duration_in(text: &str, min: Duration, max: Duration) -> Result<Duration, Str
     if (min..=max).contains(&duration) {
         return Ok(duration);
     }
-    let (min, max) = (Human(min), Human(max));
+    let (min, max) = (HumanDuration(min), HumanDuration(max));
     Err(format!("{text} is not between {min} and {max}"))
 }
 

@@ -15,7 +15,7 @@ use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::decide::Decision;
 use zonewise_core::settings::FIELD_MANAGER;
 
-/// Writes a slice. `version` is the hash of the evaluated resourceVersion.
+/// Writes a slice. `version` is the hash of the resourceVersion that the slice had when it was evaluated.
 pub(super) async fn write(
     client: &Client,
     (service, slice): &SliceName,
@@ -32,7 +32,7 @@ pub(super) async fn write(
             let patch = json!({"metadata": {"annotations": {WEIGHTS: value}}});
             merge(client, namespace, slice, patch).await
         }
-        SliceWrite::Remove(bare) => remove_hints(client, namespace, slice, bare, version).await,
+        SliceWrite::Remove(strip) => remove_hints(client, namespace, slice, strip, version).await,
     };
     match written {
         Ok(stored) => {
@@ -65,12 +65,12 @@ async fn merge(
     Ok(call(slices.patch(slice, &parameters, &patch)).await?.wire)
 }
 
-/// Removes the hints, but only from the evaluated version.
+/// Removes the hints. Fails with a conflict if the slice has changed since the evaluation.
 async fn remove_hints(
     client: &Client,
     namespace: &str,
     slice: &str,
-    bare: &Decision,
+    strip: &Decision,
     version: NameHash,
 ) -> Result<StoredSlice, ApiError> {
     let stored = removal::read(client, namespace, slice).await?;
@@ -78,7 +78,7 @@ async fn remove_hints(
     if NameHash::of(removal::version_of(&stored)) != version {
         return Err(ApiError::Conflict(slice.to_owned()));
     }
-    match Removal::of(bare, &stored) {
+    match Removal::of(strip, &stored) {
         Some(removal) => removal.patch(client, namespace, slice, false).await,
         None => Ok(stored),
     }

@@ -4,10 +4,10 @@
 //! webhook configurations. Every replica serves the Secret's certificate and checks that the configurations trust it.
 //! Replicas poll these objects every few seconds ([`rules`]).
 //!
-//! - [`plan`](mod@plan) decides what is due. Updates of the Secret carry its resourceVersion, so if two leaders race,
-//!   one wins and the other reads again.
+//! - [`plan`](mod@plan) decides which certificates to issue. Updates of the Secret carry its resourceVersion, so if
+//!   two leaders race, only one write succeeds. The other leader reads the Secret again.
 //! - A replica keeps its certificate if the Secret is missing or corrupt. It switches only if the new certificate is
-//!   trusted, or if its own is distrusted or about to expire.
+//!   trusted, or if the current certificate is distrusted or about to expire.
 //! - The last signing CA stays in the bundle if the Secret is restored from a backup or replaced ([`state`]).
 //! - The bundle is written by server-side apply with a uid and a resourceVersion, so the write never creates a
 //!   configuration. If another tool keeps reverting the bundle, the leader backs off ([`state`]).
@@ -73,8 +73,8 @@ const MIN_PAUSE: Duration = Duration::from_millis(100);
 /// After this many reverts in a row, the leader warns that another tool manages the bundle.
 const WARN_AFTER_REVERTS: u32 = 3;
 
-/// A leader adds CAs at once, but removes foreign ones only after leading this long. Until then a former leader may
-/// still write the Secret, and a replica may serve that certificate.
+/// How long a new leader waits before it removes unknown CAs from a bundle. During this time, the former leader may
+/// still write a certificate to the Secret, and a replica may serve it. Adding a CA is never delayed.
 const CA_REMOVAL_DELAY: Duration = Duration::from_secs(30);
 
 /// The maximum time between reconciliations until the process is ready.
@@ -148,7 +148,7 @@ impl CertificateController {
 
     /// Returns whether anything was written, in which case the next reconciliation is due at once.
     async fn reconcile(&mut self) -> bool {
-        // The Secret comes last, so it has every CA that another leader has added to a webhook configuration.
+        // Read the Secret last, so that it has every CA that another leader has added to a webhook configuration.
         self.cache.refresh(&self.deps.client).await;
         let secret = self.deps.secret.get(&self.deps.client).await;
         self.log_read_errors(&secret);
@@ -180,8 +180,8 @@ impl CertificateController {
         } else {
             interval.min(PAUSE_BEFORE_READY)
         };
-        let put = self.next_write.map(|at| at - Instant::now());
-        let pause = put.map_or(pause, |put| pause.min(put.max(MIN_PAUSE)));
+        let retry = self.next_write.map(|at| at - Instant::now());
+        let pause = retry.map_or(pause, |retry| pause.min(retry.max(MIN_PAUSE)));
         tokio::select! {
             () = self.deps.leadership.changed() => sleep(MIN_PAUSE).await,
             () = sleep(pause) => {}
@@ -248,7 +248,7 @@ impl CertificateController {
     /// Switches to the Secret's certificate, unless the current one is safer.
     fn switch_to(&mut self, offered: &ServerCertificate, contents: &Contents, now: Moment) {
         let serving = self.deps.current.get();
-        if serving.is_some_and(|serving| self.keeps(&serving, offered, contents, now)) {
+        if serving.is_some_and(|serving| self.should_keep(&serving, offered, contents, now)) {
             return;
         }
         let offered = &offered.serving;
@@ -259,7 +259,7 @@ impl CertificateController {
 
     /// Whether to keep `serving`. A working certificate stays until `offered` has been trusted for one interval, so
     /// that every API server has seen the new bundle.
-    fn keeps(
+    fn should_keep(
         &self,
         serving: &ServingCertificate,
         offered: &ServerCertificate,
@@ -274,7 +274,7 @@ impl CertificateController {
         };
         let (interval, new_trust) = (self.deps.rules.interval(), trust(&offered.serving));
         let soon = now.time + interval * 2;
-        let has_settled = |ca: &Certificate| {
+        let has_propagated = |ca: &Certificate| {
             let is_known = self.trust.trusted_for(&ca.public_key, interval, now.clock);
             is_known && offered.is_from(ca, &self.deps.rules, now.time)
         };
@@ -285,11 +285,11 @@ impl CertificateController {
         } else if serving.not_after() <= soon.unix_timestamp() {
             false
         } else {
-            new_trust != Trust::Trusted || !contents.bundle.iter().any(has_settled)
+            new_trust != Trust::Trusted || !contents.bundle.iter().any(has_propagated)
         }
     }
 
-    /// Until the certificate is first trusted, `/readyz` reports the problem instead of the log.
+    /// Until the certificate is first trusted, problems appear in `/readyz` and not in the log.
     fn report_trust(&mut self, trust: Trust) {
         if self.has_been_trusted {
             return trust_monitor::report(trust, &self.deps.metrics, &mut self.log);
@@ -426,13 +426,13 @@ impl CertificateController {
 
     /// Writes the bundle to each configuration that lacks it. Returns whether any configuration changed.
     async fn sync_bundles(&mut self, trusted: &Contents, now: OffsetDateTime) -> bool {
-        let has_settled = self.has_led_for(CA_REMOVAL_DELAY);
+        let may_remove_cas = self.has_led_for(CA_REMOVAL_DELAY);
         let seen = self.cache.latest();
         let seen = seen.filter_map(|(name, seen)| Some((name.clone(), seen.clone().ok()?)));
         let mut wrote = false;
         for (name, configuration) in seen.collect::<Vec<_>>() {
             let mut trusted = trusted.clone();
-            if !has_settled {
+            if !may_remove_cas {
                 let mut others = configuration.cas();
                 others.retain(|ca| !ca.is_expired(now) && !trusted.bundle.contains(ca));
                 trusted.bundle.extend(others);
@@ -478,16 +478,16 @@ impl CertificateController {
             return false;
         }
         let mut due = now;
-        if let Some(put) = self.writes.backoff(&name, desired, now) {
-            if !std::mem::replace(&mut put.is_reverted, true) {
+        if let Some(backoff) = self.writes.backoff(&name, desired, now) {
+            if !std::mem::replace(&mut backoff.is_reverted, true) {
                 self.deps.metrics.count_revert();
             }
-            if put.times >= WARN_AFTER_REVERTS {
+            if backoff.times >= WARN_AFTER_REVERTS {
                 let problem = "is reverted after each write, retrying with backoff: find the responsible \
                                tool in managedFields, and make it ignore webhooks[].clientConfig.caBundle";
                 self.log.report(&subject, Err(problem.to_owned()));
             }
-            due = put.retry_at();
+            due = backoff.retry_at();
         }
         if due > now {
             self.next_write = Some(self.next_write.map_or(due, |next| next.min(due)));

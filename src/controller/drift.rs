@@ -38,7 +38,7 @@ pub(crate) struct DriftSettings {
     pub(crate) delays: Delays,
     /// Slice writes per second. The default depends on the number of nodes.
     pub(crate) qps: Option<f64>,
-    /// How long a caller's count must stay unchanged.
+    /// How long a caller's endpoint counts must stay unchanged before they change the zone weights.
     pub(crate) callers_settle: Duration,
     /// How often all Services are evaluated, even without changes.
     pub(crate) resync_period: Duration,
@@ -95,16 +95,19 @@ struct DriftController {
 /// State that is reset when leadership changes, because another leader may have acted meanwhile.
 struct Term {
     number: Option<u64>,
-    /// The start on both clocks. Later times derive from the monotonic clock, which does not jump.
+    /// The start of the term, as monotonic time and as wall-clock time. Later times derive from the monotonic clock,
+    /// which does not jump.
     began: (Instant, Timestamp),
-    /// Only the leader has entries, one for each Service with callers.
+    /// For each Service with `zonewise.dev/callers`, tracks how long the callers' endpoint counts have been stable.
+    /// Empty unless this replica leads.
     settling: HashMap<Arc<str>, Settling>,
     queue: WorkQueue,
     /// The last evaluation of each Service with slices to write.
     evaluations: HashMap<Arc<str>, ServiceEvaluation>,
     tasks: JoinSet<TaskResult>,
     next_write: Instant,
-    /// `None` until the first read succeeds or fails. Writes wait for that, because the webhook's scope is unknown.
+    /// `None` until the first read succeeds or fails. No slice is written until then, because the webhook's scope is
+    /// unknown.
     configuration: Option<WebhookScopes>,
     next_configuration: Instant,
 }

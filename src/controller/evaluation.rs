@@ -25,7 +25,7 @@ pub struct ServiceEvaluation {
     /// One entry per address type that has slices.
     pub(crate) address_types: Vec<AddressTypeDecision>,
     pub(crate) mode: Mode,
-    /// The current counts, if callers weigh the zones.
+    /// The callers' current endpoint counts by zone, if `zonewise.dev/callers` determines the zone weights.
     pub callers: Option<CallerCounts>,
 }
 
@@ -34,7 +34,8 @@ pub struct ServiceEvaluation {
 pub struct DriftedSlice {
     pub(crate) name: Box<str>,
     /// The slice should have hints, but no slice of its address type has any. Right after a write, this means that the
-    /// API server did not call the webhook. If siblings have hints, the webhook may have stripped the slice on purpose.
+    /// API server did not call the webhook. If the Service's other slices have hints, the webhook may have stripped the
+    /// slice on purpose.
     pub(crate) was_bypassed: bool,
     pub(crate) write: SliceWrite,
 }
@@ -124,10 +125,10 @@ fn evaluate_slices(
             continue;
         }
         let record = state.service.as_deref();
-        let bare = removal::strip_stale(record, &decision, slice, leftovers.contains(&slice.name));
-        let is_in_sync = bare.is_none() && !decision.differs(slice);
-        let write = match (bare, WeightsAction::of(snapshot, &decision)) {
-            (Some(bare), _) => Some(SliceWrite::Remove(bare)),
+        let strip = removal::strip_stale(record, &decision, slice, leftovers.contains(&slice.name));
+        let is_in_sync = strip.is_none() && !decision.differs(slice);
+        let write = match (strip, WeightsAction::of(snapshot, &decision)) {
+            (Some(strip), _) => Some(SliceWrite::Remove(strip)),
             (None, WeightsAction::Set(weights))
                 if weights != slice.weights.as_ref() && decision.verdict() != Verdict::Kept =>
             {
@@ -240,7 +241,8 @@ impl ServiceEvaluation {
         self.any(|decision| decision.params.is_some())
     }
 
-    /// Whether any decision is `Kept`, so that the opt-in may be unknown.
+    /// Whether any decision is `Kept` (the stored hints stay unchanged). In that case zonewise may not know whether the
+    /// Service is opted in.
     pub(crate) fn is_kept(&self) -> bool {
         self.any(|decision| decision.verdict() == Verdict::Kept)
     }

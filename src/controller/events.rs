@@ -57,7 +57,7 @@ const CATCH_UP: Duration = Duration::from_mins(1);
 
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
-/// What an Event is about. Nodes sort before Services.
+/// The object that an Event refers to. Nodes sort before Services.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
     /// A Node, by its name.
@@ -197,7 +197,7 @@ impl Events {
         self.journal().forget_service(namespace, name, uid);
     }
 
-    /// Forgets the changes that a new leader need not post.
+    /// Drops pending changes that are older than [`CATCH_UP`].
     pub fn forget_old(&self) {
         self.journal().forget_before(Timestamp::now() - CATCH_UP);
     }
@@ -220,7 +220,7 @@ impl Events {
             };
             let result = self.post(&transition, &mut log).await;
             self.journal()
-                .settle(&transition, result != PostResult::FAILED);
+                .record_attempt(&transition, result != PostResult::FAILED);
             if result == PostResult::FAILED {
                 sleep(backoff.next().unwrap_or(MAX_BACKOFF)).await;
             } else {

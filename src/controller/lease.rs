@@ -36,7 +36,7 @@ use crate::api::{ApiError, CALL_TIMEOUT, call};
 use crate::change_log::ChangeLog;
 use zonewise_core::words::for_log;
 
-/// The times of an election, named as in client-go.
+/// The leader election timings, named as in client-go.
 #[derive(Debug, Clone, Copy)]
 pub struct LeaseTimes {
     /// How long others must see the Lease unchanged before they take it.
@@ -66,7 +66,7 @@ pub struct LeaseSettings {
     pub name: String,
     /// This replica's `holderIdentity`.
     pub identity: String,
-    /// For tests; the default suits clusters.
+    /// Only tests override the default.
     pub times: LeaseTimes,
     /// The Deployment that owns the Lease.
     pub owner: Option<OwnerDeployment>,

@@ -1,6 +1,6 @@
 //! Removes the hints of one stored slice: reads the slice, and patches exactly the version that was read.
 //!
-//! The controller and `zonewise strip` share this. The permissions it needs: `list` and `patch` on
+//! The controller and `zonewise strip` share this module. It needs `list` and `patch` on
 //! `endpointslices.discovery.k8s.io`.
 
 use kube::Client;
@@ -27,9 +27,9 @@ pub(crate) struct Removal {
 impl Removal {
     /// Builds the patch for a decision without hints. Returns `None` if no endpoint has a hint.
     #[must_use]
-    pub(crate) fn of(bare: &Decision, slice: &StoredSlice) -> Option<Self> {
+    pub(crate) fn of(strip: &Decision, slice: &StoredSlice) -> Option<Self> {
         let version = version_of(slice);
-        let patch = patch(bare, slice, None, Some(version));
+        let patch = patch(strip, slice, None, Some(version));
         let hinted = patch.changed();
         Some(Self {
             version: version.to_owned(),

@@ -30,7 +30,7 @@ const MAX_TRIES: u32 = 8;
 
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
-/// How long to wait for the watch to show an own write.
+/// How long to wait for the watch to show a write by this replica.
 const WATCH_WAIT: Duration = Duration::from_secs(5);
 
 /// The Service's `namespace/name` and the slice's name.
@@ -53,7 +53,7 @@ pub(crate) struct WorkQueue {
     delays: Delays,
     services: HashMap<Arc<str>, ServiceEntry>,
     schedule: BTreeSet<(Instant, Arc<str>)>,
-    /// The next slice to write of each Service, by position.
+    /// Each Service's next slice to write, keyed by queue position.
     ready: BTreeMap<u64, SliceName>,
     /// After a capacity change: the time of the resync, and the time of the first change.
     resync_at: Option<(Instant, Instant)>,
@@ -78,11 +78,11 @@ struct ServiceEntry {
 struct WriteBurst {
     since: Instant,
     last: Instant,
-    /// The burst exceeded `max_quiet_wait`, so it no longer delays own writes.
+    /// The burst exceeded `max_quiet_wait`, so it no longer delays this replica's writes.
     timed_out: bool,
 }
 
-/// A write by this replica, until the watch shows it.
+/// A write by this replica that is in flight or has not appeared in the watch yet.
 #[derive(Debug)]
 struct OwnWrite {
     slice: Box<str>,
@@ -344,13 +344,14 @@ impl WorkQueue {
 }
 
 impl ServiceEntry {
-    /// Whether a watch event shows an own write. During the call, any version of that slice counts provisionally.
+    /// Whether a watch event shows this replica's write. While the API call is in flight, the new version is unknown,
+    /// so any version of the slice matches. [`WorkQueue::record_outcome`] checks these versions later.
     fn is_own(&mut self, slice: &str, version: Option<NameHash>) -> bool {
         let Some(own) = self.own.as_mut().filter(|own| *own.slice == *slice) else {
             return false;
         };
         if let Some((stored, _)) = own.awaited {
-            // Stop waiting even for another version: it either precedes or replaces the own write.
+            // Stop waiting even for another version: it either precedes or replaces this replica's write.
             self.own = None;
             return Some(stored) == version;
         }

@@ -1,8 +1,8 @@
 //! The memory budget for request and response bodies in flight.
 //!
 //! A request reserves memory just before it allocates, never based on Content-Length alone. If the budget is exhausted,
-//! the request is rejected instead of waiting, so partly read bodies can't block each other. Large bodies leave a
-//! quarter of the budget to small ones.
+//! the request is rejected instead of waiting, so partly read bodies can't block each other. A quarter of the budget is
+//! reserved for small bodies.
 
 use std::sync::Arc;
 

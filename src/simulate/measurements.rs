@@ -14,12 +14,12 @@ use zonewise_core::planner::kube_proxy::{RoutedEndpoint, Traffic, evaluate};
 use zonewise_core::planner::regions::Regions;
 use zonewise_core::planner::zone_weights::ZoneWeights;
 
-/// What zonewise promises for the hints of the Service.
+/// The overload guarantee that the Service's hints must meet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Guarantee<'a> {
     pub heuristic: Heuristic,
     pub threshold: Threshold,
-    /// The stored weights. `None` selects CPU.
+    /// The stored zone weights. With `None`, zones are weighted by CPU.
     pub weights: Option<&'a ZoneWeights>,
 }
 
@@ -46,8 +46,8 @@ pub(crate) struct MeasuredState {
     hints: BTreeMap<String, Vec<Arc<str>>>,
     /// Whether every endpoint has a hint, so that kube-proxy follows them.
     pub is_hinted: bool,
-    /// The busiest endpoint's load above the average, which is its region's if hints separate regions: 0.2 is 20%.
-    /// `None` without endpoints or clients.
+    /// The busiest endpoint's load above the average: 0.2 is 20%. If hints keep traffic in its region, each region has
+    /// its own average. `None` without endpoints or clients.
     pub worst_overload: Option<f64>,
     /// The fraction of traffic that stays in its zone. `None` without endpoints or clients.
     pub in_zone_share: Option<f64>,
@@ -58,7 +58,8 @@ pub(crate) struct MeasuredState {
 }
 
 impl MeasuredState {
-    /// Each zone sends traffic in proportion to its caller pods or, if no zone has any, to the CPU of its ready nodes.
+    /// Each zone sends traffic in proportion to its caller pods. If there are no callers, traffic is proportional to
+    /// the CPU of ready nodes.
     #[must_use]
     pub(crate) fn of<'a>(
         topology: &Topology,
@@ -116,7 +117,8 @@ impl MeasuredState {
     }
 }
 
-/// Takes the region of each zone. The store's regions would not do: its zones differ while capacity is frozen.
+/// Builds the regions from each zone's region label. The store's regions can't be used, because the store has outdated
+/// zones while capacity is frozen.
 fn regions(labels: &[&str]) -> Option<Regions> {
     let names: BTreeSet<&str> = labels.iter().copied().collect();
     let indices: BTreeMap<&str, u16> = names.iter().copied().zip(0..).collect();

@@ -1,5 +1,5 @@
 //! Replays events. Each write of the EndpointSlice controller passes through [`decide`], as in the webhook, and is
-//! stored. Then settled weights are stored and drifted slices are resubmitted, as zonewise's controller does.
+//! stored. The simulator then acts as zonewise's controller: it stores new zone weights and resubmits drifted slices.
 
 use std::sync::Arc;
 
@@ -44,7 +44,7 @@ pub(crate) struct Simulator {
     /// The hinted Service, as `namespace/name`.
     service: String,
     settling: Settling,
-    /// The annotation that each written slice carries.
+    /// The `zonewise.dev/weights` annotation that each written slice carries.
     weights: Option<StoredWeights>,
     now: Timestamp,
 }
@@ -127,7 +127,8 @@ impl Simulator {
             .now
             .checked_add(EVENT_INTERVAL)
             .expect("no trace is that long");
-        // The leader has a timer, so a count can settle between two events.
+        // The `--callers-settle` period can end between two events. The real leader then wakes up and stores the
+        // weights.
         let mut drift = self.settle(&mut on_write);
         self.topology.apply(event)?;
         self.sync_nodes(event);
@@ -190,7 +191,7 @@ impl Simulator {
         .collect()
     }
 
-    /// Stores newly settled weights on every slice. Returns the number of writes.
+    /// Stores new weights on every slice once the caller's endpoint counts are stable. Returns the number of writes.
     fn settle(&mut self, on_write: &mut impl FnMut(&Self, WriteKind)) -> u64 {
         let Some(callers) = self.params().callers.filter(|_| !self.slices.is_empty()) else {
             // Stored weights are lost with the last slice.

@@ -129,7 +129,7 @@ impl Scope {
     }
 }
 
-/// Whether a slice can be excluded by all of these scopes.
+/// Whether every scope can exclude slices. False if there are no scopes.
 #[must_use]
 pub(crate) fn are_narrow(scopes: &[Scope]) -> bool {
     !scopes.is_empty() && scopes.iter().all(Scope::is_narrow)

@@ -69,7 +69,7 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    /// Adds the weights of an object in a request. They count if they are the newest.
+    /// Uses the weights from a request if they are newer than the cached weights.
     #[must_use]
     pub fn with_weights(mut self, weights: Option<StoredWeights>) -> Self {
         self.weights = self.weights.max(weights);
@@ -94,7 +94,7 @@ impl<'a> Snapshot<'a> {
             service: Some(Arc::new(service)),
             ..known.unwrap_or_default()
         };
-        // The leader replaces the weights of other callers at once.
+        // Drop the stored weights if the list of callers changes, because the leader replaces them immediately.
         let has_same_callers = self.service().and_then(|known| known.callers()) == state.callers();
         Self {
             service: Some(Arc::new(state)),
@@ -284,7 +284,8 @@ fn plan_slice(
         .and_then(|()| hints::plan(snapshot, &zones, &slices, &set, rules));
     match hints {
         Ok(hints) => Ok(hints),
-        // The hints that Kubernetes wrote are at least as good, unless they cross regions.
+        // Keep Kubernetes' hints, which are at least as good. With several regions, they could send traffic across
+        // regions.
         Err(reason @ Reason::NoBetterThanNone { .. })
             if params.source == OptInSource::TrafficDistribution && zones.regions().is_none() =>
         {

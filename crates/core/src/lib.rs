@@ -6,7 +6,7 @@
 //! | capacity: which nodes count, and each zone's weight | [`planner::capacity`] |
 //! | freeze: capacity is held while many nodes are NotReady | [`cluster::freeze`] |
 //! | opt-in and policy: annotations, `trafficDistribution`, Namespace, settings | [`decide::policy`] |
-//! | callers: zones weigh as much as the callers' ready endpoints | [`decide::callers`] |
+//! | callers: zone weights follow the callers' ready endpoints | [`decide::callers`] |
 //! | settling: when the leader stores new weights | [`decide::settling`] |
 //! | stored weights: which value is the newest, and which slices carry it | [`cluster::weights`], [`decide::weights`] |
 //! | ports: which slices are planned together | [`decide::ports`] |
@@ -26,6 +26,15 @@
 //! | remedies: changes that would give a Service hints | [`decide::remedy`] |
 //! | patch: a decision as a JSON patch | [`mod@patch`] |
 //! | trigger time: a write that changes nothing is not stored | [`webhook::trigger_time`] |
+//!
+//! # Terms
+//!
+//! - A *counted* node contributes to capacity. A counted zone has at least one such node.
+//! - The *siblings* of a slice are the other slices of its Service with the same address type.
+//! - The *ceiling* is the highest load allowed for an endpoint: `1 + threshold` times the average.
+//! - The *guarantee* is that planned hints load no endpoint above the ceiling.
+//! - The *in-zone share* is the fraction of traffic that stays in the zone where it starts.
+//! - A plan may change the hints of *free* endpoints. *Fixed* endpoints keep their hints.
 //!
 //! # Example
 //!

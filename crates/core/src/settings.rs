@@ -64,7 +64,7 @@ pub struct Settings {
     pub default_mode: Option<Heuristic>,
     /// Values of `endpointslice.kubernetes.io/managed-by`: slices with one of them are neither hinted nor counted.
     pub ignored_slice_managers: Vec<String>,
-    /// Whether callers in another Namespace than their callee weigh nothing.
+    /// Whether to ignore callers outside the Namespace of the Service that names them.
     pub callers_in_namespace_only: bool,
     /// zonewise's own Service, as `namespace/name`: its slices are left alone.
     pub own_service: Option<String>,

@@ -12,7 +12,7 @@ pub fn count(number: usize, noun: &str) -> String {
 }
 
 /// Lists the first [`MAX_LISTED`] items and counts the rest: `a, b, c, +2 more`.
-pub fn first<S: AsRef<str>>(all: &[S]) -> String {
+pub fn short_list<S: AsRef<str>>(all: &[S]) -> String {
     let named: Vec<&str> = all.iter().take(MAX_LISTED).map(AsRef::as_ref).collect();
     named.join(", ") + &and_more(all.len() - named.len())
 }
@@ -175,8 +175,8 @@ mod tests {
 
     #[test]
     fn a_list_names_three_and_counts_the_rest() {
-        assert_eq!(first(&["a", "b", "c"]), "a, b, c");
-        assert_eq!(first(&["a", "b", "c", "d", "e"]), "a, b, c, +2 more");
-        assert_eq!(first::<&str>(&[]), "");
+        assert_eq!(short_list(&["a", "b", "c"]), "a, b, c");
+        assert_eq!(short_list(&["a", "b", "c", "d", "e"]), "a, b, c, +2 more");
+        assert_eq!(short_list::<&str>(&[]), "");
     }
 }

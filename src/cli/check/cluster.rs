@@ -117,7 +117,7 @@ impl ClusterState {
             return warning(
                 format!(
                     "no Service gets hints, since nodes lack zone or CPU: {}",
-                    words::first(&lacking)
+                    words::short_list(&lacking)
                 ),
                 "label each node with topology.kubernetes.io/zone, and check that its kubelet reports CPU; or exclude \
                  nodes with --excluded-node-labels",
@@ -139,13 +139,13 @@ impl ClusterState {
         });
         let zones: Vec<String> = zones.collect();
         let count = words::count(zones.len(), "zone");
-        let mut parts = vec![format!("{count}: {}", words::first(&zones))];
+        let mut parts = vec![format!("{count}: {}", words::short_list(&zones))];
         if !capacity.ignored_nodes.is_empty() {
             let ignored = words::count(capacity.ignored_nodes.len(), "node");
             parts.push(format!("{ignored} ignored"));
         }
         if !lacking.is_empty() {
-            let lacking = words::first(&lacking);
+            let lacking = words::short_list(&lacking);
             parts.push(format!("within --node-info-tolerance: {lacking}"));
         }
         ok(parts.join("; "))
@@ -158,7 +158,7 @@ impl ClusterState {
             let needs = "list nodes, namespaces, services and endpointslices in the whole cluster";
             return both(not_checked(error, needs));
         }
-        let (active, passive): (Vec<NamedEvaluation>, Vec<NamedEvaluation>) = self
+        let (active, inactive): (Vec<NamedEvaluation>, Vec<NamedEvaluation>) = self
             .evaluations()
             .partition(|(_, evaluation)| evaluation.is_active());
         if active.is_empty() && self.settings.mode != Mode::Active {
@@ -167,9 +167,9 @@ impl ClusterState {
                 "not checked: no Service gets hints with --mode {mode:?}"
             )));
         }
-        let passive = passive.iter().filter(|(_, one)| one.is_opted_in()).count();
+        let inactive = inactive.iter().filter(|(_, one)| one.is_opted_in()).count();
         [
-            self.services(&active, passive, scope),
+            self.services(&active, inactive, scope),
             self.drift(&active, scope),
         ]
     }
@@ -183,11 +183,11 @@ impl ClusterState {
         })
     }
 
-    /// `passive` is the number of opted-in Services that are not in mode Active.
+    /// `inactive` is the number of opted-in Services that are not in mode Active.
     fn services(
         &self,
         active: &[NamedEvaluation],
-        passive: usize,
+        inactive: usize,
         scope: Option<&Scope>,
     ) -> Finding {
         let (mut opted_in, mut excluded, mut without) = (0, Vec::new(), Vec::new());
@@ -203,20 +203,20 @@ impl ClusterState {
         let all = words::count(active.len(), "Service");
         let mut parts = vec![format!("{opted_in} of {all} opted in")];
         if !without.is_empty() {
-            let (number, names) = (without.len(), words::first(&without));
+            let (number, names) = (without.len(), words::short_list(&without));
             parts.push(format!(
                 "{number} without hints, see zonewise explain: {names}"
             ));
         }
-        if passive > 0 {
-            parts.push(format!("{passive} more opted in, but not in mode Active"));
+        if inactive > 0 {
+            parts.push(format!("{inactive} more opted in, but not in mode Active"));
         }
         if !self.foreign.is_empty() {
-            let names = words::first(&self.foreign);
+            let names = words::short_list(&self.foreign);
             parts.push(format!("left to another implementation: {names}"));
         }
         if !excluded.is_empty() {
-            let names = words::first(&excluded);
+            let names = words::short_list(&excluded);
             parts.push(format!(
                 "slices that the webhook's selectors exclude get no hints: {names}"
             ));
@@ -259,7 +259,7 @@ impl ClusterState {
         if services.is_empty() {
             return ok("no slice has drifted");
         }
-        let (slices, names) = (words::count(slices, "slice"), words::first(&services));
+        let (slices, names) = (words::count(slices, "slice"), words::short_list(&services));
         warning(
             format!("outdated hints in {slices} of {names}"),
             "run the check again in a minute: the leader corrects them. If they remain, see the lease and probe checks, \

@@ -107,7 +107,10 @@ fn pick(all: &[WebhookConfiguration], name: Option<&str>) -> Result<WebhookConfi
         [one] => Ok(one.clone()),
         [] => Err(missing("with a webhook named *.zonewise.dev", &names)),
         _ => Err(failure(
-            format!("several configurations match: {}", words::first(&names)),
+            format!(
+                "several configurations match: {}",
+                words::short_list(&names)
+            ),
             "pass --webhook-configuration NAME to check one; if two installations hint the same slices, remove one or \
              separate them with namespace selectors",
         )),
@@ -118,7 +121,7 @@ fn missing(name: &str, others: &[&str]) -> Finding {
     let detail = if others.is_empty() {
         "so the API server never calls zonewise, and no slice gets hints".to_owned()
     } else {
-        format!("though there is {}", words::first(others))
+        format!("though there is {}", words::short_list(others))
     };
     failure(
         format!("there is no MutatingWebhookConfiguration {name}, {detail}"),
@@ -219,7 +222,7 @@ pub(super) fn failure_policy(webhook: &Webhook) -> Finding {
     ok("failurePolicy Ignore, timeoutSeconds 1")
 }
 
-/// Reports what selectors and match conditions exclude.
+/// Reports the selectors and match conditions that limit the webhook's scope.
 pub(super) fn scope(webhook: &Webhook) -> Finding {
     let mut conditions = webhook.match_conditions.iter().flatten();
     if !conditions.any(|one| one.expression.contains("kubernetes.io/service-name")) {
@@ -260,7 +263,7 @@ pub(super) fn others(all: &[WebhookConfiguration], ours: &OwnWebhook) -> Finding
         return warning(
             format!(
                 "these webhooks can change hints after zonewise: {}",
-                words::first(&after)
+                words::short_list(&after)
             ),
             "exclude EndpointSlices in their rules or selectors, or set reinvocationPolicy: IfNeeded on \
              zonewise's webhook",
@@ -270,7 +273,10 @@ pub(super) fn others(all: &[WebhookConfiguration], ours: &OwnWebhook) -> Finding
     if before.is_empty() {
         return ok("no other webhook mutates EndpointSlices");
     }
-    ok(format!("zonewise runs after {}", words::first(&before)))
+    ok(format!(
+        "zonewise runs after {}",
+        words::short_list(&before)
+    ))
 }
 
 /// Checks zonewise's validating webhooks, and reports the worst finding.

@@ -65,7 +65,7 @@ async fn by_daemon_sets(
         );
     }
     if !has_kube_proxy && !others.is_empty() {
-        let others = words::first(&others);
+        let others = words::short_list(&others);
         return ok(format!(
             "no DaemonSet of kube-proxy; {others} may serve ClusterIPs: see docs/data-planes.md"
         ));
@@ -117,7 +117,7 @@ async fn cilium(client: &Client, namespace: &str, has_kube_proxy: bool) -> Findi
 
 /// kube-proxy reads the slices of every manager, including the ignored slices, which have no hints.
 fn ignored_slices(managers: &[String]) -> Option<Finding> {
-    let names = words::first(managers);
+    let names = words::short_list(managers);
     (!managers.is_empty()).then(|| {
         warning(
             format!(

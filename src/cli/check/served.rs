@@ -86,7 +86,8 @@ impl TlsCheck {
         }
     }
 
-    /// An answered probe may have used an open connection, so it only lowers a failure to a warning.
+    /// If zonewise answered the probe, a failure becomes a warning. It does not become ok, because the probe may have
+    /// reused an existing connection.
     pub(super) fn finding(&self, was_answered: bool) -> Finding {
         match self {
             Self::Checked(finding) if was_answered && finding.status == Status::Failure => {

@@ -121,7 +121,7 @@ impl CaBundle {
     }
 }
 
-/// The best CA determines the result: during a rotation, the bundle holds both the old and the new CA.
+/// Reports on the usable CA that expires last. During a rotation, the bundle holds both the old and the new CA.
 fn check_cas(cas: &[Certificate], all_read: bool, now: OffsetDateTime) -> Finding {
     let current: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.contains(now)).collect();
     let Some(first) = current.first() else {

@@ -287,7 +287,7 @@ fn exceptions(out: &mut impl Write, zones: &[ZoneReport]) -> io::Result<()> {
         }
     }
     for (sentence, names) in groups {
-        let text = format!("{}: {sentence}", words::first(&names));
+        let text = format!("{}: {sentence}", words::short_list(&names));
         paragraph(out, DIM, (INDENT, "    "), &text)?;
     }
     Ok(())

@@ -74,8 +74,8 @@ pub(crate) fn plan(
     CertificatePlan { ca, server }
 }
 
-/// Whether API servers accept certificates from `ca`; a foreign CA may be constrained to other names. Checks the
-/// current certificate, or else signs a trial one.
+/// Whether API servers accept certificates from `ca`. A CA that zonewise did not create may have name constraints. If
+/// the current certificate does not prove that `ca` works, this signs a test certificate.
 fn may_sign(ca: &Ca, contents: &Contents, rules: &CertificateRules, now: OffsetDateTime) -> bool {
     let server = contents.server.as_ref();
     ca.is_valid(now)
@@ -114,7 +114,8 @@ fn renewal_reason(
     if lasts_too_long(until, lifetime, now) {
         return Some("its lifetime is too long");
     }
-    // A certificate can't outlive its CA. Require a real gain, or it would be renewed in a loop.
+    // A certificate can't outlive its CA. To avoid a renewal loop, renew only if the new certificate expires
+    // substantially later.
     let longest = server_validity(ca, rules, now).until;
     let gains = longest - until > lifetime / 6;
     (expires_soon(until, lifetime, now) && gains).then_some("it expires soon")

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crate::certs::Validity;
-use crate::telemetry::Human;
+use crate::telemetry::HumanDuration;
 
 /// Names and lifetimes of self-managed certificates.
 #[derive(Debug, Clone)]
@@ -24,11 +24,11 @@ pub(crate) const MAX_CA_LIFETIME: Duration = Duration::from_hours(100 * 365 * 24
 #[error(
     "a certificate lifetime of {lifetime} and a CA lifetime of {ca_lifetime} are invalid: a certificate lasts at \
      least {min}, and its CA at least twice as long and at most {max}",
-    min = Human(MIN_LIFETIME), max = Human(MAX_CA_LIFETIME)
+    min = HumanDuration(MIN_LIFETIME), max = HumanDuration(MAX_CA_LIFETIME)
 )]
 pub struct BadLifetimes {
-    lifetime: Human,
-    ca_lifetime: Human,
+    lifetime: HumanDuration,
+    ca_lifetime: HumanDuration,
 }
 
 impl CertificateRules {
@@ -54,8 +54,8 @@ impl CertificateRules {
             });
         }
         Err(BadLifetimes {
-            lifetime: Human(lifetime),
-            ca_lifetime: Human(ca_lifetime),
+            lifetime: HumanDuration(lifetime),
+            ca_lifetime: HumanDuration(ca_lifetime),
         })
     }
 
@@ -104,7 +104,8 @@ impl CertificateRules {
         lifetime / 3
     }
 
-    /// A certificate with more time left was issued with a wrong clock or a longer lifetime setting.
+    /// The longest plausible time until expiry. A certificate with more time left was issued with a wrong clock or a
+    /// longer lifetime setting.
     #[must_use]
     pub fn max_remaining(lifetime: time::Duration) -> time::Duration {
         lifetime + Validity::BACKDATE

@@ -111,8 +111,8 @@ pub(crate) struct LastGoodBundle {
 }
 
 impl LastGoodBundle {
-    /// Remembers the Secret's bundle, unless it lacks the last signing CA and that CA still `is_trusted` by a webhook
-    /// configuration.
+    /// Remembers the Secret's bundle. Keeps the previous bundle instead if the Secret has lost the last signing CA
+    /// while a webhook configuration still trusts that CA.
     pub(crate) fn record(
         &mut self,
         contents: &Contents,
@@ -129,8 +129,8 @@ impl LastGoodBundle {
         }
     }
 
-    /// Whether `bundle` lacks the last signing CA before it expires. A rotation does not cause this: the previous CA
-    /// stays in the bundle much longer than a replica needs to see the new one.
+    /// Whether `bundle` lacks the last signing CA although that CA has not expired. A rotation does not cause this: the
+    /// previous CA stays in the bundle much longer than a replica needs to see the new one.
     #[must_use]
     pub(crate) fn is_missing_in(&self, bundle: &[Certificate], now: OffsetDateTime) -> bool {
         let signing = self.signing.as_ref();
@@ -185,7 +185,7 @@ impl BundleWrites {
         (before == desired && write.is_recent(now)).then_some(write)
     }
 
-    /// Whether this replica has not had to write the bundle recently.
+    /// Whether the bundle has needed no recent write from this replica.
     #[must_use]
     pub(crate) fn is_stable(&self, name: &str, now: Instant) -> bool {
         let write = self.0.get(name);

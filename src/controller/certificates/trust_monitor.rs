@@ -1,4 +1,5 @@
-//! Reports whether the webhook configurations trust the serving certificate, whichever source it has. Writes nothing.
+//! Reports whether the webhook configurations trust the serving certificate, both for self-managed certificates and for
+//! files. Writes nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,8 @@ pub(crate) struct TrustMonitor {
     pub metrics: CertificateMetrics,
 }
 
-/// Polls the webhook configurations for a certificate from files, until the process exits.
+/// Checks periodically that the webhook configurations trust a certificate that was loaded from files. Runs until the
+/// process exits.
 pub(crate) async fn run(monitor: TrustMonitor) {
     let mut cache = ConfigurationCache::new(monitor.configurations.clone());
     let mut log = ChangeLog::default();

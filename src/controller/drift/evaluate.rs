@@ -122,8 +122,8 @@ impl DriftController {
             let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
             self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
-        // During a freeze, slices are reconciled with the frozen capacity, because their hints may reflect the first
-        // node failures. Writes by other clients are not followed up.
+        // While capacity is frozen, drifted slices are still resubmitted, because their hints may reflect the node
+        // failures that preceded the freeze. The exception is a Service whose slices another client just wrote.
         if !evaluation.is_active() || is_frozen && !written.is_empty() {
             evaluation.drifted.clear();
         }

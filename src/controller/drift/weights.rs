@@ -1,4 +1,5 @@
-//! Lets the counts of callers settle in the leader, and plans the writes that store new weights.
+//! Updates the zone weights of Services with `zonewise.dev/callers`. The leader counts each caller's ready endpoints by
+//! zone, and stores new weights after the counts settle (stay unchanged for `--callers-settle`).
 
 use std::sync::Arc;
 
@@ -8,7 +9,8 @@ use super::DriftController;
 use crate::controller::evaluation::ServiceEvaluation;
 
 impl DriftController {
-    /// Adds the writes of newly settled weights to `evaluation`. Returns when the next count settles.
+    /// If new counts have settled, adds writes to `evaluation` that store the weights. Returns the time at which the
+    /// next pending count settles.
     pub(super) fn settle(
         &mut self,
         name: &Arc<str>,

@@ -86,14 +86,14 @@ impl Journal {
     }
 
     /// The next change to post: fewest failures first, then Nodes, then the oldest. It stays pending until
-    /// [`Self::settle`].
+    /// [`Self::record_attempt`].
     pub(super) fn next(&self) -> Option<Transition> {
         let order = |t: &&Transition| (t.failures, !matches!(t.subject, Subject::Node(_)), t.at);
         self.pending.values().min_by_key(order).cloned()
     }
 
     /// Removes a finished change, or counts a failure. Does nothing if the object changed again during the call.
-    pub(super) fn settle(&mut self, posted: &Transition, is_done: bool) {
+    pub(super) fn record_attempt(&mut self, posted: &Transition, is_done: bool) {
         let pending = self.pending.get_mut(&posted.subject);
         let Some(pending) = pending.filter(|pending| pending.at == posted.at) else {
             return;
@@ -135,7 +135,7 @@ mod tests {
     fn posted(journal: &mut Journal) -> Vec<(Subject, EventState)> {
         let mut posted = Vec::new();
         while let Some(next) = journal.next() {
-            journal.settle(&next, true);
+            journal.record_attempt(&next, true);
             posted.push((next.subject, next.state));
         }
         posted
@@ -177,7 +177,7 @@ mod tests {
         let first = journal.next().unwrap();
         std::thread::sleep(Duration::from_millis(1));
         see(&mut journal, service("web"), disabled("A"));
-        journal.settle(&first, true);
+        journal.record_attempt(&first, true);
         assert_eq!(posted(&mut journal), [(service("web"), disabled("A"))]);
     }
 
@@ -189,7 +189,7 @@ mod tests {
         see(&mut journal, node.clone(), disabled("zone"));
         let failed = journal.next().unwrap();
         assert_eq!(failed.subject, node);
-        journal.settle(&failed, false);
+        journal.record_attempt(&failed, false);
         let order = posted(&mut journal).into_iter().map(|(subject, _)| subject);
         assert_eq!(order.collect::<Vec<_>>(), [service("web"), node]);
     }

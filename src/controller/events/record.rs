@@ -88,7 +88,7 @@ fn note(transition: &Transition) -> String {
     truncate(&note, MAX_NOTE_BYTES).into_owned()
 }
 
-/// The same for every replica that sees the same change.
+/// Returns the Event's name. Replicas that see the same change derive the same name.
 fn name(transition: &Transition) -> String {
     // A dot and 16 digits follow.
     const MAX_PREFIX_BYTES: usize = MAX_NAME_BYTES - 17;

@@ -19,7 +19,7 @@ pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 pub const OVERLOAD_THRESHOLD: &str = "zonewise.dev/overload-threshold";
 /// Zone weights, which replace the shares derived from capacity.
 pub const ZONE_WEIGHTS: &str = "zonewise.dev/zone-weights";
-/// The Services whose ready endpoints weigh the zones.
+/// The Services that call this Service. Their ready endpoints determine the zone weights.
 pub const CALLERS: &str = "zonewise.dev/callers";
 /// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
 pub const MODE: &str = "zonewise.dev/mode";

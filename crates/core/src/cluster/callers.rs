@@ -1,4 +1,6 @@
-//! The callers that a Service names, and where the endpoints of a caller run.
+//! Parses `zonewise.dev/callers` and counts each caller's endpoints by location.
+//!
+//! A *caller* is a Service that sends traffic to the annotated Service, which is its *callee*.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +12,7 @@ use crate::planner::zone_weights::parse_weight;
 
 const MAX_CALLERS: usize = 16;
 
-/// A valid value of `zonewise.dev/callers`. It is kept as text with full names, which is its smallest form.
+/// A valid value of `zonewise.dev/callers`, with each name expanded to `namespace/name`. It stays text to save memory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Callers(Arc<str>);
 
@@ -70,14 +72,14 @@ impl Callers {
 /// The number of ready endpoints of a Service in each location.
 pub type CallerSpread = Box<[(Location, u32)]>;
 
-/// Counts each ready address once, in the address type that has the most. IPv4 wins a tie.
+/// Counts each ready address once. Uses only the address type with the most ready addresses; IPv4 wins a tie.
 pub(super) fn spread(slices: &Slices) -> CallerSpread {
     let mut ready = Vec::new();
     for slice in slices.iter() {
         let endpoints = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
         ready.extend(endpoints.map(|e| (slice.address_type, e.address, e.location())));
     }
-    // Of duplicates, the first with a location counts. Name hashes differ between replicas, so they must not decide.
+    // Keep the first duplicate that has a location. Do not sort by location, because its hash differs between replicas.
     ready.sort_by_key(|&(kind, address, location)| (kind, address, location == Location::Unknown));
     ready.dedup_by_key(|&mut (kind, address, _)| (kind, address));
     let by_type = ready.chunk_by(|a, b| a.0 == b.0);

@@ -1,8 +1,8 @@
 //! Freezes capacity while more than a configured fraction of the nodes is NotReady. A failure on that scale rarely
 //! means that the capacity is really gone.
 //!
-//! A freeze holds nodes, not totals. A node keeps counting if it was still Ready two minutes before the freeze began,
-//! or at any later time. Deleted nodes stop counting, and new nodes count as usual.
+//! A freeze applies to individual nodes, not to zone totals. A NotReady node is *held* (it keeps counting) if it was
+//! Ready during the freeze or in the two minutes before. Deleted nodes stop counting, and new nodes count as usual.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -74,7 +74,7 @@ pub fn measure<'a>(
     }
 }
 
-/// After a short pause the previous freeze resumes, so its first nodes are held again.
+/// Resumes the previous freeze if it ended less than [`WINDOW`] ago, so that the same nodes are held again.
 fn start_or_resume(before: Option<Freeze>, since: Timestamp, now: Timestamp) -> Freeze {
     let is_recent = |until: Timestamp| now.duration_since(until) < WINDOW;
     let same = before.filter(|freeze| freeze.until.is_none_or(is_recent));

@@ -89,7 +89,7 @@ pub trait Field {
 
 impl Field for Box<str> {}
 impl Field for Text<'_> {}
-impl Field for Number {}
+impl Field for RawQuantity {}
 impl Field for i64 {}
 impl Field for bool {}
 
@@ -189,17 +189,17 @@ impl AsRef<str> for Text<'_> {
     }
 }
 
-/// The text of a string or of a number.
+/// An unparsed quantity. JSON may encode it as a string or as a number.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Number(pub Box<str>);
+pub struct RawQuantity(pub Box<str>);
 
-impl AsRef<str> for Number {
+impl AsRef<str> for RawQuantity {
     fn as_ref(&self) -> &str {
         &self.0
     }
 }
 
-impl<'de> Deserialize<'de> for Number {
+impl<'de> Deserialize<'de> for RawQuantity {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match Value::deserialize(deserializer)? {
             Value::String(text) => Ok(Self(text.into())),
@@ -303,8 +303,8 @@ mod tests {
 
     #[test]
     fn quantities_may_be_numbers() {
-        assert_eq!(read::<Number>("4").text(), Some("4"));
-        assert_eq!(read::<Number>("0.5").text(), Some("0.5"));
-        assert_eq!(read::<Number>("\"500m\"").text(), Some("500m"));
+        assert_eq!(read::<RawQuantity>("4").text(), Some("4"));
+        assert_eq!(read::<RawQuantity>("0.5").text(), Some("0.5"));
+        assert_eq!(read::<RawQuantity>("\"500m\"").text(), Some("500m"));
     }
 }

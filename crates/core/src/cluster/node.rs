@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::loose::{Loose, Number, Pairs};
+use super::loose::{Loose, Pairs, RawQuantity};
 use super::selector::NodeSelector;
 use super::wire::{Condition, Node, Wire};
 use crate::planner::capacity::{self, CapacityRules, Cpu, Exclusion, ZONE_LABEL};
@@ -206,7 +206,7 @@ fn read_cpu(wire: &Node<Box<str>>) -> Cpu {
         allocatable => allocatable,
     };
     match resources.get().map(|resources| &resources.cpu) {
-        Some(Loose::Value(Number(text))) => {
+        Some(Loose::Value(RawQuantity(text))) => {
             parse_cpu(text).map_or_else(|_| Cpu::Unreadable(text.clone()), Cpu::Millicores)
         }
         Some(Loose::Malformed) => Cpu::Unreadable("(not a string or number)".into()),

@@ -68,7 +68,8 @@ pub struct MeasuredCapacity {
     hashes: Box<[NameHash]>,
     /// Zone numbers, sorted by name hash.
     by_hash: Box<[(NameHash, u16)]>,
-    /// The region of each Node that has a known one, counted or not. Empty if the cluster is one region.
+    /// The region of each Node, including Nodes that do not count. Omits unknown regions. Empty if the cluster is one
+    /// region.
     node_regions: HashMap<NameHash, u16>,
 }
 
@@ -146,7 +147,7 @@ pub struct ServiceState {
     pub slices: Slices,
     /// The last logged decision for each address type, encoded by `webhook::decision_log`.
     pub last_logged: Arc<[AtomicU64; 3]>,
-    /// Counted on first use, so only for callers, and once for all their callees.
+    /// Caches the ready endpoints by location. It is computed when a callee first needs it.
     pub(crate) spread: OnceLock<CallerSpread>,
 }
 

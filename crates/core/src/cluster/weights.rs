@@ -9,7 +9,8 @@ use super::wire::{EndpointSlice, Wire as _};
 use crate::planner::decimal;
 use crate::planner::zone_weights::ZoneWeights;
 
-/// The annotation on a slice, such as `2026-01-01T00:00:00Z eu-1a=5,eu-1b=7`. A time alone selects capacity.
+/// The annotation that stores weights on a slice, such as `2026-01-01T00:00:00Z eu-1a=5,eu-1b=7`. A time without
+/// weights means that zones are weighted by capacity.
 pub const WEIGHTS: &str = "zonewise.dev/weights";
 
 /// The limit for the sum of the weights, in millionths.
@@ -18,11 +19,12 @@ pub(crate) const MAX_TOTAL: u64 = 200_000_000_000_000;
 /// Enough for 100 zones with the longest names. The webhook copies a value to every slice.
 const MAX_BYTES: usize = 8 << 10;
 
-/// Later times, from the year 6325, are malformed. No value could supersede one at the end of the calendar.
+/// Times from this second on (in the year 6325) are malformed. Without a limit, a value with the latest possible time
+/// could never be replaced.
 const MAX_SECOND: i64 = 1 << 37;
 
-/// A valid value of [`WEIGHTS`]. Times have one format, so the newest value is the greatest, and the weights break a
-/// tie.
+/// A valid value of [`WEIGHTS`]. The time has a fixed format, so comparing values as text orders them by time, then by
+/// weights.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StoredWeights(Arc<str>);
 

@@ -5,7 +5,7 @@
 
 use serde::Deserialize;
 
-use super::loose::{Field, Loose, Number, Pairs, Shape, WireText};
+use super::loose::{Field, Loose, Pairs, RawQuantity, Shape, WireText};
 
 /// Defines a wire type. A field declared with `= "path"` is reported under that path if it is or contains a malformed
 /// value. Other fields are never reported.
@@ -78,7 +78,7 @@ wire! {
 
     /// The CPU quantity that a Node has, or offers to pods.
     Resources {
-        cpu: Number = "status.allocatable.cpu",
+        cpu: RawQuantity = "status.allocatable.cpu",
     }
 
     /// A `v1` Service.

@@ -1,4 +1,4 @@
-//! Weighs zones by the ready endpoints of a Service's callers.
+//! Derives zone weights from the ready endpoints of a Service's callers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub struct CallerCounts {
     pub callers: Callers,
     /// One entry for each caller, in the order of their names.
     pub counts: Vec<CallerCount>,
-    /// The newest value on the Service's slices.
+    /// The newest weights on the Service's slices.
     pub stored: Option<StoredWeights>,
 }
 
@@ -39,7 +39,7 @@ pub struct CallerCount {
     pub without_zone: u32,
 }
 
-/// Why a caller weighs nothing.
+/// Why a caller adds no weight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum CallerProblem {
     /// `--callers-across-namespaces=false` excludes it, whether it exists or not.
@@ -140,8 +140,8 @@ pub(super) fn weigh<'a>(
         .collect()
 }
 
-/// The weights for a decision: the stored ones, or else the current counts. `None` selects capacity, because no zone
-/// with capacity has weight.
+/// Returns the stored weights, or else the weights from the current counts. Returns `None` if no zone with capacity has
+/// weight; the decision then uses capacity.
 pub(super) fn effective_weights(
     snapshot: &Snapshot<'_>,
     service: &str,

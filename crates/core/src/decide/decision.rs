@@ -151,7 +151,7 @@ impl Decision {
         )
     }
 
-    /// The callers, if they weigh the zones of the Service.
+    /// The callers, if they determine the Service's zone weights.
     pub fn callers(&self) -> Option<&Callers> {
         self.params.as_ref()?.callers.as_ref()
     }

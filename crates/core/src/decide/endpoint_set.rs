@@ -321,7 +321,7 @@ impl<'a> EndpointSet<'a> {
     /// The port set ID of the member's best entry; the lowest ID wins a tie. `ports` maps slices to port set IDs.
     ///
     /// The result does not depend on which slice is in the request.
-    pub fn part_of(&self, member: usize, ports: &[usize]) -> usize {
+    pub fn port_set_of(&self, member: usize, ports: &[usize]) -> usize {
         let entries = self.entries[self.members[member].entries.clone()].iter();
         let by_rank = entries.map(|entry| (entry.neutral_rank(), ports[entry.slice]));
         by_rank.min().map_or(0, |(_, part)| part)

@@ -1,10 +1,10 @@
 //! Plans the hints of one slice around the hints of its siblings.
 
 mod auto;
+mod by_load;
 mod not_ready;
 mod overloaded;
 mod regions;
-mod shared;
 
 pub(super) use not_ready::ServedZones;
 pub use overloaded::{Overloaded, ShortZone};
@@ -138,8 +138,8 @@ impl<'a> PlanInput<'a> {
         let hints = match self.rules.heuristic {
             _ if self.origins.is_empty() => self.auto(),
             Heuristic::Auto => self.auto(),
-            Heuristic::Overlap => shared::overlap(self),
-            Heuristic::PreferZone => shared::prefer_zone(self),
+            Heuristic::Overlap => by_load::overlap(self),
+            Heuristic::PreferZone => by_load::prefer_zone(self),
         };
         let hints = self.complete(hints?);
         self.check_absent(&hints)?;
@@ -221,14 +221,14 @@ impl<'a> PlanInput<'a> {
         let numbers = ports::port_set_ids(self.slices);
         let mut parts: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for member in 0..self.origins.len() {
-            let part = self.set.part_of(member, &numbers);
+            let part = self.set.port_set_of(member, &numbers);
             parts.entry(part).or_default().push(member);
         }
         parts
     }
 
-    /// Whether the ceiling holds on the request's ports if only the request's slice gets `hints`. It must hold for any
-    /// duplicate that kube-proxy picks.
+    /// Whether writing `hints` to the request's slice alone keeps its ports under the ceiling, whichever duplicate
+    /// kube-proxy picks.
     fn is_safe_now(&self, hints: &[ZoneSet], heuristic: Heuristic) -> bool {
         let mut behind = self.behind(self.own_ports());
         behind.all(|(_, backends)| {
@@ -252,7 +252,8 @@ impl<'a> PlanInput<'a> {
         served.is_some_and(|all| self.accepts(&self.evaluation(all.iter().copied()), heuristic))
     }
 
-    /// Checks that the ceiling holds even if kube-proxy picks unready duplicates. Assumes that all slices have `hints`.
+    /// Checks that the ceiling holds even if kube-proxy drops endpoints because it picks their unready duplicates.
+    /// Assumes that all slices have `hints`.
     fn check_absent(&self, hints: &[ZoneSet]) -> Result<(), Reason> {
         for (_, backends) in self.behind(self.own_ports()) {
             let may_be_absent = |backend: &&Backend<'_>| self.set.may_be_absent(**backend);

@@ -408,7 +408,7 @@ fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<I
     };
     let unknown = zone_weights.names().find(|zone| !exists(zone))?;
     let known: Vec<&str> = zones.iter().map(|zone| &*zone.name).collect();
-    let known = words::first(&known);
+    let known = words::short_list(&known);
     let problem = format!("no node is in zone {unknown}; known zones: {known}");
     Some(annotations::invalid(
         ZONE_WEIGHTS,

@@ -51,7 +51,7 @@ pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     };
     let found = [search.more_endpoints(), search.threshold()];
     let found = found.into_iter().flatten();
-    // A remedy for the joined slices may still fail for the real slices.
+    // A remedy for the merged slices may still fail for the real slices.
     let verified = found.filter_map(|remedy| remedy.verify(trial));
     let overlap = (params.heuristic != Heuristic::Overlap).then(|| overlap(trial));
     verified.chain(overlap.flatten()).collect()

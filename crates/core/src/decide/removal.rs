@@ -10,7 +10,7 @@ use crate::planner::reason::Reason;
 ///
 /// - If Kubernetes now hints the Service, hints for other zones are stale. Kubernetes replaces them only on the next
 ///   change, but writes its own as soon as they are removed.
-/// - If the Service no longer opts in, hints are stale if the slice had them during the opt-in (`left_behind`).
+/// - If the Service no longer opts in, the hints that remain from the opt-in are stale (`left_behind`).
 pub fn strip_stale(
     service: Option<&ServiceRecord>,
     decision: &Decision,

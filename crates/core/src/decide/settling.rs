@@ -1,6 +1,7 @@
-//! Settling: when the leader stores new weights for a Service with callers. Reads no clock.
+//! Decides when the leader stores new weights for a Service with callers. A caller's endpoint count must first
+//! *settle*: stay unchanged for a period. This module reads no clock.
 //!
-//! Decisions never depend on this state, only on what is stored. Losing it delays the next value and changes no hint.
+//! Decisions use the stored weights, never this state. Losing the state delays the next update but changes no hint.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::planner::zone_weights::ZoneWeights;
 /// A count that keeps changing settles after it has differed from the settled count for this long.
 pub const MAX_UNREST: Duration = Duration::from_mins(10);
 
-/// What the leader has observed of the callers of one Service.
+/// The leader's history of the caller counts of one Service.
 #[derive(Debug, Default)]
 pub struct Settling {
     callers: Option<Callers>,
@@ -50,7 +51,8 @@ impl Settling {
         let before = self.callers.replace(current.callers.clone());
         let is_new = stored.is_none() || before.is_some_and(|before| before != current.callers);
         let is_settled = is_new || holds(stored, &current.weights());
-        // Counts must settle again after a value from another leader. Otherwise two leaders would overwrite each other.
+        // If another leader stored the weights, the counts must settle again. Otherwise two leaders would keep
+        // overwriting each other's weights.
         let is_foreign = current.stored != self.stored && current.stored != self.proposed;
         self.stored.clone_from(&current.stored);
         if is_settled || is_foreign {

@@ -107,5 +107,5 @@ pub fn port_list(ports: &[String]) -> String {
     };
     let names: Vec<String> = ports.iter().map(shown).collect();
     let plural = if ports.len() == 1 { "" } else { "s" };
-    format!("port{plural} {}", words::first(&names))
+    format!("port{plural} {}", words::short_list(&names))
 }

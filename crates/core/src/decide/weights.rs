@@ -8,14 +8,14 @@ use crate::planner::reason::Reason;
 /// What happens to the annotation of a slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WeightsAction<'a> {
-    /// The slice is not zonewise's to change.
+    /// zonewise must not change the slice.
     Leave,
     /// The slice gets this value. `None` removes the annotation.
     Set(Option<&'a StoredWeights>),
 }
 
 impl<'a> WeightsAction<'a> {
-    /// A slice carries the newest value while its Service is weighted by callers, or may be.
+    /// Sets the newest weights if the Service is weighted by callers, or if no decision is possible.
     pub fn of(snapshot: &'a Snapshot<'_>, decision: &Decision) -> Self {
         match decision.reason {
             Some(

@@ -11,7 +11,7 @@ use super::decimal;
 #[derive(Debug, Clone, Copy, Eq)]
 pub struct Threshold {
     numerator: u32,
-    /// A million for every threshold that a user sets, and never more.
+    /// At most a million. It is exactly a million for a threshold that a user sets.
     denominator: u32,
 }
 

@@ -179,7 +179,8 @@ impl<'a> Evaluation<'a> {
         self.unnamed == 0 || self.endpoints == 0
     }
 
-    /// Whether each region with endpoints is served by its own, and no hint names a region without endpoints.
+    /// Whether each region with endpoints uses only its own endpoints, and no hint names a zone in a region without
+    /// endpoints.
     pub fn separates_regions(&self) -> bool {
         self.regions.is_some()
     }

@@ -145,8 +145,8 @@ impl<'a> Planner<'a> {
         auto::allocate(&self.needs, &self.own, uncounted, &self.fixed.hinted)
     }
 
-    /// Gives each zone `counts[zone]` free endpoints. It maximizes first the endpoints that serve their own zone, then
-    /// the endpoints that keep their hint.
+    /// Gives each zone `counts[zone]` free endpoints. As many endpoints as possible serve their own zone. Keeping
+    /// current hints is the second priority.
     fn assign(&self, counts: Vec<u32>) -> Hints {
         let mut open = counts;
         let mut staying = vec![0; self.zones()];

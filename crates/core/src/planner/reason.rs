@@ -148,7 +148,7 @@ pub enum Reason {
         /// `--region-overload`.
         limit: RegionLimit,
     },
-    /// PreferZone would leave a zone unnamed, so that it uses the endpoints of other regions.
+    /// With PreferZone, a zone would appear in no hint and would therefore use the endpoints of other regions.
     #[error(
         "Zone {zone} has no ready endpoint{}, and PreferZone needs one in each zone to keep traffic in its region; add one, \
          or use the Overlap heuristic.",
@@ -190,7 +190,7 @@ pub enum Reason {
     DuplicatesDisagree {
         /// The duplicate address.
         address: Box<str>,
-        /// Whether the duplicates differ in their region instead.
+        /// True if the duplicates disagree on their region rather than on readiness.
         across_regions: bool,
     },
     /// Given the current hints of its siblings, no hints for this slice keep the guarantee.
@@ -296,7 +296,7 @@ pub enum Reason {
         /// The error, as a lowercase clause.
         problem: Box<str>,
     },
-    /// More zones than a hint can name, and Auto has no plan.
+    /// There are more zones than a hint can name, and Auto has no plan.
     #[error(
         "There are {zones} zones, and an endpoint's hint can name {} at most; give the Service enough endpoints for heuristic \
          Auto.",

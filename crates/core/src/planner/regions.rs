@@ -127,9 +127,10 @@ impl RegionLoad {
         self.share() * ratio(self.total_endpoints.into(), self.endpoints.into())
     }
 
-    /// The threshold for the region's own traffic that is equivalent to `threshold` for all of its traffic.
+    /// Converts `threshold`, which applies to all traffic that the region receives, to a threshold for its local
+    /// traffic.
     ///
-    /// Traffic from other regions is spread evenly, so it leaves its share of the headroom to the local traffic.
+    /// Traffic from other regions is spread evenly and needs no headroom, so local traffic can use all of the headroom.
     pub fn local_threshold(&self, threshold: Threshold) -> Threshold {
         let (local, remote) = self.traffic();
         if local == 0 || remote == 0 {

@@ -72,7 +72,7 @@ fn cordoned(nodes: &[Value], capacity: &MeasuredCapacity) -> Option<String> {
     let in_use: Vec<&Zone> = zones.iter().filter(is_in_use).collect();
     let counted = format!(
         "Cordoned nodes still count as capacity: {}.",
-        words::first(&names)
+        words::short_list(&names)
     );
     if in_use.is_empty() || in_use.len() == zones.len() {
         return Some(counted);
@@ -81,7 +81,7 @@ fn cordoned(nodes: &[Value], capacity: &MeasuredCapacity) -> Option<String> {
     let unused: Vec<&str> = unused.map(|zone| &*zone.name).collect();
     Some(format!(
         "{counted} To reserve no endpoints for {}, annotate Services with {ZONE_WEIGHTS}: \"{}\".",
-        words::first(&unused),
+        words::short_list(&unused),
         weights(&in_use)
     ))
 }
@@ -105,7 +105,7 @@ fn mixed_regions(capacity: &MeasuredCapacity) -> Option<String> {
         format!(
             "Nodes of one zone have different region labels, so the zone counts for the region with most of its CPU: {}. \
              Correct the labels, or give each region its own zone names.",
-            words::first(&mixed)
+            words::short_list(&mixed)
         )
     })
 }
@@ -117,7 +117,7 @@ fn empty_labels(nodes: &[Value]) -> Option<String> {
     (!names.is_empty()).then(|| {
         format!(
             "The label {ZONE_LABEL} is empty on node{plural} {}, which counts as no label.",
-            words::first(&names)
+            words::short_list(&names)
         )
     })
 }
@@ -135,7 +135,7 @@ fn similar(zones: &[Zone]) -> impl Iterator<Item = String> {
     several.map(|names| {
         format!(
             "The zones {} differ only in case or punctuation. If they are the same zone, give their nodes the same label.",
-            words::first(&names)
+            words::short_list(&names)
         )
     })
 }
@@ -194,7 +194,7 @@ fn ignored(slices: &[std::sync::Arc<SliceRecord>], settings: &Settings) -> Optio
     );
     Some(format!(
         "These figures are for data planes that do not read the {count} of {}; kube-proxy reads {them}.",
-        words::first(&managers)
+        words::short_list(&managers)
     ))
 }
 

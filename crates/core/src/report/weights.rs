@@ -14,7 +14,7 @@ use crate::words;
 /// The origin of a Service's shares.
 #[derive(Debug, Serialize)]
 pub struct WeightsReport {
-    /// What the decision uses.
+    /// The source of the weights in the decision.
     pub source: WeightsSource,
     /// The newest `zonewise.dev/weights` on the slices of a Service with callers.
     pub stored: Option<String>,
@@ -22,7 +22,7 @@ pub struct WeightsReport {
     pub callers: Vec<CallerReport>,
 }
 
-/// What weighs the zones.
+/// A source of zone weights.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum WeightsSource {
     /// CPU or nodes.

@@ -99,7 +99,7 @@ pub struct Reader<'a> {
     text: &'a str,
     offset: usize,
     depth: u8,
-    member: usize,
+    key_offset: usize,
     budget: usize,
 }
 
@@ -110,7 +110,7 @@ impl<'a> Reader<'a> {
             text,
             offset: 0,
             depth: 0,
-            member: 0,
+            key_offset: 0,
             budget: MEMORY_BUDGET,
         }
     }
@@ -133,8 +133,8 @@ impl<'a> Reader<'a> {
     }
 
     /// The offset of the most recently read object key.
-    pub fn member(&self) -> usize {
-        self.member
+    pub fn key_offset(&self) -> usize {
+        self.key_offset
     }
 
     /// The text from `start` to the current position.
@@ -238,7 +238,7 @@ impl<'a> Reader<'a> {
     /// Skips `value` if it comes next, and returns whether it did. `value` must have been parsed at the same depth
     /// before.
     #[inline]
-    pub fn repeat(&mut self, value: &str) -> bool {
+    pub fn skip_if_next(&mut self, value: &str) -> bool {
         let repeats = self.continues_with(value);
         if repeats {
             self.offset += value.len();
@@ -356,7 +356,7 @@ impl<'a> Reader<'a> {
     #[inline]
     fn key(&mut self) -> Result<Cow<'a, str>> {
         self.peek()?;
-        self.member = self.offset;
+        self.key_offset = self.offset;
         let (raw, escaped) = self.raw_string(ErrorKind::Key)?;
         if self.peek()? != b':' {
             return Err(self.error(ErrorKind::Colon));

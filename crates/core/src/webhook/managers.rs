@@ -35,7 +35,7 @@ fn normalize(list: &str, path: &[&str]) -> Result<String> {
 
 /// Copies an object member. Omits the field at `path`, and any parent that this leaves empty.
 fn copy_member(reader: &mut Reader<'_>, key: &str, path: &[&str], copy: &mut String) -> Result<()> {
-    let start = reader.member();
+    let start = reader.key_offset();
     match path {
         [last] if key == *last => reader.skip(),
         [first, rest @ ..] if key == *first && reader.peek()? == b'{' => {

@@ -104,7 +104,7 @@ impl<'a> SentSlice<'a> {
     pub fn read(reader: &mut Reader<'a>, other: &Self) -> Result<Self> {
         let mut raw = RawFields::default();
         let slice = record(reader, |reader, slice: &mut EndpointSlice<_>, key| {
-            let start = reader.member();
+            let start = reader.key_offset();
             match key {
                 "metadata" => slice.metadata = metadata(reader, &mut raw)?,
                 "endpoints" => slice.endpoints = endpoints(reader, &mut raw.endpoints, other)?,
@@ -125,9 +125,9 @@ impl<'a> SentSlice<'a> {
     /// Comparing raw JSON is enough, because the API server serializes both slices the same way.
     pub fn no_op(&self, stored: &Self) -> Option<NoOp<'a>> {
         let (raw, stored_raw) = (&self.raw, &stored.raw);
-        // If both slices have the annotation, a new manager is a real change: the manager and its value must be stored.
-        let only_changes = self.has_trigger_time() && stored.has_trigger_time();
-        let ignored = (!only_changes).then_some(TRIGGER_TIME);
+        // If both slices have a trigger time, a change of its field manager is a real change and must be stored.
+        let both_have_time = self.has_trigger_time() && stored.has_trigger_time();
+        let ignored = (!both_have_time).then_some(TRIGGER_TIME);
         let same_managers = match (raw.managed_fields, stored_raw.managed_fields) {
             (Some(sent), Some(stored)) => managers::agree(sent, stored, ignored),
             (sent, stored) => sent == stored,
@@ -198,7 +198,7 @@ fn metadata<'a>(
 ) -> Result<Loose<Metadata<Text<'a>>>> {
     raw.managed_fields = None;
     record(reader, |reader, metadata: &mut Metadata<_>, key| {
-        let start = reader.member();
+        let start = reader.key_offset();
         match key {
             "managedFields" => raw.managed_fields = raw_value(reader)?,
             "annotations" => metadata.annotations = pairs(reader)?,
@@ -265,7 +265,7 @@ fn endpoint<'a>(
             "nodeName" => endpoint.node_name = text(reader)?,
             "zone" => endpoint.zone = text(reader)?,
             "hints" => {
-                let begin = reader.member() - start;
+                let begin = reader.key_offset() - start;
                 endpoint.hints = hints(reader)?;
                 hints_at = Some((begin, reader.offset() - start));
                 hints_members += 1;
@@ -296,7 +296,7 @@ struct LastConditions<'a> {
 impl<'a> LastConditions<'a> {
     fn read(&mut self, reader: &mut Reader<'a>) -> Result<Loose<Conditions>> {
         reader.peek()?;
-        if self.text.is_empty() || !reader.repeat(self.text) {
+        if self.text.is_empty() || !reader.skip_if_next(self.text) {
             let start = reader.offset();
             self.conditions = conditions(reader)?;
             self.text = reader.since(start);

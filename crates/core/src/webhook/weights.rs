@@ -43,10 +43,10 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
     true
 }
 
-/// Puts the endpoints in their stored order, with new ones last. This must be the end of the patch.
+/// Puts the endpoints in their stored order, with new endpoints last. These operations must come last in the patch.
 ///
-/// The mirroring controller rewrites a slice with a foreign annotation in every sync, in random order. A new order would
-/// be stored, and could trigger the next sync.
+/// If a slice has an annotation that the mirroring controller did not set, the controller rewrites the slice in every
+/// sync, with its endpoints in random order. Storing the new order could trigger another sync.
 pub(super) fn restore_order(patch: &mut Patch, stored: &StoredHints) {
     let StoredHints::Of(stored) = stored else {
         return;
@@ -66,8 +66,8 @@ fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {
     slice.metadata()?.annotation(WEIGHTS)
 }
 
-/// Removes the entry that the leader's patch adds to managedFields. The API server sorts that list by time, so the next
-/// write of the slice's controller would reorder it, and be stored even if it changes nothing else.
+/// Removes the entry that the leader's patch adds to managedFields. The API server sorts managedFields by time. With
+/// this entry, the controller's next write would reorder the list, so even a no-op write would be stored.
 fn drop_own_manager(patch: &mut Patch, request: &Request<'_>) {
     #[derive(Deserialize)]
     struct ManagedFieldsEntry {

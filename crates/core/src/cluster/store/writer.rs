@@ -393,7 +393,8 @@ impl Writer {
         self.dependencies.extend(callers.map(dependency));
     }
 
-    /// Hints and weights are no part of a spread, so a write by zonewise notifies no callee, and cycles end.
+    /// Marks the callees of `name` as changed if its endpoint counts changed. zonewise's own writes never change these
+    /// counts, so Services that call each other cause no loop.
     fn notify_callees(&self, name: &str, before: &ServiceState, after: &ServiceState) {
         let hash = NameHash::of(name);
         let following = self.dependencies.range((hash, Arc::default())..);

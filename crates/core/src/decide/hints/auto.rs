@@ -263,7 +263,7 @@ impl AutoSolver<'_> {
         evaluation.below_minimum(self.input.rules.threshold).next()
     }
 
-    /// Whether the ceiling holds if only the request's slice gets `hints`.
+    /// Whether the ceiling holds after writing `hints` to the request's slice alone.
     fn is_safe_now(&self, hints: &[Option<u16>]) -> bool {
         let hints: Vec<ZoneSet> = hints.iter().copied().map(ZoneSet::from).collect();
         self.input.is_safe_now(&hints, Heuristic::Auto)

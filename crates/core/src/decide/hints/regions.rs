@@ -46,7 +46,7 @@ impl PlanInput<'_> {
         Ok(hints)
     }
 
-    /// Duplicates share one hint, so all that kube-proxy may use must be in one region.
+    /// Checks that the usable duplicates of each endpoint are in the same region, because they share one hint.
     pub(super) fn check_duplicate_regions(&self, snapshot: &Snapshot<'_>) -> Result<(), Reason> {
         if !self.set.has_duplicates() {
             return Ok(());
@@ -158,7 +158,8 @@ impl PlanInput<'_> {
         }
     }
 
-    /// Overlap's fallback within a region: each endpoint serves all zones. Outside a region, returns `reason`.
+    /// Overlap's fallback when it plans one of several regions: each endpoint serves all zones of the region. In any
+    /// other scope, returns `reason`.
     pub(super) fn spread_evenly(&self, reason: Reason) -> Result<Vec<ZoneSet>, Reason> {
         if !self.is_one_region() || matches!(reason, Reason::SiblingsOutOfStep { .. }) {
             return Err(reason);

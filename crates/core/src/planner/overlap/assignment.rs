@@ -1,5 +1,5 @@
-//! Assigns the hints of groups to individual endpoints. It minimizes first the changed hints, then the number of slices
-//! with foreign hints.
+//! Assigns the hints of groups to individual endpoints. The first goal is to change few hints. The second is to put
+//! foreign hints in few slices.
 //!
 //! A hint is foreign unless it names only the endpoint's own zone. The EndpointSlice controller rewrites a slice with
 //! foreign hints at every sync.

@@ -23,9 +23,9 @@ pub(super) struct Choice {
 pub(super) enum NamedBy {
     /// Only the endpoints that serve the zone.
     Some,
-    /// All endpoints, because all fixed endpoints do.
+    /// Every endpoint names the zone, because every fixed endpoint names it.
     All,
-    /// No endpoint, because no fixed endpoint does.
+    /// No endpoint names the zone, because no fixed endpoint names it.
     None,
     /// Either all endpoints or none; the effect is the same.
     AllOrNone,

@@ -15,8 +15,8 @@ struct Counts {
     spare: [u32; UNCOUNTED + 1],
 }
 
-/// All endpoints serve the `shared` zones. Each other zone gets as many endpoints as it then needs, its own first.
-/// Leftover endpoints serve their own zone. Returns `None` if there are too few endpoints.
+/// All endpoints serve the `shared` zones. Every other zone gets as many endpoints as it needs, starting with its own
+/// endpoints. Leftover endpoints serve their own zone. Returns `None` if there are too few endpoints.
 pub(super) fn choose(input: &Population, shared: ZoneMask) -> Option<Choices> {
     let mut choices = [Choice::EMPTY; MAX_ZONES];
     let mut ceiling = input.ceiling.limit();

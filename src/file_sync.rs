@@ -11,10 +11,10 @@ use zonewise_core::cluster::files::{FileError, LeanObjects, expand};
 use zonewise_core::cluster::store::Writer;
 
 /// Reloads the files whenever they change, until the process exits. A failed read leaves the store unchanged.
-pub(crate) async fn follow(paths: Vec<PathBuf>, read: FileStamps, mut writer: Writer) {
+pub(crate) async fn run(paths: Vec<PathBuf>, stamps: FileStamps, mut writer: Writer) {
     let mut watch = FileWatch::new(&paths);
     let mut last = LastRead {
-        stamps: read,
+        stamps,
         log: ChangeLog::default(),
     };
     loop {

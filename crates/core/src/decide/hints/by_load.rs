@@ -101,8 +101,8 @@ struct Excess<'a> {
 }
 
 impl PlanInput<'_> {
-    /// Plans around the siblings' hints. Uses a plan for all slices instead if that fails or is worse by the `--keep-*`
-    /// margins.
+    /// Plans around the siblings' hints. If this plan fails or is worse by a `--keep-*` margin, uses a plan for all
+    /// slices instead.
     fn overlap(&self) -> Result<Vec<ZoneSet>, Reason> {
         let members = self.set.members().iter();
         let stored: Vec<Option<ZoneSet>> = members.map(|member| self.stored(member)).collect();
@@ -320,7 +320,7 @@ impl PlanInput<'_> {
         self.evaluation(members.map(|member| (member, hints[member])))
     }
 
-    /// Whether the ceiling holds if only the request's slice gets `hints`.
+    /// Whether the ceiling holds after writing `hints` to the request's slice alone.
     fn can_write(&self, hints: &[ZoneSet]) -> bool {
         self.is_safe_now(hints, self.rules.heuristic)
     }
