@@ -171,6 +171,40 @@ fn slices_do_not_wait_for_each_other_on_a_port_without_ready_endpoints() {
 }
 
 #[test]
+fn a_duplicate_behind_two_ports_does_not_make_hints_flap() {
+    let mut objects = cluster(Overlap, &[("a1", 4), ("a2", 1), ("a3", 1), ("b1", 0)]);
+    annotate(
+        &mut objects.services[0],
+        "zonewise.dev/zone-weights",
+        "a1=59,a2=82",
+    );
+    let mut all = objects.slices.remove(0);
+    for (pod, zone) in ["a2", "a2", "a1", "a1", "a2", "a2"].iter().enumerate() {
+        all["endpoints"][pod]["hints"] = json!({"forZones": [{"name": zone}]});
+    }
+    let slices = [
+        ("grpc", &[0, 3][..]),
+        ("http", &[1, 2, 4, 5]),
+        ("http", &[3, 4]),
+    ];
+    for (i, (port, pods)) in slices.iter().enumerate() {
+        let mut slice = all.clone();
+        slice["metadata"]["name"] = format!("web-{i}").into();
+        slice["ports"][0]["name"] = json!(port);
+        slice["endpoints"] = pods
+            .iter()
+            .map(|&pod| all["endpoints"][pod].clone())
+            .collect();
+        objects.slices.push(slice);
+    }
+    for _ in 0..2 {
+        objects.slices = service(&objects).stored;
+    }
+    let next = service(&objects);
+    assert_eq!((next.decision, next.stored), ("Hints", objects.slices));
+}
+
+#[test]
 fn the_limit_of_eight_zones_applies_to_each_region() {
     let with = |count: usize| {
         let names: Vec<String> = (0..count).map(|i| format!("a{i}")).collect();

@@ -109,6 +109,13 @@ impl PlanInput<'_> {
         let has_fixed = stored.iter().any(Option::is_some);
         let local = has_fixed.then(|| self.plan_overlap(&stored).ok()).flatten();
         let local = local.filter(|hints| self.can_write(hints));
+        // Each slice sees its own hint for a duplicate, so slices may never agree on a better plan for the region.
+        if self.is_one_region()
+            && self.set.has_duplicates()
+            && let Some(hints) = local.clone().or_else(|| self.current_if_safe())
+        {
+            return Ok(hints);
+        }
         let global = self.plan_overlap(&vec![None; stored.len()]);
         let global = match global.or_else(|reason| self.spread_evenly(reason)) {
             Ok(global) => global,
@@ -122,6 +129,13 @@ impl PlanInput<'_> {
             }
         }
         self.if_safe(global)
+    }
+
+    /// The current hints, if every member has one and they meet the ceiling.
+    fn current_if_safe(&self) -> Option<Vec<ZoneSet>> {
+        let members = self.set.members().iter();
+        let hints: Vec<ZoneSet> = members.map(|m| self.zone_set(&m.record.hints)).collect();
+        (!hints.contains(&ZoneSet::EMPTY) && self.can_write(&hints)).then_some(hints)
     }
 
     /// Rejects `hints` if they overload an endpoint in combination with the siblings' hints. The slice is then
