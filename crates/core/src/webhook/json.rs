@@ -217,8 +217,8 @@ impl<'a> Reader<'a> {
         prefix: &str,
         member: impl FnMut(&mut Self, Cow<'a, str>) -> Result<()>,
     ) -> Result<()> {
-        debug_assert!(
-            self.continues_with(prefix),
+        assert!(
+            !cfg!(test) || self.continues_with(prefix),
             "the text is what was read before"
         );
         self.offset += prefix.len();
