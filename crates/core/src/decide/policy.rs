@@ -83,23 +83,18 @@ impl Policy {
             .and_then(|state| state.service.as_deref());
         let service = known.unwrap_or(&unknown);
         let policy = Self::resolve(name, service, snapshot.namespace(), settings);
-        Self {
-            params: policy.params.and_then(|params| match &params.zone_weights {
-                Some((owner, weights)) if let Some(invalid) = unknown_zone(snapshot, weights) => {
-                    Err(invalid_annotation(name, *owner, &invalid))
-                }
-                None if let Some(callers) = &params.callers => {
-                    let weights = effective_weights(snapshot, name, callers, settings);
-                    let zone_weights = weights.map(|weights| (Owner::Service, Arc::new(weights)));
-                    Ok(PlanParams {
-                        zone_weights,
-                        ..params
-                    })
-                }
-                _ => Ok(params),
-            }),
-            ..policy
-        }
+        let params = policy.params.and_then(|mut params| {
+            if let Some(callers) = &params.callers {
+                let weights = effective_weights(snapshot, name, callers, settings);
+                params.zone_weights = weights.map(|weights| (Owner::Service, Arc::new(weights)));
+            } else if let Some((owner, weights)) = &params.zone_weights
+                && let Some(invalid) = unknown_zone(snapshot, weights)
+            {
+                return Err(invalid_annotation(name, *owner, &invalid));
+            }
+            Ok(params)
+        });
+        Self { params, ..policy }
     }
 
     /// The reason, if the policy allows no plan.
