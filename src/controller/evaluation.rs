@@ -11,7 +11,7 @@ use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::callers::CallerCounts;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::weights::WeightsAction;
-use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, is_ignored, removal, summary};
+use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, removal, summary};
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::{Mode, Settings};
 
@@ -27,6 +27,8 @@ pub struct ServiceEvaluation {
     pub(crate) mode: Mode,
     /// The callers' current endpoint counts by zone, if `zonewise.dev/callers` determines the zone weights.
     pub callers: Option<CallerCounts>,
+    /// The slices whose decisions use these callers.
+    weighted: Vec<Box<str>>,
 }
 
 /// A slice whose hints or weights differ from a fresh decision.
@@ -127,17 +129,15 @@ fn evaluate_slices(
         let record = state.service.as_deref();
         let strip = removal::strip_stale(record, &decision, slice, leftovers.contains(&slice.name));
         let is_in_sync = strip.is_none() && !decision.differs(slice);
-        let write = match (strip, WeightsAction::of(snapshot, &decision)) {
+        let write = match (strip, WeightsAction::for_drift(snapshot, &decision, slice)) {
             (Some(strip), _) => Some(SliceWrite::Remove(strip)),
-            (None, WeightsAction::Set(weights))
-                if weights != slice.weights.as_ref() && decision.verdict() != Verdict::Kept =>
-            {
-                Some(SliceWrite::Weights(weights.cloned()))
-            }
+            (None, WeightsAction::Set(weights)) => Some(SliceWrite::Weights(weights.cloned())),
             (None, _) => (!is_in_sync).then_some(SliceWrite::Resubmit),
         };
-        if let (None, Some(callers)) = (&evaluation.callers, decision.callers()) {
-            evaluation.callers = Some(CallerCounts::take(snapshot, service, callers, settings));
+        if let Some(callers) = decision.callers() {
+            let count = || CallerCounts::take(snapshot, service, callers, settings);
+            evaluation.callers.get_or_insert_with(count);
+            evaluation.weighted.push(slice.name.clone());
         }
         let lacks_hints = !is_in_sync && !hinted.contains(&slice.address_type);
         evaluation.drifted.extend(write.map(|write| DriftedSlice {
@@ -197,16 +197,13 @@ impl ServiceEvaluation {
     }
 
     /// Replaces the planned writes: every slice that zonewise hints gets `weights`.
-    pub(crate) fn store_weights(&mut self, weights: &StoredWeights, settings: &Settings) {
-        let is_hinted = |slice: &&SliceRecord| {
-            slice.address_type != AddressType::Other && !is_ignored(slice, settings)
-        };
-        let writes = self.slices().filter(is_hinted).map(|slice| DriftedSlice {
-            name: slice.name.clone(),
+    pub(crate) fn store_weights(&mut self, weights: &StoredWeights) {
+        let writes = self.weighted.iter().map(|name| DriftedSlice {
+            name: name.clone(),
             was_bypassed: self
                 .drifted
                 .iter()
-                .any(|d| d.was_bypassed && d.name == slice.name),
+                .any(|d| d.was_bypassed && d.name == *name),
             write: SliceWrite::Weights(Some(weights.clone())),
         });
         self.drifted = writes.collect();

@@ -26,7 +26,7 @@ impl DriftController {
         let time = began_at + (now - began);
         let settling = self.term.settling.entry(name.clone()).or_default();
         if let Some(weights) = settling.observe(&counts, self.deps.settings.callers_settle, time) {
-            evaluation.store_weights(&weights, &self.deps.decisions);
+            evaluation.store_weights(&weights);
         }
         Some(now + settling.wakes_at()?.duration_since(time).unsigned_abs())
     }

@@ -2,6 +2,7 @@
 
 use super::Snapshot;
 use super::decision::{Decision, Verdict};
+use crate::cluster::slice::SliceRecord;
 use crate::cluster::weights::StoredWeights;
 use crate::planner::reason::Reason;
 
@@ -30,5 +31,20 @@ impl<'a> WeightsAction<'a> {
             }
             _ => Self::Set(None),
         }
+    }
+
+    /// Like [`Self::of`], but leaves a `stored` slice alone if it has the value already or its decision is `Kept`.
+    pub fn for_drift(
+        snapshot: &'a Snapshot<'_>,
+        decision: &Decision,
+        stored: &SliceRecord,
+    ) -> Self {
+        let action = Self::of(snapshot, decision);
+        if action == WeightsAction::Set(stored.weights.as_ref())
+            || decision.verdict() == Verdict::Kept
+        {
+            return Self::Leave;
+        }
+        action
     }
 }
