@@ -9,7 +9,7 @@ use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
 
 use super::DriftController;
-use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
+use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, SliceWrite, evaluate};
 use crate::telemetry::Labels;
 use crate::webhook_configuration::scope;
 use zonewise_core::decide::Verdict;
@@ -124,8 +124,13 @@ impl DriftController {
         }
         // While capacity is frozen, drifted slices are still resubmitted, because their hints may reflect the node
         // failures that preceded the freeze. The exception is a Service whose slices another client just wrote.
-        if !evaluation.is_active() || is_frozen && !written.is_empty() {
+        // Weights are always written, because the webhook can't produce them.
+        if !evaluation.is_active() {
             evaluation.drifted.clear();
+        } else if is_frozen && !written.is_empty() {
+            evaluation
+                .drifted
+                .retain(|slice| matches!(slice.write, SliceWrite::Weights(_)));
         }
         let drifted = evaluation.drifted.iter().map(|slice| slice.name.clone());
         let drifted: Vec<_> = drifted.collect();

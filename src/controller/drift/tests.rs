@@ -617,3 +617,21 @@ async fn weights_are_stored_even_if_the_hints_fit_but_not_in_observe_mode() {
     assert_eq!(observing.metrics.drifted.get(), 0);
     assert_eq!(observing.server.stored().patched, Vec::<String>::new());
 }
+
+#[tokio::test]
+async fn weights_are_stored_during_a_freeze_even_after_a_foreign_write() {
+    let mut web = service("web", true);
+    web["metadata"]["annotations"]["zonewise.dev/callers"] = "web".into();
+    let writer = cluster(
+        vec![web, service("api", true)],
+        vec![slice("api", 3, false)],
+    );
+    let mut replica = DriftReplica::start(writer, &ApiServer::new());
+    replica.fail_node("zone-b");
+    replica.fail_node("zone-c");
+    assert!(replica.writer.cluster().capacity().frozen);
+    // After this write, no resync is pending that would store the weights anyway.
+    replica.await_patch("api-1").await;
+    replica.apply_slice(&slice("web", 3, true));
+    replica.await_patch("web-1").await;
+}
