@@ -26,5 +26,9 @@ mod for_all;
 mod server;
 mod simulate;
 mod telemetry;
+#[cfg(test)]
+#[expect(unreachable_pub, reason = "shared with integration tests")]
+#[path = "../tests/support/wait.rs"]
+mod wait;
 mod watch;
 mod webhook_configuration;

@@ -23,7 +23,7 @@ tests:
       - {series: 'zonewise_nodes{namespace="zonewise",job="zonewise",pod="a",state="Counted"}', values: '9x120'}
       - {series: 'zonewise_frozen{namespace="zonewise",job="zonewise",pod="a"}', values: '0x120'}
       - {series: 'zonewise_slices_parked{namespace="zonewise",job="zonewise",pod="a"}', values: '0x120'}
-      - {series: 'zonewise_rejected_requests_total{namespace="zonewise",job="zonewise",pod="a",limit="in_flight_bytes"}', values: '1x120'}
+      - {series: 'zonewise_rejected_requests_total{namespace="zonewise",job="zonewise",pod="a",limit="in-flight-bytes"}', values: '1x120'}
       - {series: 'zonewise_admission_duration_seconds_bucket{namespace="zonewise",job="zonewise",pod="a",le="0.0016"}', values: '0+100x120'}
       - {series: 'zonewise_admission_duration_seconds_bucket{namespace="zonewise",job="zonewise",pod="a",le="+Inf"}', values: '0+100x120'}
     alert_rule_test:
@@ -340,7 +340,7 @@ tests:
   - name: requests over a limit; the metrics port does not count
     interval: 1m
     input_series:
-      - {series: 'zonewise_rejected_requests_total{namespace="zonewise",job="zonewise",pod="a",limit="in_flight_bytes"}', values: '0+2x60'}
+      - {series: 'zonewise_rejected_requests_total{namespace="zonewise",job="zonewise",pod="a",limit="in-flight-bytes"}', values: '0+2x60'}
       - {series: 'zonewise_rejected_connections_total{namespace="zonewise",job="zonewise",pod="a",server="metrics",limit="connections"}', values: '0+2x60'}
     alert_rule_test:
       - eval_time: 8m
@@ -351,10 +351,10 @@ tests:
           - exp_labels:
               namespace: 'zonewise'
               pod: 'a'
-              limit: 'in_flight_bytes'
+              limit: 'in-flight-bytes'
               severity: 'warning'
             exp_annotations:
-              summary: 'a rejects requests (in_flight_bytes).'
+              summary: 'a rejects requests (in-flight-bytes).'
               description: '20 requests or connections in ten minutes exceeded a limit, and the slices were written without hints.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiseshedsload'
 

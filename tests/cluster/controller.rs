@@ -23,6 +23,7 @@ tests![
     two_leaders::a_zone_outage_that_kills_the_leader_is_reported(),
     webhook_gone::the_webhook_comes_back(),
     callers::weights_follow_the_callers(),
+    callers::two_leaders_agree_on_weights(),
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),
     rollout::a_rollout_is_left_alone(),

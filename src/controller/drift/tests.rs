@@ -338,14 +338,7 @@ impl DriftReplica {
 }
 
 async fn until(what: &str, holds: impl Fn() -> bool) {
-    let began = Instant::now();
-    while !holds() {
-        assert!(
-            began.elapsed() < Duration::from_secs(30),
-            "timed out waiting until {what}"
-        );
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    crate::wait::eventually(what, async || holds().then_some(()).ok_or_else(String::new)).await;
 }
 
 #[tokio::test]

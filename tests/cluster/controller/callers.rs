@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::CALLERS;
 use zonewise_core::cluster::weights::WEIGHTS;
 
-use super::env::{ControllerEnv, node_name};
+use super::env::{ControllerEnv, metric_is, node_name};
 use super::ledger::Ledger;
 use crate::support::objects::{TOPOLOGY_MODE, ZONES, from_json, mode, no_selector, service};
 use crate::support::slices;
@@ -21,8 +21,41 @@ pub async fn weights_follow_the_callers() {
     let mut env = ControllerEnv::start([1; 3]).await;
     let replica = env.replica("z-1").with("--callers-settle", "3s");
     env.launch(&replica).await;
+    create_services(&mut env).await;
+
+    let ledger = Ledger::open(&env.client).await;
+    move_callers(&mut env).await;
+    let updates = ledger.since(0);
+    let [web, mirrored] =
+        CALLEES.map(|name| updates.iter().filter(|u| u.slice.contains(name)).count());
+    assert_eq!([web, mirrored], [1, 1], "{updates:?}");
+
+    env.patch_service("web", &annotation(CALLERS, None)).await;
+    env.patch_service("mirrored", &annotation(TOPOLOGY_MODE, None))
+        .await;
+    has_weights(&env, None).await;
+    slices::assert_hinted(&env.slices("web").await, [1, 1, 1]);
+    assert_eq!(env.write_faults(), Vec::<String>::new());
+}
+
+/// Each replica has its own Lease, so both store weights, at different times.
+pub async fn two_leaders_agree_on_weights() {
+    let mut env = ControllerEnv::start([1; 3]).await;
+    let first = env.replica("z-1").with("--callers-settle", "2s");
+    let second = env.administrator("z-2").with("--callers-settle", "3s");
+    let second = second.with("--lease-namespace", "kube-public");
+    for replica in [&first, &second] {
+        env.launch(replica).await;
+        metric_is(replica, "zonewise_leader", &[], 1.0).await;
+    }
+    create_services(&mut env).await;
+    move_callers(&mut env).await;
+    assert_eq!(env.webhook_faults().await, Vec::<String>::new());
+}
+
+async fn create_services(env: &mut ControllerEnv) {
     env.services(&["web".to_owned()], [1, 1, 1], 1).await;
-    create_mirrored(&env).await;
+    create_mirrored(env).await;
     let headless = json!({"spec": {"clusterIP": "None", "ports": null}});
     env.create_services(&[service("front", &[headless])]).await;
     env.pods("front", [2, 1, 0], 1).await;
@@ -31,12 +64,13 @@ pub async fn weights_follow_the_callers() {
         env.patch_service(name, &annotation(CALLERS, Some("front")))
             .await;
     }
-    has_weights(&env, Some("zone-a=2,zone-b=1")).await;
+    has_weights(env, Some("zone-a=2,zone-b=1")).await;
     slices::assert_hinted(&env.slices("web").await, [2, 1, 0]);
+}
 
-    let ledger = Ledger::open(&env.client).await;
+async fn move_callers(env: &mut ControllerEnv) {
     env.pods("front", [0, 3, 0], 1).await;
-    has_weights(&env, Some("zone-a=2,zone-b=4")).await;
+    has_weights(env, Some("zone-a=2,zone-b=4")).await;
     slices::assert_hinted(&env.slices("web").await, [1, 2, 0]);
     slices::assert_hinted(&env.slices("mirrored").await, [4, 8, 0]);
     eventually("no client writes slices any more", async || {
@@ -48,18 +82,7 @@ pub async fn weights_follow_the_callers() {
             .ok_or(format!("{writes} writes"))
     })
     .await;
-    let updates = ledger.since(0);
-    let [web, mirrored] =
-        CALLEES.map(|name| updates.iter().filter(|u| u.slice.contains(name)).count());
-    assert_eq!([web, mirrored], [1, 1], "{updates:?}");
-    has_weights(&env, Some("zone-a=2,zone-b=4")).await;
-
-    env.patch_service("web", &annotation(CALLERS, None)).await;
-    env.patch_service("mirrored", &annotation(TOPOLOGY_MODE, None))
-        .await;
-    has_weights(&env, None).await;
-    slices::assert_hinted(&env.slices("web").await, [1, 1, 1]);
-    assert_eq!(env.write_faults(), Vec::<String>::new());
+    has_weights(env, Some("zone-a=2,zone-b=4")).await;
 }
 
 fn annotation(key: &str, value: Option<&str>) -> Value {
