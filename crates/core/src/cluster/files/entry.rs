@@ -210,7 +210,7 @@ impl<T: FromObject> Entry<T> {
         };
         match names::validate(&kind, others) {
             Ok(object) => Self::Object(resource, T::new(resource, object)),
-            Err(problem) => Self::Invalid(problem),
+            Err(error) => Self::Invalid(error.to_string()),
         }
     }
 

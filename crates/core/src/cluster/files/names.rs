@@ -5,21 +5,29 @@ use serde_json::{Map, Value};
 use crate::cluster::selector::{is_dns_label, is_name, is_subdomain};
 use crate::cluster::slice::SERVICE_NAME_LABEL;
 
+/// Why the API server would reject an object. Each variant starts with the object's kind.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NameError<'a> {
+    #[error("{article} {0} without metadata.name", article = if .0.starts_with('E') { "an" } else { "a" })]
+    Missing(&'a str),
+    #[error("the {0}'s {1} is {2:?}, which is not a valid name")]
+    Invalid(&'a str, String, String),
+    #[error("the {0}'s {1} is not a string")]
+    NotAString(&'a str, String),
+}
+
 /// Returns the object if its names are valid. A missing namespace becomes `default`.
-pub(super) fn validate(kind: &str, mut object: Map<String, Value>) -> Result<Value, String> {
+pub(super) fn validate(kind: &str, mut object: Map<String, Value>) -> Result<Value, NameError<'_>> {
     let is_missing = |name: Option<&Value>| name.is_none_or(|name| name.is_null() || name == "");
     let metadata = object.get_mut("metadata").and_then(Value::as_object_mut);
     let metadata = metadata.filter(|metadata| !is_missing(metadata.get("name")));
     let Some(metadata) = metadata else {
-        let article = if kind.starts_with('E') { "an" } else { "a" };
-        return Err(format!("{article} {kind} without metadata.name"));
+        return Err(NameError::Missing(kind));
     };
     let check = |field: &str, name: &Value, is_valid: fn(&str) -> bool| match name {
         Value::String(name) if is_valid(name) => Ok(()),
-        Value::String(name) => Err(format!(
-            "the {kind}'s {field} is {name:?}, which is not a valid name"
-        )),
-        _ => Err(format!("the {kind}'s {field} is not a string")),
+        Value::String(name) => Err(NameError::Invalid(kind, field.into(), name.clone())),
+        _ => Err(NameError::NotAString(kind, field.into())),
     };
     let is_label = |name: &str| name.len() <= 63 && is_dns_label(name);
     let needs_label = matches!(kind, "Service" | "Namespace");
