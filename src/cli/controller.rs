@@ -79,7 +79,7 @@ pub(super) struct ControllerTasks {
 // `serve` and `simulate` share this flag.
 #[derive(Debug, clap::Args)]
 pub(super) struct SettlingArgs {
-    /// How long a caller's ready endpoints by zone must stay unchanged before they change the weights; waits at most 10m
+    /// Update zone weights only after a caller's endpoint counts have been stable for this long; waits at most 10m
     #[arg(long, default_value = "60s", value_parser = values::delay, value_name = "DURATION")]
     pub(super) callers_settle: Duration,
 }

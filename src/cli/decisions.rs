@@ -47,7 +47,7 @@ pub(super) struct DecisionArgs {
     /// that your data plane does not read, such as Cilium cluster mesh slices. kube-proxy reads all slices
     #[arg(long, value_parser = values::label_value, value_delimiter = ',', value_name = "MANAGER,...")]
     ignored_slice_managers: Vec<String>,
-    /// Count callers that zonewise.dev/callers names in other Namespaces; with false they weigh nothing
+    /// Allow zonewise.dev/callers to name Services in other Namespaces. If false, such callers are ignored
     #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
     callers_across_namespaces: bool,
     #[command(flatten)]

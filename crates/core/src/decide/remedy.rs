@@ -130,7 +130,8 @@ impl RemedySearch<'_> {
     ///
     /// Returns `None` if port sets share an endpoint, because its single hint couples them.
     fn more_endpoints(&self) -> Option<Remedy> {
-        if self.trial.shares_addresses() {
+        // New endpoints of a Service that calls itself would also change its weights.
+        if self.trial.shares_addresses() || self.trial.calls_itself() {
             return None;
         }
         let ports = 0..self.trial.port_sets().len();

@@ -113,6 +113,12 @@ impl<'a> Trial<'a> {
         params.zones(self.snapshot.capacity()).weights.into_owned()
     }
 
+    /// Whether the Service is one of its own callers.
+    pub fn calls_itself(&self) -> bool {
+        let callers = self.params().and_then(|params| params.callers);
+        callers.is_some_and(|callers| callers.names().any(|name| name == self.name))
+    }
+
     /// Whether the cluster has two or more regions.
     pub fn has_regions(&self) -> bool {
         self.snapshot.capacity().regions().is_some()

@@ -52,6 +52,7 @@ impl PlanInput<'_> {
             let others = (1..self.slices.len()).filter(has_port);
             let zones: Vec<ZoneSet> = others.flat_map(unready).collect();
             // A port without ready endpoints has no backend to lose.
+            // Clusters with one region still wait for the sibling; their decisions are pinned.
             let is_idle = backends.is_empty() && self.zones.regions().is_some();
             if is_idle || zones.iter().all(ZoneSet::is_empty) {
                 return false;

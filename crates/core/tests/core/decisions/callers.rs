@@ -311,3 +311,17 @@ fn a_changed_spread_affects_the_callees_and_no_other_service() {
     writer.remove_service("shop/idle");
     assert_eq!(changed(&writer), "idle");
 }
+
+#[test]
+fn more_endpoints_are_no_remedy_for_a_service_that_calls_itself() {
+    let suggests_endpoints = |callers| {
+        let mut env = called_by(callers);
+        env.add(slice("a"));
+        let cluster = env.writer().cluster();
+        let report = Report::new(&cluster, &env.settings, &env.objects, &Filter::default());
+        let web = report.services.iter().find(|service| service.name == "web");
+        json!(web.unwrap().remedies)[0]["kind"] == "Endpoints"
+    };
+    assert!(suggests_endpoints("front, batch/worker"));
+    assert!(!suggests_endpoints("web, batch/worker"));
+}
