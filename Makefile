@@ -39,6 +39,9 @@ endif
 GO_MODULES := tests/controlplane tests/quantities benches/peers
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
+# Runs a go subcommand for test tools. Without debug information and inlining, and with fewer garbage collections, they
+# compile about a third faster. Benchmarks use the default flags.
+fast_go = GOGC=400 go $(1) -gcflags='all=-dwarf=false -l' -gcflags=std=-dwarf=false
 
 # Prints the step and the seconds since make started.
 ifndef BEGAN
@@ -49,7 +52,7 @@ step = @printf '\n== %s (%d s so far)\n' '$(1)' $$(($$(date +%s) - $(BEGAN)))
 # Waits for the last background job, and prints progress every 20 s.
 wait_for_job = while kill -0 $$! 2>/dev/null; do sleep 1; (( SECONDS % 20 )) || echo "  still building, $$SECONDS s"; done; wait $$!
 # Installs Go package $(1) with flags $(2). The target's folder names the version. An interrupted build leaves no file.
-go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) go install -ldflags '-s -w' $(2) $(1)@$(notdir $(@D)) & $(wait_for_job)
+go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) $(call fast_go,install) -ldflags '-s -w' $(2) $(1)@$(notdir $(@D)) & $(wait_for_job)
 
 # The steps of `make test`, each also a target.
 TEST_STEPS := test-library test-docs test-process test-chart
@@ -80,35 +83,35 @@ test-docs:
 
 test-process:
 	$(call step,the binary against scripted servers)
-	@cargo test --test process --no-fail-fast -- --test-threads 12
+	@cargo test --workspace --test process --no-fail-fast -- --test-threads 12
 
 test-chart:
 	$(call step,the chart with helm 4)
-	@if [ -x $(HELM) ]; then $(CHART_ENV) cargo test --test chart --no-fail-fast; \
+	@if [ -x $(HELM) ]; then $(CHART_ENV) cargo test --workspace --test chart --no-fail-fast; \
 		else echo 'SKIPPED: helm is not built; `make chart-tools` builds it'; fi
 
 test-cluster: $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
-	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --test cluster --no-fail-fast -- $(TEST_THREADS)
+	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
 
 ci: $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs ## Run all checks that a change must pass
 	$(call step,the Go peer that benchmarks compare with)
-	@cd benches/peers && go test ./...
+	@cd benches/peers && $(call fast_go,test) ./...
 	$(call step,the release build survives a panic)
 	@cargo build --release
 	@ZONEWISE_TEST_BINARY=$(TARGET)/release/zonewise \
-		cargo test --test process -- --exact $(PANIC_TEST) | tee $(TARGET)/panic-test.log
+		cargo test --workspace --test process -- --exact $(PANIC_TEST) | tee $(TARGET)/panic-test.log
 	@grep -q '1 passed' $(TARGET)/panic-test.log
 	@$(MAKE) --no-print-directory test CASES=$(CASES)
 	$(call step,the chart with helm 3 and promtool and helm-docs)
-	@$(CHART_ENV) cargo test --test chart -- --ignored
+	@$(CHART_ENV) cargo test --workspace --test chart -- --ignored
 	$(call step,on the control plane)
-	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --test cluster --no-fail-fast -- --include-ignored $(TEST_THREADS)
+	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- --include-ignored $(TEST_THREADS)
 
 full-size: $(CONTROLPLANE) ## Run four scenarios of test-cluster at full size: rotations for 3 minutes, 300 nodes, rollouts
 	$(call step,at full size)
 	@mkdir -p $(TARGET)
-	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --test cluster -- --test-threads 1 --exact $(FULL_SIZE) | tee $(TARGET)/full-size.log
+	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --workspace --test cluster -- --test-threads 1 --exact $(FULL_SIZE) | tee $(TARGET)/full-size.log
 	@grep -q '$(words $(FULL_SIZE)) passed' $(TARGET)/full-size.log
 
 controlplane: $(CONTROLPLANE) ## Build the test control plane and print how to start it
@@ -117,7 +120,7 @@ controlplane: $(CONTROLPLANE) ## Build the test control plane and print how to s
 $(CONTROLPLANE): $(CONTROLPLANE_SOURCES)
 	$(call step,building the control plane of Kubernetes $(KUBERNETES): about 6 minutes the first time)
 	@mkdir -p $(dir $@)
-	@set -m; cd tests/controlplane && go build -ldflags '$(CONTROLPLANE_LDFLAGS)' -o $(abspath $@).new . & $(wait_for_job)
+	@set -m; cd tests/controlplane && $(call fast_go,build) -ldflags '$(CONTROLPLANE_LDFLAGS)' -o $(abspath $@).new . & $(wait_for_job)
 	@mv $@.new $@
 
 chart-tools: $(CHART_TOOLS) ## Build the tools for the chart tests: helm 4 and 3, helm-docs, promtool, CRDs
@@ -148,7 +151,7 @@ $(CHART_CRDS): ; $(call step,fetching the CRDs of the Prometheus operator and of
 
 quantities: ## Check the CPU vectors against apimachinery's parser
 	$(call step,CPU quantities by apimachinery)
-	@cd tests/quantities && go run . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
+	@cd tests/quantities && $(call fast_go,run) . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
 
 lint: ## Fail on code that is not formatted, and on warnings
 	$(call step,format and lint)
@@ -156,8 +159,8 @@ lint: ## Fail on code that is not formatted, and on warnings
 	@cargo fmt --check
 	@unformatted=$$(gofmt -l $(GO_MODULES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	@CLIPPY_CONF_DIR=$(abspath .ci) cargo clippy --workspace --all-targets -- -D warnings
-	@cargo test --quiet --package zonewise-core --test core layers
-	@for module in $(GO_MODULES); do (cd $$module && go vet ./...); done
+	@cargo test --quiet --workspace --test core layers
+	@for module in $(GO_MODULES); do (cd $$module && $(call fast_go,vet) ./...); done
 
 docs: ## Build the documentation of the code
 	$(call step,docs)
@@ -171,7 +174,7 @@ simulate-bench: ## Compare hints on random traces with Kubernetes' own (ARGS of 
 
 replica-table: ## Write the table of docs/heuristics.md: hints by number of pods, with Kubernetes' own
 	@cd benches/peers && go run . replicas >../../crates/core/tests/vectors/replicas.jsonl
-	@GOLDEN_WRITE=1 cargo test --quiet -p zonewise-core --test core replica_table
+	@GOLDEN_WRITE=1 cargo test --quiet --workspace --test core replica_table
 
 memory-bench: $(CONTROLPLANE) ## Compare a replica's memory on a large cluster with controller-runtime's caches (Linux)
 	@ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) benches/memory.sh
