@@ -72,6 +72,7 @@ impl<'a> Snapshot<'a> {
     /// Uses the weights from a request if they are newer than the cached weights.
     #[must_use]
     pub fn with_weights(mut self, weights: Option<StoredWeights>) -> Self {
+        let weights = weights.filter(|new| new.may_follow(self.weights.as_ref()));
         self.weights = self.weights.max(weights);
         self
     }

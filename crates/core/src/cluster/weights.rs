@@ -58,6 +58,15 @@ impl StoredWeights {
         Self::parse(format!("{time} {weights}").trim_end())
     }
 
+    /// Whether a request may introduce this value after `newest`. Beyond half of the valid times, a value may advance by
+    /// only a minute, so that no client can jump to the last time, which the leader could not supersede.
+    pub(crate) fn may_follow(&self, newest: Option<&Self>) -> bool {
+        let next = newest
+            .and_then(Self::second)
+            .map_or(0, |second| second + 60);
+        self.second() <= Some(next.max(MAX_SECOND / 2))
+    }
+
     /// The text of the annotation.
     pub fn as_str(&self) -> &str {
         &self.0

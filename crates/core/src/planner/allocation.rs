@@ -353,7 +353,7 @@ mod tests {
 
     #[test]
     fn thresholds_are_decimals_of_six_digits() {
-        let millionths = |text| Threshold::parse(text).map(|threshold| threshold.millionths());
+        let millionths = |text| Threshold::parse(text).map(Threshold::millionths);
         assert_eq!(millionths("0.2"), Some(200_000));
         assert_eq!(millionths("0.333334"), Some(333_334));
         assert_eq!(millionths("10"), Some(10_000_000));

@@ -325,3 +325,16 @@ fn more_endpoints_are_no_remedy_for_a_service_that_calls_itself() {
     assert!(suggests_endpoints("front, batch/worker"));
     assert!(!suggests_endpoints("web, batch/worker"));
 }
+
+#[test]
+fn a_request_cannot_jump_to_a_time_that_no_value_supersedes() {
+    let stored = |cached: &str, sent: &str| {
+        let mut env = called_by("front");
+        env.add(weighted(cached));
+        admitted(&env, &weighted(sent), &weighted(cached))["metadata"]["annotations"][WEIGHTS]
+            .take()
+    };
+    assert_eq!(stored(OLD, "6325-04-08T15:04:31Z c=5"), OLD);
+    let next = "5000-01-01T00:00:01Z a=1";
+    assert_eq!(stored("5000-01-01T00:00:00Z c=5", next), next);
+}
