@@ -4,13 +4,16 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::review::Request;
-use crate::cluster::loose::Text;
+use crate::cluster::loose::{Pairs, Text};
 use crate::cluster::weights::{StoredWeights, WEIGHTS};
-use crate::cluster::wire::{EndpointSlice, Wire as _};
+use crate::cluster::wire::{EndpointSlice, Metadata, Wire as _};
 use crate::decide::stored::StoredHints;
 use crate::decide::weights::WeightsAction;
 use crate::patch::Patch;
 use crate::settings::FIELD_MANAGER;
+
+/// The API server rejects larger annotations (k8s.io/apimachinery `TotalAnnotationSizeLimitB`).
+const MAX_ANNOTATION_BYTES: usize = 256 << 10;
 
 const PATH: &str = "/metadata/annotations/zonewise.dev~1weights";
 
@@ -32,6 +35,7 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
     }
     match desired {
         None => patch.add("remove", PATH, None),
+        Some(value) if !fits(metadata, value) => return false,
         Some(value) if metadata.annotations.get().is_some() => {
             patch.add("add", PATH, Some(&json!(value).to_string()));
         }
@@ -60,6 +64,15 @@ pub(super) fn restore_order(patch: &mut Patch, stored: &StoredHints) {
             patch.move_endpoint(from, to);
         }
     }
+}
+
+fn fits(metadata: &Metadata<Text<'_>>, weights: &str) -> bool {
+    let all = metadata.annotations.get().into_iter().flat_map(Pairs::iter);
+    let others = all.filter(|(key, _)| *key != WEIGHTS);
+    let bytes: usize = others
+        .map(|(key, value)| key.len() + value.map_or(0, str::len))
+        .sum();
+    bytes + WEIGHTS.len() + weights.len() <= MAX_ANNOTATION_BYTES
 }
 
 fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {

@@ -338,3 +338,14 @@ fn a_request_cannot_jump_to_a_time_that_no_value_supersedes() {
     let next = "5000-01-01T00:00:01Z a=1";
     assert_eq!(stored("5000-01-01T00:00:00Z c=5", next), next);
 }
+
+#[test]
+fn weights_are_not_added_beyond_the_size_limit_of_annotations() {
+    let stored = |bytes: usize| {
+        let sent = with(slice("abc"), "k", &"v".repeat(bytes - 1));
+        admitted(&called_by("front"), &sent, &weighted(OLD))["metadata"]["annotations"][WEIGHTS]
+            .take()
+    };
+    let free = 262_144 - WEIGHTS.len() - OLD.len();
+    assert_eq!((stored(free), stored(free + 1)), (json!(OLD), Value::Null));
+}
