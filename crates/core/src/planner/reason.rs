@@ -483,7 +483,7 @@ fn region_overloaded(load: &RegionLoad, port: Option<&str>, limit: RegionLimit) 
 
 fn no_overlap(endpoints: u32, threshold: Threshold) -> String {
     format!(
-        "{} can't be shared between the zones so that every endpoint stays within {} above the average.",
+        "{} can't be shared between the zones so that more traffic stays in its zone and every endpoint stays within {} above the average.",
         words::count(endpoints as usize, "ready endpoint"),
         percent(threshold)
     )

@@ -47,7 +47,12 @@ impl Zoneless {
             _ => ("Endpoints", "have"),
         };
         let (first, more) = (self.first.join(", "), and_more(self.more));
-        let mut text = format!("{endpoints} {first}{more} {have} no known zone");
+        let lacks = if *self.causes == [Cause::UnknownRegion] {
+            "region"
+        } else {
+            "zone"
+        };
+        let mut text = format!("{endpoints} {first}{more} {have} no known {lacks}");
         for (index, cause) in self.causes.iter().enumerate() {
             let separator = if index == 0 { ": " } else { "; " };
             let _ = write!(text, "{separator}{}", cause.remedy());
@@ -67,7 +72,7 @@ impl Cause {
                     .to_owned()
             }
             Self::UnknownRegion => {
-                "the zone has no counted node and belongs to no known region, so correct zone or make a node there count"
+                "the field zone names a zone without counted nodes, so correct it, or check why no node there counts"
                     .to_owned()
             }
             Self::Mirrored => {
