@@ -363,7 +363,8 @@ impl ServiceEntry {
         self.burst.as_ref().is_some_and(|burst| !burst.timed_out)
     }
 
-    /// Keeps the queue position. Otherwise a frequently written slice would starve.
+    /// Resets the retry state of each slice. The Service keeps its place in the queue; otherwise frequent foreign
+    /// writes would keep moving it to the back.
     fn reset_retries(&mut self) {
         for slice in self.slices.values_mut() {
             *slice = RetryState::default();

@@ -55,7 +55,7 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
     }
 }
 
-/// `kubectl describe` finds Events by uid. For a Node it also accepts the name as the uid, as the kubelet writes it.
+/// `kubectl describe` finds Events by uid. A Node's name also works as its uid; the kubelet's Events rely on this.
 fn regarding(subject: &Subject) -> ObjectReference {
     let (kind, namespace, name, uid) = match subject {
         Subject::Node(name) => ("Node", None, name, name),

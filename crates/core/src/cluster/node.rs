@@ -78,7 +78,8 @@ pub struct NodeRecord {
     loss: Option<PendingLoss>,
 }
 
-/// The actual zone, region and CPU of a node that lost one of them. They take effect at `until`.
+/// The values that a node reports after losing its zone, region or CPU. zonewise keeps using the lost value until the
+/// grace period ends.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct PendingLoss {
     until: Timestamp,

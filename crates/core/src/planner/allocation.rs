@@ -136,7 +136,7 @@ pub enum PortScope {
     EveryPort,
     /// One port, whose endpoints differ from the other ports'. The name is empty for an unnamed port.
     Port(Box<str>),
-    /// Several ports, each with some of the endpoints.
+    /// The ports have different endpoints, and no single port causes the shortfall.
     SomePort,
 }
 

@@ -386,8 +386,8 @@ impl Reason {
         }
     }
 
-    /// Attributes the reason to a region. Its plan covers only local traffic, so this converts the figures back to the
-    /// region's total load and the `configured` threshold.
+    /// Attributes the reason to a region. A region is planned for its local traffic only, with an adjusted threshold.
+    /// The message must show the overload for all traffic and the `configured` threshold, so this converts both.
     pub(crate) fn in_region(mut self, load: &RegionLoad, configured: Threshold) -> Self {
         match &mut self {
             Self::Shortfall(shortfall) => shortfall.threshold = configured,

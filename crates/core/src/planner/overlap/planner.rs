@@ -39,7 +39,7 @@ struct ScoredHints {
     quality: Quality,
 }
 
-/// The quality that a plan with kept hints needs to be preferred over the fresh plan.
+/// If a plan keeps the current hints and is within these bounds, it wins over the fresh plan.
 struct Bounds {
     /// Exclusive lower bound of the in-zone share.
     in_zone: f64,
@@ -125,7 +125,7 @@ impl<'a> OverlapPlanner<'a> {
             .filter(|&index| self.is_free(index) && !self.hints[index].is_empty())
             .peekable();
         hinted.peek()?;
-        // Each attempt costs one expansion, so the budget also limits the number of attempts.
+        // Count each attempt as one search step (expansion), so that the budget also limits the number of attempts.
         let mut without = |one: Option<usize>| {
             *expansions_left = expansions_left.checked_sub(1)?;
             let may_change = |index| is_new(index) || Some(index) == one;
@@ -214,7 +214,7 @@ impl<'a> OverlapPlanner<'a> {
         )
     }
 
-    /// Gives the endpoints that may change the hints of `groups`; the others keep theirs.
+    /// Assigns the hints in `groups` to the endpoints that match `may_change`. The others keep their hints.
     fn assign(&self, groups: &[Group], may_change: impl Fn(usize) -> bool) -> Vec<ZoneSet> {
         let assignees = self.endpoints.iter().zip(&self.hints).enumerate();
         let assignees = assignees.map(|(index, (endpoint, &hints))| Assignee {
