@@ -237,7 +237,7 @@ impl CertificateController {
         let cache = &self.cache;
         self.last_good
             .record(contents, now.time, |ca| cache.may_trust_ca(ca));
-        // During an API server outage, the last known configurations still reveal an expiry.
+        // During an API server outage, check against the last known configurations, to detect an expired certificate.
         let trust = match self.deps.current.get() {
             Some(serving) => check(self.cache.known(), serving.chain(), Issuer::Own, now.time),
             None => Trust::Distrusted(format!("Secret {} {problem}", self.deps.secret)),

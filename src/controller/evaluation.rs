@@ -244,7 +244,7 @@ impl ServiceEvaluation {
         self.any(|decision| decision.verdict() == Verdict::Kept)
     }
 
-    /// Whether the Service neither opts in, nor opts out, nor names another implementation.
+    /// Whether the Service has no topology setting: no opt-in, no opt-out and no heuristic of another implementation.
     pub(crate) fn is_unconfigured(&self) -> bool {
         !self.any(|decision| decision.reason != Some(Reason::NotOptedIn))
     }

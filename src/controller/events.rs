@@ -87,7 +87,7 @@ pub enum EventState {
 
 impl EventState {
     /// The state after a decision. `None` keeps the previous state: the condition is transient, or no decision was
-    /// possible.
+    /// possible (`Kept`). `Untouched` means that zonewise leaves the slices alone, so it causes no Event.
     #[must_use]
     pub fn of(verdict: Verdict, reason: Option<&Reason>) -> Option<Self> {
         match (verdict, reason) {

@@ -146,7 +146,7 @@ impl WorkQueue {
         self.resync_at = Some(((now + self.delays.debounce).min(latest), since));
     }
 
-    /// Returns `true` once when the scheduled resync is due.
+    /// Returns whether the scheduled resync is due. If so, removes it from the schedule.
     pub(crate) fn take_resync(&mut self, now: Instant) -> bool {
         self.resync_at.take_if(|(at, _)| *at <= now).is_some()
     }

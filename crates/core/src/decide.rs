@@ -1,7 +1,7 @@
 //! Decides which hints a slice gets. The webhook, the controller and the CLI all use this module.
 //!
-//! [`decide`] takes the slice in a request, its cached siblings and the zone capacity, and returns a [`Decision`]. It
-//! does no I/O.
+//! [`decide`] takes the slice in a request, its siblings (the Service's other cached slices of the same address type)
+//! and the zone capacity, and returns a [`Decision`]. It does no I/O.
 
 pub mod callers;
 mod decision;
@@ -143,6 +143,8 @@ impl<'a> Snapshot<'a> {
 }
 
 /// The verdict and reason for a slice that gets no plan.
+///
+/// `Strip` removes the hints, `Kept` preserves the stored hints, and `Untouched` leaves the slice as it was sent.
 #[derive(Debug)]
 struct NoPlan {
     verdict: Verdict,

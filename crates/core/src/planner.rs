@@ -12,7 +12,7 @@
 //! | [`plan`] | assigns one zone hint to each endpoint |
 //! | [`heuristic`] | the list of heuristics |
 //! | [`keep`] | when a fresh plan replaces the current hints |
-//! | [`evaluation`] | loads, the in-zone share, and whether the guarantee holds |
+//! | [`evaluation`] | loads, the in-zone share, and whether the load ceiling holds |
 //! | [`counts`] | per-zone counts and ratios |
 //! | [`overlap`] | the Overlap heuristic: endpoints may serve several zones |
 //! | [`prefer_zone`] | the PreferZone heuristic: endpoints serve their own zone |

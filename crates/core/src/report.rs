@@ -67,7 +67,7 @@ pub struct CapacityReport {
     pub zones: Vec<ZoneCapacityReport>,
     /// Counted nodes without a zone or CPU.
     pub insufficient_nodes: Vec<InsufficientNodeReport>,
-    /// Nodes that do not count.
+    /// Nodes that are excluded from capacity. All other nodes are counted.
     pub ignored_nodes: Vec<IgnoredNodeReport>,
     /// Possible node problems, as sentences.
     pub notes: Vec<String>,
@@ -129,7 +129,7 @@ pub struct ServiceReport {
     pub threshold: f64,
     /// Where the zones' shares come from.
     pub weights: WeightsReport,
-    /// `Hints`, `Strip`, `Kept` or `Untouched`.
+    /// `Hints`, `Strip` (hints are removed), `Kept` (the stored hints stay) or `Untouched` (the slice stays as sent).
     pub decision: &'static str,
     /// The reason for any decision other than `Hints`.
     pub reason: Option<&'static str>,
@@ -280,7 +280,7 @@ pub struct ZoneReport {
     pub share: f64,
     /// The number of ready endpoints located in the zone.
     pub endpoints: usize,
-    /// The zone's proportional number of the ready endpoints in its region.
+    /// The number of endpoints that the zone would get if its region's ready endpoints were divided by traffic share.
     pub desired: f64,
     /// The fewest endpoints that can serve the zone and stay under the ceiling.
     pub minimum: u32,

@@ -6,7 +6,7 @@
 //! 2. It starts to sign once the webhook configurations have trusted it for the [overlap](CertificateRules::overlap).
 //!
 //! The previous CA stays in the bundle until the following rotation, so it outlasts every certificate that it signed.
-//! The bundle therefore trusts even a replica that has not read the Secret for a long time.
+//! API servers therefore trust a replica even if it has not read the Secret for a long time.
 
 use time::OffsetDateTime;
 

@@ -77,8 +77,8 @@ impl ConfigurationCache {
 
 // === How long CAs have been trusted ===
 
-/// For each CA's public key, the time since which this replica has continuously seen it in all webhook configurations.
-/// Uses the monotonic clock.
+/// Records when this replica first saw each CA's public key in all webhook configurations. The time resets if a
+/// configuration loses the CA. Uses the monotonic clock.
 #[derive(Debug, Default)]
 pub(crate) struct TrustTimes(Vec<(Vec<u8>, Instant)>);
 

@@ -1,4 +1,5 @@
-//! Derives zone weights from the ready endpoints of a Service's callers.
+//! Derives zone weights from the ready endpoints of a Service's callers: the Services listed in its
+//! `zonewise.dev/callers` annotation.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +32,7 @@ pub struct CallerCounts {
 pub struct CallerCount {
     /// Set if there is nothing to count.
     pub problem: Option<CallerProblem>,
-    /// Endpoints in zones with counted capacity. Only these have weight.
+    /// Endpoints in `Counted` zones, whose nodes count toward capacity. Only these endpoints have weight.
     pub zones: ReadyByZone,
     /// Endpoints in other zones.
     pub without_capacity: u32,
@@ -84,7 +85,7 @@ impl CallerCounts {
         }
     }
 
-    /// The weights that the current counts give.
+    /// Computes zone weights from the current counts.
     pub fn weights(&self) -> ZoneWeights {
         weigh(&self.callers, self.counts.iter().map(|count| &count.zones))
     }

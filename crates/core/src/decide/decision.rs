@@ -49,9 +49,9 @@ pub enum Verdict {
     Hints,
     /// [`Action::Strip`].
     Strip,
-    /// [`Action::Keep`].
+    /// [`Action::Keep`]: no decision is possible, so the existing hints stay.
     Kept,
-    /// [`Action::Leave`].
+    /// [`Action::Leave`]: the slice stays as it was sent.
     Untouched,
 }
 

@@ -1,7 +1,8 @@
 //! Merges the endpoints of a Service's slices as kube-proxy does.
 //!
 //! A [`SliceEntry`] is one endpoint in one slice. Entries with the same address are duplicates and merge into one
-//! [`Member`]. A [`Backend`] is a member behind a specific port.
+//! [`Member`]. A [`Backend`] is a member behind a specific port. A sibling is any of these slices except the slice in
+//! the admission request.
 
 use std::cell::LazyCell;
 use std::cmp::Reverse;
@@ -39,9 +40,9 @@ pub struct Member<'a> {
 /// The zone in which an endpoint runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EndpointZone {
-    /// A zone with counted nodes, by zone number.
+    /// A zone with nodes that count toward capacity. Holds the zone number.
     Counted(u16),
-    /// A zone without counted nodes.
+    /// A zone in which no node counts toward capacity.
     NoCapacity,
     /// Neither the endpoint nor its node has a known zone.
     Unknown,
@@ -143,8 +144,8 @@ impl<'a> EndpointSet<'a> {
     /// Merges the slices that have a usable port. The first slice is the request's.
     ///
     /// Duplicates count once for each of the [`ports::variants`], because kube-proxy sends traffic to each port number.
-    /// Rank, then zone, selects the entry that counts. A ready entry in the request's slice needs a hint, so it
-    /// always counts unless a duplicate in the same slice hides it.
+    /// The entry with the best `rank` represents the member, and the zone breaks a tie. A ready entry in the request's
+    /// slice needs a hint, so it always counts unless a duplicate in the same slice hides it.
     pub fn gather(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         Self::merged(slices, Some(0), snapshot)
     }
@@ -242,8 +243,8 @@ impl<'a> EndpointSet<'a> {
         }
     }
 
-    /// Gives each hidden entry of the request's slice the hint of the duplicate that hides it, if that duplicate is
-    /// ready.
+    /// Chooses hints for the request's hidden entries, which kube-proxy ignores in favor of a duplicate in the same
+    /// slice. If that duplicate is ready, the hidden entry shares its hint.
     fn assign_hidden(&mut self, hidden: &[SliceEntry<'_>]) {
         for entry in hidden.iter().filter(|e| e.in_request && e.record.ready) {
             let key_of = |member: &Member<'_>| self.entries[member.entries.start].key();

@@ -1,4 +1,7 @@
-//! Plans the hints of one slice around the hints of its siblings.
+//! Plans the hints of one slice, given the hints of its siblings (the Service's other slices).
+//!
+//! A member is a ready endpoint, after merging duplicates with the same address. No member may exceed the load ceiling,
+//! which is `1 + threshold` times the average load.
 
 mod auto;
 mod by_load;
@@ -96,7 +99,7 @@ struct PlanInput<'a> {
     zones: &'a Zones<'a>,
     slices: &'a [&'a SliceRecord],
     set: &'a EndpointSet<'a>,
-    /// The zone of each member of `set`.
+    /// The zone of each member of `set`. It is `Uncounted` if the zone is unknown, or has no capacity or weight.
     origins: Vec<Origin>,
     /// The port groups to check separately; empty if ports are even (all have the same endpoints).
     ports: Vec<PortGroup<'a>>,
@@ -342,7 +345,8 @@ impl<'a> PlanInput<'a> {
         zones.filter_map(|zone| self.zones.number(*zone)).collect()
     }
 
-    /// Fills in the hints that the plan left empty because a sibling hints a duplicate for a zone without capacity.
+    /// Fills in missing hints. The plan gives an endpoint no hint if its duplicate in a sibling is hinted for a zone
+    /// without capacity.
     ///
     /// Such an endpoint gets a zone that other endpoints already serve. Otherwise it would carry that zone alone.
     fn complete(&self, mut hints: Vec<ZoneSet>) -> Vec<ZoneSet> {

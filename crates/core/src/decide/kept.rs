@@ -1,4 +1,5 @@
-//! Chooses hints when no decision is possible.
+//! Chooses hints for the `Kept` verdict, which means that no decision is possible (for example, before the caches
+//! sync).
 //!
 //! The stored hints are used if they cover every ready endpoint. Otherwise the request's hints are used, on the same
 //! condition. If both are incomplete, the slice gets no hints.

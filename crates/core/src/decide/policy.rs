@@ -2,6 +2,9 @@
 //! applied.
 //!
 //! Precedence: Service annotations, then Namespace annotations, then the settings.
+//!
+//! Without a plan, a slice loses its hints (`Strip`), keeps its stored hints (`Kept`), or stays as it was sent
+//! (`Untouched`).
 
 use std::sync::Arc;
 
@@ -394,7 +397,7 @@ fn first_set<T, const N: usize>(
     }
 }
 
-/// Reports a weighted zone that has no Node at all, counted or not.
+/// Reports a weighted zone that has no Node, not even a Node that is excluded from capacity.
 fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<InvalidValue> {
     let zones = &snapshot.capacity.capacity.zones;
     let exists = |zone: &str| {

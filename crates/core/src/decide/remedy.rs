@@ -81,8 +81,8 @@ pub fn overlap(trial: &Trial<'_>) -> Option<Remedy> {
     Some(Remedy::Overlap(quality))
 }
 
-/// Finds the lowest threshold, at most 10 points higher, that raises the share `in_zone` by 10 points. Tries steps of
-/// 1%.
+/// Finds the lowest threshold that raises the `in_zone` share by 10 percentage points. Raises the threshold in steps of
+/// one point, by at most 10 points.
 #[must_use]
 pub fn higher_threshold(trial: &Trial<'_>, in_zone: f64) -> Option<Remedy> {
     let joined = trial.joined();
@@ -125,8 +125,8 @@ struct RemedySearch<'a> {
 }
 
 impl RemedySearch<'_> {
-    /// Adds endpoints until each port set gets hints on its own. The hints then hold on every port, whatever addresses
-    /// the new endpoints get.
+    /// Adds endpoints until each port set (the slices with the same ports) gets hints on its own. The hints then hold
+    /// on every port, whatever addresses the new endpoints get.
     ///
     /// Returns `None` if port sets share an endpoint, because its single hint couples them.
     fn more_endpoints(&self) -> Option<Remedy> {
@@ -292,8 +292,8 @@ impl TradeOff {
 const MAX_PLANS: u32 = 11;
 const MAX_DURATION: Duration = Duration::from_millis(50);
 
-/// Finds the best in-zone share at thresholds near `threshold`, where the Service has `current`. Returns the
-/// Pareto-optimal points by ascending threshold.
+/// Finds the best in-zone share at thresholds near `threshold`. `current` is the Service's result at `threshold`.
+/// Returns the Pareto-optimal points by ascending threshold.
 ///
 /// The search doubles its distance at each step. It then fills the gaps until the budget runs out.
 #[must_use]

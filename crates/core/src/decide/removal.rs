@@ -6,7 +6,8 @@ use crate::cluster::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::slice::{EndpointRecord, HintSet, Manager, SliceRecord};
 use crate::planner::reason::Reason;
 
-/// Converts an `Untouched` decision to `Strip` if the slice still has hints from an earlier opt-in.
+/// Converts an `Untouched` decision (leave the slice as it is) to `Strip` (remove its hints) if the slice still has
+/// hints from an earlier opt-in.
 ///
 /// - If Kubernetes now hints the Service, hints for other zones are stale. Kubernetes replaces them only on the next
 ///   change, but writes its own as soon as they are removed.

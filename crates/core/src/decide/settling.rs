@@ -26,7 +26,7 @@ pub struct Settling {
 
 #[derive(Debug)]
 struct CountHistory {
-    /// `None` if the count behind the stored weights is unknown.
+    /// `None` if this leader does not know which count produced the stored weights.
     settled: Option<ReadyByZone>,
     pending: Option<PendingCount>,
 }

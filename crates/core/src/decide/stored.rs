@@ -28,7 +28,7 @@ pub struct StoredHint {
     pub zones: HintSet,
 }
 
-/// The maximum length of a zone or node name, in bytes. The API server stores no longer name. The limit also bounds the
+/// The maximum length of a zone or node name, in bytes. The API server rejects longer names. The limit also bounds the
 /// patch, which repeats a name for every duplicate.
 const MAX_NAME_LEN: usize = 253;
 

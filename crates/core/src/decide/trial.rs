@@ -30,7 +30,8 @@ pub struct Trial<'a> {
     settings: &'a Settings,
     service: ServiceRecord,
     slices: Vec<SliceRecord>,
-    /// The index of the first slice of each port set. New endpoints are added to that slice.
+    /// The index of the first slice of each port set (the slices with the same ports and port numbers). New endpoints
+    /// are added to that slice.
     port_sets: Vec<usize>,
     /// The number of added endpoints.
     added: u32,

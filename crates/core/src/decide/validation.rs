@@ -22,7 +22,7 @@ pub enum HintFault {
         /// The number of ready endpoints.
         ready: usize,
     },
-    /// A hint names a zone without counted nodes.
+    /// A hint names a zone in which no node counts toward capacity.
     ZoneWithoutCapacity {
         /// The index in `endpoints`.
         endpoint: usize,

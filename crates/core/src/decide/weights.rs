@@ -1,4 +1,4 @@
-//! Which value of `zonewise.dev/weights` a slice carries.
+//! Decides which value of `zonewise.dev/weights` a slice carries.
 
 use super::Snapshot;
 use super::decision::{Decision, Verdict};
@@ -16,7 +16,7 @@ pub enum WeightsAction<'a> {
 }
 
 impl<'a> WeightsAction<'a> {
-    /// Sets the newest weights if the Service is weighted by callers, or if no decision is possible.
+    /// Sets the newest weights if the Service is weighted by callers, or if no decision is possible (`Kept`).
     pub fn of(snapshot: &'a Snapshot<'_>, decision: &Decision) -> Self {
         match decision.reason {
             Some(

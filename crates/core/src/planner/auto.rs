@@ -11,11 +11,12 @@ use super::allocation::{Needs, arg_max};
 pub enum Origin {
     /// In the zone with this index, which has capacity.
     Zone(u16),
-    /// In a zone without counted capacity. No hint may name that zone.
+    /// In a zone whose nodes do not count toward capacity. No hint may name that zone.
     Uncounted,
 }
 
-/// Returns how many free endpoints should serve each zone, so that every zone has at least its minimum.
+/// Returns how many free endpoints should serve each zone, so that every zone has at least its minimum. An endpoint is
+/// free if the plan may change its hint.
 ///
 /// `own` counts the free ready endpoints in each zone, and `uncounted` the ones in zones without capacity. `fixed`
 /// counts each zone's unchangeable hints; the result excludes them. `needs` must cover all three.

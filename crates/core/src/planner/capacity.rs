@@ -1,4 +1,6 @@
 //! Computes each zone's capacity from the nodes, and lists the nodes that lack a zone or CPU.
+//!
+//! A node is counted unless an `Exclusion` applies to it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

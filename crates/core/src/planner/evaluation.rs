@@ -1,5 +1,5 @@
-//! The effect of hints when kube-proxy follows them: each endpoint's load, the in-zone share, and whether the guarantee
-//! holds. All reported figures and all checks use this module.
+//! The effect of hints when kube-proxy follows them: each endpoint's load, the in-zone share, and whether the load
+//! ceiling (`1 + threshold` times the average load) holds. All reported figures and all checks use this module.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +28,7 @@ pub struct Evaluation<'a> {
     unnamed: u64,
     /// Each endpoint's hints and load, without consecutive repeats. A load of 1 is the average.
     loads: Vec<(ZoneSet, f64)>,
-    /// The region of each entry in `loads`, if the hints separate regions.
+    /// The region of each entry in `loads`, if the hints keep traffic in its region.
     regions: Option<Vec<RegionLoad>>,
     in_region: Option<f64>,
 }
@@ -196,7 +196,8 @@ impl<'a> Evaluation<'a> {
         self.endpoints
     }
 
-    /// Whether the guarantee holds. Auto checks the minima, as Kubernetes does; the other heuristics check the loads.
+    /// Whether the load ceiling holds. Auto checks each zone's minimum number of endpoints, as Kubernetes does; the
+    /// other heuristics check the loads.
     #[must_use]
     pub fn holds(&self, heuristic: Heuristic, threshold: Threshold) -> bool {
         match heuristic {

@@ -1,6 +1,6 @@
 //! Assigns one zone hint to each endpoint.
 //!
-//! The planner builds two plans. The kept plan changes as few current hints as the guarantee requires. The fresh plan
+//! The planner builds two plans. The kept plan changes only enough hints to stay under the load ceiling. The fresh plan
 //! ignores them and runs the Auto heuristic. The kept plan wins unless the fresh plan is better by a margin, because
 //! every hint change causes work for every kube-proxy.
 

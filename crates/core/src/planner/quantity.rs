@@ -34,8 +34,8 @@ enum Scale {
 
 /// Parses a CPU quantity into millicores, rounded up and capped at [`Millicores::MAX`]. Negative values give zero.
 ///
-/// Follows `Quantity.UnmarshalJSON` of apimachinery 0.37, which trims white space except control characters: it
-/// receives them as JSON escapes and does not unescape them.
+/// Follows `Quantity.UnmarshalJSON` of apimachinery 0.37. That function trims white space, but not tabs or newlines,
+/// because they are still JSON-escaped at that point.
 ///
 /// # Errors
 /// If `ParseQuantity` rejects the text.

@@ -1,4 +1,6 @@
 //! Why a decision is not `Hints`. Each reason has a machine-readable name and a message.
+//!
+//! A counted node is a node that zonewise includes when it measures zone capacity.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -184,8 +186,8 @@ pub enum Reason {
          over several Services."
     )]
     TooManyPorts,
-    /// An address is ready in one slice and not ready in another. kube-proxy may drop it, and hints would then break
-    /// the guarantee.
+    /// An address is ready in one slice and not ready in another. kube-proxy may drop it, and the other endpoints would
+    /// then exceed the load ceiling.
     #[error("{}", duplicates_disagree(address, *across_regions))]
     DuplicatesDisagree {
         /// The duplicate address.
@@ -193,7 +195,7 @@ pub enum Reason {
         /// True if the duplicates disagree on their region rather than on readiness.
         across_regions: bool,
     },
-    /// Given the current hints of its siblings, no hints for this slice keep the guarantee.
+    /// Given the current hints of the Service's other slices, any hints for this slice would exceed the load ceiling.
     #[error("{}", siblings_out_of_step(*siblings))]
     SiblingsOutOfStep {
         /// How many other slices there are.

@@ -1,4 +1,5 @@
-//! Reports where the weights of a Service come from, and what each caller contributes.
+//! Reports where the weights of a Service come from, and what each caller contributes. Callers are the Services listed
+//! in `zonewise.dev/callers`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ pub struct WeightsReport {
     pub source: WeightsSource,
     /// The newest `zonewise.dev/weights` on the slices of a Service with callers.
     pub stored: Option<String>,
-    /// The current counts, sorted by name. They may not have settled yet.
+    /// The current counts, sorted by name. They affect `stored` only after they settle (stop changing).
     pub callers: Vec<CallerReport>,
 }
 

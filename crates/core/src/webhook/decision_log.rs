@@ -42,7 +42,7 @@ impl DecisionLogEntry {
     /// Records the decision and returns its log level, or `None` to log nothing.
     ///
     /// Slices of one Service can get different decisions, and alternating writes must not flood the log:
-    /// - A slice that waits for its siblings is logged only at debug level.
+    /// - A slice that waits for the Service's other slices is logged only at debug level.
     /// - After `PortBelowMinimum`, hints are logged again only when the affected slice gets them or is deleted.
     fn level(&self) -> Option<Level> {
         if let Some(Reason::SiblingsOutOfStep { .. }) = self.decision.reason {

@@ -1,4 +1,7 @@
-//! The Auto heuristic for one slice, planned around the hints of its siblings.
+//! The Auto heuristic for one slice, given the hints of its siblings (the Service's other slices).
+//!
+//! A member is a ready endpoint, after merging duplicates. A zone's minimum is the number of endpoints that it needs to
+//! stay under the load ceiling.
 
 use std::cell::OnceCell;
 
@@ -24,8 +27,8 @@ type MemberHints = Vec<Option<u16>>;
 /// 2. Use this slice's part of a plan for all slices, if that is safe now (for example, a sibling still lacks hints).
 /// 3. Give no hints. kube-proxy then uses all endpoints until the siblings are written.
 ///
-/// So writing a slice with a ready endpoint never exceeds the ceiling on any of its ports. A slice without ready
-/// endpoints has no such control: the siblings' hints stay in effect.
+/// If the slice has a ready endpoint, each option keeps its ports under the load ceiling. A slice without ready
+/// endpoints can't turn hints off, so the siblings' hints stay in effect.
 ///
 /// # Errors
 /// The reason why the slice gets no hints.
@@ -77,7 +80,8 @@ impl AutoSolver<'_> {
         Err(self.input.siblings_out_of_step())
     }
 
-    /// Checks that all endpoints together can meet the zone minima. Planning by parts misses this if parts are empty.
+    /// Checks that all endpoints together can meet the zone minima. `by_parts` checks only groups of slices that have
+    /// endpoints, so it can miss a shortfall.
     fn check_minima(&self) -> Result<(), Reason> {
         let shortfall_for = |endpoints: usize| {
             let endpoints = u32::try_from(endpoints).unwrap_or(u32::MAX);

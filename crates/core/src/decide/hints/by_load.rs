@@ -2,6 +2,9 @@
 //!
 //! Zones may share endpoints, and a zone may have no hinted endpoint. So these heuristics check the load of each
 //! endpoint, not the endpoint count of each zone.
+//!
+//! Siblings are the Service's other slices. A member is a ready endpoint, after merging duplicates. Ports are uneven if
+//! they have different endpoints. A part holds the members of all slices with the same ports.
 
 use std::collections::BTreeSet;
 
@@ -193,8 +196,8 @@ impl PlanInput<'_> {
         hints.into_iter().collect()
     }
 
-    /// Plans each part separately. Returns `None` if a part behind the request's ports fails, but a joint plan may
-    /// work.
+    /// Plans each part separately. Returns `None` if the caller should try planning the parts together, because a part
+    /// that affects the request's ports has no plan of its own.
     fn plan_parts(&self, fixed: &[Option<ZoneSet>]) -> Result<Option<Vec<ZoneSet>>, Reason> {
         let members = self.set.members().iter();
         let stored = members.map(|member| self.stored(member).unwrap_or_default());

@@ -36,7 +36,7 @@ impl PlanInput<'_> {
         }
     }
 
-    /// Whether the new hints would leave a zone with only a sibling's unready endpoints.
+    /// Whether the new hints would leave a zone served only by unready endpoints in the Service's other slices.
     pub(super) fn leaves_zones_to_unready(&self, members: &[ZoneSet]) -> bool {
         let unready = |slice: usize| {
             let endpoints = self.slices[slice].endpoints.iter();

@@ -128,8 +128,8 @@ impl PlanInput<'_> {
         })
     }
 
-    /// Whether kube-proxy routes any traffic differently with `hints` than without hints. A slice whose ports
-    /// have no ready endpoint routes nothing, so it is no reason to strip the Service.
+    /// Whether kube-proxy routes any traffic differently with `hints` than without hints. Also true if the slice's
+    /// ports have no ready endpoint: such a slice carries no traffic and must not cause hints to be removed.
     fn has_effect(&self, hints: &[ZoneSet]) -> bool {
         let ports = self.behind(self.connected_ports());
         let mut ports = ports

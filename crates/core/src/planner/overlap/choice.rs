@@ -1,4 +1,6 @@
 //! The choices for one zone: how many endpoints could serve it.
+//!
+//! The search chooses hints for free endpoints. Fixed endpoints keep their hints.
 
 use super::population::{ByZone, Population};
 
@@ -41,7 +43,7 @@ impl NamedBy {
 pub(super) type Choices = ByZone<Choice>;
 
 impl Choice {
-    /// Fills the entries beyond the counted zones.
+    /// A placeholder for the unused entries of `Choices`.
     pub(super) const EMPTY: Self = Self {
         own: 0,
         foreign: 0,

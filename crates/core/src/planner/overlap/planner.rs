@@ -1,4 +1,7 @@
 //! Chooses between a fresh plan and plans that keep the current hints.
+//!
+//! A fresh plan ignores the current hints. Any plan may change only free endpoints; fixed endpoints belong to other
+//! slices.
 
 use std::collections::BTreeSet;
 

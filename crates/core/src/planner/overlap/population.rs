@@ -1,4 +1,6 @@
 //! The input of a search: a Service's endpoints, in groups of interchangeable endpoints.
+//!
+//! A counted zone has a weight above zero. An endpoint's home zone is the zone that it runs in.
 
 use super::super::allocation::{Threshold, minimum};
 use super::super::ceiling::Ceiling;

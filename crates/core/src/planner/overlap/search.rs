@@ -1,7 +1,8 @@
 //! Searches for the plan with the highest in-zone share.
 //!
 //! 1. Try the simple plans of `single`. They are few, and one of them is often the best.
-//! 2. Try all better combinations of choices, best first. The first one that can be packed is optimal.
+//! 2. Try all better combinations of choices (endpoint counts per zone), best first. The first combination that fits
+//!    under the load ceiling is optimal.
 
 use super::super::counts::ROUNDING;
 use super::choice::{self, Choices, in_zone};

@@ -74,8 +74,8 @@ impl Counts {
     }
 }
 
-/// How many endpoints a zone needs if each can take a load of `ceiling`; `None` if the Service has too few. Packing
-/// repeats the check exactly.
+/// How many endpoints a zone needs if each can take a load of `ceiling`; `None` if the Service has too few. The
+/// `packing` step repeats this check in exact arithmetic.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 fn needed(input: &Population, zone: usize, ceiling: f64) -> Option<u32> {
     let all = input.ceiling.part(input.weights[zone], 1);

@@ -1,4 +1,4 @@
-//! Plans that keep the current hints and change only as many as the guarantee requires.
+//! Plans that keep the current hints and change only as many as the load ceiling requires.
 
 use super::super::allocation::{self, Needs};
 use super::super::auto::Origin;

@@ -49,7 +49,8 @@ pub(super) fn faults(
     Ok(faults)
 }
 
-/// Only warns, because a caller may be created after its callee. A new Service that names itself is not cached yet.
+/// Reports missing or excluded callers. These faults only warn, because a caller may be created later. Skips the
+/// Service's own name, because a new Service is not cached yet.
 fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = Fault> {
     let callers = counts.callers.names().zip(&counts.counts);
     callers.filter_map(move |(caller, count)| {
@@ -69,7 +70,8 @@ fn has_own_annotations(record: &ServiceRecord, metadata: Option<&Metadata<Box<st
         || own_keys(metadata).next().is_some()
 }
 
-/// Reports why the Service would get no new hints.
+/// Reports why the Service would get no new hints. With `Kept`, its stored hints stay. With `Untouched`, zonewise
+/// leaves its slices alone, which needs a warning only if the Service has zonewise annotations (`opts_in`).
 fn decision_fault(result: &ServiceDecision, opts_in: bool) -> Option<Fault> {
     let reason = result.decision.reason.as_ref()?;
     if !deserves_warning(reason, result.ready) {
