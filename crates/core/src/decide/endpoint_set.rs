@@ -5,7 +5,7 @@
 //! the admission request.
 
 use std::cell::LazyCell;
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use super::Snapshot;
@@ -171,16 +171,9 @@ impl<'a> EndpointSet<'a> {
             };
             entries.extend(slice.endpoints.iter().enumerate().map(entry));
         }
-        let hints = |entry: &SliceEntry<'_>| {
-            let zones = entry.record.hints.zones().iter();
-            let numbers = zones.map(|zone| snapshot.capacity().zone_number(*zone));
-            numbers.collect::<Vec<_>>()
-        };
-        entries.sort_unstable_by(|a, b| {
-            (a.key(), a.rank())
-                .cmp(&(b.key(), b.rank()))
-                .then_with(|| snapshot.zone_of(a.record).cmp(&snapshot.zone_of(b.record)))
-                .then_with(|| hints(a).cmp(&hints(b)))
+        entries.sort_unstable_by(|a, b| match a.record.address.cmp(&b.record.address) {
+            Ordering::Equal => compare_duplicates(a, b, snapshot),
+            unequal => unequal,
         });
         let sent_slice = request.and_then(|number| slices.get(number));
         let sent_len = sent_slice.map_or(0, |slice| slice.endpoints.len());
@@ -193,6 +186,12 @@ impl<'a> EndpointSet<'a> {
         };
         set.merge(slices, snapshot);
         set.assign_hidden(&hidden);
+        let capacity = snapshot.capacity();
+        if capacity.regions().is_some() {
+            for member in &mut set.members {
+                member.region = capacity.region_of(member.zone.counted(), member.record.node);
+            }
+        }
         set
     }
 
@@ -224,13 +223,10 @@ impl<'a> EndpointSet<'a> {
                 for entry in entries.iter().filter(|e| e.in_request && e.record.ready) {
                     self.sources[entry.index] = HintSource::Member(self.members.len());
                 }
-                let zone = snapshot.zone_of(used.record);
                 self.members.push(Member {
                     record: used.record,
-                    zone,
-                    region: snapshot
-                        .capacity()
-                        .region_of(zone.counted(), used.record.node),
+                    zone: snapshot.zone_of(used.record),
+                    region: None,
                     slice: used.slice,
                     index: used.index,
                     in_request: used.in_request,
@@ -376,6 +372,16 @@ impl<'a> EndpointSet<'a> {
         };
         self.sources.iter().map(hint).collect()
     }
+}
+
+/// Orders two entries with the same address. Duplicates are rare, so this stays out of the sort's inner loop.
+#[cold]
+fn compare_duplicates(a: &SliceEntry<'_>, b: &SliceEntry<'_>, snapshot: &Snapshot<'_>) -> Ordering {
+    let order =
+        |entry: &SliceEntry<'_>| (entry.variant, entry.rank(), snapshot.zone_of(entry.record));
+    let number = |zone: &_| snapshot.capacity().zone_number(*zone);
+    let [first, second] = [a, b].map(|entry| entry.record.hints.zones().iter().map(number));
+    order(a).cmp(&order(b)).then_with(|| first.cmp(second))
 }
 
 /// Removes and returns the entries that a duplicate in the same slice hides from kube-proxy.
