@@ -20,7 +20,7 @@ pub(crate) async fn run(paths: Vec<PathBuf>, stamps: FileStamps, mut writer: Wri
     loop {
         let now = Timestamp::now();
         let due = writer
-            .settle(now)
+            .update_capacity(now)
             .and_then(|at| Duration::try_from(at.duration_since(now)).ok());
         // Large files and pipes can block, which must not delay requests.
         let from = paths.clone();

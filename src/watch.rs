@@ -299,7 +299,7 @@ async fn write(mut writer: Writer, mut changes: mpsc::Receiver<StoreUpdate>) {
     loop {
         let now = Timestamp::now();
         let wake = writer
-            .settle(now)
+            .update_capacity(now)
             .and_then(|at| Duration::try_from(at.duration_since(now)).ok());
         tokio::select! {
             change = changes.recv() => {

@@ -149,7 +149,7 @@ impl Simulator {
         if let Event::NodeRemoved { node } = event {
             self.writer.remove_node(node);
         }
-        self.writer.settle(self.now);
+        self.writer.update_capacity(self.now);
     }
 
     /// Performs the EndpointSlice controller's writes and returns their number.

@@ -307,7 +307,7 @@ impl DriftReplica {
         node["status"]["conditions"][0]["status"] = "Unknown".into();
         let node: Node<Box<str>> = serde_json::from_value(node).unwrap();
         self.writer.apply_node(&node, Timestamp::now());
-        self.writer.settle(Timestamp::now());
+        self.writer.update_capacity(Timestamp::now());
     }
 
     fn services(&self, decision: &'static str, reason: &'static str) -> i64 {
@@ -623,7 +623,7 @@ async fn weights_are_stored_during_a_freeze_even_after_a_foreign_write() {
     replica.fail_node("zone-b");
     replica.fail_node("zone-c");
     assert!(replica.writer.cluster().capacity().frozen);
-    // After this write, no resync is pending that would store the weights anyway.
+    // Wait for the pending resync first. Otherwise it would store the weights and hide a failure.
     replica.await_patch("api-1").await;
     replica.apply_slice(&slice("web", 3, true));
     replica.await_patch("web-1").await;

@@ -58,8 +58,9 @@ impl StoredWeights {
         Self::parse(format!("{time} {weights}").trim_end())
     }
 
-    /// Whether a request may introduce this value after `newest`. Beyond half of the valid times, a value may advance by
-    /// only a minute, so that no client can jump to the last time, which the leader could not supersede.
+    /// Whether a request may introduce this value after `newest`. Any timestamp up to `MAX_SECOND / 2` is allowed.
+    /// A later one may be at most a minute after `newest`. Otherwise a client could store the highest valid timestamp,
+    /// and the leader could never write a newer one.
     pub(crate) fn may_follow(&self, newest: Option<&Self>) -> bool {
         let next = newest
             .and_then(Self::second)

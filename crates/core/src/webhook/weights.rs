@@ -79,8 +79,9 @@ fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {
     slice.metadata()?.annotation(WEIGHTS)
 }
 
-/// Removes the entry that the leader's patch adds to managedFields. The API server sorts managedFields by time. With
-/// this entry, the controller's next write would reorder the list, so even a no-op write would be stored.
+/// Removes the entry that the leader's patch adds to managedFields. The API server sorts managedFields by time. If
+/// the entry stayed, the next write by Kubernetes' EndpointSlice controller would reorder the list. The API server
+/// would then store that write even if it changed nothing else.
 fn drop_own_manager(patch: &mut Patch, request: &Request<'_>) {
     #[derive(Deserialize)]
     struct ManagedFieldsEntry {

@@ -283,8 +283,10 @@ fn a_lost_region_label_counts_until_the_grace_period_ends() {
     let mut writer = objects.load(StoreRules::default(), crate::now());
     let unlabelled = serde_json::from_value(node("a2", &json!({ZONE: "a2"}))).expect("a Node");
     writer.apply_node(&unlabelled, crate::now());
-    let end = writer.settle(crate::now()).expect("a grace period");
+    let end = writer
+        .update_capacity(crate::now())
+        .expect("a grace period");
     assert_eq!(writer.cluster().capacity().regions(), None);
-    writer.settle(end);
+    writer.update_capacity(end);
     assert!(writer.cluster().capacity().regions().is_some());
 }

@@ -57,7 +57,7 @@ async fn the_initial_state_causes_no_event_after_a_start_during_a_freeze() {
         node["status"]["conditions"][0]["status"] = "Unknown".into();
         writer.apply_node(&serde_json::from_value(node).unwrap(), Timestamp::now());
     }
-    writer.settle(Timestamp::now());
+    writer.update_capacity(Timestamp::now());
     assert!(writer.cluster().capacity().frozen);
     let mut replica = DriftReplica::start(writer, &server);
     until("it is evaluated", || replica.services("Hints", "") == 1).await;
@@ -65,7 +65,7 @@ async fn the_initial_state_causes_no_event_after_a_start_during_a_freeze() {
         let node = serde_json::from_value(node(zone)).unwrap();
         replica.writer.apply_node(&node, Timestamp::now());
     }
-    replica.writer.settle(Timestamp::now());
+    replica.writer.update_capacity(Timestamp::now());
     assert!(!replica.writer.cluster().capacity().frozen);
     replica.apply_service(&service("www", true));
     replica.apply_slice(&slice("www", 3, true));
@@ -83,7 +83,7 @@ async fn a_new_leader_posts_earlier_changes_with_nodes_first() {
     let bad_node = json!({"metadata": {"name": "bad"}, "status": node("")["status"]});
     let bad_node = serde_json::from_value(bad_node).unwrap();
     replica.writer.apply_node(&bad_node, Timestamp::now());
-    replica.writer.settle(Timestamp::now());
+    replica.writer.update_capacity(Timestamp::now());
     until("it is evaluated", || {
         replica.services("Strip", "InsufficientNodeInfo") == 1
     })

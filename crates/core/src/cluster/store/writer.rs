@@ -83,7 +83,7 @@ impl<V> EpochMap<V> {
 
 /// The only writer of a [`Cluster`].
 ///
-/// Node changes affect capacity only after [`Writer::settle`], so a batch of changes recomputes it once.
+/// Node changes affect capacity only after [`Writer::update_capacity`], so a batch of changes recomputes it once.
 #[derive(Debug, Default)]
 pub struct Writer {
     cluster: Arc<Cluster>,
@@ -140,7 +140,7 @@ impl Writer {
         if resource == Resource::Nodes {
             self.nodes_listed = true;
             self.capacity_is_stale = true;
-            self.settle(now);
+            self.update_capacity(now);
         }
         self.cluster.synced[resource as usize].store(true, Ordering::Release);
     }
@@ -284,7 +284,7 @@ impl Writer {
     }
 
     /// Recomputes capacity if nodes changed or a grace period ended. Returns when the next grace period ends.
-    pub fn settle(&mut self, now: Timestamp) -> Option<Timestamp> {
+    pub fn update_capacity(&mut self, now: Timestamp) -> Option<Timestamp> {
         let due = self.settles_at.is_some_and(|at| at <= now);
         // An incomplete list would give wrong shares.
         if !self.nodes_listed || (!due && !self.capacity_is_stale) {
@@ -456,13 +456,13 @@ mod tests {
     fn a_heartbeat_does_not_update_capacity() {
         let mut writer = listed();
         writer.apply_node(&node("n1", "a", "True"), now());
-        writer.settle(now());
+        writer.update_capacity(now());
         let before = writer.cluster().capacity();
         writer.apply_node(&node("n1", "a", "True"), now());
-        writer.settle(now());
+        writer.update_capacity(now());
         assert!(Arc::ptr_eq(&before, &writer.cluster().capacity()));
         writer.apply_node(&node("n1", "b", "True"), now());
-        writer.settle(now());
+        writer.update_capacity(now());
         assert_eq!(&*writer.cluster().capacity().capacity.zones[0].name, "b");
     }
 
@@ -508,17 +508,17 @@ mod tests {
         for (i, name) in names.iter().enumerate() {
             writer.apply_node(&node(name, zone(i), "True"), now());
         }
-        writer.settle(now());
+        writer.update_capacity(now());
         let before = writer.cluster().capacity();
         for (i, name) in names.iter().enumerate().take(6) {
             writer.apply_node(&node(name, zone(i), "False"), now());
         }
-        writer.settle(now());
+        writer.update_capacity(now());
         let frozen = writer.cluster().capacity();
         assert!(frozen.frozen);
         assert_eq!(frozen.capacity.zones, before.capacity.zones);
         writer.apply_node(&node("n0", "a", "True"), now());
-        writer.settle(now());
+        writer.update_capacity(now());
         assert!(!writer.cluster().capacity().frozen);
     }
 
@@ -532,14 +532,14 @@ mod tests {
         for i in 0..20 {
             writer.apply_node(&node(&format!("n{i}"), zone(i), "True"), now());
         }
-        writer.settle(now());
+        writer.update_capacity(now());
         let before = writer.cluster().capacity();
         let mut time = now();
         for (nodes, minutes) in batches {
             time += SignedDuration::from_mins(*minutes);
             for i in nodes.clone() {
                 writer.apply_node(&node(&format!("n{i}"), zone(i), "False"), time);
-                writer.settle(time);
+                writer.update_capacity(time);
             }
         }
         (before, writer.cluster().capacity())
@@ -584,12 +584,12 @@ mod tests {
                 writer.apply_node(&node(&format!("{zone}{i}"), zone, ready), time);
             }
         }
-        writer.settle(time);
+        writer.update_capacity(time);
     }
 
     fn delete(writer: &mut Writer, zone: &str, numbers: std::ops::Range<usize>, time: Timestamp) {
         numbers.for_each(|i| writer.remove_node(&format!("{zone}{i}")));
-        writer.settle(time);
+        writer.update_capacity(time);
     }
 
     /// Formats the counted nodes per zone, such as `a10 b10` or `a10 b10 frozen`.
@@ -674,7 +674,7 @@ mod tests {
         set(&mut writer, &["b"], 0..5, "True", now());
         for ready in ["True", "False"] {
             (0..10).for_each(|i| writer.apply_node(&young(i, ready), now()));
-            writer.settle(now());
+            writer.update_capacity(now());
         }
         assert_eq!(zones(&writer), "a10 b5 frozen");
     }
@@ -751,24 +751,24 @@ mod tests {
             for seconds in 0..200 {
                 let time = now() + SignedDuration::from_secs(seconds);
                 writer.apply_node(&node(seconds % 2 == 0), time);
-                writer.settle(time);
+                writer.update_capacity(time);
                 assert_eq!(zones(&writer), "a2 b2", "it flaps, {lacks}");
             }
             writer.apply_node(&node(true), minutes_later(10));
-            let until = writer.settle(minutes_later(10));
+            let until = writer.update_capacity(minutes_later(10));
             assert_eq!(until, Some(minutes_later(11)));
             writer.apply_node(
                 &node(true),
                 minutes_later(10) + SignedDuration::from_secs(50),
             );
-            writer.settle(minutes_later(10) + SignedDuration::from_secs(59));
+            writer.update_capacity(minutes_later(10) + SignedDuration::from_secs(59));
             assert!(is_usable(&writer), "{lacks}");
-            writer.settle(minutes_later(11));
+            writer.update_capacity(minutes_later(11));
             assert!(!is_usable(&writer), "{lacks}");
             let zone = writer.cluster().zone_of_node(NameHash::of("b0"));
             assert_eq!(zone.is_none(), lacks == "zone");
             writer.apply_node(&node(false), minutes_later(12));
-            writer.settle(minutes_later(12));
+            writer.update_capacity(minutes_later(12));
             assert!(is_usable(&writer), "{lacks}");
         }
     }
@@ -791,11 +791,11 @@ mod tests {
             writer.apply_node(&node(&format!("n{i}"), ["a", "b"][i % 2], "True"), now());
         }
         writer.apply_node(&node("bare", "", "True"), now());
-        writer.settle(now());
+        writer.update_capacity(now());
         for i in 0..13 {
             writer.apply_node(&node(&format!("n{i}"), ["a", "b"][i % 2], "False"), now());
         }
-        writer.settle(now());
+        writer.update_capacity(now());
         let result = writer.cluster().capacity();
         assert!(result.frozen && result.capacity.obstacle().is_some());
     }
@@ -805,7 +805,7 @@ mod tests {
         let mut writer = Writer::new(StoreRules::default());
         writer.begin(Resource::Nodes);
         writer.apply_node(&node("n1", "a", "True"), now());
-        writer.settle(now());
+        writer.update_capacity(now());
         assert!(writer.cluster().capacity().capacity.zones.is_empty());
         writer.finish(Resource::Nodes, now());
         assert_eq!(writer.cluster().capacity().capacity.zones.len(), 1);
@@ -820,9 +820,9 @@ mod tests {
             "status":{"conditions":[{"type":"Ready","status":"True"}]}}"#;
         writer.apply_node(&serde_json::from_str(young).unwrap(), now());
         let later: Timestamp = "2026-01-01T00:01:00Z".parse().unwrap();
-        assert_eq!(writer.settle(now()), Some(later));
+        assert_eq!(writer.update_capacity(now()), Some(later));
         assert_eq!(writer.cluster().capacity().capacity.obstacle(), None);
-        assert_eq!(writer.settle(later), None);
+        assert_eq!(writer.update_capacity(later), None);
         assert!(writer.cluster().capacity().capacity.obstacle().is_some());
     }
 }

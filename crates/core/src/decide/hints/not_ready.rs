@@ -51,8 +51,9 @@ impl PlanInput<'_> {
             };
             let others = (1..self.slices.len()).filter(has_port);
             let zones: Vec<ZoneSet> = others.flat_map(unready).collect();
-            // A port without ready endpoints has no backend to lose.
-            // Clusters with one region still wait for the sibling; their decisions are pinned.
+            // Skip a port without ready endpoints: new hints can't make its routing worse.
+            // Do this only with several regions, so that single-region clusters keep their existing behavior:
+            // the slice gets no hints until the Service's other slices are updated.
             let is_idle = backends.is_empty() && self.zones.regions().is_some();
             if is_idle || zones.iter().all(ZoneSet::is_empty) {
                 return false;
@@ -66,9 +67,10 @@ impl PlanInput<'_> {
         })
     }
 
-    /// The zones that ready endpoints will serve behind every port of the request's slice.
+    /// The zones that will have a ready endpoint hinted for them on every port of the slice being written.
     ///
-    /// Cilium does not treat terminating endpoints as active, so they count only if all ready endpoints terminate.
+    /// Cilium does not treat terminating endpoints as active, even if they are ready. They count here only if the other
+    /// ready endpoints serve no zone.
     fn served(&self, members: &[ZoneSet]) -> ServedZones {
         let running = self.served_by(members, |entry| !entry.terminating);
         if running.busiest().is_some() {
@@ -94,7 +96,8 @@ impl PlanInput<'_> {
         served
     }
 
-    /// For each zone, the number of backends that pass `counts` and are certain to serve it.
+    /// Counts the backends that serve each zone. Skips a backend if `counts` returns false for it, or if its
+    /// duplicates have different hints.
     fn serving<'g>(
         &self,
         backends: impl IntoIterator<Item = Backend<'g>>,

@@ -77,7 +77,7 @@ fn apply(writer: &mut Writer, kind: Kind, json: &Value) -> Result<bool, TestCase
     Ok(match kind {
         Kind::Node => {
             writer.apply_node(&read(json)?, now());
-            writer.settle(now());
+            writer.update_capacity(now());
             false
         }
         Kind::Service => {
