@@ -265,15 +265,24 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// If the next value is not a valid list, or if `item` fails.
     #[inline]
-    pub fn list(&mut self, mut item: impl FnMut(&mut Self) -> Result<()>) -> Result<()> {
-        self.open(b'[')?;
-        if self.peek()? == b']' {
+    pub fn list(&mut self, item: impl FnMut(&mut Self) -> Result<()>) -> Result<()> {
+        self.sequence(*b"[]", item)
+    }
+
+    /// Reads comma-separated items between two brackets.
+    fn sequence(
+        &mut self,
+        [open, close]: [u8; 2],
+        mut item: impl FnMut(&mut Self) -> Result<()>,
+    ) -> Result<()> {
+        self.open(open)?;
+        if self.peek()? == close {
             self.close();
             return Ok(());
         }
         loop {
             item(self)?;
-            if !self.comma_or(b']')? {
+            if !self.comma_or(close)? {
                 return Ok(());
             }
         }
@@ -342,7 +351,10 @@ impl<'a> Reader<'a> {
     /// If the value is not valid JSON.
     pub fn skip(&mut self) -> Result<()> {
         match self.peek()? {
-            b'{' => self.object(|reader, _| reader.skip()),
+            // Keys in managedFields have escapes, which would be slow to decode.
+            b'{' => self.sequence(*b"{}", |reader| {
+                reader.raw_key().and_then(|_| reader.skip())
+            }),
             b'[' => self.list(Self::skip),
             b'"' => self.raw_string(ErrorKind::Value).map(drop),
             b'-' | b'0'..=b'9' => self.number().map(drop),
@@ -355,6 +367,14 @@ impl<'a> Reader<'a> {
     /// request has keys of that size or number.
     #[inline]
     fn key(&mut self) -> Result<Cow<'a, str>> {
+        let (raw, escaped) = self.raw_key()?;
+        let decoded = if escaped { self.decode(raw) } else { None };
+        Ok(decoded.map_or(Cow::Borrowed(raw), Cow::Owned))
+    }
+
+    /// Reads a key and its colon. Returns the undecoded key, and whether it has escapes.
+    #[inline]
+    fn raw_key(&mut self) -> Result<(&'a str, bool)> {
         self.peek()?;
         self.key_offset = self.offset;
         let (raw, escaped) = self.raw_string(ErrorKind::Key)?;
@@ -362,8 +382,7 @@ impl<'a> Reader<'a> {
             return Err(self.error(ErrorKind::Colon));
         }
         self.offset += 1;
-        let decoded = if escaped { self.decode(raw) } else { None };
-        Ok(decoded.map_or(Cow::Borrowed(raw), Cow::Owned))
+        Ok((raw, escaped))
     }
 
     #[inline]
