@@ -258,6 +258,9 @@ impl<'a> PlanInput<'a> {
     /// Checks that the ceiling holds even if kube-proxy drops endpoints because it picks their unready duplicates.
     /// Assumes that all slices have `hints`.
     fn check_absent(&self, hints: &[ZoneSet]) -> Result<(), Reason> {
+        if !self.set.has_duplicates() {
+            return Ok(());
+        }
         for (_, backends) in self.behind(self.own_ports()) {
             let may_be_absent = |backend: &&Backend<'_>| self.set.may_be_absent(**backend);
             let serves = |backend: Backend<'_>| Some(Coverage::Zones(hints[backend.member]));

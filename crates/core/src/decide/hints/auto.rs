@@ -122,6 +122,9 @@ impl AutoSolver<'_> {
     /// Whether a sibling has multi-zone hints behind the request's ports. Auto does not model their load.
     fn has_multi_zone_sibling(&self) -> bool {
         let members = self.input.set.members();
+        if !members.iter().any(is_multi_zone) {
+            return false;
+        }
         let mut behind = self.input.behind(self.input.own_ports());
         behind.any(|(_, backends)| backends.iter().any(|b| is_multi_zone(&members[b.member])))
     }

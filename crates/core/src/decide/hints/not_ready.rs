@@ -43,6 +43,12 @@ impl PlanInput<'_> {
             let unready = endpoints.filter(|endpoint| !endpoint.ready);
             unready.map(|endpoint| self.zone_set(&endpoint.hints))
         };
+        if (1..self.slices.len())
+            .flat_map(unready)
+            .all(|zones| zones.is_empty())
+        {
+            return false;
+        }
         let mut behind = self.behind(self.own_ports());
         behind.any(|(port, backends)| {
             let has_port = |slice: &usize| match port {
