@@ -101,7 +101,7 @@ struct CertificateController {
     /// When the next reverted bundle may be rewritten.
     next_write: Option<Instant>,
     has_been_trusted: bool,
-    /// The term of leadership, and when this replica first saw it.
+    /// The number of this replica's current term as leader, and when this controller first saw it.
     term: Option<(u64, Instant)>,
     log: ChangeLog,
 }
@@ -146,7 +146,7 @@ impl CertificateController {
         }
     }
 
-    /// Returns whether anything was written, in which case the next reconciliation is due at once.
+    /// Returns whether a write succeeded or hit a conflict. In both cases, the next reconciliation is due at once.
     async fn reconcile(&mut self) -> bool {
         // Read the Secret last, so that it has every CA that another leader has added to a webhook configuration.
         self.cache.refresh(&self.deps.client).await;

@@ -35,9 +35,9 @@ pub struct ServiceEvaluation {
 #[derive(Debug, Clone)]
 pub struct DriftedSlice {
     pub(crate) name: Box<str>,
-    /// The slice should have hints, but no slice of its address type has any. Right after a write, this means that the
-    /// API server did not call the webhook. If the Service's other slices have hints, the webhook may have stripped the
-    /// slice on purpose.
+    /// Whether the slice should have hints but none of the Service's slices of this address type has any. Right after a
+    /// write, this means that the API server did not call the webhook. A single slice without hints is not enough
+    /// evidence, because the webhook may have stripped it on purpose.
     pub(crate) was_bypassed: bool,
     pub(crate) write: SliceWrite,
 }
@@ -45,7 +45,8 @@ pub struct DriftedSlice {
 /// How to reconcile a drifted slice.
 #[derive(Debug, Clone)]
 pub enum SliceWrite {
-    /// An empty patch makes the API server call the webhook. A patch with hints would take ownership of `endpoints`.
+    /// Send an empty patch, so that the API server calls the webhook. Patching the hints directly would make zonewise
+    /// the field manager of `endpoints`.
     Resubmit,
     /// A merge patch sets or removes `zonewise.dev/weights`. It also resubmits the slice.
     Weights(Option<StoredWeights>),

@@ -86,8 +86,8 @@ pub enum EventState {
 }
 
 impl EventState {
-    /// The state after a decision. `None` keeps the previous state: the condition is transient, or no decision was
-    /// possible (`Kept`). `Untouched` means that zonewise leaves the slices alone, so it causes no Event.
+    /// The state after a decision. Returns `None` if the previous state should stay, because the condition is transient
+    /// or no decision was possible (`Kept`).
     #[must_use]
     pub fn of(verdict: Verdict, reason: Option<&Reason>) -> Option<Self> {
         match (verdict, reason) {

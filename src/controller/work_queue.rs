@@ -15,8 +15,8 @@ use zonewise_core::cluster::name_hash::NameHash;
 pub(crate) struct Delays {
     /// How long changes to Services and capacity are collected.
     pub debounce: Duration,
-    /// How long a Service's slices must go without foreign writes. Writing sooner causes conflicts for the
-    /// EndpointSlice controller, which then backs off.
+    /// How long to wait after a foreign write before writing any slice of the same Service. Writing sooner causes
+    /// conflicts for the EndpointSlice controller, which then backs off.
     pub quiet_period: Duration,
     /// The longest wait for a quiet period.
     pub max_quiet_wait: Duration,
@@ -95,7 +95,7 @@ struct OwnWrite {
 /// The retry state of a drifted slice.
 #[derive(Debug, Default)]
 struct RetryState {
-    /// How often it was written without effect.
+    /// The number of write attempts since the last reset.
     tries: u32,
     retry_at: Option<Instant>,
 }
@@ -351,7 +351,8 @@ impl ServiceEntry {
             return false;
         };
         if let Some((stored, _)) = own.awaited {
-            // Stop waiting even for another version: it either precedes or replaces this replica's write.
+            // Stop waiting for the watch even if the version differs. A different version is a foreign write from just
+            // before or after this replica's write.
             self.own = None;
             return Some(stored) == version;
         }

@@ -160,9 +160,9 @@ pub(crate) struct Measurements {
     pub total: EventCounts,
     /// Events that changed the hints of an existing endpoint.
     pub plan_changes: u64,
-    /// States in which hints are followed.
+    /// The number of states in which every endpoint has a hint, so that kube-proxy uses the hints.
     pub hinted_states: u64,
-    /// States in which hints are followed and the guarantee is broken.
+    /// The number of states in which kube-proxy uses hints that break the overload guarantee.
     pub violations: u64,
     /// The highest overload in any state: 0.2 is 20% above the average.
     pub worst_overload: f64,

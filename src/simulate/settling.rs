@@ -94,7 +94,8 @@ impl CallerScenario {
         self
     }
 
-    /// Asserts which events change the plan, counted from 1, and that the ceiling always holds by the stored weights.
+    /// Asserts that exactly the `expected` events (numbered from 1) change the plan. Also asserts that loads computed
+    /// from the stored weights never exceed the ceiling.
     #[track_caller]
     fn changes_plan_at(self, expected: &[usize]) {
         let header = Header {

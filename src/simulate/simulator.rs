@@ -194,7 +194,7 @@ impl Simulator {
     /// Stores new weights on every slice once the caller's endpoint counts are stable. Returns the number of writes.
     fn settle(&mut self, on_write: &mut impl FnMut(&Self, WriteKind)) -> u64 {
         let Some(callers) = self.params().callers.filter(|_| !self.slices.is_empty()) else {
-            // Stored weights are lost with the last slice.
+            // Weights are stored on the slices, so deleting the last slice deletes them too.
             (self.settling, self.weights) = Default::default();
             return 0;
         };

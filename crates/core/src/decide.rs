@@ -256,7 +256,7 @@ pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> O
     Policy::of(snapshot, name, settings).params()
 }
 
-/// Plans the hints of each endpoint of `slice` around its stored siblings.
+/// Plans the hints of each endpoint of `slice`, taking its siblings' stored hints into account.
 fn plan_slice(
     snapshot: &Snapshot<'_>,
     state: &ServiceState,
@@ -287,8 +287,8 @@ fn plan_slice(
         .and_then(|()| hints::plan(snapshot, &zones, &slices, &set, rules));
     match hints {
         Ok(hints) => Ok(hints),
-        // Keep Kubernetes' hints, which are at least as good. With several regions, they could send traffic across
-        // regions.
+        // Keep Kubernetes' hints, which are at least as good. This is safe only in a single-region cluster: elsewhere,
+        // they could send traffic across regions.
         Err(reason @ Reason::NoBetterThanNone { .. })
             if params.source == OptInSource::TrafficDistribution && zones.regions().is_none() =>
         {

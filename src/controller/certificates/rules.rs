@@ -64,7 +64,7 @@ impl CertificateRules {
         &self.names
     }
 
-    /// The names in the form that a parsed certificate has.
+    /// The names, normalized for comparison with those of a parsed certificate.
     #[must_use]
     pub fn normalized_names(&self) -> BTreeSet<String> {
         let normalize = |name: &String| match name.parse::<IpAddr>() {

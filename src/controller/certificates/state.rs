@@ -185,7 +185,7 @@ impl BundleWrites {
         (before == desired && write.is_recent(now)).then_some(write)
     }
 
-    /// Whether the bundle has needed no recent write from this replica.
+    /// True unless this replica recently wrote the configuration's bundle.
     #[must_use]
     pub(crate) fn is_stable(&self, name: &str, now: Instant) -> bool {
         let write = self.0.get(name);

@@ -74,9 +74,9 @@ impl DriftController {
             .unwrap_or_else(|error| resume_unwind(error.into_panic()))
     }
 
-    /// Whether the opt-in was withdrawn since the last evaluation. If so, marks the slices' hints for removal. The
-    /// EndpointSlice controller strips its own slices when a Service changes, but not when a Namespace or a zonewise
-    /// flag does.
+    /// Whether the opt-in was withdrawn since the last evaluation. If so, marks the slices' hints for removal. zonewise
+    /// must remove them itself, because a change to a Namespace or a zonewise flag does not make the EndpointSlice
+    /// controller rewrite its slices.
     fn loses_opt_in(&mut self, name: &Arc<str>, evaluation: &ServiceEvaluation) -> bool {
         if evaluation.is_opted_in() {
             self.opted_in.insert(name.clone());
@@ -122,9 +122,9 @@ impl DriftController {
             let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
             self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
-        // While capacity is frozen, drifted slices are still resubmitted, because their hints may reflect the node
-        // failures that preceded the freeze. The exception is a Service whose slices another client just wrote.
-        // Weights are always written, because the webhook can't produce them.
+        // Drifted slices are resubmitted even while capacity is frozen, because their hints may have been planned after
+        // the first nodes failed but before the freeze began. However, if another client just wrote a slice of this
+        // Service during a freeze, only weights are written. The webhook can't create that annotation itself.
         if !evaluation.is_active() {
             evaluation.drifted.clear();
         } else if is_frozen && !written.is_empty() {

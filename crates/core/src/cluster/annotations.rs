@@ -167,7 +167,7 @@ impl Annotations {
         }
     }
 
-    /// The invalid annotations of a Service, even if they have no effect on its decision.
+    /// The invalid annotations of a Service, including those that do not affect its decision.
     pub fn errors(&self) -> impl Iterator<Item = InvalidValue> {
         let parameters = [
             error(self.threshold.as_ref()),

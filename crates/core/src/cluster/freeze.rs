@@ -10,8 +10,8 @@ use super::node::NodeRecord;
 use crate::planner::capacity::{Assessment, Capacity, CapacityRules, Measure, assess};
 use crate::planner::counts::ratio;
 
-/// How far a freeze reaches back, and how long it may pause. Nodes that fail together are marked NotReady one by one
-/// within a minute, so the first failures precede the freeze.
+/// Nodes that failed up to this long before a freeze keep counting too, because Kubernetes takes up to a minute to mark
+/// all nodes of an outage NotReady. Two freezes that are less than this far apart count as one.
 const WINDOW: SignedDuration = SignedDuration::from_mins(2);
 
 /// The current or most recent freeze.
@@ -84,8 +84,9 @@ fn start_or_resume(before: Option<Freeze>, since: Timestamp, now: Timestamp) -> 
     }
 }
 
-/// When the fraction of NotReady nodes rose above `limit`, or `None` if it is not above it. The time may precede the
-/// start of this process. NotReady nodes are ignored if they are new and were never Ready, or have no capacity.
+/// The time at which the fraction of NotReady nodes rose above `limit`, possibly before this process started. `None` if
+/// the fraction is within the limit. The fraction omits NotReady nodes without capacity, and new nodes that were never
+/// Ready.
 fn start_time<'a>(
     nodes: impl Iterator<Item = &'a NodeRecord>,
     measure: Measure,

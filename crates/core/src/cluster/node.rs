@@ -78,8 +78,8 @@ pub struct NodeRecord {
     loss: Option<PendingLoss>,
 }
 
-/// The values that a node reports after losing its zone, region or CPU. zonewise keeps using the lost value until the
-/// grace period ends.
+/// The current zone, region and CPU of a node that has lost one of them. They take effect at `until`. Before that,
+/// zonewise keeps using the lost value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct PendingLoss {
     until: Timestamp,
@@ -167,7 +167,7 @@ impl NodeRecord {
         });
     }
 
-    /// Whether the node has ever been Ready. This is assumed once it is no longer settling.
+    /// Whether the node has ever been Ready. Assumed true for an initialized node whose initial grace period is over.
     pub fn was_ready(&self) -> bool {
         self.node.ready || self.ready_until.is_some() || !self.node.settling
     }

@@ -60,7 +60,7 @@ impl Resource {
 pub struct MeasuredCapacity {
     /// The zones, and the nodes that are ignored or lack a zone or CPU.
     pub capacity: Capacity,
-    /// The weights of the zones' shares, in zone order.
+    /// Each zone's weight, which determines its share of the traffic. Indexed by zone number.
     pub weights: Box<[u64]>,
     /// Whether capacity is frozen because many nodes are NotReady.
     pub frozen: bool,
@@ -113,8 +113,8 @@ impl MeasuredCapacity {
         self.capacity.regions.as_ref()
     }
 
-    /// The region of an endpoint: the region of its counted `zone`, or else of its `node`. `None` if neither is known,
-    /// or if the cluster is one region.
+    /// The region of an endpoint, looked up by its `zone` number or, without one, by its `node`. `None` if the region
+    /// is unknown or the cluster has only one region.
     pub fn region_of(&self, zone: Option<u16>, node: Option<NameHash>) -> Option<u16> {
         let regions = self.regions()?;
         match zone {
@@ -131,7 +131,7 @@ impl MeasuredCapacity {
         self.hashes[usize::from(number)]
     }
 
-    /// The number of a zone with counted capacity.
+    /// The zone's number, which is its index in `capacity.zones`. `None` if none of its nodes counts toward capacity.
     pub fn zone_number(&self, zone: NameHash) -> Option<u16> {
         let index = self.by_hash.binary_search_by_key(&zone, |(hash, _)| *hash);
         Some(self.by_hash[index.ok()?].1)
@@ -221,7 +221,7 @@ impl Cluster {
         self.namespaces.pin().get(name).cloned()
     }
 
-    /// Whether any Node is in a zone of this name, counted or not.
+    /// Whether any Node is in this zone, including Nodes that do not count toward capacity.
     pub fn has_zone(&self, zone: &str) -> bool {
         let hash = NameHash::of(zone);
         let zones = self.zones_of_nodes.pin();

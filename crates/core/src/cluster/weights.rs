@@ -45,7 +45,7 @@ impl StoredWeights {
         Self::parse(slice.metadata()?.annotation(WEIGHTS)?)
     }
 
-    /// A value that is newer than `previous`, even if `now` is not.
+    /// Timestamps `weights` with `now`, or with one second after `previous` if that is later.
     pub(crate) fn after(
         previous: Option<&Self>,
         now: Timestamp,

@@ -133,7 +133,7 @@ pub(super) fn weigh<'a>(
             *sums.entry(zone).or_default() += u128::from(factor) * u128::from(*ready);
         }
     }
-    // Half the limit leaves a margin for rounding up, which keeps every weight above zero.
+    // Weights are rounded up so that none becomes zero. Scaling to half the limit leaves a margin for that.
     let divisor = sums.values().sum::<u128>().div_ceil((MAX_TOTAL / 2).into());
     let scale = |sum: u128| u64::try_from(sum.div_ceil(divisor)).expect("it is scaled to fit");
     sums.into_iter()

@@ -143,9 +143,10 @@ pub struct EndpointSet<'a> {
 impl<'a> EndpointSet<'a> {
     /// Merges the slices that have a usable port. The first slice is the request's.
     ///
-    /// Duplicates count once for each of the [`ports::variants`], because kube-proxy sends traffic to each port number.
-    /// The entry with the best `rank` represents the member, and the zone breaks a tie. A ready entry in the request's
-    /// slice needs a hint, so it always counts unless a duplicate in the same slice hides it.
+    /// An address gives one member per port variant (see [`ports::variants`]), because kube-proxy treats different port
+    /// numbers as different endpoints. The entry with the best `rank` represents the member, and the zone breaks a tie.
+    /// A ready entry in the request's slice needs a hint, so it always belongs to a member, unless kube-proxy ignores
+    /// it in favor of a duplicate in the same slice.
     pub fn gather(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         Self::merged(slices, Some(0), snapshot)
     }
@@ -286,8 +287,8 @@ impl<'a> EndpointSet<'a> {
         entries.filter(move |entry| backend.may_be_in(entry.slice))
     }
 
-    /// The ready entries that kube-proxy may pick, as `(in_request, record)`. Terminating entries are included only if
-    /// all terminate.
+    /// The ready entries that kube-proxy may pick, as `(in_request, record)`. Skips terminating entries unless every
+    /// ready entry is terminating.
     pub fn usable_entries(
         &self,
         backend: Backend<'_>,
@@ -324,8 +325,8 @@ impl<'a> EndpointSet<'a> {
         by_rank.min().map_or(0, |(_, part)| part)
     }
 
-    /// The backends of a port group: one for each member and port number. A ready entry in the request's slice always
-    /// counts.
+    /// The ready backends of a port group: one for each member and port number. A backend is ready if its best entry or
+    /// its entry in the request's slice is ready.
     pub fn behind<'g>(&self, group: &'g PortGroup<'_>) -> Vec<Backend<'g>> {
         let mut backends = Vec::with_capacity(self.members.len());
         let mut numbers = Vec::new();

@@ -32,7 +32,7 @@ use crate::planner::zone_set::ZoneSet;
 pub(super) struct PlanRules {
     pub heuristic: Heuristic,
     pub threshold: Threshold,
-    /// When better hints replace valid hints.
+    /// How much better a new plan must be to replace hints that are still valid.
     pub keep: KeepRules,
     pub region_limit: RegionLimit,
 }
@@ -230,8 +230,8 @@ impl<'a> PlanInput<'a> {
         parts
     }
 
-    /// Whether writing `hints` to the request's slice alone keeps its ports under the ceiling, whichever duplicate
-    /// kube-proxy picks.
+    /// Whether the ceiling holds on the ports of the request's slice if it gets `hints` and its siblings stay
+    /// unchanged. The ceiling must hold whichever duplicate kube-proxy picks.
     fn is_safe_now(&self, hints: &[ZoneSet], heuristic: Heuristic) -> bool {
         let mut behind = self.behind(self.own_ports());
         behind.all(|(_, backends)| {
@@ -247,7 +247,7 @@ impl<'a> PlanInput<'a> {
             // Auto does not model the load of multi-zone hints.
             Coverage::Zones(zones) if is_auto && zones.zones().len() > 1 => None,
             Coverage::Zones(zones) => Some((member, zones)),
-            // No zone can rely on this endpoint.
+            // The hinted zone depends on which duplicate kube-proxy picks, so count it for no zone.
             Coverage::OneOfSeveral if is_auto => Some((member, ZoneSet::EMPTY)),
             Coverage::OneOfSeveral | Coverage::Ambiguous => None,
         };
@@ -351,7 +351,8 @@ impl<'a> PlanInput<'a> {
     /// Fills in missing hints. The plan gives an endpoint no hint if its duplicate in a sibling is hinted for a zone
     /// without capacity.
     ///
-    /// Such an endpoint gets a zone that other endpoints already serve. Otherwise it would carry that zone alone.
+    /// Such an endpoint is hinted for a zone that other endpoints already serve, so that it does not receive all of a
+    /// zone's traffic.
     fn complete(&self, mut hints: Vec<ZoneSet>) -> Vec<ZoneSet> {
         let is_missing =
             |member: &Member<'_>, zones: &ZoneSet| member.needs_hint && zones.is_empty();

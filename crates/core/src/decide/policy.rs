@@ -32,8 +32,8 @@ pub struct Policy {
     pub mode: Mode,
     /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
     pub is_reserved: bool,
-    /// The source of the opt-in. It is also set for an invalid opt-in, which keeps existing hints. `None` if zonewise
-    /// never hints the Service.
+    /// The setting that opts the Service in. Present even if its value is invalid, because the Service then keeps its
+    /// hints. `None` if zonewise never hints the Service.
     pub source: Option<OptInSource>,
     pub(super) params: Result<PlanParams, NoPlan>,
 }
@@ -113,7 +113,7 @@ impl Policy {
     }
 }
 
-/// The mode for a Namespace. Its annotation overrides the settings, unless they specify `Off`.
+/// The mode for a Namespace. Its annotation overrides the global mode, except that a global `Off` always wins.
 ///
 /// # Errors
 /// The annotation is invalid.
@@ -226,8 +226,9 @@ pub enum Owner {
 
 /// Reads the opt-in from the Service, else from its Namespace, else from the settings.
 ///
-/// A `trafficDistribution` opts in only with `--traffic-distribution`, and then overrides the Namespace. Without that
-/// flag, the Namespace annotation overrides the field. `--default-mode` never applies to a Service with the field.
+/// With `--traffic-distribution`, `trafficDistribution: PreferSameZone` opts the Service in and overrides the Namespace
+/// annotation. Without the flag, Kubernetes writes the hints unless the Namespace selects a heuristic. `--default-mode`
+/// never applies to a Service with a known `trafficDistribution`.
 ///
 /// # Errors
 /// The effective annotation names an unknown `zonewise.dev/` heuristic.

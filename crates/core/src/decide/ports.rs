@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::cluster::slice::{PortKey, SliceRecord};
 use crate::planner::reason::Reason;
 
-/// The limit on uneven ports, summed over all slices. A Service with more gets no plan.
+/// The limit on the total number of ports in a Service's slices. Above it, a Service with uneven ports gets no plan.
 const MAX_PORTS: usize = 100_000;
 
 /// The limit on port groups, and on distinct numbers of one port. Each costs a pass over all endpoints.
@@ -135,11 +135,12 @@ pub fn port_set_ids(slices: &[&SliceRecord]) -> Vec<usize> {
     slices.iter().map(number).collect()
 }
 
-/// Gives each slice a variant ID. Slices that map one port name to different numbers get different IDs. The result is
-/// empty if all slices have the same ports and numbers.
+/// Gives each slice a variant ID. Entries with the same address are merged only if their slices have the same ID.
+/// Slices that map one port name to different numbers normally get different IDs. The result is empty if all slices
+/// have the same ports and numbers.
 ///
-/// Slices that share a port and its number get the same ID, transitively. Their duplicates are one endpoint behind that
-/// port and need the same hint.
+/// Slices that share a port and its number always get the same ID, as do slices connected by a chain of such pairs.
+/// kube-proxy merges their duplicates on that port, so the duplicates need the same hint.
 pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
     if total(slices) > MAX_PORTS || are_identical(slices) {
         return Vec::new();

@@ -128,7 +128,7 @@ impl RemedySearch<'_> {
     /// Adds endpoints until each port set (the slices with the same ports) gets hints on its own. The hints then hold
     /// on every port, whatever addresses the new endpoints get.
     ///
-    /// Returns `None` if port sets share an endpoint, because its single hint couples them.
+    /// Returns `None` if port sets share an endpoint. It has only one hint, so the sets can't be planned separately.
     fn more_endpoints(&self) -> Option<Remedy> {
         // New endpoints of a Service that calls itself would also change its weights.
         if self.trial.shares_addresses() || self.trial.calls_itself() {
@@ -168,8 +168,8 @@ impl RemedySearch<'_> {
         let fewer = anywhere
             .as_ref()
             .map_or(max, |more| more.iter().sum::<u32>() - 1);
-        // An empty zone uses all endpoints. Its first endpoint would take all its traffic, so also try leaving it
-        // empty.
+        // A zone without endpoints spreads its traffic over all endpoints. The first endpoint added there would receive
+        // all of that traffic, so also try leaving such zones empty.
         let occupied = self.weights.iter().zip(&own);
         let occupied: Vec<u64> = occupied
             .map(|(&weight, &own)| if own > 0 { weight } else { 0 })
@@ -234,8 +234,8 @@ impl RemedySearch<'_> {
     }
 }
 
-/// Finds the lowest count in `counts` that gives hints. Each new endpoint goes to the zone with the fewest for its
-/// weight.
+/// Finds the fewest new endpoints, within the range `counts`, that give the Service hints. Each goes to the zone with
+/// the fewest endpoints relative to its weight.
 fn several_more(
     trial: &Trial<'_>,
     weights: &[u64],
@@ -295,7 +295,8 @@ const MAX_DURATION: Duration = Duration::from_millis(50);
 /// Finds the best in-zone share at thresholds near `threshold`. `current` is the Service's result at `threshold`.
 /// Returns the Pareto-optimal points by ascending threshold.
 ///
-/// The search doubles its distance at each step. It then fills the gaps until the budget runs out.
+/// The search tries thresholds 1, 2, 4, … percentage points above and below `threshold`. It then tries the values in
+/// between until the budget runs out.
 #[must_use]
 pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) -> Vec<TradeOff> {
     let joined = trial.joined();

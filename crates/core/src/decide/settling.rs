@@ -12,7 +12,7 @@ use crate::cluster::callers::Callers;
 use crate::cluster::weights::StoredWeights;
 use crate::planner::zone_weights::ZoneWeights;
 
-/// A count that keeps changing settles after it has differed from the settled count for this long.
+/// The longest wait for a count to settle. After that, the latest count is used even if it is still changing.
 pub const MAX_UNREST: Duration = Duration::from_mins(10);
 
 /// The leader's history of the caller counts of one Service.

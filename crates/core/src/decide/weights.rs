@@ -33,7 +33,7 @@ impl<'a> WeightsAction<'a> {
         }
     }
 
-    /// Like [`Self::of`], but leaves a `stored` slice alone if it has the value already or its decision is `Kept`.
+    /// Like [`Self::of`], but returns `Leave` if `stored` already has the right annotation or the verdict is `Kept`.
     pub fn for_drift(
         snapshot: &'a Snapshot<'_>,
         decision: &Decision,

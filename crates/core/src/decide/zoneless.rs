@@ -9,8 +9,9 @@ use crate::planner::reason::Reason;
 use crate::planner::zoneless::{Cause, Zoneless};
 use crate::words::MAX_LISTED;
 
-/// Auto and PreferZone fail if any ready endpoint lacks a zone, as Kubernetes does. Overlap fails only if all lack one.
-/// With two or more regions, every endpoint needs a known region, and that is enough for Overlap.
+/// Auto and PreferZone fail if any ready endpoint lacks a zone, as Kubernetes does. In a single region, Overlap fails
+/// only if all lack one. With several regions, every heuristic fails if a ready endpoint's region is unknown, and
+/// Overlap does not require zones.
 ///
 /// # Errors
 /// [`Reason::NoZoneSpecified`] or [`Reason::NoBetterThanNone`].

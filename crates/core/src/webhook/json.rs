@@ -235,8 +235,8 @@ impl<'a> Reader<'a> {
         matches!(rest.get(prefix.len()), Some(b',' | b'}')) && rest.starts_with(prefix.as_bytes())
     }
 
-    /// Skips `value` if it comes next, and returns whether it did. `value` must have been parsed at the same depth
-    /// before.
+    /// Skips `value` if it comes next, and returns whether it did. The text is not validated, so the reader must
+    /// already have parsed the same text at the same depth.
     #[inline]
     pub fn skip_if_next(&mut self, value: &str) -> bool {
         let repeats = self.continues_with(value);

@@ -84,7 +84,8 @@ impl<'a> EndpointText<'a> {
         !self.before.is_empty()
     }
 
-    /// Whether the reader's next endpoint starts with all of this endpoint's members, except for trailing hints.
+    /// Whether the reader's next endpoint starts with this endpoint's JSON, not counting `hints`. Always false if this
+    /// endpoint has another member after `hints`.
     fn is_next(&self, reader: &Reader<'_>) -> bool {
         self.is_known() && self.after == "}" && reader.continues_with(self.before)
     }

@@ -93,7 +93,7 @@ pub struct Writer {
     services: EpochMap<()>,
     /// The Service of each slice.
     slices: EpochMap<Option<Box<str>>>,
-    /// Includes callers that do not exist yet.
+    /// The (caller, callee) pairs from all `zonewise.dev/callers` annotations. A caller need not exist yet.
     dependencies: BTreeSet<Dependency>,
     capacity_is_stale: bool,
     /// When the next grace period of a node ends.
@@ -253,7 +253,8 @@ impl Writer {
             Some(metadata) if !metadata.labels.is_malformed() => {
                 slice::service_of(wire).map(Box::from)
             }
-            // The labels are unreadable. Keep the previous Service, which must not be planned without this slice.
+            // The labels are unreadable. Keep the slice with its previous Service; otherwise that Service would be
+            // planned from an incomplete set of endpoints.
             _ => self.slices.get(&name).cloned().flatten(),
         };
         let before = self.slices.insert(&name, service.clone()).flatten();

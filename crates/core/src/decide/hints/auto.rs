@@ -23,7 +23,7 @@ type MemberHints = Vec<Option<u16>>;
 ///
 /// A request can't change siblings, so the options are, in order:
 ///
-/// 1. Plan around the siblings' hints.
+/// 1. Plan with the siblings' hints held fixed.
 /// 2. Use this slice's part of a plan for all slices, if that is safe now (for example, a sibling still lacks hints).
 /// 3. Give no hints. kube-proxy then uses all endpoints until the siblings are written.
 ///
@@ -129,7 +129,8 @@ impl AutoSolver<'_> {
         behind.any(|(_, backends)| backends.iter().any(|b| is_multi_zone(&members[b.member])))
     }
 
-    /// The best plan if every hint can change. It must also meet the minima behind each port.
+    /// The best plan for all slices, assuming that siblings' hints can change too. Each zone must get its minimum on
+    /// every port.
     fn solve_all(&self) -> Result<MemberHints, Reason> {
         if let Some(hints) = self.by_parts() {
             return Ok(hints.clone());
@@ -147,8 +148,8 @@ impl AutoSolver<'_> {
 
     /// The best plan that respects `roles`, stays under the ceiling and passes `fits`.
     ///
-    /// If ports are uneven, each part (the slices with the same ports) is planned separately when possible. The ceiling
-    /// then holds behind every port, and no part waits for another.
+    /// If ports have different endpoints, each part (a group of slices with the same ports) is planned separately when
+    /// possible. The ceiling then holds on every port, and the parts can be written independently.
     fn solve(
         &self,
         roles: &[Role],

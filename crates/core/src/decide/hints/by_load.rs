@@ -20,8 +20,8 @@ use crate::planner::prefer_zone;
 use crate::planner::reason::{Overload, Reason};
 use crate::planner::zone_set::ZoneSet;
 
-/// Plans with Overlap. It uses Auto's plan unless that fails, gains nothing, or keeps less traffic in zone than
-/// multi-zone hints.
+/// Plans with Overlap. Prefers Auto's single-zone hints, unless Auto fails, its plan is no better than having no hints,
+/// or multi-zone hints keep more traffic in its zone.
 ///
 /// # Errors
 /// The reason why the slice gets no hints.
@@ -30,7 +30,8 @@ pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
     let is_large = input.origins.len() > overlap::MAX_ENDPOINTS;
     let auto = input.auto().and_then(|hints| {
         let endpoints = input.origins.iter().copied().zip(hints.iter().copied());
-        // A large region needs hints even without a gain, and only Auto can plan it.
+        // A region needs hints to keep its traffic inside, even if they do not raise the in-zone share. Accept Auto's
+        // plan if the region is too large for Overlap's search.
         let gains =
             (is_large && input.is_one_region()) || overlap::gains(&input.zones.weights, endpoints);
         gains
@@ -104,15 +105,16 @@ struct Excess<'a> {
 }
 
 impl PlanInput<'_> {
-    /// Plans around the siblings' hints. If this plan fails or is worse by a `--keep-*` margin, uses a plan for all
-    /// slices instead.
+    /// Plans with the siblings' hints held fixed. Switches to a new plan for all slices if that fails, or if the new
+    /// plan is better by a `--keep-*` margin.
     fn overlap(&self) -> Result<Vec<ZoneSet>, Reason> {
         let members = self.set.members().iter();
         let stored: Vec<Option<ZoneSet>> = members.map(|member| self.stored(member)).collect();
         let has_fixed = stored.iter().any(Option::is_some);
         let local = has_fixed.then(|| self.plan_overlap(&stored).ok()).flatten();
         let local = local.filter(|hints| self.can_write(hints));
-        // Each slice sees its own hint for a duplicate, so slices may never agree on a better plan for the region.
+        // Prefer a safe plan to a better one here. Each slice plans from its own hint for a duplicate, so the slices
+        // might never converge on the better plan.
         if self.is_one_region()
             && self.set.has_duplicates()
             && let Some(hints) = local.clone().or_else(|| self.current_if_safe())
@@ -196,8 +198,8 @@ impl PlanInput<'_> {
         hints.into_iter().collect()
     }
 
-    /// Plans each part separately. Returns `None` if the caller should try planning the parts together, because a part
-    /// that affects the request's ports has no plan of its own.
+    /// Plans each part separately. Returns `None` if a part that affects the request's ports can't be planned alone.
+    /// The caller then plans all parts together.
     fn plan_parts(&self, fixed: &[Option<ZoneSet>]) -> Result<Option<Vec<ZoneSet>>, Reason> {
         let members = self.set.members().iter();
         let stored = members.map(|member| self.stored(member).unwrap_or_default());

@@ -57,9 +57,9 @@ impl PlanInput<'_> {
             };
             let others = (1..self.slices.len()).filter(has_port);
             let zones: Vec<ZoneSet> = others.flat_map(unready).collect();
-            // Skip a port without ready endpoints: new hints can't make its routing worse.
-            // Do this only with several regions, so that single-region clusters keep their existing behavior:
-            // the slice gets no hints until the Service's other slices are updated.
+            // With several regions, skip a port without ready endpoints: new hints can't make its routing worse. With a
+            // single region, such a port is still checked, so the slice gets no hints until the Service's other slices
+            // are updated.
             let is_idle = backends.is_empty() && self.zones.regions().is_some();
             if is_idle || zones.iter().all(ZoneSet::is_empty) {
                 return false;

@@ -89,7 +89,7 @@ impl PlanInput<'_> {
 
     fn short_zone(&self, evaluation: &Evaluation<'_>) -> Option<ShortZone> {
         let mut below = evaluation.below_minimum(self.rules.threshold);
-        // A zone without hinted endpoints uses all endpoints.
+        // Skip zones without hinted endpoints: kube-proxy spreads their traffic over all endpoints.
         let short = below.find(|zone| zone.hinted > 0)?;
         Some(ShortZone {
             zone: self.zones.name(short.zone),

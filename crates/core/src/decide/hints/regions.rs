@@ -1,7 +1,7 @@
 //! Plans each region separately, so that traffic stays in its region.
 //!
-//! Within a region the heuristics work as in a cluster, with one difference: hints must name every zone with weight.
-//! kube-proxy in an unnamed zone would use the endpoints of all regions.
+//! The heuristics treat each region like a cluster, with one extra rule: every zone with weight must appear in a hint.
+//! Otherwise kube-proxy in that zone would use the endpoints of all regions.
 
 use super::{PlanInput, PlanRules, PlanScope};
 use crate::decide::Snapshot;
@@ -38,7 +38,8 @@ impl PlanInput<'_> {
         if is_in_step && !self.has_effect(&hints) {
             return Err(Reason::NoBetterThanNone { zoneless: None });
         }
-        // Only this check sees stored hints that cross regions. It compares loads, whichever heuristic made the plan.
+        // Check the whole cluster, because the per-region plans miss stored hints that cross regions. Passing `Overlap`
+        // selects the check by endpoint load, which suits a plan from any heuristic.
         if !is_in_step || !self.is_safe_now(&hints, Heuristic::Overlap) {
             return Err(self.siblings_out_of_step());
         }

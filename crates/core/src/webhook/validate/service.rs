@@ -70,8 +70,8 @@ fn has_own_annotations(record: &ServiceRecord, metadata: Option<&Metadata<Box<st
         || own_keys(metadata).next().is_some()
 }
 
-/// Reports why the Service would get no new hints. With `Kept`, its stored hints stay. With `Untouched`, zonewise
-/// leaves its slices alone, which needs a warning only if the Service has zonewise annotations (`opts_in`).
+/// Reports why the Service would get no new hints. If zonewise leaves its slices alone (`Untouched`), warns only if the
+/// Service has zonewise annotations (`opts_in`).
 fn decision_fault(result: &ServiceDecision, opts_in: bool) -> Option<Fault> {
     let reason = result.decision.reason.as_ref()?;
     if !deserves_warning(reason, result.ready) {
