@@ -1,4 +1,5 @@
-//! Calls to the API server: timeouts, a common error type, and kube's `Api` for the core crate's wire types.
+//! Calls to the API server: timeouts, a common error type, and kube's `Api` for the core crate's wire types (structs
+//! that mirror Kubernetes' JSON).
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -58,7 +59,7 @@ impl From<kube::Error> for ApiError {
 }
 
 impl ApiError {
-    /// The error of a Kubernetes `Status`.
+    /// Converts a Kubernetes `Status` to an error.
     pub(crate) fn of_status(code: u16, reason: &str, message: &str) -> Self {
         let message = for_log(message);
         match code {

@@ -69,8 +69,8 @@ pub struct Validity {
 }
 
 impl Validity {
-    /// Certificates are backdated to tolerate clock skew. Renewal depends only on the expiry, so this is safe for short
-    /// lifetimes too.
+    /// Certificates are backdated to tolerate clock skew. Renewal depends only on the expiry, so backdating is safe for
+    /// short lifetimes too.
     pub const BACKDATE: Duration = Duration::HOUR;
 
     /// From an hour before `now` until `lifetime` after it.

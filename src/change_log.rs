@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// The last problem of each subject that has one.
+/// The current problem of each failing subject, such as a Secret.
 #[derive(Debug, Default)]
 pub(crate) struct ChangeLog(BTreeMap<String, String>);
 

@@ -1,4 +1,4 @@
-//! The controller: drift, Events and self-managed certificates.
+//! The controller: it updates outdated hints (drift), posts Events and renews self-managed certificates.
 //!
 //! Every replica answers reviews and evaluates Services. Only the holder of the [`lease`] writes to the cluster.
 

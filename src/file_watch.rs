@@ -36,7 +36,7 @@ impl FileWatch {
     #[must_use]
     pub(crate) fn new(paths: &[PathBuf]) -> Self {
         let (sender, notices) = mpsc::channel(1);
-        // A full channel already holds a notice.
+        // If the channel is full, a notice is already waiting, so the new one can be dropped.
         let wake = move |event: notify::Result<notify::Event>| {
             // Ignore reads, or each reload would trigger the next.
             if !event.is_ok_and(|event| is_only_read(event.kind)) {

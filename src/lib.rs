@@ -1,4 +1,4 @@
-//! zonewise keeps Kubernetes traffic in its zone without overloading any zone.
+//! zonewise keeps Kubernetes traffic in its zone without overloading any endpoint.
 //!
 //! It is an admission webhook for EndpointSlices. It answers each write with a JSON patch that sets a complete set of
 //! topology hints or strips all hints. The rules are in `zonewise-core`; this crate serves, watches, writes and prints.

@@ -1,4 +1,4 @@
-//! Replays traces through the webhook's decision logic and measures the results.
+//! Replays traces (sequences of pod and node events) through the webhook's decision logic and measures the results.
 
 pub(crate) mod chart;
 pub(crate) mod event;

@@ -49,7 +49,7 @@ const SHORT_WATCH: Duration = Duration::from_secs(1);
 #[must_use]
 pub(crate) fn with_timeouts(mut config: kube::Config) -> kube::Config {
     config.connect_timeout = Some(Duration::from_secs(10));
-    // Longer than a watch may be silent. Counted from the request, not from when its connection became idle.
+    // The read timeout must exceed `max_silence`. Each request restarts it, so earlier idle time does not count.
     config.read_timeout = Some(max_silence(TIMEOUT_SECONDS) + Duration::from_secs(10));
     config.reset_reader_on_write = true;
     config.default_retry = false;

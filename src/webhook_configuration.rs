@@ -155,7 +155,8 @@ impl ConfigurationName {
         Ok(())
     }
 
-    /// Whether the API server trusts a certificate chain, leaf first. `read` is the result of [`Self::get`].
+    /// Whether the API server trusts `chain`, which starts with the leaf certificate. `read` is the result of
+    /// [`Self::get`].
     pub(crate) fn trust(
         &self,
         read: &Result<WebhookConfiguration, ApiError>,
@@ -234,8 +235,8 @@ impl WebhookConfiguration {
         cas
     }
 
-    /// Whether any webhook relies on the CAs of the API server's host: it has a URL and no bundle. Services do not
-    /// count, because no public CA signs a Service's name.
+    /// Whether any webhook relies on the CAs of the API server's host. Such a webhook has a URL and no bundle. Webhooks
+    /// behind a Service do not count, because no public CA signs a Service's name.
     pub(crate) fn uses_host_cas(&self) -> bool {
         self.own_webhooks().any(|webhook| {
             webhook.ca_bundle().is_empty() && webhook.client_config.service.is_none()

@@ -1,5 +1,5 @@
-//! The rules of Go's `crypto/x509` for issuers of server certificates. API servers apply them to roots too; rustls does
-//! not.
+//! The rules of Go's `crypto/x509` for issuers of server certificates. API servers apply these rules to root CAs too;
+//! rustls does not.
 
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, GeneralSubtree, ParsedExtension, X509Extension};
@@ -40,7 +40,7 @@ fn is_for_servers(certificate: &X509Certificate<'_>) -> bool {
     }
 }
 
-/// Go's `processExtensions`: any other critical extension makes a certificate invalid.
+/// Whether Go's `processExtensions` knows this extension. An unknown critical extension makes a certificate invalid.
 fn is_known(extension: &X509Extension<'_>) -> bool {
     match extension.parsed_extension() {
         ParsedExtension::NameConstraints(names) => {

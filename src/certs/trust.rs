@@ -12,7 +12,8 @@ use time::OffsetDateTime;
 use super::read::Certificate;
 use super::{CertificateError, provider};
 
-/// Verifies a chain, leaf first, for a DNS name or an IP address, as an API server does at `now`.
+/// Verifies `chain` as an API server would at `now`. The chain starts with the leaf. `name` is a DNS name or an IP
+/// address.
 ///
 /// # Errors
 /// If the chain is not trusted. The message does not include `now`, so logs can deduplicate it.

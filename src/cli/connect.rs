@@ -93,7 +93,7 @@ fn not_found(error: &InferConfigError) -> Failure {
 }
 
 impl ApiConnection {
-    /// Explains why a list failed and what to do.
+    /// Explains why a list request failed and what to do.
     pub(super) fn list_failure(&self, plural: &str, error: &ApiError) -> Failure {
         let server = &self.config.cluster_url;
         Failure::usage(match error {

@@ -98,7 +98,7 @@ fn length(text: &str) -> usize {
     text.chars().count()
 }
 
-/// Cuts out the middle, because zone names differ at the start or the end.
+/// Shortens a long name by cutting out the middle, because zone names differ at the start or the end.
 fn shortened(name: &str, max: usize) -> String {
     let name: Vec<char> = name.chars().collect();
     if name.len() <= max {

@@ -84,7 +84,8 @@ async fn remove_hints(
     }
 }
 
-/// The scopes of one version of the webhook configuration. Empty if the configuration does not exist.
+/// The scopes (rules and selectors) in one version of the webhook configuration. Empty if the configuration does not
+/// exist.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct WebhookScopes {
     version: Option<String>,

@@ -98,10 +98,10 @@ struct CertificateController {
     trust: TrustTimes,
     last_good: LastGoodBundle,
     writes: BundleWrites,
-    /// When the next reverted bundle may be rewritten.
+    /// The earliest time to rewrite a CA bundle that another tool reverted.
     next_write: Option<Instant>,
     has_been_trusted: bool,
-    /// The number of this replica's current term as leader, and when this controller first saw it.
+    /// The number of this replica's current term as leader, and when this controller first saw that term.
     term: Option<(u64, Instant)>,
     log: ChangeLog,
 }
@@ -148,7 +148,8 @@ impl CertificateController {
 
     /// Returns whether a write succeeded or hit a conflict. In both cases, the next reconciliation is due at once.
     async fn reconcile(&mut self) -> bool {
-        // Read the Secret last, so that it has every CA that another leader has added to a webhook configuration.
+        // Read the configurations before the Secret. If another leader has added a CA to a configuration, the Secret
+        // then has that CA too.
         self.cache.refresh(&self.deps.client).await;
         let secret = self.deps.secret.get(&self.deps.client).await;
         self.log_read_errors(&secret);
@@ -206,7 +207,7 @@ impl CertificateController {
         }
     }
 
-    /// Records which CAs all existing webhook configurations trust.
+    /// Records the CAs that are trusted by every existing webhook configuration.
     fn record_trust(&mut self, contents: &Contents, now: Moment) {
         let is_trusted = |ca: &Certificate| {
             self.cache.latest().all(|(_, seen)| match seen {
@@ -257,8 +258,8 @@ impl CertificateController {
         tracing::info!(secret = %self.deps.secret, %until, "serving the certificate from the Secret");
     }
 
-    /// Whether to keep `serving`. A working certificate stays until `offered` has been trusted for one interval, so
-    /// that every API server has seen the new bundle.
+    /// Whether to keep `serving`. A working certificate stays until `offered` has been trusted for one polling
+    /// interval, so that every API server has seen the new bundle.
     fn should_keep(
         &self,
         serving: &ServingCertificate,

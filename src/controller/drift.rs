@@ -1,8 +1,8 @@
-//! The drift controller. A slice drifts when a node or another slice changes, so that its hints differ from a fresh
-//! decision. The leader resubmits such slices, which makes the API server call the webhook.
+//! The drift controller. A slice has drifted if its hints differ from a fresh decision, for example after a node or
+//! another slice changed. The leader resubmits (patches) drifted slices, which makes the API server call the webhook.
 //!
 //! Every replica evaluates all Services, for metrics and Events. The controller needs `list` and `patch` on
-//! `endpointslices.discovery.k8s.io`. With `--webhook-configuration` it also needs `get` on that object.
+//! `endpointslices.discovery.k8s.io`. With `--webhook-configuration` it also needs `get` on the named configuration.
 
 mod evaluate;
 mod events;
@@ -85,7 +85,7 @@ struct DriftController {
     opted_in: HashSet<Arc<str>>,
     /// Slices that still have hints from a withdrawn opt-in, by Service. These hints are removed once.
     leftovers: HashMap<Arc<str>, HashSet<Box<str>>>,
-    /// The capacity at the last check for Node Events.
+    /// The capacity when the controller last checked whether to post Node Events.
     capacity: Option<Arc<MeasuredCapacity>>,
     next_resync: Instant,
     log: ChangeLog,
@@ -106,8 +106,8 @@ struct Term {
     evaluations: HashMap<Arc<str>, ServiceEvaluation>,
     tasks: JoinSet<TaskResult>,
     next_write: Instant,
-    /// `None` until the first read succeeds or fails. No slice is written until then, because the webhook's scope is
-    /// unknown.
+    /// `None` until the first read of the webhook configuration succeeds or fails. No slice is written until then,
+    /// because the webhook's scope (its rules and selectors) is unknown.
     configuration: Option<WebhookScopes>,
     next_configuration: Instant,
 }

@@ -1,4 +1,5 @@
-//! Evaluates one Service: makes a fresh decision for each slice and finds the slices that drifted.
+//! Evaluates one Service: makes a fresh decision for each slice and finds the slices that drifted (differ from that
+//! decision).
 
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -35,7 +36,7 @@ pub struct ServiceEvaluation {
 #[derive(Debug, Clone)]
 pub struct DriftedSlice {
     pub(crate) name: Box<str>,
-    /// Whether the slice should have hints but none of the Service's slices of this address type has any. Right after a
+    /// Whether the slice should have hints, but the Service has no hints at all for this address type. Right after a
     /// write, this means that the API server did not call the webhook. A single slice without hints is not enough
     /// evidence, because the webhook may have stripped it on purpose.
     pub(crate) was_bypassed: bool,
@@ -72,7 +73,8 @@ pub struct DecisionPanic {
     pub(crate) address_types: Vec<AddressType>,
 }
 
-/// Evaluates `service` (`namespace/name`). `leftovers` names the slices that have hints from a withdrawn opt-in.
+/// Evaluates `service` (`namespace/name`). `leftovers` names the slices that still have hints although the Service is
+/// no longer opted in.
 ///
 /// # Errors
 /// If a decision panics.

@@ -1,10 +1,10 @@
 //! Posts Events on Services and Nodes when their state changes.
 //!
 //! A Service gets a Normal `TopologyAwareHintsEnabled` when it gains hints. It gets a Warning
-//! `TopologyAwareHintsDisabled` when it loses them or the reason changes. A Node gets a Warning `InsufficientNodeInfo`
-//! when it prevents measuring capacity. Node Events are posted first.
+//! `TopologyAwareHintsDisabled` when it loses hints, or when the reason for having none changes. A Node gets a Warning
+//! `InsufficientNodeInfo` when it prevents measuring capacity. Node Events are posted first.
 //!
-//! Every replica records changes; the state at startup is not a change. The leader posts them, and a new leader also
+//! Every replica records changes; the state at startup is not a change. Only the leader posts Events. A new leader also
 //! posts the changes of the last minute. An Event's name is derived from the object, its state and a ten-minute window,
 //! so the API server rejects duplicates (409). A state that recurs within one window therefore gets only one Event.
 //!
@@ -66,7 +66,7 @@ pub enum Subject {
     Service {
         namespace: Box<str>,
         name: Box<str>,
-        /// Without it `kubectl describe service` does not find the Event.
+        /// Without the uid, `kubectl describe service` does not find the Event.
         uid: Box<str>,
         address_type: AddressType,
     },

@@ -1,8 +1,8 @@
 //! Leader election with a `coordination.k8s.io/v1` Lease, as in client-go.
 //!
-//! The leader renews the Lease every 2 s. Another replica acquires it after seeing it unchanged for 15 s, or at once if
-//! it is missing or has no holder. A leader that can't renew stops after 10 s. Its calls time out after 4 s, so its
-//! last write ends before another replica leads.
+//! The leader renews the Lease every 2 s. Another replica acquires the Lease after seeing no change for 15 s, or at
+//! once if the Lease is missing or has no holder. A leader that can't renew stops after 10 s. Its calls time out after
+//! 4 s, so its last write ends before another replica leads.
 //!
 //! A deleted Lease or a suspended machine can still briefly cause two leaders. docs/architecture.md explains why each
 //! write is safe in that case.
@@ -126,7 +126,8 @@ impl Leadership {
         self.term().is_some()
     }
 
-    /// The number of the current term, starting at 1. `None` if this process does not lead.
+    /// The number of the current term (an unbroken period as leader), starting at 1. `None` if this process does not
+    /// lead.
     pub fn term(&self) -> Option<u64> {
         self.term.borrow().current()
     }
@@ -315,7 +316,7 @@ impl Elector {
     fn record_holder(&mut self, holder: &str, sent: Instant) {
         let leads = self.term.borrow().current().is_some();
         if holder != self.settings.identity {
-            // Empty after a conflict.
+            // `holder` is empty after a write conflict.
             if leads && !holder.is_empty() {
                 self.end_term(&format!("{} holds the Lease", for_log(holder)));
             }

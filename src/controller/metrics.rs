@@ -20,7 +20,7 @@ pub(crate) struct ControllerMetrics {
     pub(crate) services: Family<Labels<2>, Gauge>,
     pub(crate) bypassed: Counter,
     pub(crate) panicked: Counter,
-    /// One sample per batch of due Services.
+    /// One sample per batch of evaluated Services.
     pub(crate) replanning: Histogram,
 }
 

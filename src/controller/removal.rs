@@ -14,7 +14,7 @@ use zonewise_core::settings::FIELD_MANAGER;
 
 pub(crate) type StoredSlice = EndpointSlice<Box<str>>;
 
-/// The removal of the hints of one version of a slice.
+/// A patch that removes a slice's hints. It applies to only one resourceVersion.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Removal {
     version: String,

@@ -1,6 +1,7 @@
 //! The work queue: schedules Service evaluations and slice writes. Reads no clock and makes no API calls.
 //!
-//! A write is "foreign" if another client made it, usually the EndpointSlice controller.
+//! A write is "foreign" if another client made it, usually the EndpointSlice controller. A slice has "drifted" if it
+//! differs from a fresh decision. A "resync" evaluates all Services again.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -151,7 +152,7 @@ impl WorkQueue {
         self.resync_at.take_if(|(at, _)| *at <= now).is_some()
     }
 
-    /// Resets the retry counters of these Services and schedules them, subject to the quiet period.
+    /// Resets the retry counters of these Services and schedules their evaluation. Quiet periods still apply.
     pub(crate) fn resync(&mut self, names: impl IntoIterator<Item = Arc<str>>, now: Instant) {
         for name in names {
             let service = self.services.entry(name.clone()).or_default();
@@ -403,14 +404,14 @@ impl RetryState {
 /// Backoff for a write that other clients keep reverting: 1, 2, 4 … 60 s.
 #[derive(Debug)]
 pub(crate) struct RevertBackoff {
-    /// Consecutive writes.
+    /// The number of writes in a row. Each write except the latest was reverted.
     pub(crate) times: u32,
     at: Instant,
     pub(crate) is_reverted: bool,
 }
 
 impl RevertBackoff {
-    /// Records a write at `now`. The backoff grows if the write `before` is recent and was reverted.
+    /// Records a write at `now`. The backoff grows if the previous write, `before`, is recent and was reverted.
     pub(crate) fn after(before: Option<&Self>, now: Instant) -> Self {
         let before = before.filter(|before| before.is_reverted && before.is_recent(now));
         Self {

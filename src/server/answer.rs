@@ -54,7 +54,7 @@ pub(super) async fn answer(
     Ok(output.answer)
 }
 
-/// A response body whose memory is reserved, with the metric labels and log entries to record when it is sent.
+/// A response body, plus the metric labels and log entries to record. Memory for the body is already reserved.
 struct ReviewOutput {
     labels: Labels<4>,
     decided: Option<DecisionLogEntry>,

@@ -1,7 +1,8 @@
 //! Discards request bodies that a handler leaves unread.
 //!
-//! A handler can reject a request while the client is still sending. Closing the connection then resets it, and the
-//! client sees the reset instead of the response. So the server first discards the rest of the body, with a timeout.
+//! A handler can reject a request while the client is still sending. Closing the connection at that point sends a TCP
+//! reset, and the client sees the reset instead of the response. So the server first discards the rest of the body,
+//! with a timeout.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +14,7 @@ use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A request body shared by the handler and the connection, which discards the unread part.
+/// A request body shared by the handler and the connection. The connection discards the unread part.
 #[derive(Debug, Clone)]
 pub(crate) struct SharedBody(Arc<Mutex<Incoming>>);
 

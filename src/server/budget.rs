@@ -19,8 +19,9 @@ pub(super) struct OverBudget;
 
 /// The budget that all requests share.
 ///
-/// It excludes working memory. At most one small request per CPU and one large request per two CPUs run at once.
-/// Each uses up to about 20 MiB plus 2.5 times its body size until its response is reserved.
+/// The budget excludes the working memory for processing a request. At most one small request per CPU and one large
+/// request per two CPUs run at once. Each request uses up to about 20 MiB plus 2.5 times its body size, until it
+/// reserves memory for its response.
 #[derive(Debug, Clone)]
 pub(super) struct MemoryBudget {
     all: Arc<Semaphore>,

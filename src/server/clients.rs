@@ -1,8 +1,8 @@
 //! Optional client authentication by certificate (`--client-ca-file`).
 //!
 //! The handshake accepts any certificate, or none; it only proves that the client holds the certificate's key. The
-//! server verifies the certificate afterwards, once per connection. It rejects requests with an HTTP status and a
-//! message, which are easier to debug than a failed handshake. The health paths need no certificate.
+//! server verifies the certificate afterwards, once per connection. If verification fails, requests get an HTTP error
+//! with a message. That is easier to debug than a failed handshake. The health paths need no certificate.
 
 use std::path::PathBuf;
 use std::sync::Arc;

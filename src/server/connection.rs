@@ -1,9 +1,9 @@
 //! Serves one HTTP/1.1 connection, with a timeout for each stage.
 //!
-//! hyper's read timeout also closes idle connections, and a client does not retry a request that races with the close.
-//! So this module closes a connection only:
+//! hyper's read timeout also closes idle connections, and a request sent at that moment fails without a retry. So this
+//! module closes a connection only:
 //! - after a response with `Connection: close`,
-//! - after more idle time than any API server allows, or
+//! - when it has been idle for so long that any API server would have closed it, or
 //! - when a request does not finish in time.
 
 use std::convert::Infallible;
@@ -52,7 +52,7 @@ enum Stage {
     Idle,
 }
 
-/// The stage and when it began, shared by the stream, the service and the watchdog of one connection.
+/// The stage and when it began, shared by one connection's stream, request handler and timeout check.
 #[derive(Debug)]
 struct Progress {
     timeouts: Timeouts,
@@ -93,7 +93,7 @@ impl Progress {
         self.opened.elapsed() > self.timeouts.age
     }
 
-    /// Returns the `limit` label of the timeout that has expired, if any.
+    /// Returns the `limit` metric label of the timeout that has expired, if any.
     fn overdue(&self) -> Option<&'static str> {
         let (stage, since) = *self.stage();
         let (max, limit) = match stage {
@@ -158,7 +158,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
     }
 }
 
-/// How often the watchdog checks a connection's timeouts.
+/// How often a connection's timeouts are checked.
 const TICK: Duration = Duration::from_millis(500);
 
 /// Serves a connection until it ends. If a timeout ends it, calls `on_timeout` with the `limit` label. `client` is

@@ -33,7 +33,7 @@ impl CertificateFiles {
     }
 }
 
-/// Enables TLS 1.2 and 1.3, and only HTTP/1.1, which API servers use for webhooks behind a Service. If `clients` is
+/// Enables TLS 1.2 and 1.3. Offers only HTTP/1.1, which API servers use for webhooks behind a Service. If `clients` is
 /// set, the server requests a client certificate.
 ///
 /// # Errors

@@ -1,4 +1,4 @@
-//! The events of a trace.
+//! The events of a trace: the sequence of cluster changes that a simulation replays.
 
 use std::net::Ipv4Addr;
 

@@ -47,7 +47,7 @@ const NODE_SIZES: [u64; 4] = [1930, 3920, 7910, 15_890];
 
 const MAX_NODES_PER_ZONE: usize = 6;
 
-/// Each zone is named after a letter, and a region has up to three zones.
+/// Each zone is named after a letter, and a region has up to three zones. So 26 letters are enough for 8 regions.
 pub(crate) const MAX_REGIONS: u64 = 8;
 
 /// SplitMix64, so that a seed gives the same trace in every version and on every machine.

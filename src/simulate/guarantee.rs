@@ -26,7 +26,8 @@ fn traces(regions: usize) -> impl Strategy<Value = Trace> {
     })
 }
 
-/// Turns every third pod into a caller. Waits after every second event, so that some counts settle.
+/// Turns every third pod into a caller. Waits after every second event, so that some caller counts stay stable long
+/// enough to become zone weights.
 fn with_callers(mut trace: Trace) -> Trace {
     let pods = trace.events.iter_mut().flat_map(|event| match event {
         Event::Start { pods, .. } => pods.as_mut_slice(),
@@ -40,8 +41,8 @@ fn with_callers(mut trace: Trace) -> Trace {
     trace
 }
 
-/// Checks that no slice write breaks the guarantee, and that after every event the guarantee holds and no slice has
-/// drifted. Returns the number of states with hints.
+/// Checks that no slice write breaks the guarantee. After every event, the guarantee must hold and all hints must be up
+/// to date. Returns the number of states with hints.
 fn check(trace: &Trace, heuristic: Heuristic, slice_size: usize) -> Result<u32, TestCaseError> {
     let mut simulator = Simulator::new(trace, heuristic, ReplayConfig::with_slice_size(slice_size));
     let mut hinted = 0;

@@ -1,4 +1,5 @@
-//! Measurements of a replayed trace. `benches/peers` measures Kubernetes by the same definitions.
+//! Measurements of a replayed trace (a sequence of cluster events). `benches/peers` measures Kubernetes by the same
+//! definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -51,7 +52,7 @@ pub(crate) struct MeasuredState {
     pub worst_overload: Option<f64>,
     /// The fraction of traffic that stays in its zone. `None` without endpoints or clients.
     pub in_zone_share: Option<f64>,
-    /// The fraction of traffic that stays in its region. Also `None` if the trace has no regions.
+    /// The fraction of traffic that stays in its region. `None` without endpoints, clients or regions.
     pub in_region_share: Option<f64>,
     /// Whether kube-proxy follows hints that break the [`Guarantee`].
     pub is_violation: bool,
@@ -92,7 +93,7 @@ impl MeasuredState {
         let is_hinted = !routed.is_empty() && routed.iter().all(|endpoint| endpoint.hinted);
         Self {
             is_hinted,
-            // Rounding can make an even load slightly negative.
+            // If the load is even, rounding can make the overload slightly negative.
             worst_overload: traffic.and_then(|t| t.worst_overload).map(|o| o.max(0.0)),
             in_zone_share: traffic.and_then(|t| t.in_zone_share),
             // If only one region is left, all traffic stays in it.
@@ -117,8 +118,8 @@ impl MeasuredState {
     }
 }
 
-/// Builds the regions from each zone's region label. The store's regions can't be used, because the store has outdated
-/// zones while capacity is frozen.
+/// Builds the regions from each zone's region label. The regions in the cluster cache can be outdated: while many nodes
+/// are NotReady, the cache keeps counting zones that have failed.
 fn regions(labels: &[&str]) -> Option<Regions> {
     let names: BTreeSet<&str> = labels.iter().copied().collect();
     let indices: BTreeMap<&str, u16> = names.iter().copied().zip(0..).collect();
@@ -174,7 +175,7 @@ pub(crate) struct Measurements {
     pub mean_in_region_share: Option<f64>,
     /// Slices that the EndpointSlice controller wrote or deleted.
     pub controller_writes: u64,
-    /// Slices resubmitted because they drifted, or to store weights.
+    /// Slices resubmitted because their hints were outdated, or to store weights.
     pub drift_writes: u64,
     /// By [`Event::kind`].
     pub by_event: BTreeMap<&'static str, EventCounts>,

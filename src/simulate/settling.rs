@@ -1,4 +1,4 @@
-//! Tests of how often the plan changes while callers move and the Service keeps its pods.
+//! Tests of how often the plan changes when the callers' pods move but the Service's own pods stay.
 
 use std::collections::BTreeMap;
 
@@ -71,7 +71,7 @@ impl CallerScenario {
         self
     }
 
-    /// Adds each new caller one event before it removes the oldest, as with `maxSurge: 1`.
+    /// For each zone, adds a caller and then removes the oldest caller, as with `maxSurge: 1`.
     fn roll(mut self, zones: &str) -> Self {
         for zone in zones.chars() {
             let pod = self.callers.remove(0).pod;
@@ -80,7 +80,7 @@ impl CallerScenario {
         self
     }
 
-    /// Replaces the oldest caller in each event.
+    /// For each zone, replaces the oldest caller in a single event.
     fn replace(mut self, zones: &str) -> Self {
         for zone in zones.chars() {
             let (pod, by) = (self.callers.remove(0).pod, self.pod(zone, true));

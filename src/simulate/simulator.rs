@@ -1,5 +1,6 @@
 //! Replays events. Each write of the EndpointSlice controller passes through [`decide`], as in the webhook, and is
-//! stored. The simulator then acts as zonewise's controller: it stores new zone weights and resubmits drifted slices.
+//! stored. The simulator then acts as zonewise's controller: it stores new zone weights and resubmits drifted slices,
+//! whose hints are out of date.
 
 use std::sync::Arc;
 
@@ -26,7 +27,7 @@ use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::regions::REGION_LABEL;
 
-/// Limits the drift passes over all slices after an event.
+/// The maximum number of passes that resubmit drifted slices after an event.
 const MAX_ROUNDS: usize = 3;
 
 /// Simulated time between events.
@@ -212,7 +213,7 @@ impl Simulator {
         self.slices.len() as u64
     }
 
-    /// Resubmits drifted slices until none is left. Returns the number of writes.
+    /// Resubmits drifted slices until none is left or `MAX_ROUNDS` is reached. Returns the number of writes.
     fn drift(&mut self, on_write: &mut impl FnMut(&Self, WriteKind)) -> u64 {
         let rounds = (0..MAX_ROUNDS).map(|_| self.drift_round(on_write));
         rounds.take_while(|writes| *writes > 0).sum()

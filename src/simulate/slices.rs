@@ -95,7 +95,7 @@ pub(crate) fn to_wire(
 /// Slices by name.
 pub(crate) type SliceMap = BTreeMap<String, Vec<SliceEndpoint>>;
 
-/// The controller's writes. It drops all hints from a slice that it writes.
+/// The controller's writes. The controller drops all hints from a slice that it writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct SliceChanges {
     /// New slices have no name yet.

@@ -186,7 +186,7 @@ impl Topology {
     }
 }
 
-/// Far above any real node, and below the store's limit per node.
+/// Far above any real node, and below the cluster cache's limit per node.
 const MAX_MILLI_CPU: u64 = 1_000_000_000;
 
 fn check_cpu(milli_cpu: u64) -> Result<(), FieldError> {

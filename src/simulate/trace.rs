@@ -26,7 +26,7 @@ pub(crate) struct Header {
     pub seed: Option<u64>,
     /// All zones that nodes may use.
     pub zones: Vec<String>,
-    /// The region of each zone, or empty.
+    /// The region of each zone. Empty if the trace has no regions.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub regions: BTreeMap<String, String>,
 }
@@ -61,7 +61,7 @@ pub(crate) fn read(file: &str, mut lines: impl BufRead) -> Result<Vec<Trace>, Tr
     })
 }
 
-/// Fits a start event with a million pods, and bounds memory for input without newlines.
+/// Large enough for a start event with a million pods. The limit bounds memory for input without newlines.
 const MAX_LINE_BYTES: u64 = 256 << 20;
 
 /// Reads a line and increments the line `number`. An empty file counts as one line.

@@ -113,7 +113,7 @@ impl Scope {
         rules.any(|rule| covers(rule, operation))
     }
 
-    /// Whether the scope can exclude any slice.
+    /// Whether the scope might exclude some slices.
     #[must_use]
     pub(crate) fn is_narrow(&self) -> bool {
         let selectors = [&self.namespace_selector, &self.object_selector];
@@ -129,14 +129,14 @@ impl Scope {
     }
 }
 
-/// Whether every scope can exclude slices. False if there are no scopes.
+/// Whether every scope might exclude some slices. False if there are no scopes.
 #[must_use]
 pub(crate) fn are_narrow(scopes: &[Scope]) -> bool {
     !scopes.is_empty() && scopes.iter().all(Scope::is_narrow)
 }
 
 /// Returns the names of the slices that all scopes certainly exclude. `service` is `namespace/name`. The cache has no
-/// Namespace labels, so a namespaceSelector is matched only against the name.
+/// Namespace labels, so a namespaceSelector is matched only against the Namespace's name.
 #[must_use]
 pub(crate) fn excluded<'s>(
     scopes: &[Scope],

@@ -1,8 +1,8 @@
 //! The cached state of the cluster.
 //!
-//! Objects arrive as lean [`wire`] types, from the API server or from [`files`]. The modules [`node`], [`namespace`],
-//! [`service`], [`annotations`] and [`mod@slice`] convert them to compact records. The [`store`] holds the records, and
-//! requests read it without a lock.
+//! Objects come from the API server or from [`files`]. They are parsed into [`wire`] types, which have only the fields
+//! that zonewise needs. The modules [`node`], [`namespace`], [`service`], [`annotations`] and [`mod@slice`] convert
+//! them to compact records. The [`store`] holds the records, and requests read the store without a lock.
 //!
 //! ```text
 //! API server ──watch──┐

@@ -50,7 +50,7 @@ pub struct Snapshot<'a> {
     capacity: Arc<MeasuredCapacity>,
     service: Option<Arc<ServiceState>>,
     namespace: Option<Arc<NamespaceRecord>>,
-    /// The newest stored weights.
+    /// The newest `zonewise.dev/weights` on the Service's slices: the zone weights computed from its callers.
     weights: Option<StoredWeights>,
     synced: bool,
 }
@@ -95,7 +95,7 @@ impl<'a> Snapshot<'a> {
             service: Some(Arc::new(service)),
             ..known.unwrap_or_default()
         };
-        // Drop the stored weights if the list of callers changes, because the leader replaces them immediately.
+        // Drop the stored weights if the list of callers changes, because the leader replaces the weights immediately.
         let has_same_callers = self.service().and_then(|known| known.callers()) == state.callers();
         Self {
             service: Some(Arc::new(state)),
@@ -287,8 +287,8 @@ fn plan_slice(
         .and_then(|()| hints::plan(snapshot, &zones, &slices, &set, rules));
     match hints {
         Ok(hints) => Ok(hints),
-        // Keep Kubernetes' hints, which are at least as good. This is safe only in a single-region cluster: elsewhere,
-        // they could send traffic across regions.
+        // Keep Kubernetes' hints, which are at least as good as zonewise's plan. Do so only in a single-region cluster,
+        // because Kubernetes' hints could send traffic across regions.
         Err(reason @ Reason::NoBetterThanNone { .. })
             if params.source == OptInSource::TrafficDistribution && zones.regions().is_none() =>
         {

@@ -4,7 +4,7 @@
 //! | rule | file |
 //! |---|---|
 //! | capacity: which nodes count, and each zone's weight | [`planner::capacity`] |
-//! | freeze: capacity is held while many nodes are NotReady | [`cluster::freeze`] |
+//! | freeze: if many nodes turn NotReady, they still count toward capacity | [`cluster::freeze`] |
 //! | opt-in and policy: annotations, `trafficDistribution`, Namespace, settings | [`decide::policy`] |
 //! | callers: zone weights follow the callers' ready endpoints | [`decide::callers`] |
 //! | settling: when the leader stores new weights | [`decide::settling`] |
@@ -22,7 +22,7 @@
 //! | siblings: planning around the hints of other slices | `decide/hints.rs` |
 //! | evaluation: load, in-zone share and the guarantee | [`planner::evaluation`] |
 //! | Kept: hints stay if no decision is possible | `decide/kept.rs` |
-//! | removal: hints that outlive an opt-in, and `strip` | [`decide::removal`] |
+//! | removal: hints left over when a Service is no longer opted in, and `strip` | [`decide::removal`] |
 //! | remedies: changes that would give a Service hints | [`decide::remedy`] |
 //! | patch: a decision as a JSON patch | [`mod@patch`] |
 //! | trigger time: a write that changes nothing is not stored | [`webhook::trigger_time`] |
@@ -32,7 +32,7 @@
 //! - A *counted* node contributes to capacity. A counted zone has at least one such node.
 //! - The *siblings* of a slice are the other slices of its Service with the same address type.
 //! - The *ceiling* is the highest load allowed for an endpoint: `1 + threshold` times the average.
-//! - The *guarantee* is that planned hints load no endpoint above the ceiling.
+//! - The *guarantee* is that planned hints keep every endpoint's load within the ceiling.
 //! - The *in-zone share* is the fraction of traffic that stays in the zone where it starts.
 //! - A plan may change the hints of *free* endpoints. *Fixed* endpoints keep their hints.
 //!

@@ -54,7 +54,7 @@ pub fn is_stored<T: WireText>(
 
 enum DesiredHints<'a, T: WireText> {
     Empty,
-    /// At least one zone, as indexes into the zone list, and no node hints.
+    /// Hints for one or more zones, and no node hints. The set holds indexes into the zone list.
     Zones(ZoneSet, &'a [Zone]),
     Exactly(&'a Hints<T>),
 }
@@ -136,7 +136,8 @@ impl Patch {
         self.end();
     }
 
-    /// Makes the API server reject the patch if the slice has changed: with 422, or with 409 during concurrent writes.
+    /// Makes the API server reject the patch if the slice has changed. The status is 422, or 409 during concurrent
+    /// writes.
     fn test_version(&mut self, version: &str) {
         let version = serde_json::Value::from(version).to_string();
         self.add("test", "/metadata/resourceVersion", Some(&version));

@@ -1,6 +1,6 @@
 //! Pure planning logic: no I/O, no async, no clock, no Kubernetes crate.
 //!
-//! Each file holds one rule and has the rule's name from the documentation:
+//! Each file implements one rule and is named after it:
 //!
 //! | file | rule |
 //! |---|---|

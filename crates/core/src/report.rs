@@ -101,7 +101,7 @@ pub struct InsufficientNodeReport {
     pub missing: Vec<&'static str>,
 }
 
-/// A node that does not count.
+/// A node that does not count toward capacity.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct IgnoredNodeReport {
@@ -135,7 +135,7 @@ pub struct ServiceReport {
     pub reason: Option<&'static str>,
     /// The reason, or a summary of the hints, as text.
     pub message: String,
-    /// Duplicates count once.
+    /// The number of ready endpoints. Duplicates count once.
     pub ready_endpoints: usize,
     /// Whether ports have different endpoints. This happens if slices have different ports, or if only some of their
     /// port numbers match. Like kube-proxy, the report then treats each port separately.
@@ -150,7 +150,8 @@ pub struct ServiceReport {
     pub least_threshold: Option<f64>,
     /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it.
     pub remedies: Vec<RemedyReport>,
-    /// The best in-zone share by ascending threshold. Only set if the filter names the Service and it gets hints.
+    /// The best in-zone share at each threshold, lowest threshold first. Set only for a Service that gets hints and is
+    /// selected by name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub trade_offs: Vec<TradeOffReport>,
     /// Other findings, as sentences.
@@ -280,13 +281,13 @@ pub struct ZoneReport {
     pub share: f64,
     /// The number of ready endpoints located in the zone.
     pub endpoints: usize,
-    /// The number of endpoints that the zone would get if its region's ready endpoints were divided by traffic share.
+    /// The region's ready endpoints times the zone's share of the region's traffic, such as 10 × 0.25 = 2.5.
     pub desired: f64,
     /// The fewest endpoints that can serve the zone and stay under the ceiling.
     pub minimum: u32,
     /// The number of endpoints hinted for the zone after the decision.
     pub hinted: usize,
-    /// The load above the average of the busiest endpoint that serves the zone.
+    /// The busiest endpoint's load above the average, among the endpoints that serve the zone.
     pub overload: Option<f64>,
     /// How kube-proxy routes in the zone: `PreferSameZone`, `Cluster`, or `PreferSameNode` on nodes with node hints.
     pub kube_proxy: &'static str,

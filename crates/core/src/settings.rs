@@ -16,7 +16,7 @@ pub enum Mode {
     /// Decide and patch.
     #[default]
     Active,
-    /// Decide, count and explain, but patch nothing.
+    /// Decide and report, but patch nothing.
     Observe,
     /// Leave every slice alone.
     Off,
@@ -64,7 +64,7 @@ pub struct Settings {
     pub default_mode: Option<Heuristic>,
     /// Values of `endpointslice.kubernetes.io/managed-by`: slices with one of them are neither hinted nor counted.
     pub ignored_slice_managers: Vec<String>,
-    /// Whether to ignore callers outside the Namespace of the Service that names them.
+    /// Whether to ignore a Service's callers in other Namespaces.
     pub callers_in_namespace_only: bool,
     /// zonewise's own Service, as `namespace/name`: its slices are left alone.
     pub own_service: Option<String>,
@@ -85,7 +85,7 @@ impl Settings {
     }
 
     /// Whether `service` (`namespace/name`) belongs to the API server or to zonewise. zonewise never changes their
-    /// slices: the API server must be able to write its own even when everything else is down.
+    /// slices: the API server must be able to write its own slice even when everything else is down.
     pub fn is_reserved(&self, service: &str) -> bool {
         service == "default/kubernetes" || self.own_service.as_deref() == Some(service)
     }

@@ -1,4 +1,5 @@
-//! Checks of the cluster's state: zones and CPU of nodes, opted-in Services, and drifted slices.
+//! Checks of the cluster's state: zones and CPU of nodes, opted-in Services, and drifted slices (slices with outdated
+//! hints).
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;

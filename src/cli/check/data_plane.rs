@@ -14,8 +14,7 @@ const SERVICE_TOPOLOGY: &str = "enable-service-topology";
 
 /// Reports which data plane serves ClusterIPs and whether it follows zone hints.
 ///
-/// `ignored_managers` are the values of `endpointslice.kubernetes.io/managed-by` whose slices zonewise neither hints nor
-/// counts.
+/// zonewise ignores a slice if its `endpointslice.kubernetes.io/managed-by` label is in `ignored_managers`.
 pub(super) async fn check(client: &Client, ignored_managers: &[String]) -> Finding {
     let mut daemon_sets = Vec::new();
     let all: Api<DaemonSet> = Api::all(client.clone());
@@ -115,7 +114,7 @@ async fn cilium(client: &Client, namespace: &str, has_kube_proxy: bool) -> Findi
     )
 }
 
-/// kube-proxy reads the slices of every manager, including the ignored slices, which have no hints.
+/// Warns if zonewise ignores some slices. They get no hints, but kube-proxy still reads them.
 fn ignored_slices(managers: &[String]) -> Option<Finding> {
     let names = words::short_list(managers);
     (!managers.is_empty()).then(|| {

@@ -29,7 +29,7 @@ pub(super) enum Readyz {
     NotReady(String),
     /// The API server can't reach the replica. Holds the error message.
     NotReached(String),
-    /// The user may not get `services/proxy`.
+    /// The user lacks permission to get `services/proxy`.
     Forbidden,
 }
 

@@ -10,7 +10,8 @@ use crate::certs::{CertificateError, Validity, trust};
 use crate::webhook_configuration::Webhook;
 use zonewise_core::words;
 
-/// The check warns this long before expiry, but only in the last third of a lifetime, when renewal is due.
+/// How long before expiry the check warns. For a short-lived certificate, the warning waits until renewal is due: the
+/// last third of the lifetime.
 const EXPIRY_WARNING: time::Duration = time::Duration::days(14);
 
 pub(super) fn expires_soon(valid: Validity, now: OffsetDateTime) -> bool {
@@ -50,7 +51,7 @@ fn humanize(duration: time::Duration) -> String {
     format_duration(SignedDuration::from_secs(duration.whole_seconds()))
 }
 
-/// Formats a duration in the largest unit that gives a count of at least two.
+/// Formats a duration in the largest unit that gives a count of at least two: "90 minutes", not "1 hour".
 pub(super) fn format_duration(duration: SignedDuration) -> String {
     let seconds = usize::try_from(duration.as_secs()).unwrap_or(0);
     let units = [("day", 86_400), ("hour", 3600), ("minute", 60)];

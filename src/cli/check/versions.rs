@@ -13,7 +13,8 @@ pub(super) struct Version(u32, u32);
 /// The version in which match conditions became generally available.
 const MATCH_CONDITIONS: Version = Version(1, 30);
 
-/// From this version, the API server keeps `spec.trafficDistribution` and kube-proxy follows hints for such Services.
+/// From this version, the API server keeps `spec.trafficDistribution` and kube-proxy follows hints for Services that
+/// set it.
 const TRAFFIC_DISTRIBUTION: Version = Version(1, 31);
 
 impl Version {

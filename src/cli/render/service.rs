@@ -234,7 +234,7 @@ fn zones(out: &mut impl Write, stats: &GroupStats<'_>, has_hints: bool) -> io::R
     Ok(())
 }
 
-/// Prints the load that hints would give each region. For a hinted Service, the message has these figures.
+/// Prints the load that hints would give each region. For a hinted Service, its message already has these figures.
 fn regions(out: &mut impl Write, regional: &RegionalReport) -> io::Result<()> {
     const HEADINGS: &str = "   share  ready  load with hints";
     let names = regional.regions.iter().map(|region| &*region.name);

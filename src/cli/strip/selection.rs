@@ -71,7 +71,7 @@ impl OptIns {
         Ok(services)
     }
 
-    /// Without permission to read Namespaces, strip ignores their settings.
+    /// Without permission to read Namespaces, `zonewise strip` ignores their settings.
     async fn read_namespaces(
         &mut self,
         client: &Client,
@@ -115,7 +115,7 @@ impl OptIns {
         self.known.contains(name)
     }
 
-    /// Reads the Service again and returns its current opt-in, which may have changed since the list.
+    /// Reads the Service again and returns its current opt-in, which may have changed since the Services were listed.
     pub(super) async fn fetch_source(
         &self,
         client: &Client,

@@ -147,7 +147,7 @@ impl Contents {
         }
     }
 
-    /// Inserts `cas` right after the signing and the next CA. Order matters: pruning removes CAs from the end.
+    /// Inserts `cas` right after the signing CA and the next CA. Order matters: pruning removes CAs from the end.
     pub fn add_cas(&mut self, cas: &[Certificate]) {
         let (own, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.bundle)
             .into_iter()
@@ -160,7 +160,7 @@ impl Contents {
         }
     }
 
-    /// Whether `certificate` is the signing or the next CA.
+    /// Whether `certificate` is the signing CA or the next CA.
     #[must_use]
     pub fn is_own(&self, certificate: &Certificate) -> bool {
         let own = [&self.signing, &self.next].into_iter().flatten();

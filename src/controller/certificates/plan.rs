@@ -1,12 +1,13 @@
-//! Plans changes to the Secret. Reads no clock and makes no API calls.
+//! Plans changes to the Secret that holds the certificates. Reads no clock and makes no API calls.
 //!
 //! A CA is rotated in two steps:
 //!
 //! 1. The next CA is created and added to the bundle. It signs nothing yet.
-//! 2. It starts to sign once the webhook configurations have trusted it for the [overlap](CertificateRules::overlap).
+//! 2. The next CA starts to sign once the webhook configurations have trusted it for the
+//!    [overlap period](CertificateRules::overlap).
 //!
 //! The previous CA stays in the bundle until the following rotation, so it outlasts every certificate that it signed.
-//! API servers therefore trust a replica even if it has not read the Secret for a long time.
+//! API servers therefore still trust a replica that has not read the Secret for a long time.
 
 use time::OffsetDateTime;
 
@@ -75,7 +76,7 @@ pub(crate) fn plan(
 }
 
 /// Whether API servers accept certificates from `ca`. A CA that zonewise did not create may have name constraints. If
-/// the current certificate does not prove that `ca` works, this signs a test certificate.
+/// the current certificate does not prove that `ca` works, this function signs a test certificate.
 fn may_sign(ca: &Ca, contents: &Contents, rules: &CertificateRules, now: OffsetDateTime) -> bool {
     let server = contents.server.as_ref();
     ca.is_valid(now)

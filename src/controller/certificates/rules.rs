@@ -36,8 +36,8 @@ impl CertificateRules {
     ///
     /// # Errors
     /// [`BadLifetimes`] unless [`MIN_LIFETIME`] ≤ `lifetime` ≤ `ca_lifetime` / 2 and `ca_lifetime` ≤
-    /// [`MAX_CA_LIFETIME`]. A replaced CA stays trusted for two thirds of `ca_lifetime`, which must outlast its
-    /// certificates.
+    /// [`MAX_CA_LIFETIME`]. A replaced CA stays trusted for two thirds of `ca_lifetime`. The certificates that it
+    /// signed must expire within that time.
     pub fn new(
         names: Vec<String>,
         lifetime: Duration,
@@ -91,7 +91,7 @@ impl CertificateRules {
         (self.lifetime / 12).min(Duration::from_secs(5))
     }
 
-    /// How long the webhook configurations must trust a new CA before it signs.
+    /// How long the webhook configurations must trust a new CA before that CA may sign certificates.
     #[must_use]
     pub fn overlap(&self) -> Duration {
         let min = self.interval() * 4;

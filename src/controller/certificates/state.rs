@@ -83,7 +83,7 @@ impl ConfigurationCache {
 pub(crate) struct TrustTimes(Vec<(Vec<u8>, Instant)>);
 
 impl TrustTimes {
-    /// Records that exactly these public keys were in every bundle at `at`.
+    /// Records that exactly these public keys were in every bundle at the time `at`.
     pub(crate) fn record<'k>(&mut self, trusted: impl IntoIterator<Item = &'k [u8]>, at: Instant) {
         let since = |key: &[u8]| self.0.iter().find(|(known, _)| known == key);
         let noted = trusted.into_iter().map(|key| {
@@ -111,8 +111,8 @@ pub(crate) struct LastGoodBundle {
 }
 
 impl LastGoodBundle {
-    /// Remembers the Secret's bundle. Keeps the previous bundle instead if the Secret has lost the last signing CA
-    /// while a webhook configuration still trusts that CA.
+    /// Remembers the Secret's bundle. Does nothing if the last signing CA is missing from the Secret but is still
+    /// trusted by a webhook configuration.
     pub(crate) fn record(
         &mut self,
         contents: &Contents,

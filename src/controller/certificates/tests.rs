@@ -235,7 +235,7 @@ async fn an_expired_certificate_is_distrusted_during_an_api_server_outage() {
     assert_eq!(replica.trusted().as_deref(), Some("0"));
 }
 
-/// Otherwise a leader could remove a CA that another leader added between the two calls.
+/// Otherwise a leader could remove a CA that another leader added between the two reads.
 #[tokio::test]
 async fn the_secret_is_read_after_the_webhook_configurations() {
     let mut replica = replica();
@@ -262,7 +262,7 @@ fn a_failed_secret_write_names_the_matching_remedy() {
 #[tokio::test]
 async fn a_secret_that_no_deployment_can_own_is_written_once() {
     let (contents, mut replica) = (issue(), replica());
-    // The API server's answers can't be read.
+    // The fake API server sends empty responses, so this Deployment can't be read.
     replica.controller.deps.owner = Some(OwnerDeployment {
         namespace: "zonewise".to_owned(),
         name: "zonewise".to_owned(),

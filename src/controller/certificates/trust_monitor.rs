@@ -1,5 +1,5 @@
-//! Reports whether the webhook configurations trust the serving certificate, both for self-managed certificates and for
-//! files. Writes nothing.
+//! Reports whether the webhook configurations trust the serving certificate. The certificate may be self-managed or
+//! loaded from files. Writes nothing.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Evaluates the due Services, then updates metrics, Events and the work queue.
+//! Evaluates the Services that are due, then updates metrics, Events and the work queue.
 
 use std::collections::HashSet;
 use std::panic::resume_unwind;
@@ -122,9 +122,10 @@ impl DriftController {
             let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
             self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
-        // Drifted slices are resubmitted even while capacity is frozen, because their hints may have been planned after
-        // the first nodes failed but before the freeze began. However, if another client just wrote a slice of this
-        // Service during a freeze, only weights are written. The webhook can't create that annotation itself.
+        // Capacity is frozen while too many nodes are NotReady. Resubmit drifted slices even then: their hints may have
+        // been planned between the first node failures and the freeze. There is one exception during a freeze. If
+        // another client just wrote a slice of this Service, write only `zonewise.dev/weights`. The webhook can't
+        // create that annotation itself.
         if !evaluation.is_active() {
             evaluation.drifted.clear();
         } else if is_frozen && !written.is_empty() {

@@ -1,4 +1,4 @@
-//! Records the results of evaluations for Events.
+//! Records the state of Services and Nodes, so that a change causes a Kubernetes Event.
 
 use std::sync::Arc;
 

@@ -623,7 +623,7 @@ async fn weights_are_stored_during_a_freeze_even_after_a_foreign_write() {
     replica.fail_node("zone-b");
     replica.fail_node("zone-c");
     assert!(replica.writer.cluster().capacity().frozen);
-    // Wait for the pending resync first. Otherwise it would store the weights and hide a failure.
+    // Wait for the pending resync first. A late resync would store the weights, so the test could not fail.
     replica.await_patch("api-1").await;
     replica.apply_slice(&slice("web", 3, true));
     replica.await_patch("web-1").await;

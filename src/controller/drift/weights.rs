@@ -9,8 +9,8 @@ use super::DriftController;
 use crate::controller::evaluation::ServiceEvaluation;
 
 impl DriftController {
-    /// If new counts have settled, adds writes to `evaluation` that store the weights. Returns the time at which the
-    /// next pending count settles.
+    /// If new counts have settled, adds the slice writes for the new weights to `evaluation`. Returns the time at which
+    /// the next pending count settles.
     pub(super) fn settle(
         &mut self,
         name: &Arc<str>,

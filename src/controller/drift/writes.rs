@@ -1,4 +1,4 @@
-//! Starts the leader's slice writes, and polls the webhook configuration for its scope.
+//! Starts the leader's slice writes, and polls the webhook configuration for its rules and selectors.
 
 use std::panic::resume_unwind;
 use std::time::Duration;
@@ -42,7 +42,7 @@ impl DriftController {
         }
     }
 
-    /// The planned write and the evaluated version of a slice. `None` if the evaluation is stale.
+    /// The planned write, and the version of the slice that it was planned for. `None` if the evaluation is stale.
     fn planned_write(&self, (service, slice): &SliceName) -> Option<(SliceWrite, NameHash)> {
         let evaluation = self.term.evaluations.get(service)?;
         if !evaluation.is_current(&self.deps.cluster, service) {
@@ -70,7 +70,7 @@ impl DriftController {
                 self.on_write(&slice, &write, outcome, now);
             }
             Ok(TaskResult::Scopes(read)) => self.on_configuration(read, now),
-            // Exit: without the task's result, the Service would never be written again.
+            // Exit: without the task's result, the Service's slices would never be written again.
             Err(error) => resume_unwind(error.into_panic()),
         }
     }

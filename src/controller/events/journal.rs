@@ -1,4 +1,4 @@
-//! The last state of each object, and the changes that are still to be posted.
+//! The last state of each object, and the changes that are still to be posted as Events.
 
 use std::collections::HashMap;
 
@@ -56,7 +56,7 @@ impl Journal {
         }
     }
 
-    /// Forgets the Nodes that `keep` rejects.
+    /// Forgets each Node for which `keep` returns false.
     pub(super) fn retain_nodes(&mut self, keep: impl Fn(&str) -> bool) {
         self.retain(|subject| match subject {
             Subject::Node(name) => keep(name),
@@ -92,7 +92,8 @@ impl Journal {
         self.pending.values().min_by_key(order).cloned()
     }
 
-    /// Removes a finished change, or counts a failure. Does nothing if the object changed again during the call.
+    /// Removes a finished change, or counts a failure. Does nothing if the object changed again while the Event was
+    /// being posted.
     pub(super) fn record_attempt(&mut self, posted: &Transition, is_done: bool) {
         let pending = self.pending.get_mut(&posted.subject);
         let Some(pending) = pending.filter(|pending| pending.at == posted.at) else {

@@ -18,7 +18,8 @@ const MAX_NOTE_BYTES: usize = 1024;
 const MAX_INSTANCE_BYTES: usize = 128;
 const MAX_NAME_BYTES: usize = 253;
 
-/// Replicas see a change at slightly different times. Within one window they derive the same Event name.
+/// Replicas see a change at slightly different times. Event names round the time down to a multiple of this window, so
+/// replicas usually derive the same name.
 const WINDOW_SECONDS: i64 = 600;
 
 /// The Event of a change, reported by `instance`.

@@ -28,7 +28,7 @@ fn stored(text: &str) -> WriteOutcome {
 }
 
 impl TestQueue {
-    /// With these slices of `shop/web` drifted.
+    /// A queue in which these slices of `shop/web` have drifted: their hints are out of date.
     fn new(drifted: &[&'static str]) -> Self {
         let now = Instant::now();
         Self {
@@ -330,7 +330,7 @@ fn a_service_change_does_not_shorten_the_quiet_period() {
     assert_eq!(test.next_taken_at(), Some(3.0));
 }
 
-/// The time of the resync after capacity changes at these times, in seconds.
+/// Records a capacity change at each given time, and returns the time of the resync. Times are in seconds.
 fn resync_time(changes: impl IntoIterator<Item = f64>) -> f64 {
     let mut test = TestQueue::new(&[]);
     for at in changes {
@@ -367,7 +367,7 @@ fn an_unchanged_slice_is_retried_with_backoff_and_then_parked() {
     assert_eq!(test.queue.waiting_and_parked(), (0, 1));
 }
 
-/// An idle queue with one parked slice.
+/// An idle queue with one parked slice: a slice that has used up its retries.
 fn parked() -> TestQueue {
     let mut test = TestQueue::new(&["a"]);
     test.resync();

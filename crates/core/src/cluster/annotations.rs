@@ -40,7 +40,8 @@ pub fn own_keys<T: WireText>(metadata: Option<&Metadata<T>>) -> impl Iterator<It
         .filter(|key| key.starts_with(OWN_PREFIX))
 }
 
-/// Explains why a `zonewise.dev/` key is not valid on a Service, without a final period. `None` if the key is valid.
+/// Explains why a `zonewise.dev/` key is not valid on a Service. The message has no final period. Returns `None` if the
+/// key is valid.
 pub fn misplaced_on_service(key: &str) -> Option<String> {
     let on_namespaces = || format!("{MODE} applies to Namespaces and has no effect on a Service");
     let is_mode = (key == MODE).then(on_namespaces);

@@ -1,6 +1,6 @@
 //! Parses `zonewise.dev/callers` and counts each caller's endpoints by location.
 //!
-//! A *caller* is a Service that sends traffic to the annotated Service, which is its *callee*.
+//! A *caller* is a Service that sends traffic to the annotated Service. The annotated Service is the *callee*.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -59,7 +59,7 @@ impl Callers {
         self.items().map(|(name, _)| name)
     }
 
-    /// The factors in millionths, in the order of [`Self::names`].
+    /// Each caller's factor in millionths, in the order of [`Self::names`]. `web=0.5` gives 500,000.
     pub fn factors(&self) -> impl Iterator<Item = u64> {
         self.items().filter_map(|(_, factor)| parse_weight(factor))
     }

@@ -1,4 +1,4 @@
-//! Notifies the controller of changes in the store.
+//! Notifies the controller of changes in the store, the cache of cluster objects.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -39,7 +39,7 @@ pub struct ServiceChange {
 }
 
 impl Changes {
-    /// Starts to collect changes, and calls `wake` after each. Only the first call has an effect.
+    /// Starts to collect changes, and calls `wake` after each change. Subscribing again has no effect.
     pub fn subscribe(&self, wake: impl Fn() + Send + Sync + 'static) {
         let _ = self.wake.set(Wake(Box::new(wake)));
     }

@@ -56,8 +56,8 @@ fn label(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Objects as JSON values, so that slices can be printed in full. They use several times the size of the files in
-/// memory.
+/// Objects as JSON values, so that slices can be printed in full. The values take several times more memory than the
+/// files.
 #[derive(Debug, Clone, Default)]
 pub struct Objects {
     /// Nodes.
@@ -175,7 +175,7 @@ impl FromObject for LeanObject {
 }
 
 impl FromObject for Value {
-    /// Drops managedFields and `status.images`, which is most of a Node. Slices stay complete because they are printed.
+    /// Drops managedFields and `status.images` to save memory. Slices stay complete because they are printed.
     fn new(resource: Resource, mut object: Value) -> Self {
         if resource != Resource::EndpointSlices {
             for (part, field) in [("metadata", "managedFields"), ("status", "images")] {
@@ -188,7 +188,7 @@ impl FromObject for Value {
     }
 }
 
-/// Converts to a wire type. This can't fail for a JSON object.
+/// Converts to a type of the `wire` module. This can't fail for a JSON object.
 fn typed<W: DeserializeOwned + Default>(object: &Value) -> W {
     W::deserialize(object).unwrap_or_default()
 }

@@ -10,8 +10,8 @@ use super::node::NodeRecord;
 use crate::planner::capacity::{Assessment, Capacity, CapacityRules, Measure, assess};
 use crate::planner::counts::ratio;
 
-/// Nodes that failed up to this long before a freeze keep counting too, because Kubernetes takes up to a minute to mark
-/// all nodes of an outage NotReady. Two freezes that are less than this far apart count as one.
+/// Nodes that failed up to this long before a freeze are held too. In an outage, Kubernetes takes up to a minute to
+/// mark all failed nodes as NotReady. Two freezes that are less than this far apart count as one.
 const WINDOW: SignedDuration = SignedDuration::from_mins(2);
 
 /// The current or most recent freeze.
@@ -27,7 +27,7 @@ pub struct Freeze {
 pub struct FreezeResult {
     /// The capacity, including held nodes.
     pub capacity: Capacity,
-    /// Whether nodes that are NotReady count.
+    /// Whether any NotReady node is held.
     pub frozen: bool,
     /// The state to pass to the next call.
     pub freeze: Option<Freeze>,

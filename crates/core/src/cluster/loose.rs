@@ -267,7 +267,8 @@ impl<'de, T: Field + Deserialize<'de>> Deserialize<'de> for Pairs<T> {
     }
 }
 
-/// The string type of a wire type: owned for watched objects, borrowed for admission requests.
+/// A string in a wire type (a struct that mirrors Kubernetes' JSON). Watched objects own their strings; admission
+/// requests borrow theirs.
 pub trait WireText: AsRef<str> + Field + Clone + Default + fmt::Debug + PartialEq {}
 
 impl WireText for Box<str> {}

@@ -7,9 +7,9 @@ use std::sync::OnceLock;
 
 /// A 64-bit hash of a name, with a random key per process.
 ///
-/// Records hold hashes instead of zone, node and pod names, so these names are never stored for a request or a slice.
-/// Decisions only compare names, and the capacity has the text of each counted zone. SipHash with a secret key prevents
-/// deliberate collisions. The chance of a random one is about one in 10^10 for 100,000 names.
+/// Slice records store zone, node and pod names as hashes, which is enough to compare them. To write a hint, zonewise
+/// looks up the zone name in the cluster's `Capacity`. SipHash with a secret key prevents deliberate collisions. The
+/// chance of an accidental collision is about one in 10^10 for 100,000 names.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NameHash(NonZeroU64);
 

@@ -6,7 +6,7 @@ use super::wire::{Namespace, Wire as _};
 /// The fields of a Namespace that affect decisions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NamespaceRecord {
-    /// The mode, and defaults for the Services in the Namespace.
+    /// The mode (Active, Observe or Off) and the default settings for the Namespace's Services.
     pub annotations: Annotations,
     /// The path of the first malformed field. If set, no decision is possible for any Service in the Namespace.
     pub malformed_field: Option<&'static str>,

@@ -69,7 +69,7 @@ impl NodeRules {
 /// A cached Node, with its grace periods.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRecord {
-    /// The input for capacity. `settling`, zone and CPU are as of the last call of [`Self::expire_grace`].
+    /// The input for measuring capacity. Call [`Self::expire_grace`] to update it when a grace period ends.
     pub node: capacity::CapacityNode,
     uninitialized: bool,
     new_until: Option<Timestamp>,
@@ -78,8 +78,8 @@ pub struct NodeRecord {
     loss: Option<PendingLoss>,
 }
 
-/// The current zone, region and CPU of a node that has lost one of them. They take effect at `until`. Before that,
-/// zonewise keeps using the lost value.
+/// When a node loses its zone, region or CPU, zonewise keeps using the old value for a grace period. This struct holds
+/// the node's actual values, which take effect at `until`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct PendingLoss {
     until: Timestamp,
@@ -112,7 +112,7 @@ impl NodeRecord {
             ready_until: None,
             loss: None,
         };
-        // A node that became NotReady within its grace period is treated as never Ready.
+        // A node that became NotReady within its initial grace period is treated as never Ready.
         let not_ready = ready.filter(|condition| !is_true(condition));
         let since = not_ready.and_then(|c| c.last_transition_time.text()?.parse().ok());
         record.ready_until = since
@@ -122,7 +122,8 @@ impl NodeRecord {
         record
     }
 
-    /// Updates `settling`, and applies a pending loss if its grace period is over.
+    /// Updates `settling`: whether the node is still new or uninitialized. Also applies a pending loss if its grace
+    /// period is over.
     pub fn expire_grace(&mut self, now: Timestamp) {
         self.node.settling = self.uninitialized || self.new_until.is_some_and(|until| now < until);
         if let Some(loss) = self.loss.take_if(|loss| loss.until <= now) {

@@ -6,8 +6,8 @@ use super::slice::SliceRecord;
 
 /// An immutable list of slices, sorted by name.
 ///
-/// Each change replaces the state of the Service, which must stay cheap for large Services. A list of more than 128
-/// slices is therefore split into chunks, and a change copies only one chunk.
+/// Each change creates a new list. To keep that cheap, a list of more than 128 slices is split into chunks, and a
+/// change copies only one chunk.
 #[derive(Debug, Clone)]
 pub struct Slices(Chunks);
 

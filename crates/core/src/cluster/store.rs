@@ -23,7 +23,7 @@ use crate::planner::regions::Regions;
 
 type FastMap<K, V> = papaya::HashMap<K, V, foldhash::fast::RandomState>;
 
-/// A caller and one of its callees, both by `namespace/name`.
+/// A calling Service and a Service that it calls. Both are identified by `namespace/name`.
 pub(super) type Dependency = (NameHash, Arc<str>);
 
 /// A kind of object that is watched.
@@ -68,8 +68,8 @@ pub struct MeasuredCapacity {
     hashes: Box<[NameHash]>,
     /// Zone numbers, sorted by name hash.
     by_hash: Box<[(NameHash, u16)]>,
-    /// The region of each Node, including Nodes that do not count. Omits unknown regions. Empty if the cluster is one
-    /// region.
+    /// The region of each Node, including Nodes that do not count toward capacity. Omits Nodes whose region is unknown.
+    /// Empty if the cluster is one region.
     node_regions: HashMap<NameHash, u16>,
 }
 
@@ -123,7 +123,7 @@ impl MeasuredCapacity {
         }
     }
 
-    /// The name hash of a zone with counted capacity.
+    /// The name hash of the zone with this number.
     ///
     /// # Panics
     /// If `number` is out of range.
@@ -147,7 +147,7 @@ pub struct ServiceState {
     pub slices: Slices,
     /// The last logged decision for each address type, encoded by `webhook::decision_log`.
     pub last_logged: Arc<[AtomicU64; 3]>,
-    /// Caches the ready endpoints by location. It is computed when a callee first needs it.
+    /// Caches the ready endpoints by location. Computed on first use, for the Services that this Service calls.
     pub(crate) spread: OnceLock<CallerSpread>,
 }
 
@@ -173,7 +173,7 @@ impl ServiceState {
         self.service.as_ref()?.annotations.callers.as_ref()
     }
 
-    /// The newest weights on any slice, if the Service names callers.
+    /// The newest zone weights stored on any of the slices. `None` if the Service names no callers.
     pub(crate) fn stored_weights(&self) -> Option<StoredWeights> {
         self.callers()?;
         let values = self

@@ -1,4 +1,5 @@
-//! The weights that the leader stores on the slices of a Service with callers.
+//! The zone weights of a Service that names its callers (the Services that send it traffic). The leader stores the
+//! weights on the Service's slices.
 
 use std::sync::Arc;
 
@@ -16,7 +17,8 @@ pub const WEIGHTS: &str = "zonewise.dev/weights";
 /// The limit for the sum of the weights, in millionths.
 pub(crate) const MAX_TOTAL: u64 = 200_000_000_000_000;
 
-/// Enough for 100 zones with the longest names. The webhook copies a value to every slice.
+/// Enough for 100 zones with the longest names. The size is limited because the webhook copies the annotation to every
+/// slice.
 const MAX_BYTES: usize = 8 << 10;
 
 /// Times from this second on (in the year 6325) are malformed. Without a limit, a value with the latest possible time
@@ -58,9 +60,9 @@ impl StoredWeights {
         Self::parse(format!("{time} {weights}").trim_end())
     }
 
-    /// Whether a request may introduce this value after `newest`. Any timestamp up to `MAX_SECOND / 2` is allowed.
-    /// A later one may be at most a minute after `newest`. Otherwise a client could store the highest valid timestamp,
-    /// and the leader could never write a newer one.
+    /// Whether a request may store this value, given the `newest` value so far. Any timestamp up to `MAX_SECOND / 2` is
+    /// allowed. A later one may be at most a minute after `newest`. Without this rule, a client could store the highest
+    /// valid timestamp, and the leader could never write a newer one.
     pub(crate) fn may_follow(&self, newest: Option<&Self>) -> bool {
         let next = newest
             .and_then(Self::second)

@@ -7,8 +7,8 @@ use serde::Deserialize;
 
 use super::loose::{Field, Loose, Pairs, RawQuantity, Shape, WireText};
 
-/// Defines a wire type. A field declared with `= "path"` is reported under that path if it is or contains a malformed
-/// value. Other fields are never reported.
+/// Defines a struct for the API server's JSON. `= "path"` after a field is the path to report if the field holds a
+/// malformed value. Fields without a path are never reported.
 macro_rules! wire {
     ($($(#[$doc:meta])* $name:ident $(<$t:ident>)? {
         $($(#[$attribute:meta])* $field:ident: $type:ty $(= $path:literal)?,)*

@@ -30,9 +30,9 @@ pub struct CallerCounts {
 /// The ready endpoints of one caller.
 #[derive(Debug, Clone, Default)]
 pub struct CallerCount {
-    /// Set if there is nothing to count.
+    /// Why the caller has no endpoints to count, if it has none.
     pub problem: Option<CallerProblem>,
-    /// Endpoints in `Counted` zones, whose nodes count toward capacity. Only these endpoints have weight.
+    /// Endpoints in zones that have capacity. Only these endpoints have weight.
     pub zones: ReadyByZone,
     /// Endpoints in other zones.
     pub without_capacity: u32,
@@ -43,7 +43,7 @@ pub struct CallerCount {
 /// Why a caller adds no weight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum CallerProblem {
-    /// `--callers-across-namespaces=false` excludes it, whether it exists or not.
+    /// `--callers-across-namespaces=false` excludes the caller. Its existence is not checked.
     OtherNamespace,
     /// The Service does not exist.
     NotFound,
@@ -122,7 +122,8 @@ fn count(
     Ok(count)
 }
 
-/// Sums each caller's counts times its factor. Very large weights are scaled down together.
+/// Computes each zone's weight: ready endpoints times the caller's factor, summed over all callers. If the total is too
+/// large, scales all weights down.
 pub(super) fn weigh<'a>(
     callers: &Callers,
     counts: impl Iterator<Item = &'a ReadyByZone>,
@@ -133,7 +134,7 @@ pub(super) fn weigh<'a>(
             *sums.entry(zone).or_default() += u128::from(factor) * u128::from(*ready);
         }
     }
-    // Weights are rounded up so that none becomes zero. Scaling to half the limit leaves a margin for that.
+    // Weights are rounded up so that none becomes zero. Scaling to half the limit leaves a margin for rounding.
     let divisor = sums.values().sum::<u128>().div_ceil((MAX_TOTAL / 2).into());
     let scale = |sum: u128| u64::try_from(sum.div_ceil(divisor)).expect("it is scaled to fit");
     sums.into_iter()

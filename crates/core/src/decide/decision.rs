@@ -113,7 +113,7 @@ impl Decision {
             || endpoints.any(|(index, endpoint)| self.hints_of(index, slice) != endpoint.hints)
     }
 
-    /// The hints that an endpoint of the stored slice gets.
+    /// The decided hints for the endpoint at `index` of `stored`.
     fn hints_of(&self, index: usize, stored: &SliceRecord) -> HintSet {
         match self.endpoint(index) {
             EndpointHints::Empty => HintSet::Empty,

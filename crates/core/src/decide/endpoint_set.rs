@@ -1,8 +1,8 @@
 //! Merges the endpoints of a Service's slices as kube-proxy does.
 //!
 //! A [`SliceEntry`] is one endpoint in one slice. Entries with the same address are duplicates and merge into one
-//! [`Member`]. A [`Backend`] is a member behind a specific port. A sibling is any of these slices except the slice in
-//! the admission request.
+//! [`Member`]. A [`Backend`] is a member behind a specific port. A sibling is any slice other than the one in the
+//! admission request.
 
 use std::cell::LazyCell;
 use std::cmp::{Ordering, Reverse};
@@ -49,7 +49,7 @@ pub enum EndpointZone {
 }
 
 impl EndpointZone {
-    /// The zone's number, if it has counted capacity.
+    /// The zone's number, if any node in the zone counts toward capacity.
     pub fn counted(self) -> Option<u16> {
         match self {
             Self::Counted(zone) => Some(zone),
@@ -84,7 +84,7 @@ impl SliceEntry<'_> {
     }
 
     /// Orders duplicates within one slice, best first. kube-proxy uses the last non-terminating entry, or the first
-    /// entry if all terminate.
+    /// entry if all are terminating.
     fn rank_in_slice(&self) -> (bool, Reverse<usize>, usize) {
         let terminating = self.record.terminating;
         let last_first = Reverse(if terminating { 0 } else { self.index });
@@ -102,7 +102,7 @@ impl SliceEntry<'_> {
 pub struct Backend<'g> {
     /// An index into [`EndpointSet::members`].
     pub member: usize,
-    /// The port group and the ID of the port number; `None` for all ports.
+    /// The port group (ports with the same endpoints) and the ID of the port number. `None` means all ports.
     port: Option<(&'g PortGroup<'g>, usize)>,
 }
 
@@ -143,10 +143,10 @@ pub struct EndpointSet<'a> {
 impl<'a> EndpointSet<'a> {
     /// Merges the slices that have a usable port. The first slice is the request's.
     ///
-    /// An address gives one member per port variant (see [`ports::variants`]), because kube-proxy treats different port
-    /// numbers as different endpoints. The entry with the best `rank` represents the member, and the zone breaks a tie.
-    /// A ready entry in the request's slice needs a hint, so it always belongs to a member, unless kube-proxy ignores
-    /// it in favor of a duplicate in the same slice.
+    /// One address can give several members: to kube-proxy, 10.0.0.1:80 and 10.0.0.1:8080 are different endpoints (see
+    /// [`ports::variants`]). The entry with the best `rank` represents the member, and the zone breaks a tie. A ready
+    /// entry in the request's slice needs a hint, so it belongs to a member. The exception is an entry that kube-proxy
+    /// ignores in favor of a duplicate in the same slice.
     pub fn gather(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         Self::merged(slices, Some(0), snapshot)
     }
@@ -300,8 +300,8 @@ impl<'a> EndpointSet<'a> {
             .map(|entry| (entry.in_request, entry.record))
     }
 
-    /// Whether the backend has an unready, non-terminating duplicate. If kube-proxy picks it, the endpoint gets no
-    /// traffic.
+    /// Whether the backend has an unready, non-terminating duplicate. If kube-proxy picks that duplicate, the endpoint
+    /// gets no traffic.
     pub fn may_be_absent(&self, backend: Backend<'_>) -> bool {
         let mut entries = self.entries(backend);
         entries.any(|entry| !entry.record.ready && !entry.record.terminating)
@@ -316,7 +316,8 @@ impl<'a> EndpointSet<'a> {
         used.or_else(|| all.iter().find(counts)).unwrap_or(&all[0])
     }
 
-    /// The port set ID of the member's best entry; the lowest ID wins a tie. `ports` maps slices to port set IDs.
+    /// `ports` gives each slice an ID for its set of ports. Returns the ID of the slice that holds the member's best
+    /// entry. The lowest ID wins a tie.
     ///
     /// The result does not depend on which slice is in the request.
     pub fn port_set_of(&self, member: usize, ports: &[usize]) -> usize {

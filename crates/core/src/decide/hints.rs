@@ -1,7 +1,7 @@
 //! Plans the hints of one slice, given the hints of its siblings (the Service's other slices).
 //!
-//! A member is a ready endpoint, after merging duplicates with the same address. No member may exceed the load ceiling,
-//! which is `1 + threshold` times the average load.
+//! A *member* is a ready endpoint. Entries with the same address are *duplicates* and count as one member. No member
+//! may exceed the load ceiling, which is `1 + threshold` times the average load.
 
 mod auto;
 mod by_load;
@@ -101,7 +101,7 @@ struct PlanInput<'a> {
     set: &'a EndpointSet<'a>,
     /// The zone of each member of `set`. It is `Uncounted` if the zone is unknown, or has no capacity or weight.
     origins: Vec<Origin>,
-    /// The port groups to check separately; empty if ports are even (all have the same endpoints).
+    /// The port groups (ports with the same endpoints) to check separately. Empty if all ports have the same endpoints.
     ports: Vec<PortGroup<'a>>,
     rules: PlanRules,
     scope: PlanScope<'a>,
@@ -149,7 +149,7 @@ impl<'a> PlanInput<'a> {
         Ok(hints)
     }
 
-    /// Evaluates pairs of a member's index and its hint.
+    /// Evaluates `hints`. Each item is a member's index and that member's hint.
     fn evaluation(&self, hints: impl Iterator<Item = (usize, ZoneSet)> + Clone) -> Evaluation<'_> {
         let by_zone = hints
             .clone()
@@ -177,7 +177,7 @@ impl<'a> PlanInput<'a> {
         Ok(hints.into_iter().map(ZoneSet::from).collect())
     }
 
-    /// The port groups of the request's slice; empty if ports are even.
+    /// The port groups of the request's slice; empty if all ports have the same endpoints.
     fn own_ports(&self) -> impl Iterator<Item = &PortGroup<'_>> {
         let is_own = |group: &&PortGroup<'_>| group.slices.contains(&0);
         self.ports.iter().filter(is_own)
@@ -202,7 +202,7 @@ impl<'a> PlanInput<'a> {
             .filter(move |group| group.slices.iter().any(|&slice| connected[slice]))
     }
 
-    /// The endpoints behind each of `ports`. If ports are even, yields one item with all endpoints.
+    /// The endpoints behind each of `ports`. If all ports have the same endpoints, yields one item with all endpoints.
     fn behind<'g>(
         &'g self,
         ports: impl Iterator<Item = &'g PortGroup<'g>>,
@@ -230,8 +230,8 @@ impl<'a> PlanInput<'a> {
         parts
     }
 
-    /// Whether the ceiling holds on the ports of the request's slice if it gets `hints` and its siblings stay
-    /// unchanged. The ceiling must hold whichever duplicate kube-proxy picks.
+    /// Whether it is safe to write `hints` to the request's slice before its siblings are updated. The ceiling must
+    /// hold on each of this slice's ports, whichever duplicate kube-proxy picks.
     fn is_safe_now(&self, hints: &[ZoneSet], heuristic: Heuristic) -> bool {
         let mut behind = self.behind(self.own_ports());
         behind.all(|(_, backends)| {
@@ -247,7 +247,7 @@ impl<'a> PlanInput<'a> {
             // Auto does not model the load of multi-zone hints.
             Coverage::Zones(zones) if is_auto && zones.zones().len() > 1 => None,
             Coverage::Zones(zones) => Some((member, zones)),
-            // The hinted zone depends on which duplicate kube-proxy picks, so count it for no zone.
+            // The hinted zone depends on which duplicate kube-proxy picks, so assume that no zone is served.
             Coverage::OneOfSeveral if is_auto => Some((member, ZoneSet::EMPTY)),
             Coverage::OneOfSeveral | Coverage::Ambiguous => None,
         };
@@ -255,8 +255,9 @@ impl<'a> PlanInput<'a> {
         served.is_some_and(|all| self.accepts(&self.evaluation(all.iter().copied()), heuristic))
     }
 
-    /// Checks that the ceiling holds even if kube-proxy drops endpoints because it picks their unready duplicates.
-    /// Assumes that all slices have `hints`.
+    /// An endpoint can be ready in one slice and unready in another. If kube-proxy picks the unready entry, the
+    /// endpoint is *absent*: it gets no traffic. This function checks that the other endpoints then stay under the
+    /// ceiling, once `hints` are written to all slices.
     fn check_absent(&self, hints: &[ZoneSet]) -> Result<(), Reason> {
         if !self.set.has_duplicates() {
             return Ok(());
@@ -278,11 +279,12 @@ impl<'a> PlanInput<'a> {
         Ok(())
     }
 
-    /// Whether the ceiling holds on one port, for any duplicates that kube-proxy picks. `serves` returns `None` for an
-    /// endpoint without a hint, which makes kube-proxy ignore all hints.
+    /// Whether the ceiling holds on one port, whichever duplicates kube-proxy picks. `serves` returns `None` for an
+    /// endpoint without a hint. One such endpoint makes kube-proxy ignore all hints.
     ///
-    /// Endpoints with an unready duplicate may be absent. The check covers three cases: all, exactly one, or none of
-    /// them are present. An absent endpoint serves no zone but still counts in the total, so loads are overestimated.
+    /// Endpoints with an unready duplicate may be absent (get no traffic). The check covers three cases: all, exactly
+    /// one, or none of them are present. An absent endpoint serves no zone, but still counts when the average load is
+    /// computed. This lowers the average and the ceiling, so the check errs on the safe side.
     fn holds_on_port<'g>(
         &self,
         backends: &[Backend<'g>],
@@ -348,8 +350,8 @@ impl<'a> PlanInput<'a> {
         zones.filter_map(|zone| self.zones.number(*zone)).collect()
     }
 
-    /// Fills in missing hints. The plan gives an endpoint no hint if its duplicate in a sibling is hinted for a zone
-    /// without capacity.
+    /// Fills in missing hints. An endpoint that is also in a sibling normally takes its hint from there. If that hint
+    /// names a zone without capacity, the plan leaves the endpoint without a hint.
     ///
     /// Such an endpoint is hinted for a zone that other endpoints already serve, so that it does not receive all of a
     /// zone's traffic.

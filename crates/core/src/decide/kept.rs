@@ -1,8 +1,9 @@
 //! Chooses hints for the `Kept` verdict, which means that no decision is possible (for example, before the caches
 //! sync).
 //!
-//! The stored hints are used if they cover every ready endpoint. Otherwise the request's hints are used, on the same
-//! condition. If both are incomplete, the slice gets no hints.
+//! The *stored* slice is the request's old object, and the *sent* slice is its new object. The stored hints are used if
+//! they cover every ready endpoint. The sent hints are the second choice. If both are incomplete, the slice gets no
+//! hints.
 
 use std::collections::HashMap;
 
@@ -19,7 +20,7 @@ use crate::planner::zone_set::ZoneSet;
 pub enum EndpointHints {
     /// No hints.
     Empty,
-    /// These zones, by their numbers in the decision's capacity; at least one.
+    /// One or more zones, as indices into the zone list of `Decision::capacity`.
     Zones(ZoneSet),
     /// The hints of the endpoint at this index in the sent slice.
     Sent(usize),
@@ -31,7 +32,7 @@ pub enum EndpointHints {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptHints(Vec<EndpointHints>);
 
-/// Maps an index in the sent slice to the source and the zones of that endpoint's hints.
+/// Takes an endpoint's index in the sent slice. Returns where its hints come from, and the hinted zones.
 type HintLookup<'s, 'a> = &'s dyn Fn(usize) -> Option<(EndpointHints, &'a HintSet)>;
 
 impl KeptHints {
@@ -66,8 +67,8 @@ impl KeptHints {
 
 /// Returns the hints from `source` if they cover every ready endpoint.
 ///
-/// An unready endpoint keeps its hint (preferably the stored one) if ready endpoints serve all of its zones. Otherwise
-/// [`ServedZones::hint`] picks one.
+/// An unready endpoint keeps its hint (preferably the stored one) if ready endpoints serve every zone in that hint.
+/// Otherwise [`ServedZones::hint`] picks a new hint.
 fn complete<'a>(
     sent: &SliceRecord,
     source: HintLookup<'_, 'a>,
@@ -247,7 +248,7 @@ mod tests {
             (&["b"][..], &["b"][..], &[][..]),
             (&["b"], &["b", "d"], &["3/hints b"]),
             (&["b", "c"], &["b", "c", "d"], &["3/hints b+c"]),
-            // Its own zone, or else the busiest zone.
+            // The unready endpoint gets its own zone if that zone is served, or else the busiest zone.
             (&["b", "c"], &["d"], &["3/hints c"]),
             (&["b", "c"], &[], &["3/hints c"]),
             (&["b"], &["d"], &["3/hints b"]),

@@ -32,8 +32,8 @@ pub struct Policy {
     pub mode: Mode,
     /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
     pub is_reserved: bool,
-    /// The setting that opts the Service in. Present even if its value is invalid, because the Service then keeps its
-    /// hints. `None` if zonewise never hints the Service.
+    /// The setting that opts the Service in. An invalid setting counts too, because the Service then keeps its hints.
+    /// `None` if zonewise never hints the Service.
     pub source: Option<OptInSource>,
     pub(super) params: Result<PlanParams, NoPlan>,
 }
@@ -66,7 +66,8 @@ impl Policy {
             is_reserved,
             source: source.filter(|_| service.hints_unused.is_none() && !is_reserved),
             params: match mode {
-                // The user may have meant `Off` or `Observe`, so keep the hints.
+                // The Namespace's `zonewise.dev/mode` is invalid. It may be a misspelt `Off` or `Observe`, so keep the
+                // hints.
                 Err(invalid) if !keeps_hints => {
                     Err(invalid_annotation(name, Owner::Namespace, invalid))
                 }
@@ -75,8 +76,8 @@ impl Policy {
         }
     }
 
-    /// Like [`Self::resolve`], but also weighs the callers and checks that the zones in `zone-weights` exist. An unknown
-    /// Service is treated as one without annotations.
+    /// Like [`Self::resolve`], but also derives zone weights from the callers, and checks that the zones in
+    /// `zone-weights` exist. An unknown Service is treated as one without annotations.
     #[must_use]
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
@@ -137,7 +138,7 @@ pub struct PlanParams {
     pub heuristic: Heuristic,
     /// The overload threshold.
     pub threshold: Threshold,
-    /// Weights that replace capacity, from `zone-weights` or from the callers, and the object that sets them.
+    /// The annotated object and its weights, from `zone-weights` or from the callers. The weights replace capacity.
     pub zone_weights: Option<(Owner, Arc<ZoneWeights>)>,
     /// The callers, unless the Service's own `zone-weights` override them.
     pub callers: Option<Callers>,
@@ -200,8 +201,8 @@ enum OptIn {
     },
     /// The heuristic of another implementation.
     Other(Box<str>),
-    /// `trafficDistribution: PreferSameZone` (or `PreferClose`), and neither an annotation nor a flag opts in: Kubernetes writes
-    /// its own hints.
+    /// The Service has `trafficDistribution: PreferSameZone` (or `PreferClose`), but no annotation or flag opts it in.
+    /// Kubernetes writes its own hints.
     LeftToKubernetes,
     /// `trafficDistribution: PreferSameNode`, which only Kubernetes handles.
     SameNode,
@@ -398,7 +399,7 @@ fn first_set<T, const N: usize>(
     }
 }
 
-/// Reports a weighted zone that has no Node, not even a Node that is excluded from capacity.
+/// Returns an error if `zone_weights` names a zone without Nodes. Any Node is enough, even one that adds no capacity.
 fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<InvalidValue> {
     let zones = &snapshot.capacity.capacity.zones;
     let exists = |zone: &str| {

@@ -10,7 +10,7 @@ use crate::planner::reason::Reason;
 /// The limit on the total number of ports in a Service's slices. Above it, a Service with uneven ports gets no plan.
 const MAX_PORTS: usize = 100_000;
 
-/// The limit on port groups, and on distinct numbers of one port. Each costs a pass over all endpoints.
+/// The limit on port groups, and on distinct numbers of one port. Each group or number costs a pass over all endpoints.
 const MAX_PORT_GROUPS: usize = 256;
 
 /// Ports with the same endpoints, and the slices that have them.
@@ -20,7 +20,7 @@ pub struct PortGroup<'a> {
     pub ports: Vec<&'a PortKey>,
     /// The indexes of the slices with these ports, ascending.
     pub slices: Vec<usize>,
-    /// An ID for the port number in each slice, assigned from 0 in order of appearance.
+    /// One ID per entry of `slices`. Equal port numbers get equal IDs: 80, 8080, 80 become 0, 1, 0.
     numbers: Vec<usize>,
 }
 
@@ -41,8 +41,8 @@ impl<'a> PortGroup<'a> {
     }
 }
 
-/// Whether every port has the same endpoints. All slices must have the same ports, and any two slices must agree on all
-/// port numbers or on none.
+/// Whether every port has the same endpoints. All slices must have the same ports. Between two slices, the port numbers
+/// must be all equal or all different: (80, 90) and (81, 91) are even, but (80, 90) and (80, 91) are not.
 pub fn are_even(slices: &[&SliceRecord]) -> bool {
     if are_identical(slices) {
         return true;
@@ -135,12 +135,12 @@ pub fn port_set_ids(slices: &[&SliceRecord]) -> Vec<usize> {
     slices.iter().map(number).collect()
 }
 
-/// Gives each slice a variant ID. Entries with the same address are merged only if their slices have the same ID.
-/// Slices that map one port name to different numbers normally get different IDs. The result is empty if all slices
-/// have the same ports and numbers.
+/// Gives each slice a variant ID. Endpoints with the same address are merged only if their slices have the same ID. For
+/// example, a slice with `http: 80` and a slice with `http: 8080` normally get different IDs. The result is empty if
+/// all slices have the same ports and numbers.
 ///
-/// Slices that share a port and its number always get the same ID, as do slices connected by a chain of such pairs.
-/// kube-proxy merges their duplicates on that port, so the duplicates need the same hint.
+/// Slices that share a port and its number always get the same ID. kube-proxy merges their duplicates on that port, so
+/// the duplicates need the same hint. If A shares a port with B, and B shares another with C, all three get one ID.
 pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
     if total(slices) > MAX_PORTS || are_identical(slices) {
         return Vec::new();

@@ -1,4 +1,5 @@
-//! Finds changes that would help a Service. Each change is verified by planning the changed Service.
+//! Finds changes that would help a Service. Each change is verified by planning a trial: a copy of the Service with
+//! that change.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -12,7 +13,8 @@ use crate::planner::keep::Quality;
 /// A change that would give a Service hints, or better hints. A [`Quality`] is the expected result on the worst port.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Remedy {
-    /// More ready endpoints, as counts indexed by `[port set][zone]`.
+    /// More ready endpoints, as counts indexed by `[port set][zone]`. A port set is a group of slices with the same
+    /// ports.
     Endpoints(Vec<Vec<u32>>),
     /// Another threshold.
     Threshold(Threshold, Quality),
@@ -29,14 +31,14 @@ const MAX_ADDED_OVERLAP: u32 = 20;
 /// The largest threshold increase to suggest for a hinted Service, in millionths.
 const MAX_INCREASE: u32 = 100_000;
 
-/// The gain in in-zone share that justifies a higher threshold.
+/// A higher threshold is suggested only if the in-zone share rises by at least this much.
 const MIN_GAIN: f64 = 0.1;
 
 const PERCENT: u32 = 10_000;
 
-/// Finds the smallest change of each kind that gives hints to an opted-in Service without hints.
+/// For an opted-in Service without hints, finds the smallest change of each kind that would give it hints.
 ///
-/// Returns nothing if a fresh plan succeeds: the Service then only waits for its slices to be written.
+/// Returns nothing if no change is needed. The Service then gets hints when its slices are next written.
 #[must_use]
 pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     let joined = trial.joined();
@@ -51,14 +53,15 @@ pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     };
     let found = [search.more_endpoints(), search.threshold()];
     let found = found.into_iter().flatten();
-    // A remedy for the merged slices may still fail for the real slices.
+    // For speed, the search merges slices that have the same ports. A remedy may still fail for the real slices.
     let verified = found.filter_map(|remedy| remedy.verify(trial));
     let overlap = (params.heuristic != Heuristic::Overlap).then(|| overlap(trial));
     verified.chain(overlap.flatten()).collect()
 }
 
 impl Remedy {
-    /// Applies the remedy to `trial` and updates its quality. Returns `None` if the slices get no hints.
+    /// Applies the remedy to `trial` and returns the remedy with the resulting quality. Returns `None` if the slices
+    /// get no hints.
     fn verify(&self, trial: &Trial<'_>) -> Option<Self> {
         let changed = match self {
             Self::Endpoints(more) => trial.with_endpoints(more),
@@ -125,10 +128,11 @@ struct RemedySearch<'a> {
 }
 
 impl RemedySearch<'_> {
-    /// Adds endpoints until each port set (the slices with the same ports) gets hints on its own. The hints then hold
-    /// on every port, whatever addresses the new endpoints get.
+    /// Adds endpoints until each port set (the slices with the same ports) gets hints on its own. The hints then meet
+    /// the ceiling on every port, whatever addresses the new endpoints get.
     ///
-    /// Returns `None` if port sets share an endpoint. It has only one hint, so the sets can't be planned separately.
+    /// Returns `None` if port sets share an endpoint. That endpoint needs the same hint in each set, so the sets can't
+    /// be planned separately.
     fn more_endpoints(&self) -> Option<Remedy> {
         // New endpoints of a Service that calls itself would also change its weights.
         if self.trial.shares_addresses() || self.trial.calls_itself() {
@@ -145,8 +149,8 @@ impl RemedySearch<'_> {
         more.collect::<Option<_>>().map(Remedy::Endpoints)
     }
 
-    /// Finds the endpoints to add to a trial with one port set. Tries one endpoint in each zone first. Then tries
-    /// several, spread over all zones or only over zones that already have endpoints.
+    /// Finds the endpoints to add to a trial with one port set. First tries a single endpoint, in one zone after
+    /// another. Then tries several endpoints, spread over all zones or only over zones that already have endpoints.
     fn more_for_port_set(&self, trial: &Trial<'_>) -> Option<Vec<u32>> {
         let own = trial.ready_in_zones(trial.port_sets().next()?);
         let fewest = match self.heuristic {
@@ -269,7 +273,7 @@ pub struct TradeOff {
 }
 
 impl TradeOff {
-    /// Derives the threshold from the actual overload, capped at `planned_at`.
+    /// Uses the actual overload, rounded up, as the threshold: 12.3% gives 13%. The result is at most `planned_at`.
     #[must_use]
     pub fn of(quality: Quality, planned_at: Threshold) -> Self {
         let lowest = Threshold::at_least(quality.worst_overload - ROUNDING);
@@ -288,12 +292,12 @@ impl TradeOff {
     }
 }
 
-/// The budget of a trade-off search. With the current point, the result has at most 12 points.
+/// The budget of a trade-off search. The search returns at most 12 results: one per plan, plus the current result.
 const MAX_PLANS: u32 = 11;
 const MAX_DURATION: Duration = Duration::from_millis(50);
 
 /// Finds the best in-zone share at thresholds near `threshold`. `current` is the Service's result at `threshold`.
-/// Returns the Pareto-optimal points by ascending threshold.
+/// Returns the results by ascending threshold. Omits a new result if a lower threshold gives at least the same share.
 ///
 /// The search tries thresholds 1, 2, 4, … percentage points above and below `threshold`. It then tries the values in
 /// between until the budget runs out.
@@ -335,7 +339,8 @@ pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) ->
     points
 }
 
-/// The in-zone shares found so far, by threshold in percent; 0 means no hints. The share grows with the threshold.
+/// The in-zone shares found so far, by threshold in percent. A share of 0 means no hints. The share grows with the
+/// threshold.
 #[derive(Default)]
 struct ShareCurve(BTreeMap<u32, f64>);
 

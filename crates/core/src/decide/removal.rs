@@ -9,9 +9,9 @@ use crate::planner::reason::Reason;
 /// Converts an `Untouched` decision (leave the slice as it is) to `Strip` (remove its hints) if the slice still has
 /// hints from an earlier opt-in.
 ///
-/// - If Kubernetes now hints the Service, hints for other zones are stale. Kubernetes replaces them only on the next
-///   change, but writes its own as soon as they are removed.
-/// - If the Service no longer opts in, the hints that remain from the opt-in are stale (`left_behind`).
+/// - If Kubernetes now hints the Service, a hint is stale if it names a zone other than the endpoint's own. Kubernetes
+///   would keep that hint until the next change. Removing it makes Kubernetes write new hints at once.
+/// - If the Service no longer opts in, its remaining hints are stale. `left_behind` marks such a slice.
 pub fn strip_stale(
     service: Option<&ServiceRecord>,
     decision: &Decision,
@@ -66,7 +66,8 @@ impl Strip {
     }
 }
 
-/// Whether the slice belongs to the EndpointSlice controller and has exactly its `PreferSameZone` hints.
+/// Whether the slice belongs to the EndpointSlice controller and has exactly the hints that the controller writes for
+/// `PreferSameZone`.
 ///
 /// The controller hints each ready endpoint for its own zone. It keeps the hint when an endpoint stops being ready.
 pub fn has_kubernetes_hints(slice: &SliceRecord) -> bool {

@@ -1,7 +1,8 @@
-//! Decides when the leader stores new weights for a Service with callers. A caller's endpoint count must first
-//! *settle*: stay unchanged for a period. This module reads no clock.
+//! Decides when the leader stores new weights for a Service that names its callers (the Services that send it traffic).
+//! A caller's endpoint count must first *settle*: stay unchanged for a period. This module reads no clock.
 //!
-//! Decisions use the stored weights, never this state. Losing the state delays the next update but changes no hint.
+//! Decisions use the stored weights, never the history kept here. Losing the history delays the next update but changes
+//! no hint.
 
 use std::time::Duration;
 

@@ -1,6 +1,7 @@
 //! Finds the stored hints of the endpoints in a request.
 //!
-//! The request does not carry them: the EndpointSlice controller omits hints from its updates.
+//! The slice that the client sent does not carry these hints: the EndpointSlice controller omits hints from its
+//! updates.
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -29,7 +30,7 @@ pub struct StoredHint {
 }
 
 /// The maximum length of a zone or node name, in bytes. The API server rejects longer names. The limit also bounds the
-/// patch, which repeats a name for every duplicate.
+/// patch, which repeats a name for every duplicate endpoint.
 const MAX_NAME_LEN: usize = 253;
 
 impl StoredHints {

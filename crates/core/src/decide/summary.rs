@@ -10,8 +10,8 @@ use crate::words;
 
 /// Summarizes a Service that gets hints.
 ///
-/// `slices` are its non-ignored slices of one address type, after [`Decision::apply`]. `decision` may belong to any of
-/// them.
+/// `slices` are the Service's slices of one address type, after [`Decision::apply`]. Leave out ignored slices.
+/// `decision` is the decision for any one of `slices`.
 #[must_use]
 pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceRecord]) -> String {
     let weights = decision.weights();
@@ -56,7 +56,7 @@ pub(crate) fn summarize(
     sentences.collect::<Vec<_>>().join(" ")
 }
 
-/// Continues the sentence about load with each region's average.
+/// Formats each region's average load, for the end of the summary.
 fn regions(regions: &[RegionLoad]) -> String {
     if regions.is_empty() {
         return String::new();

@@ -19,7 +19,8 @@ pub struct PortTraffic {
     pub traffic: Traffic,
 }
 
-/// Computes the traffic of sibling slices for each port group. Returns one entry if all ports have the same endpoints.
+/// Computes the traffic of each port group (ports with the same endpoints). All `slices` belong to one Service and have
+/// the same address type.
 ///
 /// `zones_of_node_hints` maps a slice index and an endpoint index to the zones of the endpoint's hinted Nodes.
 pub fn by_port(

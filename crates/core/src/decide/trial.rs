@@ -1,4 +1,4 @@
-//! Predicts the effect of a change to a Service by deciding its slices repeatedly until they converge.
+//! Predicts the effect of a change to a Service by deciding its slices repeatedly until the hints stop changing.
 
 use std::collections::HashMap;
 use std::net::Ipv6Addr;
@@ -30,8 +30,8 @@ pub struct Trial<'a> {
     settings: &'a Settings,
     service: ServiceRecord,
     slices: Vec<SliceRecord>,
-    /// The index of the first slice of each port set (the slices with the same ports and port numbers). New endpoints
-    /// are added to that slice.
+    /// A port set is a group of slices with the same ports and port numbers. This holds the index of each set's first
+    /// slice, which receives the added endpoints.
     port_sets: Vec<usize>,
     /// The number of added endpoints.
     added: u32,
@@ -213,7 +213,8 @@ impl<'a> Trial<'a> {
         ready
     }
 
-    /// The quality of the converged hints on the worst port; `None` unless every slice gets hints.
+    /// The overload and in-zone share on the worst port, once the hints stop changing; `None` unless every slice gets
+    /// hints.
     pub fn quality(&self) -> Option<Quality> {
         let snapshot = self.snapshot.with_service(self.service.clone());
         let mut slices: Vec<Arc<SliceRecord>> = self.slices.iter().cloned().map(Arc::new).collect();

@@ -41,8 +41,8 @@ pub enum HintFault {
     Overloaded(Overloaded),
 }
 
-/// Validates the hints of `slice`, as it will be stored, together with its siblings' hints. A slice without hints is
-/// valid.
+/// Validates the hints of `slice`, as it will be stored, together with the hints of the Service's other slices. A slice
+/// without hints is valid.
 pub fn validate_hints(
     snapshot: &Snapshot<'_>,
     slice: &SliceRecord,

@@ -16,7 +16,8 @@ pub enum WeightsAction<'a> {
 }
 
 impl<'a> WeightsAction<'a> {
-    /// Sets the newest weights if the Service is weighted by callers, or if no decision is possible (`Kept`).
+    /// The slice gets the newest stored weights if the Service is weighted by callers, or if no decision is possible
+    /// (`Kept`).
     pub fn of(snapshot: &'a Snapshot<'_>, decision: &Decision) -> Self {
         match decision.reason {
             Some(

@@ -10,8 +10,8 @@ use crate::planner::zoneless::{Cause, Zoneless};
 use crate::words::MAX_LISTED;
 
 /// Auto and PreferZone fail if any ready endpoint lacks a zone, as Kubernetes does. In a single region, Overlap fails
-/// only if all lack one. With several regions, every heuristic fails if a ready endpoint's region is unknown, and
-/// Overlap does not require zones.
+/// only if no ready endpoint has a zone. With several regions, every heuristic needs the region of each ready endpoint.
+/// Overlap then needs no zones.
 ///
 /// # Errors
 /// [`Reason::NoZoneSpecified`] or [`Reason::NoBetterThanNone`].
@@ -68,7 +68,7 @@ fn cause(snapshot: &Snapshot<'_>, slices: &[&SliceRecord], member: &Member<'_>) 
     }
 }
 
-/// Looks up the name of a Node without a zone. The capacity lists every such Node as insufficient or ignored.
+/// Looks up the name of a Node without a zone. The capacity lists every such Node in `insufficient` or `ignored`.
 fn name_of(snapshot: &Snapshot<'_>, node: NameHash) -> Option<Box<str>> {
     let capacity = &snapshot.capacity().capacity;
     let ignored = capacity.ignored.iter().map(|(name, _)| name);

@@ -90,8 +90,8 @@ impl Threshold {
         (unit + u64::from(self.numerator), unit)
     }
 
-    /// The threshold times `factor / divisor`, up to [`Self::MAX`]. It is exact if the reduced denominator is at most a
-    /// million, and otherwise rounded down to millionths.
+    /// The threshold times `factor / divisor`, up to [`Self::MAX`]. The result is exact if its denominator in lowest
+    /// terms is at most a million. Otherwise it is rounded down to millionths.
     pub(super) fn scaled(self, factor: u128, divisor: u128) -> Self {
         let millionths = u128::from(self.millionths()) * factor;
         let unit = u128::from(MILLION) * divisor;
@@ -164,7 +164,7 @@ pub struct Needs {
     total: u64,
     endpoints: u32,
     minimum: Box<[u32]>,
-    /// Each zone's `max(desired, minimum)`, scaled by [`Self::unit`].
+    /// Each zone's proportional share of the endpoints, but at least its minimum. Scaled by [`Self::unit`].
     targets: Box<[i128]>,
 }
 
@@ -302,7 +302,8 @@ pub fn extra_needed(weights: &[u64], endpoints: u32, threshold: Threshold) -> Op
 
 /// The lowest threshold that gives Auto a plan, rounded up to a millionth; `None` with fewer endpoints than zones.
 ///
-/// It minimizes the highest load by giving each endpoint to the zone that is busiest at that point.
+/// Assigns the endpoints one by one, each to the zone with the highest load per endpoint. This minimizes the highest
+/// load.
 pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
     let total: u64 = weights.iter().sum();
     let loaded: Vec<u64> = weights.iter().copied().filter(|&w| w > 0).collect();
@@ -324,7 +325,8 @@ pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
     Some(Threshold::from_millionths(millionths))
 }
 
-/// The zone with the fewest endpoints in `own` relative to its weight. The first zone wins a tie.
+/// The zone with the highest weight per endpoint, if each zone has `own[zone] + 1` endpoints. The first zone wins a
+/// tie.
 pub fn neediest_zone(weights: &[u64], own: &[u32]) -> usize {
     // Compares weight / (own + 1) by cross-multiplying.
     let load = |zone: usize| (u128::from(weights[zone]), u128::from(own[zone]) + 1);
@@ -385,7 +387,7 @@ mod tests {
 
     #[test]
     fn no_plan_exists_below_the_least_threshold() {
-        // 4 endpoints over three equal zones: 2/1/1 loads a zone with 4/3 of the average.
+        // 4 endpoints are split 2/1/1 over three equal zones. The busiest endpoint carries 4/3 of the average.
         assert_eq!(
             least_threshold(&[1, 1, 1], 4),
             Some(Threshold::from_millionths(333_334))

@@ -1,8 +1,9 @@
 //! The Auto heuristic, on endpoint counts: each endpoint starts in its own zone, then as few as possible move.
 //!
 //! The redistribution follows Kubernetes' topology cache (k8s.io/endpointslice/topologycache), but breaks ties by zone
-//! name instead of map order. zonewise adds two steps: it first distributes the endpoints of zones without capacity,
-//! and a final repair brings every zone to its minimum.
+//! name instead of map order. zonewise adds two steps. Before redistributing, it assigns the endpoints of zones without
+//! capacity. Afterwards, it brings every zone to its minimum: the number of endpoints that the zone needs to stay under
+//! the load ceiling.
 
 use super::allocation::{Needs, arg_max};
 
@@ -19,7 +20,8 @@ pub enum Origin {
 /// free if the plan may change its hint.
 ///
 /// `own` counts the free ready endpoints in each zone, and `uncounted` the ones in zones without capacity. `fixed`
-/// counts each zone's unchangeable hints; the result excludes them. `needs` must cover all three.
+/// counts each zone's unchangeable hints; the result excludes them. `needs` must be computed for the sum of `own`,
+/// `uncounted` and `fixed`.
 ///
 /// Returns `None` only if the fixed hints make a minimum unreachable.
 pub fn allocate(needs: &Needs, own: &[u32], uncounted: u32, fixed: &[u32]) -> Option<Vec<u32>> {
@@ -145,7 +147,7 @@ mod tests {
 
     #[test]
     fn fixed_hints_stay_and_the_rest_goes_around_them() {
-        // Siblings fix 4 hints. The 5 free endpoints must bring every zone to its minimum of 3.
+        // 4 hints are fixed. The 5 free endpoints must bring every zone to its minimum of 3.
         assert_eq!(
             counts_around(&[1, 1, 1], &[2, 2, 1], 0, &[3, 1, 0]),
             Some(vec![3, 3, 3])

@@ -25,7 +25,7 @@ pub enum Cpu {
 }
 
 impl Cpu {
-    /// Whether it is a number above zero.
+    /// Whether the CPU is a number above zero.
     pub fn counts(&self) -> bool {
         matches!(self, Self::Millicores(cpu) if *cpu > Millicores(0))
     }
@@ -72,8 +72,8 @@ pub enum Measure {
 pub struct CapacityRules {
     /// CPU or nodes.
     pub measure: Measure,
-    /// The fraction of counted nodes that may lack a zone or CPU, in millionths. Up to this limit, hints ignore such
-    /// nodes.
+    /// The fraction of counted nodes that may lack a zone or CPU, in millionths. Up to this limit, zonewise ignores
+    /// such nodes and still sets hints.
     pub tolerance: u32,
 }
 

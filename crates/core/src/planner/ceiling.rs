@@ -5,8 +5,9 @@ use super::counts::ROUNDING;
 
 /// The load limit for a Service's endpoints: `1 + threshold` times the average.
 ///
-/// An endpoint's load is the sum of `weight / total · endpoints / served_by` over the zones that it serves. The check
-/// uses floats, and falls back to [`sum_is_at_most`] if the load is within rounding error of the ceiling.
+/// An endpoint's load is the sum of `weight / total · endpoints / served_by` over the zones that it serves. `served_by`
+/// is the number of endpoints that serve the zone. The check uses floats, and falls back to [`sum_is_at_most`] if the
+/// load is within rounding error of the ceiling.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ceiling {
     total: u64,
@@ -59,9 +60,9 @@ impl Ceiling {
 
 /// Whether the sum of `(numerator, denominator)` fractions is at most `limit`. Numerators must be below 2^120.
 ///
-/// This is long division in base 2^64. It stops once the rest of the limit is clearly above or below the sum of the
-/// remainders. A sum of `n` fractions with 32-bit denominators is an integer or at least `2^(-32 n)` away from one, so
-/// `n / 2 + 1` digits distinguish equality from a near miss.
+/// This is long division in base 2^64. It stops once further digits can't change the answer. With `n` fractions and
+/// 32-bit denominators, the sum either equals `limit` or differs from it by at least `2^(-32 n)`. So `n / 2 + 1` digits
+/// are always enough.
 fn sum_is_at_most(fractions: impl Iterator<Item = (u128, u32)>, limit: u128) -> bool {
     let mut left = signed(limit);
     let mut remainders: Vec<(u128, u128)> = Vec::new();

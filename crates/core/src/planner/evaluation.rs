@@ -14,9 +14,9 @@ use super::zone_set::ZoneSet;
 
 /// Evaluates the hints of all endpoints behind one port of a Service.
 ///
-/// Every endpoint counts as hinted; an empty set means that its hints name only zones without counted capacity. A zone
-/// that appears in no hint uses all endpoints. If an endpoint has no hint at all, kube-proxy ignores all hints: pass
-/// empty sets for all endpoints in that case.
+/// Every endpoint is assumed to have hints. An empty `ZoneSet` means that the hints name only zones without counted
+/// capacity. A zone that appears in no hint uses all endpoints. If an endpoint has no hint at all, kube-proxy ignores
+/// all hints. To model that case, pass an empty set for every endpoint.
 #[derive(Debug)]
 pub struct Evaluation<'a> {
     weights: &'a [u64],
@@ -157,7 +157,7 @@ impl<'a> Evaluation<'a> {
         self
     }
 
-    /// For each zone in `hints`: its weight and its number of endpoints.
+    /// For each zone in `hints`: its weight and the number of endpoints hinted for it.
     fn named(&self, hints: &ZoneSet) -> impl Iterator<Item = (u64, u32)> + Clone {
         let named = hints.zones().iter().map(|&zone| usize::from(zone));
         named.map(|zone| (self.weights[zone], self.zones[zone].named_by))
@@ -179,8 +179,8 @@ impl<'a> Evaluation<'a> {
         self.unnamed == 0 || self.endpoints == 0
     }
 
-    /// Whether each region with endpoints uses only its own endpoints, and no hint names a zone in a region without
-    /// endpoints.
+    /// Whether the hints keep traffic in its region. A region with endpoints must use only its own. If a region has no
+    /// endpoints, no hint may name its zones.
     pub fn separates_regions(&self) -> bool {
         self.regions.is_some()
     }
@@ -206,7 +206,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// Whether every endpoint carries at most `1 + threshold`, exactly.
+    /// Whether every endpoint carries at most `1 + threshold` times the average load. The comparison is exact.
     #[must_use]
     pub fn meets(&self, threshold: Threshold) -> bool {
         if let Some(regions) = &self.regions {

@@ -7,7 +7,7 @@ use strum::IntoStaticStr;
 pub enum Heuristic {
     /// Each endpoint serves one zone; zones get endpoints in proportion to CPU.
     Auto,
-    /// Endpoints may serve several zones if Auto has no plan or a lower in-zone share.
+    /// Endpoints may serve several zones if Auto has no plan, or if Auto keeps less traffic in its zone.
     Overlap,
     /// Each endpoint serves its own zone, if that overloads no endpoint.
     PreferZone,

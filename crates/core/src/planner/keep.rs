@@ -2,7 +2,7 @@
 
 use super::counts::ROUNDING;
 
-/// The margins by which a fresh plan must beat a plan that keeps hints. Either margin is enough.
+/// How much better a fresh plan must be to replace the current hints. Exceeding either margin is enough.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct KeepRules {
     /// The required drop in the worst overload, as a fraction of the average load.

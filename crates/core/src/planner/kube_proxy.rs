@@ -159,7 +159,7 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Follows the hints of every ready endpoint of a Service.
+    /// Computes the traffic from the hints of all of a Service's ready endpoints.
     pub fn follow(
         weights: &[u64],
         regions: Option<&Regions>,

@@ -3,15 +3,15 @@
 //! kube-proxy spreads a zone's traffic evenly over the endpoints hinted for that zone, or over all endpoints if no hint
 //! names the zone. A hint may name several zones, so an endpoint can serve its own zone and part of another.
 //!
-//! Suppose that `n` of `N` ready endpoints serve a zone with the traffic share `s`. Each of them then gets a load of `s
-//! · N / n`, where 1 is the average. A plan maximizes the in-zone share while no endpoint's load exceeds `1 +
-//! threshold`. That check is exact.
+//! Suppose that `n` of `N` ready endpoints serve a zone with the traffic share `s`. Each of them then gets a load of
+//! `s · N / n`, where 1 is the average. A plan maximizes the in-zone share (the traffic that stays in its zone) while
+//! no endpoint's load exceeds `1 + threshold`. The load check has no rounding error.
 //!
 //! | file | step |
 //! |---|---|
 //! | `planner` | chooses between a fresh plan and plans that keep hints |
 //! | `population` | groups interchangeable endpoints |
-//! | `choice` | lists how many own and foreign endpoints could serve a zone |
+//! | `choice` | lists how many endpoints from inside and outside a zone could serve it |
 //! | `search` | finds the choices with the highest in-zone share |
 //! | `single` | builds simple plans as a starting point |
 //! | `frontier` | enumerates combinations of choices, best first |
@@ -35,7 +35,7 @@ use super::keep::KeepRules;
 use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
 
-/// Callers should use Auto above this size. It is faster and reaches nearly the same in-zone share.
+/// Use Auto for more endpoints than this. Auto is faster and reaches nearly the same in-zone share.
 pub const MAX_ENDPOINTS: usize = 1000;
 
 /// A ready endpoint.
@@ -66,9 +66,9 @@ pub struct Plan {
 /// Why there is no plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PlanError {
-    /// More zones have weight than one hint can name.
+    /// One hint can't name all the zones with a weight above zero.
     TooManyZones {
-        /// How many have weight.
+        /// The number of zones with a weight above zero.
         zones: usize,
     },
     /// Hints would not raise the in-zone share.
@@ -92,8 +92,8 @@ pub fn gains(
 
 /// Plans hints for `endpoints`, given the zones' `weights`.
 ///
-/// Current hints stay if they meet the threshold, and new endpoints are planned around them, unless a fresh plan is
-/// better by the `keep` margins. Planning is deterministic and idempotent.
+/// If the current hints meet the threshold, they stay and only new endpoints are planned. A fresh plan replaces that
+/// result only if it is better by one of the `keep` margins. Planning is deterministic and idempotent.
 ///
 /// # Errors
 /// [`PlanError`] if no plan raises the in-zone share.
@@ -106,7 +106,8 @@ pub fn plan(
     OverlapPlanner::new(weights, threshold, endpoints)?.plan(keep)
 }
 
-/// Like [`plan`], but the hints name every zone with weight, so that no zone uses endpoints of other regions.
+/// Like [`plan`], but the hints name every zone with a weight above zero. A zone that no hint names would use endpoints
+/// of other regions.
 ///
 /// # Errors
 /// [`PlanError`] if no plan raises the in-zone share.

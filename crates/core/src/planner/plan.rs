@@ -1,8 +1,8 @@
 //! Assigns one zone hint to each endpoint.
 //!
 //! The planner builds two plans. The kept plan changes only enough hints to stay under the load ceiling. The fresh plan
-//! ignores them and runs the Auto heuristic. The kept plan wins unless the fresh plan is better by a margin, because
-//! every hint change causes work for every kube-proxy.
+//! ignores the current hints and runs the Auto heuristic. The kept plan wins unless the fresh plan is better by a
+//! margin, because every hint change causes work for every kube-proxy.
 
 mod kept;
 
@@ -84,7 +84,7 @@ enum Draft {
 }
 
 impl<'a> Planner<'a> {
-    /// Prepares to plan the `free` endpoints around the `fixed` ones.
+    /// Prepares to plan hints for the `free` endpoints. The `fixed` endpoints keep their hints.
     ///
     /// # Errors
     /// [`Shortfall`] if there are too few endpoints for the minima.

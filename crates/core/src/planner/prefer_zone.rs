@@ -1,14 +1,15 @@
-//! The PreferZone heuristic: each endpoint serves its own zone. It equals Kubernetes' `PreferSameZone`, but applies
-//! only if it overloads no endpoint.
+//! The PreferZone heuristic: each endpoint serves its own zone. This is Kubernetes' `PreferSameZone`, except that the
+//! hints are set only if they overload no endpoint.
 
 use super::allocation::neediest_zone;
 use super::auto::Origin;
 use super::zone_set::ZoneSet;
 
-/// Hints each endpoint for its own zone. Takes each endpoint's origin and its current single-zone hint, if any.
+/// Hints each endpoint for its own zone. Takes each endpoint's own zone (`Origin`) and its current single-zone hint, if
+/// any.
 ///
-/// An endpoint outside the zones with weight keeps its hint. If it has no hint, it serves the zone with the fewest
-/// endpoints relative to its weight.
+/// An endpoint whose zone has no weight keeps its hint. If it has no hint, it serves the zone with the fewest endpoints
+/// relative to its weight.
 pub fn hints(
     weights: &[u64],
     endpoints: impl IntoIterator<Item = (Origin, Option<u16>)>,

@@ -132,7 +132,7 @@ pub enum Reason {
     /// `InsufficientNumberOfEndpoints` or `MinAllocationExceedsOverloadThreshold`.
     #[error("{}", .0.message())]
     Shortfall(Shortfall),
-    /// One of several regions has no plan. It is reported under the name of the inner reason.
+    /// One of several regions has no plan. Reports use the inner reason's name.
     #[error("{}", in_region(region, reason))]
     InRegion {
         /// The value of the region label.
@@ -186,8 +186,8 @@ pub enum Reason {
          over several Services."
     )]
     TooManyPorts,
-    /// An address is ready in one slice and not ready in another. kube-proxy may drop it, and the other endpoints would
-    /// then exceed the load ceiling.
+    /// An address is ready in one slice and not ready in another. If kube-proxy dropped the address, the other
+    /// endpoints would exceed the load ceiling.
     #[error("{}", duplicates_disagree(address, *across_regions))]
     DuplicatesDisagree {
         /// The duplicate address.
@@ -308,7 +308,7 @@ pub enum Reason {
         /// Zones with weight.
         zones: usize,
     },
-    /// Hints would not raise the in-zone share.
+    /// Hints would not keep more traffic in its zone.
     #[error("{}", no_better_than_none(zoneless.as_deref()))]
     NoBetterThanNone {
         /// Set if no ready endpoint has a known zone.
@@ -350,7 +350,7 @@ pub enum Reason {
         /// The overload threshold.
         threshold: Threshold,
     },
-    /// No zone in `zonewise.dev/zone-weights` has counted capacity.
+    /// No zone in `zonewise.dev/zone-weights` has a counted node.
     #[error(
         "No zone in the annotation zonewise.dev/zone-weights has a counted node; \
          list zones with counted nodes, or remove the annotation."

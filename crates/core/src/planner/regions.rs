@@ -1,8 +1,8 @@
 //! The region of each zone, and the load of each region when traffic stays in its region.
 //!
-//! Suppose that a region has the traffic share `s` and `n` of all `N` ready endpoints, and that regions without a ready
-//! endpoint have the share `u`. kube-proxy spreads `u` over all endpoints, so the region's endpoints carry `s + u·n/N`
-//! together. The ceiling is `1 + threshold` times their average.
+//! Suppose that a region sends a share `s` of the traffic. It has `n` of the `N` ready endpoints. Regions without a
+//! ready endpoint send a share `u`. kube-proxy spreads `u` over all endpoints, so the region's endpoints carry
+//! `s + u·n/N` together. The ceiling is `1 + threshold` times their average.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -131,6 +131,7 @@ impl RegionLoad {
     /// traffic.
     ///
     /// Traffic from other regions is spread evenly and needs no headroom, so local traffic can use all of the headroom.
+    /// For example, if half of the traffic is local, a threshold of 20 % becomes 40 %.
     pub fn local_threshold(&self, threshold: Threshold) -> Threshold {
         let (local, remote) = self.traffic();
         if local == 0 || remote == 0 {
@@ -139,7 +140,7 @@ impl RegionLoad {
         threshold.scaled(local + remote, local)
     }
 
-    /// Whether [`Self::average`] is above `1 + limit`, exactly.
+    /// Whether [`Self::average`] is above `1 + limit`. The comparison is exact.
     pub fn exceeds(&self, limit: RegionLimit) -> bool {
         self.endpoints > 0 && self.excess(limit) > 0
     }

@@ -26,7 +26,7 @@ pub enum Cause {
     },
     /// It names a Node that does not exist.
     UnknownNode,
-    /// Its zone has no counted node, and its Node is in none of the known regions.
+    /// No node in its zone counts toward capacity, and its Node is in none of the known regions.
     UnknownRegion,
     /// Its EndpointSlice is mirrored from an Endpoints object, which names no Node.
     Mirrored,

@@ -1,4 +1,4 @@
-//! Computes the per-port figures and the remedies of one Service.
+//! Computes the per-port figures and the remedies (suggested fixes) of one Service.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,8 +40,8 @@ pub(super) struct ServiceFigures {
 }
 
 impl ServiceFigures {
-    /// Returns the figures for the current hints and for the decided hints. The second excludes ignored slices, unless
-    /// all slices are ignored.
+    /// Returns the figures for the current hints and for the decided hints. The figures for the decided hints exclude
+    /// ignored slices, unless all slices are ignored.
     pub fn before_and_after(
         cluster: &Cluster,
         snapshot: &Snapshot<'_>,
@@ -81,7 +81,7 @@ impl ServiceFigures {
         self.ports.len() > 1
     }
 
-    /// The quality on the worst port.
+    /// The overload and in-zone share on the worst port.
     pub fn quality(&self) -> Option<Quality> {
         traffic::quality(&self.ports)
     }
@@ -161,7 +161,7 @@ impl ServiceFigures {
                 let higher = in_zone.and_then(|in_zone| remedy::higher_threshold(trial, in_zone));
                 higher.into_iter().collect()
             }
-            // Either only the annotation is missing, or some endpoints lack a zone, which Overlap tolerates.
+            // The Overlap annotation opts the Service in. Overlap also tolerates endpoints without a zone.
             Some(Reason::NotOptedIn | Reason::LeftToKubernetes | Reason::NoZoneSpecified(_)) => {
                 remedy::overlap(trial).into_iter().collect()
             }

@@ -12,14 +12,15 @@ use crate::planner::counts::ratio;
 use crate::settings::Settings;
 use crate::words;
 
-/// The origin of a Service's shares.
+/// Where a Service's zone weights come from.
 #[derive(Debug, Serialize)]
 pub struct WeightsReport {
     /// The source of the weights in the decision.
     pub source: WeightsSource,
     /// The newest `zonewise.dev/weights` on the slices of a Service with callers.
     pub stored: Option<String>,
-    /// The current counts, sorted by name. They affect `stored` only after they settle (stop changing).
+    /// Each caller's current endpoint counts, sorted by caller name. Counts reach `stored` only after they stop
+    /// changing.
     pub callers: Vec<CallerReport>,
 }
 
@@ -32,7 +33,7 @@ pub enum WeightsSource {
     ZoneWeights,
     /// The current counts of the callers, because no weights are stored.
     Callers,
-    /// The settled counts of the callers in `zonewise.dev/weights`.
+    /// `zonewise.dev/weights`, which stores the weights once the callers' counts stop changing.
     Stored,
 }
 
@@ -44,7 +45,7 @@ pub struct CallerReport {
     pub name: String,
     /// The weight of each endpoint.
     pub factor: f64,
-    /// Set if there is nothing to count.
+    /// Why the caller has no endpoints to count, if it has none.
     pub problem: Option<CallerProblem>,
     /// Endpoints in zones with counted capacity.
     pub zones: BTreeMap<Arc<str>, u32>,

@@ -43,7 +43,7 @@ impl DecisionLogEntry {
     ///
     /// Slices of one Service can get different decisions, and alternating writes must not flood the log:
     /// - A slice that waits for the Service's other slices is logged only at debug level.
-    /// - After `PortBelowMinimum`, hints are logged again only when the affected slice gets them or is deleted.
+    /// - After `PortBelowMinimum`, `Hints` is not logged until the affected slice gets hints or is deleted.
     fn level(&self) -> Option<Level> {
         if let Some(Reason::SiblingsOutOfStep { .. }) = self.decision.reason {
             return Some(Level::DEBUG);

@@ -206,8 +206,8 @@ impl<'a> Reader<'a> {
         self.members(member)
     }
 
-    /// Skips `prefix` and reads the rest of an object. `prefix` runs from the opening brace to the end of a member. It
-    /// is not validated, so [`Self::object`] must have read the same text at the same depth before.
+    /// Skips `prefix` and reads the rest of an object. `prefix` runs from the opening brace to the end of a member. The
+    /// prefix is not validated, so [`Self::object`] must already have read the same text at the same depth.
     ///
     /// # Errors
     /// As [`Self::object`].
@@ -364,7 +364,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a key and its colon. The key stays escaped if decoding would exceed the memory budget. No legitimate
-    /// request has keys of that size or number.
+    /// request has enough escaped keys to exhaust the budget.
     #[inline]
     fn key(&mut self) -> Result<Cow<'a, str>> {
         let (raw, escaped) = self.raw_key()?;

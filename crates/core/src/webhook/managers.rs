@@ -33,7 +33,7 @@ fn normalize(list: &str, path: &[&str]) -> Result<String> {
     Ok(text)
 }
 
-/// Copies an object member. Omits the field at `path`, and any parent that this leaves empty.
+/// Copies an object member. Omits the field at `path`. Also omits parent objects that become empty.
 fn copy_member(reader: &mut Reader<'_>, key: &str, path: &[&str], copy: &mut String) -> Result<()> {
     let start = reader.key_offset();
     match path {

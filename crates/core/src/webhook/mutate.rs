@@ -81,8 +81,8 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
 const REPLACED: &str =
     "zonewise manages the hints of this slice and overrides the hints that you sent";
 
-/// Whether a person created a slice with hints, or changed only the hints of its endpoints. Always false if validation
-/// is off.
+/// Whether a person created a slice with hints, or changed hints but nothing else in a slice's endpoints. Always false
+/// if validation is off.
 fn is_manual_edit(request: &Request<'_>, sent: &SliceRecord, settings: &Settings) -> bool {
     let is_hinted = || sent.endpoints.iter().any(|e| !e.hints.zones().is_empty());
     settings.validation != Validation::Off

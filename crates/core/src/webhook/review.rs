@@ -295,7 +295,8 @@ impl<'a> Request<'a> {
         self.old_object.slice.get()
     }
 
-    /// `Some` if the write changes only hints, the trigger time and related metadata. See [`SentSlice::no_op`].
+    /// `Some` if the write changes only hints, the `last-change-trigger-time` annotation, and bookkeeping such as the
+    /// timestamps in `managedFields`. See [`SentSlice::no_op`].
     pub fn no_op(&self) -> Option<NoOp<'a>> {
         self.object.no_op(&self.old_object)
     }

@@ -1,5 +1,5 @@
-//! Parses the EndpointSlices in an admission request. Fields that zonewise uses become wire types. The raw JSON is kept
-//! to compare the two slices.
+//! Parses the EndpointSlices in an admission request. Only the fields that zonewise uses are parsed. The raw JSON is
+//! kept to compare `object` with `oldObject`.
 //!
 //! A list that exceeds the API's limit is dropped, and its field is marked as malformed.
 
@@ -121,7 +121,8 @@ impl<'a> SentSlice<'a> {
         Ok(Self { slice, raw })
     }
 
-    /// Returns `Some` if this slice differs from `stored` only in hints, the trigger time and related metadata.
+    /// Returns `Some` if this slice differs from `stored` only in hints, the trigger time and related metadata. The
+    /// trigger time is the annotation `endpoints.kubernetes.io/last-change-trigger-time`.
     ///
     /// Comparing raw JSON is enough, because the API server serializes both slices the same way.
     pub fn no_op(&self, stored: &Self) -> Option<NoOp<'a>> {
@@ -242,8 +243,8 @@ fn endpoints<'a>(
     })
 }
 
-/// Reads an endpoint and appends its text to `parts`. `peer` has the same index in the other slice, and is reused if
-/// its text matches.
+/// Reads an endpoint and appends its text to `parts`. `peer` is the endpoint at the same index in the other slice. If
+/// the two texts match, `peer` is reused.
 fn endpoint<'a>(
     reader: &mut Reader<'a>,
     parts: &mut Vec<EndpointText<'a>>,

@@ -1,4 +1,5 @@
-//! Restores the stored trigger time if a write changes nothing else. The API server then skips the write.
+//! Restores the stored `last-change-trigger-time` annotation if a write changes nothing else. The API server then skips
+//! the write.
 
 use crate::cluster::loose::{Pairs, WireText};
 use crate::cluster::wire::EndpointSlice;
@@ -36,8 +37,8 @@ pub fn restore<'a, T: WireText>(
     }
 }
 
-/// If the patch adds or removes the annotation, it must also restore managedFields. The API server computes that list
-/// before it calls the webhook.
+/// If the patch adds or removes the annotation, it must also restore managedFields. The API server computes
+/// managedFields before it calls the webhook.
 fn add_operations<T: WireText>(
     patch: &mut Patch,
     sent: &EndpointSlice<T>,

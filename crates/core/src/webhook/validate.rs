@@ -1,7 +1,7 @@
 //! `/validate`: checks the annotations and hints that a person writes. It changes nothing and makes no API calls.
 //!
 //! Each fault causes a warning. With `--validation enforce`, a write that introduces a fault is denied. Writes by
-//! programs are not checked.
+//! system users, service accounts and nodes are not checked.
 
 mod annotations;
 mod namespace;

@@ -6,7 +6,7 @@ use crate::words;
 /// server truncates each to 256 (`truncateItemRunes` in k8s.io/apiserver/pkg/endpoints/filters).
 pub const MAX_CHARS: usize = 120;
 
-/// The API server does not show which webhook sent a warning.
+/// Needed because the API server does not show which webhook sent a warning.
 const PREFIX: &str = "zonewise: ";
 
 /// Adds the prefix, truncates, and escapes control characters. The API server drops a warning that contains a control

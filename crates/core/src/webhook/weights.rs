@@ -1,4 +1,5 @@
-//! Patches `zonewise.dev/weights`: restores it if a write loses it, and removes it when it no longer applies.
+//! Patches a slice's `zonewise.dev/weights` annotation, which holds the zone weights derived from the Service's
+//! callers. The patch restores the annotation if a write drops it, and removes an annotation that no longer applies.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -17,7 +18,7 @@ const MAX_ANNOTATION_BYTES: usize = 256 << 10;
 
 const PATH: &str = "/metadata/annotations/zonewise.dev~1weights";
 
-/// Extends the patch. Returns whether it changes the annotation.
+/// Adds the operations for `action` to the patch. Returns whether they change the annotation.
 pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Request<'_>) -> bool {
     let metadata = request.slice().and_then(EndpointSlice::metadata);
     let (WeightsAction::Set(desired), Some(metadata)) = (action, metadata) else {
@@ -79,9 +80,9 @@ fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {
     slice.metadata()?.annotation(WEIGHTS)
 }
 
-/// Removes the entry that the leader's patch adds to managedFields. The API server sorts managedFields by time. If
-/// the entry stayed, the next write by Kubernetes' EndpointSlice controller would reorder the list. The API server
-/// would then store that write even if it changed nothing else.
+/// Removes the managedFields entry that appears when zonewise's leader writes the weights. The API server sorts
+/// managedFields by time. If the entry stayed, the next write by Kubernetes' EndpointSlice controller would reorder the
+/// list. The API server would then store that write even if it changed nothing else.
 fn drop_own_manager(patch: &mut Patch, request: &Request<'_>) {
     #[derive(Deserialize)]
     struct ManagedFieldsEntry {

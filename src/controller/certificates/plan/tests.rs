@@ -215,7 +215,7 @@ fn publish<T>(published: &mut VecDeque<(T, Option<OffsetDateTime>)>, next: T, no
     published.push_back((next, None));
 }
 
-/// A quarter of the usual number. The environment variable `CASES` overrides it.
+/// A quarter of the usual number of random cases. The environment variable `CASES` overrides it.
 const CASES: u32 = 64;
 
 #[test]

@@ -29,7 +29,7 @@ impl ContentError {
     }
 }
 
-/// The error for invalid UTF-8 that follows the valid text `before`.
+/// The error for invalid UTF-8. `before` is the text up to the first invalid byte.
 pub(super) fn not_utf8(before: &str) -> ContentError {
     let line = before.matches('\n').count() as u64 + 1;
     ContentError {
@@ -193,7 +193,7 @@ impl<T: FromObject> Entry<T> {
     fn new(Fields { items, others }: Fields<T>, item_kind: &str) -> Self {
         let text = |field: &str| others.get(field).and_then(Value::as_str);
         let kind = text("kind").unwrap_or(item_kind).to_owned();
-        // Other groups have kinds of these names too, such as serving.knative.dev/v1 Services.
+        // Other API groups reuse these kind names. For example, serving.knative.dev/v1 has a Service.
         let resource = match (&*kind, text("apiVersion")) {
             ("", _) => return Self::WithoutKind(others),
             ("Node", None | Some("v1")) => Resource::Nodes,

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use crate::cluster::selector::{is_dns_label, is_name, is_subdomain};
 use crate::cluster::slice::SERVICE_NAME_LABEL;
 
-/// Why the API server would reject an object. Each variant starts with the object's kind.
+/// Why the API server would reject an object. The first field of each variant is the object's kind.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NameError<'a> {
     #[error("{article} {0} without metadata.name", article = if .0.starts_with('E') { "an" } else { "a" })]

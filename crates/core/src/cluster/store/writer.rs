@@ -22,7 +22,8 @@ use crate::planner::capacity;
 pub struct StoreRules {
     /// Which nodes count.
     pub nodes: NodeRules,
-    /// Capacity freezes while more than this fraction of the nodes is NotReady.
+    /// Capacity freezes while more than this fraction of the nodes is NotReady. During a freeze, recently failed nodes
+    /// keep counting.
     pub freeze_not_ready: f64,
 }
 
@@ -35,7 +36,8 @@ impl Default for StoreRules {
     }
 }
 
-/// Objects by name. Each list starts a new epoch, so entries with an older epoch were not listed and can be removed.
+/// Objects by name. Each full list starts a new epoch. When the list ends, any entry with an older epoch was not listed
+/// and can be removed.
 #[derive(Debug)]
 struct EpochMap<V> {
     epoch: u32,
@@ -394,8 +396,8 @@ impl Writer {
         self.dependencies.extend(callers.map(dependency));
     }
 
-    /// Marks the callees of `name` as changed if its endpoint counts changed. zonewise's own writes never change these
-    /// counts, so Services that call each other cause no loop.
+    /// If the endpoint counts of Service `name` changed, marks the Services that it calls as changed. zonewise's own
+    /// writes never change these counts, so Services that call each other cause no loop.
     fn notify_callees(&self, name: &str, before: &ServiceState, after: &ServiceState) {
         let hash = NameHash::of(name);
         let following = self.dependencies.range((hash, Arc::default())..);
@@ -718,7 +720,7 @@ mod tests {
         writer.begin(Resource::Nodes);
         set(&mut writer, &["a"], 0..10, "True", minutes_later(60));
         for i in 0..10 {
-            // The nodes of b and c failed an hour ago. Four nodes of c failed much earlier, so they are not held.
+            // The nodes of b and c failed an hour ago. Four nodes of c failed much earlier, so they do not count.
             let long_before = if i < 4 { -600 } else { 0 };
             writer.apply_node(
                 &failed(&format!("b{i}"), "b", minutes_later(0)),

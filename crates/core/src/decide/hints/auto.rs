@@ -24,11 +24,13 @@ type MemberHints = Vec<Option<u16>>;
 /// A request can't change siblings, so the options are, in order:
 ///
 /// 1. Plan with the siblings' hints held fixed.
-/// 2. Use this slice's part of a plan for all slices, if that is safe now (for example, a sibling still lacks hints).
+/// 2. Plan all slices, and use only this slice's hints, if that is safe.
 /// 3. Give no hints. kube-proxy then uses all endpoints until the siblings are written.
 ///
-/// If the slice has a ready endpoint, each option keeps its ports under the load ceiling. A slice without ready
-/// endpoints can't turn hints off, so the siblings' hints stay in effect.
+/// Option 2 is safe if the load ceiling holds after writing this slice alone. For example, it is safe while a sibling
+/// lacks hints, because kube-proxy then ignores all hints. If the slice has a ready endpoint, every option meets the
+/// ceiling on the slice's ports. A slice without ready endpoints can't turn hints off, so the siblings' hints stay in
+/// effect.
 ///
 /// # Errors
 /// The reason why the slice gets no hints.
@@ -119,7 +121,8 @@ impl AutoSolver<'_> {
         }
     }
 
-    /// Whether a sibling has multi-zone hints behind the request's ports. Auto does not model their load.
+    /// Whether a sibling hints an endpoint for several zones, on a port of the request's slice. Auto can't compute the
+    /// load of such an endpoint.
     fn has_multi_zone_sibling(&self) -> bool {
         let members = self.input.set.members();
         if !members.iter().any(is_multi_zone) {

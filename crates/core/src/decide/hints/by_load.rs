@@ -3,8 +3,9 @@
 //! Zones may share endpoints, and a zone may have no hinted endpoint. So these heuristics check the load of each
 //! endpoint, not the endpoint count of each zone.
 //!
-//! Siblings are the Service's other slices. A member is a ready endpoint, after merging duplicates. Ports are uneven if
-//! they have different endpoints. A part holds the members of all slices with the same ports.
+//! Siblings are the Service's other slices. A member is a ready endpoint, after merging duplicates. A duplicate is an
+//! endpoint that is listed more than once. Ports are uneven if they have different endpoints. Slices with the same
+//! ports form a part. A port is connected if shared ports or endpoints link its slices to the request's slice.
 
 use std::collections::BTreeSet;
 
@@ -20,8 +21,8 @@ use crate::planner::prefer_zone;
 use crate::planner::reason::{Overload, Reason};
 use crate::planner::zone_set::ZoneSet;
 
-/// Plans with Overlap. Prefers Auto's single-zone hints, unless Auto fails, its plan is no better than having no hints,
-/// or multi-zone hints keep more traffic in its zone.
+/// Plans with Overlap. Tries Auto's single-zone hints first. Uses multi-zone hints if Auto fails, if Auto's plan is no
+/// better than no hints, or if multi-zone hints keep more traffic in its zone.
 ///
 /// # Errors
 /// The reason why the slice gets no hints.
@@ -77,7 +78,7 @@ pub(super) fn prefer_zone(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason>
     let kept = input.own_zones(|member| input.zone_set(&member.record.hints));
     let hints = match input.excess(&kept) {
         None => kept,
-        // The stored hints of endpoints outside the weighted zones may cause the overload. Retry without them.
+        // Endpoints in zones without traffic kept their hints, which may cause the overload. Retry without those hints.
         Some(_) => input.own_zones(|_| ZoneSet::EMPTY),
     };
     if let Some(Excess {
@@ -113,8 +114,8 @@ impl PlanInput<'_> {
         let has_fixed = stored.iter().any(Option::is_some);
         let local = has_fixed.then(|| self.plan_overlap(&stored).ok()).flatten();
         let local = local.filter(|hints| self.can_write(hints));
-        // Prefer a safe plan to a better one here. Each slice plans from its own hint for a duplicate, so the slices
-        // might never converge on the better plan.
+        // Accept any safe plan here. Two slices may store different hints for a duplicate. Each slice plans from its
+        // own copy, so the slices might never agree on a better plan.
         if self.is_one_region()
             && self.set.has_duplicates()
             && let Some(hints) = local.clone().or_else(|| self.current_if_safe())
@@ -291,7 +292,7 @@ impl PlanInput<'_> {
     fn own_zones_are_safe(&self) -> bool {
         let own = |origin: &Origin| match origin {
             Origin::Zone(zone) => ZoneSet::one(*zone),
-            // Kubernetes hints it for a zone without traffic.
+            // Kubernetes hints this endpoint for a zone without traffic.
             Origin::Uncounted => ZoneSet::EMPTY,
         };
         let own: Vec<ZoneSet> = self.origins.iter().map(own).collect();
@@ -303,7 +304,7 @@ impl PlanInput<'_> {
             && (!is_followed || self.excess(&stored).is_none())
     }
 
-    /// Computes PreferZone hints. `kept` returns the hint to keep for an endpoint outside the weighted zones.
+    /// Computes PreferZone hints. `kept` returns the hint to keep for an endpoint in a zone without traffic.
     fn own_zones(&self, kept: impl Fn(&Member<'_>) -> ZoneSet) -> Vec<ZoneSet> {
         let members = self.set.members().iter().zip(&self.origins);
         let endpoints = members.map(|(member, origin)| (*origin, kept(member).only()));

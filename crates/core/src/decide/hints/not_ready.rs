@@ -1,8 +1,8 @@
 //! Hints for endpoints that are not ready, including terminating endpoints.
 //!
-//! kube-proxy ignores these hints, but Cilium 1.19.1 and 1.20.1 also select starting backends. If such a backend has no
-//! hint, Cilium ignores all hints of the Service. If it is the only backend hinted for a zone, that zone has no usable
-//! backend. So unready endpoints get hints too, but only for zones that a ready endpoint serves.
+//! kube-proxy ignores these hints, but Cilium 1.19.1 and 1.20.1 also select backends that are still starting. If such a
+//! backend has no hint, Cilium ignores all hints of the Service. If it is the only backend hinted for a zone, that zone
+//! has no usable backend. So unready endpoints get hints too, but only for zones that a ready endpoint serves.
 
 use super::{Coverage, PlanInput};
 use crate::cluster::slice::EndpointRecord;
@@ -57,9 +57,9 @@ impl PlanInput<'_> {
             };
             let others = (1..self.slices.len()).filter(has_port);
             let zones: Vec<ZoneSet> = others.flat_map(unready).collect();
-            // With several regions, skip a port without ready endpoints: new hints can't make its routing worse. With a
-            // single region, such a port is still checked, so the slice gets no hints until the Service's other slices
-            // are updated.
+            // A port may have no ready endpoints. With several regions, skip that port: new hints can't make its
+            // routing worse. With one region, check it anyway. This slice then gets no hints until the Service's other
+            // slices are updated.
             let is_idle = backends.is_empty() && self.zones.regions().is_some();
             if is_idle || zones.iter().all(ZoneSet::is_empty) {
                 return false;
@@ -73,7 +73,7 @@ impl PlanInput<'_> {
         })
     }
 
-    /// The zones that will have a ready endpoint hinted for them on every port of the slice being written.
+    /// The zones that ready endpoints will serve. A zone must be served on every port of the slice being written.
     ///
     /// Cilium does not treat terminating endpoints as active, even if they are ready. They count here only if the other
     /// ready endpoints serve no zone.
@@ -102,8 +102,8 @@ impl PlanInput<'_> {
         served
     }
 
-    /// Counts the backends that serve each zone. Skips a backend if `counts` returns false for it, or if its
-    /// duplicates have different hints.
+    /// Counts the backends that serve each zone. Skips a backend if `counts` returns false for it, or if its address
+    /// appears several times with different hints.
     fn serving<'g>(
         &self,
         backends: impl IntoIterator<Item = Backend<'g>>,
@@ -141,8 +141,8 @@ impl ServedZones {
         Self { serving, ..served }
     }
 
-    /// Picks served zones for an unready endpoint: from its `stored` hint, else its own zone, else the busiest zone.
-    /// Returns `None` if no zone is served.
+    /// Picks the hint for an unready endpoint, using only served zones. Tries its `stored` hint, then its own zone,
+    /// then the busiest zone. Returns `None` if no zone is served.
     pub fn hint(&self, stored: ZoneSet, own: EndpointZone) -> Option<ZoneSet> {
         let own = match own {
             EndpointZone::Counted(zone) => ZoneSet::one(zone),

@@ -23,7 +23,7 @@ pub struct Overloaded {
     pub short: Option<ShortZone>,
 }
 
-/// A zone that too few endpoints serve.
+/// A zone with too few hinted endpoints.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShortZone {
     /// The zone name.
@@ -79,7 +79,7 @@ impl PlanInput<'_> {
                 port: port.map(|port| port.name().into()),
                 worst_overload: Overload::of(evaluation.worst_overload()),
                 threshold,
-                // The minima assume a single region.
+                // A zone's minimum endpoint count assumes a single region.
                 short: self
                     .short_zone(&evaluation)
                     .filter(|_| !evaluation.separates_regions()),

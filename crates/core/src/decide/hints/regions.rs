@@ -1,7 +1,7 @@
 //! Plans each region separately, so that traffic stays in its region.
 //!
-//! The heuristics treat each region like a cluster, with one extra rule: every zone with weight must appear in a hint.
-//! Otherwise kube-proxy in that zone would use the endpoints of all regions.
+//! The heuristics treat each region like a cluster, with one extra rule: every zone with weight (a share of the
+//! traffic) must appear in a hint. Otherwise kube-proxy in that zone would use the endpoints of all regions.
 
 use super::{PlanInput, PlanRules, PlanScope};
 use crate::decide::Snapshot;
@@ -17,7 +17,7 @@ use crate::planner::zone_set::ZoneSet;
 type PortLoads<'a> = (Option<&'a str>, Vec<RegionLoad>);
 
 impl PlanInput<'_> {
-    /// Plans a hint for each member. Every member must have a region.
+    /// Plans a hint for each member (a ready endpoint, after merging duplicates). Every member must have a region.
     pub(super) fn plan_regions(&self, regions: &Regions) -> Result<Vec<ZoneSet>, Reason> {
         self.check_region_limit(regions)?;
         let loads = self.region_loads(regions, self.ports.iter());
@@ -47,7 +47,7 @@ impl PlanInput<'_> {
         Ok(hints)
     }
 
-    /// Checks that the usable duplicates of each endpoint are in the same region, because they share one hint.
+    /// Duplicates of an endpoint share one hint. Checks that kube-proxy can only pick duplicates in one region.
     pub(super) fn check_duplicate_regions(&self, snapshot: &Snapshot<'_>) -> Result<(), Reason> {
         if !self.set.has_duplicates() {
             return Ok(());
@@ -143,7 +143,8 @@ impl PlanInput<'_> {
             })
     }
 
-    /// Hints the members of regions without traffic: for their own zone, or else for the first zone of their region.
+    /// Hints the members of regions without traffic. Each member gets its own zone. If that zone is unknown or has no
+    /// capacity, the member gets its region's first zone.
     fn hint_idle_regions(&self, regions: &Regions, hints: &mut [ZoneSet]) {
         let members = self.set.members().iter().zip(hints);
         for (member, zones) in
@@ -159,8 +160,8 @@ impl PlanInput<'_> {
         }
     }
 
-    /// Overlap's fallback when it plans one of several regions: each endpoint serves all zones of the region. In any
-    /// other scope, returns `reason`.
+    /// Overlap's fallback when it plans one of several regions: each endpoint serves all zones of the region. Returns
+    /// `reason` instead in any other scope, or if the hints of other slices blocked the plan.
     pub(super) fn spread_evenly(&self, reason: Reason) -> Result<Vec<ZoneSet>, Reason> {
         if !self.is_one_region() || matches!(reason, Reason::SiblingsOutOfStep { .. }) {
             return Err(reason);

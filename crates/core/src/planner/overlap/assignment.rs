@@ -1,5 +1,5 @@
-//! Assigns the hints of groups to individual endpoints. The first goal is to change few hints. The second is to put
-//! foreign hints in few slices.
+//! Chooses which endpoints get which hints. The input is a list of groups, such as "two endpoints in zone a serve zones
+//! a and b". The first goal is to change few hints. The second is to put foreign hints in few slices.
 //!
 //! A hint is foreign unless it names only the endpoint's own zone. The EndpointSlice controller rewrites a slice with
 //! foreign hints at every sync.
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::population::{Group, UNCOUNTED, ZoneMask, is_foreign};
 
-/// An endpoint, which gets the hints of one group of its home zone.
+/// An endpoint to assign to a group. The group must have the same `home`: the zone in which the endpoint runs.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Assignee {
     pub(super) home: usize,
@@ -20,11 +20,11 @@ pub(super) struct Assignee {
     pub(super) free: bool,
 }
 
-/// Returns the hints of each endpoint. `groups` covers the free endpoints.
+/// Returns the hints of each endpoint. `groups` covers only the free endpoints, whose hints may change.
 pub(super) fn assign(groups: &[Group], endpoints: &[Assignee]) -> Vec<ZoneMask> {
     let mut homes: Vec<&[Group]> = groups.chunk_by(|a, b| a.home == b.home).collect();
     let mut assignment = Assignment::new(groups, endpoints);
-    // Zones with only foreign hints leave no choice of slices, so they come first.
+    // Start with the zones whose endpoints all get foreign hints. Their slices get foreign hints in any case.
     homes.sort_by_key(|home| home.iter().any(|group| !group.is_foreign()));
     for home in homes {
         assignment.assign_zone(home);
@@ -40,7 +40,7 @@ struct Assignment<'a> {
     given: Vec<Option<ZoneMask>>,
     /// Slices that have foreign hints.
     foreign_slices: BTreeSet<u32>,
-    /// For each slice, the home zones that have foreign hints to assign.
+    /// For each slice, the home zones of its free endpoints. Only zones with foreign hints to assign are listed.
     giving: BTreeMap<u32, BTreeSet<usize>>,
 }
 
@@ -107,8 +107,9 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Sorts a zone's free endpoints by how well their slice suits foreign hints. It prefers slices that already have
-    /// some, then slices with the most zones in `giving`, then slices with the most of these endpoints.
+    /// Sorts a zone's free endpoints in the order in which they should get foreign hints. Slices that already have
+    /// foreign hints come first. Ties go to the slice with more zones in `giving`, then to the slice with more free
+    /// endpoints in this zone.
     fn foreign_first(&self, home: usize) -> Vec<usize> {
         let is_free = |endpoint: &Assignee| endpoint.free && endpoint.home == home;
         let mut indices: Vec<usize> = (0..self.endpoints.len())

@@ -1,6 +1,6 @@
 //! The choices for one zone: how many endpoints could serve it.
 //!
-//! The search chooses hints for free endpoints. Fixed endpoints keep their hints.
+//! An endpoint is *free* if the search may choose its hints, and *fixed* if it must keep them.
 
 use super::population::{ByZone, Population};
 
@@ -20,7 +20,8 @@ pub(super) struct Choice {
     pub(super) naming: NamedBy,
 }
 
-/// Which endpoints name a zone in their hints. Except with `Some`, all endpoints serve the zone.
+/// Which endpoints name a zone in their hints. A zone that no hint names uses all endpoints. So in every variant except
+/// `Some`, all endpoints serve the zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NamedBy {
     /// Only the endpoints that serve the zone.
@@ -83,8 +84,8 @@ impl FixedCounts {
     }
 }
 
-/// Serves the zone with `own + foreign` free endpoints. Returns `None` if the total is below the minimum, or if it is
-/// zero or all endpoints: [`shared`] covers these two cases.
+/// Serves the zone with `own + foreign` free endpoints. Returns `None` if the zone stays below its minimum. Also
+/// returns `None` if no endpoint or every endpoint would name the zone; [`shared`] covers both cases.
 pub(super) fn some(
     input: &Population,
     zone: usize,
@@ -139,7 +140,7 @@ pub(super) fn best_in_zone(input: &Population, zone: usize) -> f64 {
 
 /// A zone's choices that contribute at least `floor` to the in-zone share, best first.
 ///
-/// For large Services it samples the counts, to bound the work.
+/// For large Services, only some endpoint counts are tried, to bound the work.
 pub(super) fn for_zone(input: &Population, zone: usize, floor: f64) -> Vec<Choice> {
     let fixed = FixedCounts::of(input, zone);
     let elsewhere = input.free() - input.free[zone];

@@ -1,4 +1,5 @@
-//! Enumerates combinations of one choice per zone, highest in-zone share first.
+//! Enumerates combinations of one choice per zone, highest in-zone share first. A choice says how many endpoints serve
+//! a zone. The in-zone share is the fraction of traffic that stays in its zone.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -23,7 +24,7 @@ pub(super) struct Frontier {
 struct Combination {
     in_zone: f64,
     indices: ByZone<u16>,
-    /// Successors leave earlier zones unchanged, so that each combination occurs once.
+    /// The first zone that a successor may change. This limit prevents duplicate combinations.
     from: usize,
 }
 
@@ -84,7 +85,8 @@ impl Frontier {
     /// Advances `zone` to its next choice.
     fn step(&self, state: &Combination, zone: usize) -> Option<Combination> {
         let index = state.indices[zone];
-        // Skip symmetric combinations: a zone never advances past an earlier, interchangeable zone.
+        // Skip symmetric combinations: a zone never advances past an earlier, interchangeable zone. For two such zones,
+        // the indices (1, 0) are tried, but (0, 1) are not.
         if self.peers[zone].is_some_and(|peer| state.indices[peer] <= index) {
             return None;
         }

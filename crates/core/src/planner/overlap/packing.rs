@@ -1,4 +1,4 @@
-//! Selects the endpoints that serve each zone, given how many serve it.
+//! Selects which endpoints serve each zone. The number of endpoints per zone is already chosen.
 //!
 //! This is bin packing. An endpoint is a bin, and the ceiling is its size. An item is the load that a zone puts on one
 //! endpoint; the items of a zone must go into different bins. The packer places the zones with the largest items first,
@@ -13,7 +13,7 @@ use super::population::{Group, Population, UNCOUNTED, ZoneMask, merge};
 /// The step limit for one packing attempt.
 const MAX_STEPS: u32 = 200;
 
-/// Finds packings for one population, within a budget of steps.
+/// Finds packings for one set of zones and ready endpoints, within a budget of steps.
 pub(super) struct Packer<'a> {
     input: &'a Population,
     pub(super) expansions_left: u32,
@@ -30,8 +30,8 @@ impl<'a> Packer<'a> {
         }
     }
 
-    /// Groups the free endpoints so that each stays under the ceiling and has a hint. Returns `None` if it finds no
-    /// such packing within the step limit.
+    /// Hints every free endpoint (one whose hints may change) without exceeding the ceiling. Returns `None` if it finds
+    /// no such packing within the step limit.
     pub(super) fn pack(&mut self, choices: &Choices) -> Option<Vec<Group>> {
         self.expansions_left = self.expansions_left.checked_sub(1)?;
         if !self.could_fit(choices) {
@@ -47,9 +47,10 @@ impl<'a> Packer<'a> {
 
     /// Rules out packings by a lower bound on the number of bins.
     ///
-    /// For any `k`, score an item by how many times it exceeds `1 / (k + 1)` of a bin. The items in one bin then score
-    /// at most `k`. For `k = 1`, this means that two items larger than half a bin need two bins. (Dual feasible
-    /// functions; Fekete and Schepers, New classes of fast lower bounds for bin packing problems, 2001.)
+    /// For any `k`, divide a bin into `k + 1` equal pieces. An item scores one point for each whole piece that it
+    /// covers. A bin is never quite full, so its items score at most `k` in total. For `k = 1`, this means that two
+    /// items larger than half a bin need two bins. (Dual feasible functions; Fekete and Schepers, New classes of fast
+    /// lower bounds for bin packing problems, 2001.)
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn could_fit(&self, choices: &Choices) -> bool {
         let zones = || choices[..self.input.zones].iter();
@@ -113,7 +114,8 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Places the forced items: shared zones, and zones that use all of their own endpoints. Returns whether they fit.
+    /// Places the items that leave no choice, and returns whether they fit. A shared zone has an item in every bin. A
+    /// zone that uses all of its own endpoints has an item in each of those.
     fn start(&mut self) -> bool {
         let shared = self.shared.zones();
         let named_by_all = shared.filter(|&zone| self.choices[zone].naming == NamedBy::All);
@@ -181,7 +183,8 @@ impl<'a> Attempt<'a> {
         left.own + left.foreign == 0
     }
 
-    /// Lists the bins that can hold a zone's item, least loaded first, which leaves the most space for other zones.
+    /// Lists the bins that can hold a zone's item, least loaded first. This order leaves the most space for other
+    /// zones.
     fn find_usable(&mut self, zone: usize, demand: Demand) {
         let first = self.usable.len();
         for (index, bins) in self.bins.iter().enumerate() {
@@ -235,7 +238,7 @@ impl<'a> Attempt<'a> {
         bins.map(|bins| bins.count).sum()
     }
 
-    /// Puts one item of `zone` into `count` of the bins at `index`.
+    /// Puts one item of `zone` into each of `count` bins from the group at `index`.
     fn put(&mut self, zone: usize, index: usize, count: u32) {
         if count == 0 {
             return;

@@ -1,7 +1,7 @@
 //! Chooses between a fresh plan and plans that keep the current hints.
 //!
-//! A fresh plan ignores the current hints. Any plan may change only free endpoints; fixed endpoints belong to other
-//! slices.
+//! A fresh plan ignores the current hints. Endpoints of other slices are fixed: no plan may change their hints. The
+//! remaining endpoints are free.
 
 use std::collections::BTreeSet;
 
@@ -104,7 +104,7 @@ impl<'a> OverlapPlanner<'a> {
         let fresh = found
             .groups
             .and_then(|groups| self.score(self.assign(&groups, |index| self.is_free(index))));
-        // 2. Keep the current hints unless the fresh plan is better by the margin.
+        // 2. Keep the current hints unless the fresh plan is better by more than the margins in `keep`.
         let quality = fresh.as_ref().map(|fresh| &fresh.quality);
         let bounds = Bounds::new(without_hints, quality, keep);
         let mut expansions_left = OTHER_BUDGET;
@@ -120,8 +120,8 @@ impl<'a> OverlapPlanner<'a> {
         }
     }
 
-    /// Keeps the hints of all free endpoints, or of all but one, and plans new endpoints around them. Returns `None` if
-    /// no free endpoint has hints, or if the search finds no plan within `bounds`.
+    /// Keeps the hints of all free endpoints, or of all but one, and plans hints for the remaining free endpoints.
+    /// Returns `None` if no free endpoint has hints, or if the search finds no plan within `bounds`.
     fn kept(&self, bounds: &Bounds, expansions_left: &mut u32) -> Option<ScoredHints> {
         let is_new = |index: usize| self.is_free(index) && self.hints[index].is_empty();
         let mut hinted = (0..self.endpoints.len())
@@ -139,7 +139,7 @@ impl<'a> OverlapPlanner<'a> {
         if all.is_some() {
             return all;
         }
-        // 2. Keep all but one. Try only the first of several interchangeable endpoints.
+        // 2. Keep all but one. Of endpoints with the same zone and hints, try only the first.
         let mut seen = BTreeSet::new();
         let different =
             hinted.filter(|&index| seen.insert((self.endpoints[index].origin, self.hints[index])));

@@ -115,7 +115,7 @@ pub(super) struct Population {
     /// Free and fixed endpoints together.
     pub(super) endpoints: u32,
     pub(super) ceiling: Ceiling,
-    /// Whether hints must also name a zone that all endpoints serve.
+    /// Whether every zone must appear in a hint. If false, a zone that uses all endpoints needs no hint.
     pub(super) names_every_zone: bool,
 }
 
@@ -166,7 +166,8 @@ impl Population {
         self.free[zone] + self.fixed(|group| group.home == zone)
     }
 
-    /// The nearest earlier zone that the search can't distinguish from `zone`.
+    /// The nearest earlier zone with the same weight and as many free endpoints as `zone`. `None` if any endpoint is
+    /// fixed.
     pub(super) fn previous_peer(&self, zone: usize) -> Option<usize> {
         let signature = |zone: usize| (self.weights[zone], self.free[zone]);
         let mut before = (0..zone).rev();

@@ -1,8 +1,8 @@
-//! Searches for the plan with the highest in-zone share.
+//! Searches for the plan with the highest in-zone share: the fraction of traffic that stays in its zone.
 //!
 //! 1. Try the simple plans of `single`. They are few, and one of them is often the best.
-//! 2. Try all better combinations of choices (endpoint counts per zone), best first. The first combination that fits
-//!    under the load ceiling is optimal.
+//! 2. Combine one choice per zone. A choice says how many endpoints serve the zone. Try the combinations that would
+//!    beat step 1, best first. The first one that fits under the load ceiling is optimal.
 
 use super::super::counts::ROUNDING;
 use super::choice::{self, Choices, in_zone};
@@ -13,7 +13,7 @@ use super::single;
 
 #[derive(Debug)]
 pub(super) struct SearchResult {
-    /// The free endpoints of the best plan found.
+    /// The best plan found. It covers only the free endpoints, whose hints may change.
     pub(super) groups: Option<Vec<Group>>,
     /// Whether the search hit a limit, so that a better plan may exist.
     pub(super) ended_early: bool,
@@ -73,7 +73,7 @@ impl PlanSearch<'_> {
     /// Step 2. `best` is each zone's highest possible in-zone share. Returns whether the search was exhaustive.
     fn best_first(&mut self, best: &[f64]) -> bool {
         let zones = 0..self.input.zones;
-        // If one zone loses more than this, the total can't beat the best plan so far.
+        // If one zone falls short of its `best` by more than this, the total can't beat the best plan so far.
         let slack = best.iter().sum::<f64>() - self.floor;
         let list = |zone| choice::for_zone(self.input, zone, best[zone] - slack);
         let lists = zones.clone().map(list).collect();
@@ -92,7 +92,8 @@ impl PlanSearch<'_> {
         true
     }
 
-    /// Tries to pack `choices`. On success, the result becomes the best plan so far.
+    /// Looks for hints that match `choices` and meet the load ceiling. On success, the result becomes the best plan so
+    /// far.
     fn try_pack(&mut self, choices: &Choices) -> bool {
         let packed = self.packer.pack(choices);
         let found = packed.is_some();

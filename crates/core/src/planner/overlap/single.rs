@@ -1,4 +1,4 @@
-//! Simple plans: some zones are shared by all endpoints, and each endpoint serves at most one other zone.
+//! Simple plans: all endpoints serve the *shared* zones, and each endpoint also serves at most one other zone.
 
 use std::cmp::Reverse;
 
@@ -11,7 +11,7 @@ struct Counts {
     own: [u32; MAX_ZONES],
     /// For each zone, the endpoints that it borrows from other zones.
     foreign: [u32; MAX_ZONES],
-    /// Unassigned endpoints, by home zone.
+    /// Unassigned endpoints, by the zone that they run in.
     spare: [u32; UNCOUNTED + 1],
 }
 

@@ -5,9 +5,9 @@ use super::super::auto::Origin;
 use super::{Endpoint, Hints, Planner, to_zone};
 
 impl Planner<'_> {
-    /// Plans with as few hint changes as possible. A new endpoint serves its own zone. Endpoints then move to zones
-    /// below their minimum, and to zones with an overload above `limit`. Returns `None` if no endpoint has a hint or a
-    /// minimum is unreachable.
+    /// Plans with as few hint changes as possible. A new endpoint serves its own zone. Hints then move to zones with
+    /// too few endpoints, and to zones with an overload above `limit`. Returns `None` if no endpoint has a hint or a
+    /// zone can't get enough endpoints.
     pub(super) fn kept(&self, limit: f64) -> Option<Hints> {
         if self.free.iter().all(|endpoint| endpoint.hint.is_none()) {
             return None;
@@ -87,8 +87,8 @@ impl Rebalancer<'_> {
         self.needs.share(zone) / f64::from(self.hinted[zone] - given)
     }
 
-    /// Moves one hint to `receiver` from a zone that keeps its minimum and stays below `load`. Returns false if there
-    /// is no such zone.
+    /// Moves one hint to `receiver` from another zone. That zone must keep its minimum number of endpoints, and its
+    /// load must stay below `load`. Returns false if no zone qualifies.
     fn shift_to(&mut self, receiver: usize, load: f64) -> bool {
         let mut movable = self
             .movable

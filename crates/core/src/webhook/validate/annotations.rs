@@ -5,7 +5,7 @@ use crate::cluster::annotations::{CALLERS, InvalidValue, MODE, own_keys};
 use crate::cluster::wire::Metadata;
 use crate::words;
 
-/// Limits the reports of unknown keys, because an object may have tens of thousands.
+/// The maximum number of invalid keys to report. An object may have tens of thousands.
 const MAX_REPORTED: usize = 10;
 
 /// Reports invalid values (`errors`) and invalid keys (`misplaced`). A fault is new if the write changes its

@@ -49,8 +49,8 @@ pub(super) fn faults(
     Ok(faults)
 }
 
-/// Reports missing or excluded callers. These faults only warn, because a caller may be created later. Skips the
-/// Service's own name, because a new Service is not cached yet.
+/// Reports missing or excluded callers. These faults only warn, because a caller may be created later. A Service that
+/// calls itself is not reported as missing, because a new Service is not cached yet.
 fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = Fault> {
     let callers = counts.callers.names().zip(&counts.counts);
     callers.filter_map(move |(caller, count)| {
