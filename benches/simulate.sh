@@ -83,7 +83,7 @@ $(count_row 'violations' violations)
 $(percent_row 'worst overload' worstOverload)
 $(percent_row 'worst overload of a state, mean' meanOverload)
 $(percent_row 'traffic in its zone, mean' meanInZoneShare)
-$(count_row 'slices written by the controller' controllerWrites)
+$(count_row 'slices written by Kubernetes' controllerWrites)
 | slices resubmitted after drift | $(measure zonewise driftWrites) | |
 
 Hint changes on existing endpoints, by event:

@@ -22,10 +22,10 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use zonewise_core::words;
 
-/// Keeps Kubernetes traffic in its zone without overloading any zone.
+/// Keeps Kubernetes traffic in its zone without overloading any endpoint.
 ///
 /// zonewise is an admission webhook for EndpointSlices. It sets a complete set of topology hints, in proportion to each
-/// zone's CPU, or strips all hints and says why.
+/// zone's CPU or to a Service's callers, or strips all hints and says why. Hints keep regions apart.
 ///
 /// Try `zonewise demo`: it needs no cluster.
 #[derive(Debug, Parser)]

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: zonewise
-description: Admission webhook that keeps Kubernetes traffic in its zone without overloading any zone
+description: Admission webhook that keeps Kubernetes traffic in its zone without overloading any endpoint
 type: application
 version: 0.1.0
 appVersion: 0.1.0

@@ -68,7 +68,8 @@ pub(super) struct SimulateArgs {
     /// Replay the traces in these files instead of generating traces; - is standard input
     #[arg(long, num_args = 1.., value_delimiter = ',', value_name = "FILE", conflicts_with_all = ["seed", "seeds", "events", "node_changes", "pods", "regions"])]
     trace: Vec<PathBuf>,
-    /// Weigh zones by CPU, as without zonewise.dev/callers. The trace's callers still send the traffic
+    /// Weigh zones by CPU, as without zonewise.dev/callers. The trace's callers still send the traffic and determine
+    /// the overload, but violations refer to the CPU weights
     #[arg(long)]
     ignore_callers: bool,
     #[command(flatten)]
@@ -382,7 +383,7 @@ fn rows(measurements: &Measurements) -> Vec<(&'static str, String)> {
     }
     rows.extend([
         (
-            "slices written by the controller",
+            "slices written by Kubernetes",
             m.controller_writes.to_string(),
         ),
         ("slices resubmitted after drift", m.drift_writes.to_string()),

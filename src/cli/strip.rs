@@ -34,6 +34,7 @@ use zonewise_core::words;
 /// Use -n or -l to skip the namespaces and slices that the webhook's selectors excluded. If zonewise only ever ran in
 /// mode Observe, there is nothing to strip.
 #[derive(Debug, clap::Args)]
+#[command(arg = super::renamed_flag(("pace", "qps")))]
 #[command(after_help = "Examples:
   zonewise strip -A --dry-run
   zonewise strip -n shop web api

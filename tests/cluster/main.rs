@@ -2,7 +2,7 @@
 //! Tests check stored objects, API responses and the audit log.
 //!
 //! Needs the test control plane (`make controlplane`) and helm 4 (`make chart-tools`). `cargo test --test cluster
-//! strip_once_off` runs one test. Tests run in parallel. Most share one control plane, each with its own namespace,
+//! strip_in_mode_off` runs one test. Tests run in parallel. Most share one control plane, each with its own namespace,
 //! Lease and webhook configurations. Tests that change nodes or inspect the whole cluster start their own, which takes
 //! 3 s (2.5 s of CPU). `ZONEWISE_FULL_SIZE=1` runs the long variants.
 #![allow(clippy::too_many_lines, reason = "a test reads best in one piece")]

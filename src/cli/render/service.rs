@@ -236,7 +236,7 @@ fn zones(out: &mut impl Write, stats: &GroupStats<'_>, has_hints: bool) -> io::R
 
 /// Prints the load that hints would give each region. For a hinted Service, its message already has these figures.
 fn regions(out: &mut impl Write, regional: &RegionalReport) -> io::Result<()> {
-    const HEADINGS: &str = "   share  ready  load with hints";
+    const HEADINGS: &str = "   share  ready  overload if hinted";
     let names = regional.regions.iter().map(|region| &*region.name);
     let columns = Columns::new(names.chain(["region"]), HEADINGS.len());
     writeln!(out, "{}{DIM}{HEADINGS}{DIM:#}", columns.name("region"))?;
@@ -244,9 +244,9 @@ fn regions(out: &mut impl Write, regional: &RegionalReport) -> io::Result<()> {
         let (name, share) = (columns.name(&region.name), region.share * 100.0);
         let load = region
             .average_load
-            .map(|load| format!("{:.0}%", load * 100.0));
+            .map(|load| format!("{:+.0}%", (load - 1.0) * 100.0));
         let (ready, load) = (region.endpoints, load.as_deref().unwrap_or("-"));
-        writeln!(out, "{name}  {share:>5.1}%  {ready:>5}  {load:>15}")?;
+        writeln!(out, "{name}  {share:>5.1}%  {ready:>5}  {load:>18}")?;
     }
     Ok(())
 }

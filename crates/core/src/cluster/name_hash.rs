@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 ///
 /// Slice records store zone, node and pod names as hashes, which is enough to compare them. To write a hint, zonewise
 /// looks up the zone name in the cluster's `Capacity`. SipHash with a secret key prevents deliberate collisions. The
-/// chance of an accidental collision is about one in 10^10 for 100,000 names.
+/// chance of an accidental collision is about three in 10^10 for 100,000 names.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NameHash(NonZeroU64);
 
