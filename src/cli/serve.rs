@@ -249,7 +249,7 @@ impl ServeArgs {
     fn store_rules(&self) -> StoreRules {
         let mut rules = self.decisions.store_rules();
         if !self.source.from_files.is_empty() {
-            // An edit to a file is deliberate, so lost nodes stop counting at once.
+            // An edit to a file is deliberate. If it removes a node's zone, region or CPU, forget the old value at once.
             rules.nodes.loss_grace = Duration::ZERO;
         }
         rules

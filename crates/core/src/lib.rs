@@ -6,8 +6,8 @@
 //! | capacity: which nodes count, and each zone's weight | [`planner::capacity`] |
 //! | freeze: if many nodes turn NotReady, they still count toward capacity | [`cluster::freeze`] |
 //! | opt-in and policy: annotations, `trafficDistribution`, Namespace, settings | [`decide::policy`] |
-//! | callers: zone weights follow the callers' ready endpoints | [`decide::callers`] |
-//! | settling: when the leader stores new weights | [`decide::settling`] |
+//! | callers (Services that send the traffic): their ready endpoints set the zone weights | [`decide::callers`] |
+//! | settling: new weights wait until the callers' endpoint counts stop changing | [`decide::settling`] |
 //! | stored weights: which value is the newest, and which slices carry it | [`cluster::weights`], [`decide::weights`] |
 //! | ports: which slices are planned together | [`decide::ports`] |
 //! | duplicates: one address in several slices | [`decide::endpoint_set`] |
@@ -22,7 +22,7 @@
 //! | siblings: planning around the hints of other slices | `decide/hints.rs` |
 //! | evaluation: load, in-zone share and the guarantee | [`planner::evaluation`] |
 //! | Kept: hints stay if no decision is possible | `decide/kept.rs` |
-//! | removal: hints left over when a Service is no longer opted in, and `strip` | [`decide::removal`] |
+//! | removal: which hints to remove after an opt-in ends, or for `zonewise strip` | [`decide::removal`] |
 //! | remedies: changes that would give a Service hints | [`decide::remedy`] |
 //! | patch: a decision as a JSON patch | [`mod@patch`] |
 //! | trigger time: a write that changes nothing is not stored | [`webhook::trigger_time`] |

@@ -152,7 +152,7 @@ fn nodes(capacity: &MeasuredCapacity) -> usize {
     counted as usize + capacity.ignored.len() + capacity.insufficient.len()
 }
 
-/// Aims at 10,000 slice updates per second across all kube-proxies.
+/// Writes per second, from 1 to 50. Each write is sent to every node, so aim for `writes * nodes = 10,000`.
 #[expect(clippy::cast_precision_loss)]
 fn default_qps(nodes: usize) -> f64 {
     (10_000.0 / nodes.max(1) as f64).clamp(1.0, 50.0)

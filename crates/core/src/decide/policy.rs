@@ -32,7 +32,8 @@ pub struct Policy {
     pub mode: Mode,
     /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
     pub is_reserved: bool,
-    /// The setting that opts the Service in. An invalid setting counts too, because the Service then keeps its hints.
+    /// The setting that opts the Service in. It is also `Some` if the annotation names an unknown `zonewise.dev/`
+    /// heuristic, because such a Service keeps its existing hints.
     /// `None` if zonewise never hints the Service.
     pub source: Option<OptInSource>,
     pub(super) params: Result<PlanParams, NoPlan>,
@@ -138,7 +139,8 @@ pub struct PlanParams {
     pub heuristic: Heuristic,
     /// The overload threshold.
     pub threshold: Threshold,
-    /// The annotated object and its weights, from `zone-weights` or from the callers. The weights replace capacity.
+    /// Weights that are used instead of capacity. They come from the annotation `zone-weights` or `callers`. The
+    /// `Owner` says whether that annotation is on the Service or on its Namespace.
     pub zone_weights: Option<(Owner, Arc<ZoneWeights>)>,
     /// The callers, unless the Service's own `zone-weights` override them.
     pub callers: Option<Callers>,

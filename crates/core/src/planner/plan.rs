@@ -87,7 +87,8 @@ impl<'a> Planner<'a> {
     /// Prepares to plan hints for the `free` endpoints. The `fixed` endpoints keep their hints.
     ///
     /// # Errors
-    /// [`Shortfall`] if there are too few endpoints for the minima.
+    /// [`Shortfall`] if there are too few endpoints for the ceiling. Each zone needs a *minimum* number of endpoints
+    /// to stay under it.
     pub fn new(
         weights: &[u64],
         threshold: Threshold,
@@ -201,7 +202,8 @@ impl<'a> Planner<'a> {
         self.keep.prefers_fresh(&kept, fresh)
     }
 
-    /// The quality of a plan in which `counts` free endpoints serve each zone, and `at_home` of them run in that zone.
+    /// The quality of a plan. Both arguments have one number per zone. `counts` is how many free endpoints serve the
+    /// zone, and `at_home` is how many of those also run in it.
     fn quality(&self, counts: &[u32], at_home: impl Iterator<Item = u32>) -> Quality {
         let free = counts.iter().zip(at_home);
         let fixed = self.fixed.hinted.iter().zip(&self.fixed.at_home);

@@ -76,7 +76,7 @@ impl ZoneWeights {
     }
 }
 
-/// Parses a weight, or the factor of a caller, into millionths.
+/// Parses a weight into millionths. Also parses the factors in `zonewise.dev/callers`, such as the 0.5 in `web=0.5`.
 pub(crate) fn parse_weight(text: &str) -> Option<u64> {
     decimal::millionths(text, MAX_WEIGHT).filter(|weight| *weight > 0)
 }

@@ -16,7 +16,8 @@ use super::population::{self, Group, MAX_ZONES, Population, UNCOUNTED, ZoneMask}
 use super::search::search;
 use super::{OverlapEndpoint, Plan, PlanError};
 
-/// The search budget of the fresh plan. It is separate so that the fresh plan does not depend on the current hints.
+/// The maximum number of search steps for the fresh plan. Searches that keep the current hints have their own budget,
+/// so they can't use up these steps and change the fresh plan.
 const FRESH_BUDGET: u32 = 15_000;
 
 /// The budget that all other searches share.
@@ -120,7 +121,8 @@ impl<'a> OverlapPlanner<'a> {
         }
     }
 
-    /// Keeps the hints of all free endpoints, or of all but one, and plans hints for the remaining free endpoints.
+    /// Plans hints for the free endpoints that have none, and keeps all existing hints. If that fails, it also lets
+    /// one free endpoint change its existing hints.
     /// Returns `None` if no free endpoint has hints, or if the search finds no plan within `bounds`.
     fn kept(&self, bounds: &Bounds, expansions_left: &mut u32) -> Option<ScoredHints> {
         let is_new = |index: usize| self.is_free(index) && self.hints[index].is_empty();

@@ -123,8 +123,8 @@ struct MovableGroup {
     indices: Vec<usize>,
 }
 
-/// The kinds of move, best first. An endpoint that returns to its own zone stays there. Over time, that costs fewer
-/// changes than hinting a new endpoint for another zone.
+/// The kinds of move, best first. `ToOwnZone` changes an existing hint, while `NewEndpoint` does not. `ToOwnZone` is
+/// still better over time, because a hint for the endpoint's own zone rarely has to change again.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Move {
     ToOwnZone,
