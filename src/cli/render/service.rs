@@ -244,7 +244,7 @@ fn regions(out: &mut impl Write, regional: &RegionalReport) -> io::Result<()> {
         let (name, share) = (columns.name(&region.name), region.share * 100.0);
         let load = region
             .average_load
-            .map(|load| format!("{:+.0}%", (load - 1.0) * 100.0));
+            .map(|load| format!("{:+.0}%", (load * 100.0).round() - 100.0));
         let (ready, load) = (region.endpoints, load.as_deref().unwrap_or("-"));
         writeln!(out, "{name}  {share:>5.1}%  {ready:>5}  {load:>18}")?;
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::allocation::{Needs, Threshold, minimum};
 use super::auto::Origin;
 use super::ceiling::Ceiling;
-use super::counts::ratio;
+use super::counts::{ROUNDING, ratio};
 use super::heuristic::Heuristic;
 use super::keep::Quality;
 use super::regions::{RegionLoad, Regions};
@@ -141,10 +141,10 @@ impl<'a> Evaluation<'a> {
         if is_separate && let Some(hints) = located.collect::<Option<BTreeSet<_>>>() {
             let relative = hints.iter().map(|(region, hints)| {
                 let average = loads[*region].average().filter(|average| *average > 0.0);
-                (
-                    *hints,
-                    average.map_or(1.0, |average| self.load(hints) / average),
-                )
+                let load = average.map(|average| self.load(hints) / average);
+                // A rounding error would show an even load as -0%.
+                let uneven = load.filter(|load| (load - 1.0).abs() > ROUNDING);
+                (*hints, uneven.unwrap_or(1.0))
             });
             self.loads = relative.collect();
             self.regions = Some(

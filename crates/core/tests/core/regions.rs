@@ -290,3 +290,11 @@ fn a_lost_region_label_counts_until_the_grace_period_ends() {
     writer.update_capacity(end);
     assert!(writer.cluster().capacity().regions().is_some());
 }
+
+#[test]
+fn the_example_has_exactly_even_load_in_each_region() {
+    let objects = Objects::read(&["../../examples/callers-and-regions.yaml"]).expect("the example");
+    let zones = service(&objects).zones.into_iter();
+    let loads: Vec<_> = zones.map(|zone| (zone.hinted, zone.overload)).collect();
+    assert_eq!(loads, [2, 3, 1].map(|hinted| (hinted, Some(0.0))));
+}
