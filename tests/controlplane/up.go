@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -268,13 +267,22 @@ func tail(path string) string {
 func freePorts(n int) ([]int, error) {
 	ports := make([]int, 0, n)
 	for range n {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 		if err != nil {
 			return nil, err
 		}
-		// Held until all are chosen, so that no two are the same.
-		defer listener.Close()
-		ports = append(ports, listener.Addr().(*net.TCPAddr).Port)
+		// The socket stays bound without listening, so that other processes do not get the port. Only Linux lets a
+		// component listen on it meanwhile.
+		if runtime.GOOS != "linux" {
+			defer syscall.Close(socket)
+		}
+		reuseErr := syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+		bindErr := syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})
+		address, err := syscall.Getsockname(socket)
+		if err := errors.Join(reuseErr, bindErr, err); err != nil {
+			return nil, err
+		}
+		ports = append(ports, address.(*syscall.SockaddrInet4).Port)
 	}
 	return ports, nil
 }
