@@ -66,6 +66,7 @@ async fn create_services(env: &mut ControllerEnv) {
     }
     has_weights(env, Some("zone-a=2,zone-b=1")).await;
     slices::assert_hinted(&env.slices("web").await, [2, 1, 0]);
+    no_more_writes(env).await;
 }
 
 async fn move_callers(env: &mut ControllerEnv) {
@@ -73,6 +74,11 @@ async fn move_callers(env: &mut ControllerEnv) {
     has_weights(env, Some("zone-a=2,zone-b=4")).await;
     slices::assert_hinted(&env.slices("web").await, [1, 2, 0]);
     slices::assert_hinted(&env.slices("mirrored").await, [4, 8, 0]);
+    no_more_writes(env).await;
+    has_weights(env, Some("zone-a=2,zone-b=4")).await;
+}
+
+async fn no_more_writes(env: &ControllerEnv) {
     eventually("no client writes slices any more", async || {
         let mark = env.audit().writes();
         tokio::time::sleep(Duration::from_secs(4)).await;
@@ -82,7 +88,6 @@ async fn move_callers(env: &mut ControllerEnv) {
             .ok_or(format!("{writes} writes"))
     })
     .await;
-    has_weights(env, Some("zone-a=2,zone-b=4")).await;
 }
 
 fn annotation(key: &str, value: Option<&str>) -> Value {

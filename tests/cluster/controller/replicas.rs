@@ -24,6 +24,8 @@ pub async fn leaders_come_and_go() {
     has_events(&env, &services, &[ENABLED]).await;
     let second = slow(env.replica_via("z-2", Some(link.port)));
     env.launch(&second).await;
+    // A replica reports only the changes after its first evaluation.
+    metric_is(&second, "zonewise_services", &[("decision", "Hints")], 8.0).await;
     at_rest(&[&first, &second]).await;
     metric_is(&second, "zonewise_leader", &[], 0.0).await;
 
