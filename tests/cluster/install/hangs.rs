@@ -15,9 +15,6 @@ use crate::support::wait::eventually;
 /// The time-out of the chart's mutating webhook. Writes here have no hints, so they do not wait for the validating one.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Extra time for a write on a busy machine. The first write removes hints, so it waits for both webhooks.
-const SLACK: Duration = Duration::from_secs(2);
-
 /// Both processes accept connections and never answer.
 pub async fn processes_hang(env: &InstallEnv) {
     for replica in env.pods.running() {
@@ -67,17 +64,25 @@ pub async fn the_port_is_a_black_hole(env: &InstallEnv) {
     hints::all_are_hinted(env, [4, 4, 4]).await;
 }
 
-/// Asserts that a write is stored soon after the webhook times out.
+/// Asserts that every write is stored after the webhook times out, and that one of them waits for a single timeout.
+///
+/// Other writes can take longer. A write that removes hints also waits for the validating webhook, and the API server
+/// repeats admission after a conflict.
 async fn writes_fail_open(env: &InstallEnv, round: usize) {
-    let started = Instant::now();
-    let written = hints::write(env, round).await;
-    let took = started.elapsed();
-    assert!(took < TIMEOUT + SLACK, "a write took {took:?}");
-    assert!(
-        took > TIMEOUT * 9 / 10,
-        "the webhook does not hang: {took:?}"
-    );
-    assert_eq!(slices::unhinted(&[written]), Ok(()));
+    eventually("a write waits for one timeout", async || {
+        let started = Instant::now();
+        let written = hints::write(env, round).await;
+        let took = started.elapsed();
+        assert!(
+            took > TIMEOUT * 9 / 10,
+            "the webhook does not hang: {took:?}"
+        );
+        assert_eq!(slices::unhinted(&[written]), Ok(()));
+        (took < TIMEOUT * 2)
+            .then_some(())
+            .ok_or_else(|| format!("it took {took:?}"))
+    })
+    .await;
 }
 
 /// The last renewal times of the control plane's Leases.
