@@ -73,7 +73,7 @@ func up(ctx context.Context, o *options) error {
 		cancel()
 	}()
 
-	ports, err := freePorts(3)
+	ports, err := freePorts(4)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,13 @@ func up(ctx context.Context, o *options) error {
 	if err := components.waitReady(ctx, "kube-apiserver", insecure, server+"/readyz", files.adminToken); err != nil {
 		return err
 	}
-	if err := startControllers(components, o, files); err != nil {
+	if err := definePortForwards(insecure, server, files.adminToken); err != nil {
+		return err
+	}
+	if err := components.waitReady(ctx, "kube-apiserver", insecure, server+portForwardsPath, files.adminToken); err != nil {
+		return err
+	}
+	if err := startControllers(components, o, files, ports[3]); err != nil {
 		return err
 	}
 	line, err := json.Marshal(ready{Kubeconfig: files.adminKubeconfig, Server: server, AuditLog: files.auditLog, Dir: o.dir})
@@ -117,7 +123,7 @@ func up(ctx context.Context, o *options) error {
 	}
 }
 
-func startControllers(components *processes, o *options, files *files) error {
+func startControllers(components *processes, o *options, files *files, kubeletPort int) error {
 	if err := components.start("kube-controller-manager", controllerManagerArgs(o, files)); err != nil {
 		return err
 	}
@@ -137,6 +143,10 @@ func startControllers(components *processes, o *options, files *files) error {
 		"--kubeconfig", files.adminKubeconfig,
 		"--config", stages,
 		"--manage-nodes-with-label-selector", "!" + unmanagedLabel,
+		// The API server reaches the kubelet of every node at this address.
+		"--server-address", fmt.Sprintf("127.0.0.1:%d", kubeletPort),
+		"--node-name", "localhost", "--node-port", fmt.Sprint(kubeletPort),
+		"--enable-crds", "PortForward",
 	})
 }
 
