@@ -18,7 +18,10 @@ mod values;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use tokio::signal::unix::{Signal, SignalKind, signal};
+#[cfg(unix)]
+use tokio::signal::unix::{Signal as Interrupt, Signal as Terminate, SignalKind, signal};
+#[cfg(windows)]
+use tokio::signal::windows::{CtrlBreak as Terminate, CtrlC as Interrupt, ctrl_break, ctrl_c};
 
 use zonewise_core::words;
 
@@ -156,13 +159,22 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Ctrl-C and SIGTERM.
+/// Ctrl-C, and SIGTERM or on Windows Ctrl-Break.
 struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
+    terminate: Terminate,
+    interrupt: Interrupt,
 }
 
 impl Signals {
+    #[cfg(windows)]
+    fn new() -> std::io::Result<Self> {
+        Ok(Self {
+            terminate: ctrl_break()?,
+            interrupt: ctrl_c()?,
+        })
+    }
+
+    #[cfg(unix)]
     fn new() -> std::io::Result<Self> {
         Ok(Self {
             terminate: signal(SignalKind::terminate())?,

@@ -82,17 +82,26 @@ impl LastRead {
 pub(crate) struct FileStamps(Vec<(PathBuf, Option<FileState>)>);
 
 /// Inode, length, and ctime in seconds and nanoseconds.
+#[cfg(unix)]
 type FileState = (u64, u64, i64, i64);
+
+/// Length and time of the last write.
+#[cfg(windows)]
+type FileState = (u64, Option<std::time::SystemTime>);
 
 impl FileStamps {
     #[must_use]
     pub(crate) fn of(paths: &[PathBuf]) -> Self {
+        #[cfg(unix)]
         use std::os::unix::fs::MetadataExt as _;
         let files = paths
             .iter()
             .flat_map(|path| expand(path).unwrap_or_else(|_| vec![path.clone()]));
         let stamps = |file: PathBuf| {
             let metadata = std::fs::metadata(&file).ok();
+            #[cfg(windows)]
+            let stamps = metadata.map(|m| (m.len(), m.modified().ok()));
+            #[cfg(unix)]
             let stamps = metadata.map(|m| (m.ino(), m.len(), m.ctime(), m.ctime_nsec()));
             (file, stamps)
         };

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -58,15 +57,14 @@ pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {
 }
 
 /// Writes a temporary file and renames it, so a server never reads a partial file.
+#[cfg_attr(windows, expect(unused_variables, reason = "files have no mode"))]
 fn write(path: &Path, text: &str, mode: u32) -> std::io::Result<()> {
     let temporary = path.with_extension("tmp");
-    let mut file = fs::OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(mode)
-        .open(&temporary)?;
-    file.write_all(text.as_bytes())?;
+    let mut options = fs::OpenOptions::new();
+    options.write(true).create(true).truncate(true);
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, mode);
+    options.open(&temporary)?.write_all(text.as_bytes())?;
     fs::rename(&temporary, path)
 }
 

@@ -159,6 +159,12 @@ impl ControllerArgs {
     }
 }
 
+#[cfg(windows)]
+fn host_name() -> String {
+    std::env::var("COMPUTERNAME").unwrap_or_else(|_| "zonewise".to_owned())
+}
+
+#[cfg(unix)]
 fn host_name() -> String {
     let name = rustix::system::uname();
     name.nodename().to_string_lossy().into_owned()
