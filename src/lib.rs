@@ -16,6 +16,7 @@ pub mod certs;
 mod change_log;
 pub mod cli;
 pub mod controller;
+mod docs;
 mod file_sync;
 mod file_watch;
 #[cfg(test)]

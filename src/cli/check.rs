@@ -4,6 +4,7 @@ mod cluster;
 mod configuration;
 mod data_plane;
 mod lease;
+mod pre;
 mod probe;
 mod report;
 mod served;
@@ -12,6 +13,7 @@ mod trust;
 mod versions;
 
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::Namespace;
 use kube::{Api, Client};
@@ -20,18 +22,23 @@ use time::OffsetDateTime;
 use self::cluster::ClusterState;
 use self::configuration::OwnWebhook;
 use self::probe::{Clues, ProbeOutcome};
-use self::report::{CheckReport, NamedFinding, Status, failure, not_checked};
+use self::report::{CheckReport, NamedFinding, failures, not_checked};
 use self::served::{Handshakes, TlsCheck};
 use self::target::Target;
 use self::trust::CaBundle;
 use self::versions::Version;
-use super::Failure;
-use super::connect::ClusterArgs;
+use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
 use super::render::{self, Output};
+use super::{Failure, values};
 use crate::api::{ApiError, call};
+use crate::docs::doc_url;
+use crate::webhook_configuration::scope::Scope;
 use crate::webhook_configuration::{Kind, WebhookConfiguration};
 use zonewise_core::words;
+
+/// The pause between two attempts of `--wait`.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// Check whether an installation works, and report what is wrong
 ///
@@ -41,18 +48,25 @@ use zonewise_core::words;
 ///
 /// The command changes nothing in the cluster. If it lacks a permission, it prints a warning and continues.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:
-  zonewise check --namespace zonewise
+#[command(after_help = concat!("Examples:
+  zonewise check --pre --namespace zonewise
+  zonewise check --namespace zonewise --wait 2m
   zonewise check --namespace zonewise -o json | jq '.checks[] | select(.status != \"ok\")'
   zonewise check --context staging --webhook-configuration zonewise-edge
 
 Exit status:
   0  no failure; there may be warnings
   1  at least one failure
-  2  the arguments are wrong, or no cluster is configured
+  2  the arguments are wrong, or the API server does not answer
 
-docs/check.md describes each check, the JSON and the permissions.")]
+Checks, JSON and permissions: ", doc_url!("check.md")))]
 pub(super) struct CheckArgs {
+    /// Check whether zonewise can be installed on this cluster, and what it would change
+    #[arg(long, conflicts_with_all = ["webhook_configuration", "lease_name"])]
+    pre: bool,
+    /// Retry until no check fails, for at most this long; 5m without a value
+    #[arg(long, num_args = 0..=1, default_missing_value = "5m", value_parser = values::duration, value_name = "DURATION")]
+    wait: Option<Duration>,
     /// Namespace of zonewise, used for the dry run and the Lease; defaults to the namespace of the service account or
     /// kubeconfig context
     #[arg(short, long, value_name = "NAMESPACE")]
@@ -73,62 +87,108 @@ pub(super) struct CheckArgs {
 }
 
 pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::failed)?;
-    let report = CheckReport::new(runtime.block_on(check(args))?);
+    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
+    let checks = runtime.block_on(check(args))?;
+    let failed: Vec<String> = failures(&checks).collect();
+    let report = CheckReport::new(checks);
     let printed = match args.output {
         Output::Table => report.table(&mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
     printed.or_else(super::ignore_closed_pipe)?;
-    match report.count(Status::Failure) {
-        0 => Ok(()),
-        failures => Err(Failure::failed(format!(
-            "{} failed",
-            words::count(failures, "check")
-        ))),
+    if failed.is_empty() {
+        return Ok(());
     }
+    let (count, lines) = (words::count(failed.len(), "check"), failed.join("\n  "));
+    Err(Failure::failed(format!("{count} failed\n  {lines}")))
 }
 
 async fn check(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     let connected = args.cluster.connect().await?;
-    let (client, server) = (&connected.client, &connected.config.cluster_url);
+    let client = &connected.client;
     let namespace = args.namespace.as_deref().unwrap_or(&connected.namespace);
-    let version = match call(client.apiserver_version()).await {
-        Ok(info) => info.git_version,
-        Err(error) => {
-            let unreachable = failure(
-                format!("{server} can't be queried: {error}"),
-                "check that the cluster is up and that --kubeconfig and --context select it; all other checks were skipped",
-            );
-            return Ok(vec![("api-server", unreachable)]);
-        }
-    };
-    let mut checks = vec![("api-server", versions::api_server(&version, server))];
-    let (ours, all) = configuration::find(client, args.webhook_configuration.as_deref()).await;
-    let scope = ours.as_ref().ok().map(|ours| ours.webhook().scope.clone());
-    match ours {
-        Ok(ours) => checks.extend(webhook(client, namespace, &ours, all).await),
-        Err(missing) => checks.push(("webhook-configuration", missing)),
-    }
+    let essentials = Essentials::wait(args, &connected, namespace).await?;
+    let mut checks = essentials.checks;
     let cluster = ClusterState::read(client, &args.decisions).await;
-    let [services, drift] = cluster.services_and_drift(scope.as_ref());
+    checks.push(("nodes", cluster.nodes()));
+    if args.pre {
+        checks.push(("existing-opt-ins", cluster.already_opted_in()));
+    } else {
+        let [services, drift] = cluster.services_and_drift(essentials.scope.as_ref());
+        checks.extend([("services", services), ("drift", drift)]);
+    }
     let opted_in = cluster.without_annotation;
+    let skew = versions::skew(essentials.version, &cluster.kubelets, opted_in);
     let ignored = args.decisions.settings().ignored_slice_managers;
-    checks.extend([
-        ("nodes", cluster.nodes()),
-        ("services", services),
-        ("drift", drift),
-        (
-            "versions",
-            versions::skew(Version::read(&version), &cluster.kubelets, opted_in),
-        ),
-        ("data-plane", data_plane::check(client, &ignored).await),
-        (
-            "lease",
-            lease::check(client, namespace, &args.lease_name).await,
-        ),
-    ]);
+    let data_plane = data_plane::check(client, &ignored).await;
+    checks.extend([("versions", skew), ("data-plane", data_plane)]);
+    if !args.pre {
+        let lease = lease::check(client, namespace, &args.lease_name).await;
+        checks.push(("lease", lease));
+    }
     Ok(checks)
+}
+
+/// The checks that can fail. `--wait` repeats only these: the others only warn, and list the whole cluster.
+struct Essentials {
+    checks: Vec<NamedFinding>,
+    version: Option<Version>,
+    scope: Option<Scope>,
+}
+
+impl Essentials {
+    async fn wait(
+        args: &CheckArgs,
+        connected: &ApiConnection,
+        namespace: &str,
+    ) -> Result<Self, Failure> {
+        let deadline = Instant::now() + args.wait.unwrap_or_default();
+        let mut reported = String::new();
+        loop {
+            let result = Self::check(args, connected, namespace).await;
+            let problem = match &result {
+                Ok(essentials) => failures(&essentials.checks).next(),
+                Err(unreachable) => Some(format!("api-server: {unreachable}")),
+            };
+            let left = deadline.saturating_duration_since(Instant::now());
+            let Some(problem) = problem.filter(|_| !left.is_zero()) else {
+                return result;
+            };
+            if problem != reported {
+                anstream::eprintln!("waiting for {problem}");
+                reported = problem;
+            }
+            tokio::time::sleep(left.min(RETRY_PAUSE)).await;
+        }
+    }
+
+    async fn check(
+        args: &CheckArgs,
+        connected: &ApiConnection,
+        namespace: &str,
+    ) -> Result<Self, Failure> {
+        let (client, server) = (&connected.client, &connected.config.cluster_url);
+        let version = connected.server_version().await?;
+        let mut checks = vec![("api-server", versions::api_server(&version, server))];
+        let mut scope = None;
+        if args.pre {
+            checks.push(("permissions", pre::permissions(client, namespace).await));
+            checks.push(("existing-webhooks", pre::webhooks(client).await));
+        } else {
+            match configuration::find(client, args.webhook_configuration.as_deref()).await {
+                (Ok(ours), all) => {
+                    scope = Some(ours.webhook().scope.clone());
+                    checks.extend(webhook(client, namespace, &ours, all).await);
+                }
+                (Err(missing), _) => checks.push(("webhook-configuration", missing)),
+            }
+        }
+        Ok(Self {
+            checks,
+            version: Version::read(&version),
+            scope,
+        })
+    }
 }
 
 /// Checks the webhook configurations, and whether the API server reaches zonewise.

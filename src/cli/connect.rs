@@ -7,7 +7,7 @@ use kube::config::{InferConfigError, KubeConfigOptions, Kubeconfig, KubeconfigEr
 use kube::{Client, Config};
 
 use super::Failure;
-use crate::api::ApiError;
+use crate::api::{ApiError, call};
 use crate::watch;
 use zonewise_core::words::with_causes;
 
@@ -93,6 +93,17 @@ fn not_found(error: &InferConfigError) -> Failure {
 }
 
 impl ApiConnection {
+    /// The API server's version, such as `v1.37.2`.
+    pub(super) async fn server_version(&self) -> Result<String, Failure> {
+        let info = call(self.client.apiserver_version()).await;
+        info.map(|info| info.git_version).map_err(|error| {
+            Failure::usage(format!(
+                "{} can't be queried: {error}; check that the cluster is up and that --kubeconfig and --context select it",
+                self.config.cluster_url
+            ))
+        })
+    }
+
     /// Explains why a list request failed and what to do.
     pub(super) fn list_failure(&self, plural: &str, error: &ApiError) -> Failure {
         let server = &self.config.cluster_url;

@@ -18,6 +18,7 @@ use rustls_pki_types::{CertificateDer, UnixTime};
 use crate::certs::CertificateError;
 use crate::certs::read::{self, Certificate};
 use crate::certs::{provider, signatures};
+use crate::docs::doc_url;
 use crate::file_watch;
 
 /// The result of authenticating a connection's client, attached to each request as an extension.
@@ -62,10 +63,10 @@ impl ClientCa {
     }
 
     fn check(&self, chain: &[CertificateDer<'static>]) -> Result<(), CertificateError> {
-        let (leaf, rest) = chain.split_first().ok_or(
-            "a client certificate is required, but the client sent none; see --client-ca-file in \
-             docs/certificates.md",
-        )?;
+        let (leaf, rest) = chain.split_first().ok_or(concat!(
+            "a client certificate is required, but the client sent none; see --client-ca-file in ",
+            doc_url!("certificates.md#client-certificates")
+        ))?;
         let verifier = self.verifier.load();
         let result = verifier.verify_client_cert(leaf, rest, UnixTime::now());
         let read = result.map_err(CertificateError::of);
@@ -73,7 +74,8 @@ impl ClientCa {
             .and_then(|_| Certificate::read(leaf))
             .map_err(|error| {
                 CertificateError(format!(
-                    "the client certificate is not accepted: {error}; see --client-ca-file in docs/certificates.md"
+                    "the client certificate is not accepted: {error}; see --client-ca-file in {}",
+                    doc_url!("certificates.md#client-certificates")
                 ))
             })?;
         let is_named = |name: &String| self.names.contains(name);
@@ -90,7 +92,8 @@ impl ClientCa {
         let names = zonewise_core::words::for_log(&format!("{names:?}"));
         Err(CertificateError(format!(
             "the client certificate is for {names}, but none of these names is allowed; see --client-subject-names in \
-             docs/certificates.md"
+             {}",
+            doc_url!("certificates.md#client-certificates")
         )))
     }
 

@@ -54,7 +54,7 @@ async fn cilium_beside_kube_proxy_is_a_warning_until_its_service_topology_is_on(
                         enable-service-topology is \"false\" in the ConfigMap cilium-config in namespace kube-system",
             "advice": "set loadBalancer.serviceTopology=true in Cilium's Helm values, then restart the agents: \
                        kubectl -n kube-system rollout restart daemonset/cilium",
-            "docs": "docs/troubleshooting.md#check-data-plane",
+            "docs": "https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#check-data-plane",
         })
     );
     let line = data_plane(cluster(&planes).with(CONFIG, &config("true"))).await;

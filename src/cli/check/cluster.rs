@@ -152,12 +152,41 @@ impl ClusterState {
         ok(parts.join("; "))
     }
 
+    fn unreadable(&self) -> Option<Finding> {
+        let error = self.nodes.as_ref().and(self.others.as_ref()).err()?;
+        let needs = "list nodes, namespaces, services and endpointslices in the whole cluster";
+        Some(not_checked(error, needs))
+    }
+
+    /// Reports the Services whose hints a new installation takes over at once.
+    pub(super) fn already_opted_in(&self) -> Finding {
+        if let Some(unreadable) = self.unreadable() {
+            return unreadable;
+        }
+        let taken = self
+            .evaluations()
+            .filter(|(_, it)| it.is_active() && it.is_opted_in());
+        let names: Vec<Box<str>> = taken.map(|(name, _)| name).collect();
+        if names.is_empty() {
+            return ok(
+                "no Service with slices is opted in and in mode Active, so an installation changes no hints",
+            );
+        }
+        let (count, names) = (
+            words::count(names.len(), "Service"),
+            words::short_list(&names),
+        );
+        warning(
+            format!("an installation takes over the hints of {count}: {names}"),
+            "preview the changes with zonewise explain -A, or install with mode: Observe first",
+        )
+    }
+
     /// Checks which opted-in Services get hints, and which slices have drifted.
     pub(super) fn services_and_drift(&self, scope: Option<&Scope>) -> [Finding; 2] {
         let both = |finding: Finding| [finding.clone(), finding];
-        if let Err(error) = self.nodes.as_ref().and(self.others.as_ref()) {
-            let needs = "list nodes, namespaces, services and endpointslices in the whole cluster";
-            return both(not_checked(error, needs));
+        if let Some(unreadable) = self.unreadable() {
+            return both(unreadable);
         }
         let (active, inactive): (Vec<NamedEvaluation>, Vec<NamedEvaluation>) = self
             .evaluations()

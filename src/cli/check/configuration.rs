@@ -11,12 +11,15 @@ use super::report::{Finding, failure, not_checked, ok, warning};
 use super::served::{Handshakes, TlsCheck};
 use super::trust::CaBundle;
 use crate::api::{ApiError, call, for_each};
+use crate::docs::doc_url;
 use crate::webhook_configuration::{self, DOMAIN, Kind, Webhook, WebhookConfiguration};
 use zonewise_core::webhook::VALIDATE_PATH;
 use zonewise_core::words;
 
-pub(super) const REAPPLY_ADVICE: &str =
-    "reapply the webhook configuration from the chart or docs/serving.md";
+pub(super) const REAPPLY_ADVICE: &str = concat!(
+    "reapply the webhook configuration from the chart or ",
+    doc_url!("serving.md#what-it-needs")
+);
 
 /// zonewise's mutating webhook.
 pub(super) struct OwnWebhook {
@@ -125,8 +128,10 @@ fn missing(name: &str, others: &[&str]) -> Finding {
     };
     failure(
         format!("there is no MutatingWebhookConfiguration {name}, {detail}"),
-        "install the chart in a mode other than Off, apply the configuration from docs/serving.md, or pass \
-         --webhook-configuration NAME",
+        concat!(
+            "install the chart in a mode other than Off, pass --webhook-configuration NAME, or apply the configuration from ",
+            doc_url!("serving.md#what-it-needs")
+        ),
     )
 }
 
@@ -143,7 +148,7 @@ fn covers_more(rule: &RuleWithOperations) -> bool {
     })
 }
 
-fn covers_slices(webhook: &Webhook) -> bool {
+pub(super) fn covers_slices(webhook: &Webhook) -> bool {
     webhook.scope.covers("CREATE") || webhook.scope.covers("UPDATE")
 }
 
@@ -229,7 +234,10 @@ pub(super) fn scope(webhook: &Webhook) -> Finding {
         return warning(
             "no match condition tests kubernetes.io/service-name, so the API server needlessly calls zonewise for slices \
              without a Service and for default/kubernetes",
-            "add the matchConditions from the chart or docs/serving.md",
+            concat!(
+                "add the matchConditions from the chart or ",
+                doc_url!("serving.md#what-it-needs")
+            ),
         );
     }
     let selectors = selectors(webhook).join(", and ");

@@ -1,16 +1,55 @@
 //! Checks whether the cluster's data plane follows zone hints. docs/data-planes.md has the rules and their sources.
 
 use k8s_openapi::api::apps::v1::DaemonSet;
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::{ListParams, ObjectMeta};
-use kube::{Api, Client};
+use k8s_openapi::api::core::v1::{ConfigMap, Container};
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
+use kube::{Api, Client, ResourceExt as _};
 
 use super::report::{Finding, not_checked, ok, warning};
 use crate::api::{ApiError, call, for_each};
+use crate::cli::values::image_tag;
+use crate::docs::doc_url;
 use zonewise_core::words;
 
 const CILIUM_CONFIG: &str = "cilium-config";
 const SERVICE_TOPOLOGY: &str = "enable-service-topology";
+
+const SOURCES: &str = doc_url!("data-planes.md#data-planes");
+
+/// A DaemonSet and its main container.
+struct Agent {
+    name: String,
+    namespace: String,
+    container: Container,
+}
+
+impl Agent {
+    fn of(daemon_set: DaemonSet) -> Self {
+        let name = daemon_set.name_any();
+        let pod = daemon_set.spec.and_then(|spec| spec.template.spec);
+        let containers = pod.into_iter().flat_map(|pod| pod.containers);
+        Self {
+            container: containers
+                .min_by_key(|it| it.name != name)
+                .unwrap_or_default(),
+            namespace: daemon_set.metadata.namespace.unwrap_or_default(),
+            name,
+        }
+    }
+
+    /// Major, minor and patch version in the tag of the image.
+    fn version(&self) -> Option<[u32; 3]> {
+        let tag = image_tag(self.container.image.as_deref()?)?;
+        let mut parts = tag.trim_start_matches('v').split(['.', '-', '_']);
+        let mut number = || parts.next()?.parse().ok();
+        Some([number()?, number()?, number()?])
+    }
+
+    fn has_argument(&self, argument: &str) -> bool {
+        let lists = self.container.command.iter().chain(&self.container.args);
+        lists.flatten().any(|it| it == argument)
+    }
+}
 
 /// Reports which data plane serves ClusterIPs and whether it follows zone hints.
 ///
@@ -19,7 +58,7 @@ pub(super) async fn check(client: &Client, ignored_managers: &[String]) -> Findi
     let mut daemon_sets = Vec::new();
     let all: Api<DaemonSet> = Api::all(client.clone());
     let listed = for_each(&all, ListParams::default(), |one| {
-        daemon_sets.push(one.metadata);
+        daemon_sets.push(Agent::of(one));
     });
     match listed.await {
         Ok(()) => by_daemon_sets(client, &daemon_sets, ignored_managers).await,
@@ -27,55 +66,121 @@ pub(super) async fn check(client: &Client, ignored_managers: &[String]) -> Findi
         Err(error) => match call(client.list_api_groups()).await {
             Ok(groups) if groups.groups.iter().any(|g| g.name == "cilium.io") => warning(
                 "the API server has the group cilium.io, so Cilium may serve ClusterIPs; DaemonSets can't be listed",
-                "grant list on daemonsets.apps and run the check again (docs/check.md#permissions)",
+                concat!(
+                    "grant list on daemonsets.apps and run the check again: ",
+                    doc_url!("check.md#permissions")
+                ),
             ),
             _ => not_checked(&error, "list daemonsets.apps"),
         },
     }
 }
 
-async fn by_daemon_sets(
-    client: &Client,
-    daemon_sets: &[ObjectMeta],
-    ignored_managers: &[String],
-) -> Finding {
-    let named = |name: &str| {
-        let mut all = daemon_sets.iter();
-        all.find(|one| one.name.as_deref() == Some(name))
-    };
+async fn by_daemon_sets(client: &Client, agents: &[Agent], ignored_managers: &[String]) -> Finding {
     // The prefix also matches kube-proxy-ds and kube-proxy-windows.
-    let mut all = daemon_sets.iter().filter_map(|one| one.name.as_deref());
-    let has_kube_proxy = all.any(|name| name.starts_with("kube-proxy"));
-    let mut others = vec!["kube-router", "antrea-agent", "ovnkube-node", "calico-node"];
-    others.retain(|name| named(name).is_some());
+    let has_kube_proxy = agents.iter().any(|it| it.name.starts_with("kube-proxy"));
+    let finding = match replacement(client, agents, has_kube_proxy).await {
+        Some(finding) if !has_kube_proxy => return finding,
+        Some(finding) => finding,
+        None if has_kube_proxy => ok("kube-proxy, which follows zone hints"),
+        None => warning(
+            "no DaemonSet of a known data plane, so it is unknown whether zone hints are followed",
+            format!(
+                "ignore this if kube-proxy runs as a static pod or inside the node agent, as in k3s; otherwise see {SOURCES}"
+            ),
+        ),
+    };
+    ignored_slices(ignored_managers)
+        .into_iter()
+        .fold(finding, Finding::and)
+}
+
+/// Checks the data plane that serves ClusterIPs for pods in place of kube-proxy, even if kube-proxy also runs.
+async fn replacement(client: &Client, agents: &[Agent], has_kube_proxy: bool) -> Option<Finding> {
+    let named = |name: &str| agents.iter().find(|it| it.name == name);
+    let unknown = |message: &str| {
+        let advice = "measure the traffic between zones before and after you opt a Service in";
+        Some(warning(message, format!("{advice}; see {SOURCES}")))
+    };
     if let Some(agent) = named("cilium") {
-        let namespace = agent.namespace.as_deref().unwrap_or_default();
-        let cilium = cilium(client, namespace, has_kube_proxy).await;
-        let ignored = ignored_slices(ignored_managers).filter(|_| has_kube_proxy);
-        return match ignored {
-            Some(ignored) => cilium.and(ignored),
-            None => cilium,
-        };
-    }
-    if named("anetd").is_some() {
-        return warning(
+        Some(cilium(client, &agent.namespace, has_kube_proxy).await)
+    } else if named("anetd").is_some() {
+        unknown(
             "anetd (GKE Dataplane V2) serves ClusterIPs; its documentation does not say whether it follows zone hints",
-            "measure the traffic between zones before and after you opt a Service in; see docs/data-planes.md",
-        );
+        )
+    } else if named("ovnkube-node").is_some() {
+        unknown("OVN-Kubernetes serves ClusterIPs; it is unknown whether it follows zone hints")
+    } else if let Some(agent) = named("antrea-agent") {
+        Some(antrea(agent))
+    } else if named("kube-router").is_some_and(|it| !it.has_argument("--run-service-proxy=false")) {
+        Some(warning(
+            "kube-router serves ClusterIPs and ignores zone hints",
+            format!(
+                "run kube-proxy, and kube-router with --run-service-proxy=false; see {SOURCES}"
+            ),
+        ))
+    } else {
+        calico(client, named("calico-node")?).await
     }
-    if !has_kube_proxy && !others.is_empty() {
-        let others = words::short_list(&others);
-        return ok(format!(
-            "no DaemonSet of kube-proxy; {others} may serve ClusterIPs: see docs/data-planes.md"
-        ));
-    }
-    ignored_slices(ignored_managers).unwrap_or_else(|| {
-        ok(if has_kube_proxy {
-            "kube-proxy, which follows zone hints"
-        } else {
-            "no DaemonSet of a known data plane; kube-proxy also runs as a static pod or inside a node agent"
-        })
+}
+
+const UNVERSIONED: &str = "may ignore zone hints: its image tag has no version";
+
+fn antrea(agent: &Agent) -> Finding {
+    let served = "AntreaProxy serves ClusterIPs for pods and";
+    let behavior = match agent.version() {
+        Some(version) if version >= [2, 2, 0] => {
+            return ok(format!("{served} follows zone hints by default"));
+        }
+        Some(version) if version >= [1, 12, 0] => {
+            "follows zone hints only for Services annotated with Auto"
+        }
+        Some(_) => "ignores zone hints by default",
+        None => UNVERSIONED,
+    };
+    let advice = format!("run Antrea 2.2 or newer; see {SOURCES}");
+    warning(format!("{served} {behavior}"), advice)
+}
+
+/// Returns `None` without eBPF, where Calico leaves Services to kube-proxy.
+async fn calico(client: &Client, agent: &Agent) -> Option<Finding> {
+    let served = "Calico with eBPF serves ClusterIPs and";
+    let version = agent.version();
+    let follows = version >= Some([3, 31, 5]);
+    let behavior = match version {
+        Some([3, 31, _]) => "ignores zone hints",
+        Some(_) => {
+            "follows zone hints only for Services annotated with Auto; a zone without a hint can't reach them"
+        }
+        None => UNVERSIONED,
+    };
+    Some(match (uses_ebpf(client, agent).await, follows) {
+        (Ok(false), _) => return None,
+        (Ok(true), true) => ok(format!("{served} follows zone hints")),
+        (Ok(true), false) => warning(
+            format!("{served} {behavior}"),
+            concat!(
+                "run Calico 3.31.5 or newer; see ",
+                doc_url!("data-planes.md#calico-with-ebpf")
+            ),
+        ),
+        (Err(_), true) => ok("kube-proxy or Calico with eBPF; both follow zone hints"),
+        (Err(error), false) => not_checked(&error, "get the FelixConfiguration default")
+            .about("Calico may ignore zone hints if it uses eBPF"),
     })
+}
+
+/// Felix's environment takes precedence over its FelixConfiguration.
+async fn uses_ebpf(client: &Client, agent: &Agent) -> Result<bool, ApiError> {
+    let mut variables = agent.container.env.iter().flatten();
+    let variable = variables.find(|it| it.name == "FELIX_BPFENABLED");
+    if let Some(value) = variable.and_then(|it| it.value.as_deref()) {
+        return Ok(value.eq_ignore_ascii_case("true"));
+    }
+    let kind = GroupVersionKind::gvk("crd.projectcalico.org", "v1", "FelixConfiguration");
+    let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&kind));
+    let configuration = call(api.get_opt("default")).await?;
+    Ok(configuration.is_some_and(|it| it.data["spec"]["bpfEnabled"] == true))
 }
 
 async fn cilium(client: &Client, namespace: &str, has_kube_proxy: bool) -> Finding {
@@ -306,19 +411,68 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn another_data_plane_is_named() {
-        assert_eq!(
-            without_config(&["calico-node", "antrea-agent"]).await,
-            ok(
-                "no DaemonSet of kube-proxy; antrea-agent, calico-node may serve ClusterIPs: see docs/data-planes.md"
-            )
-        );
+    async fn an_unknown_data_plane_is_a_warning() {
         assert_eq!(
             without_config(&["cilium-envoy"]).await,
-            ok(
-                "no DaemonSet of a known data plane; kube-proxy also runs as a static pod or inside a node agent"
+            warning(
+                "no DaemonSet of a known data plane, so it is unknown whether zone hints are followed"
             )
         );
+    }
+
+    /// Checks a DaemonSet that runs this container beside kube-proxy. Returns `status: message`.
+    async fn beside_kube_proxy(container: Value, felix: (u16, Value)) -> String {
+        const FELIX: &str = "/apis/crd.projectcalico.org/v1/felixconfigurations/default";
+        let mut list = daemon_sets(&[container["name"].as_str().unwrap(), "kube-proxy"]);
+        let containers = json!([{"name": "sidecar", "image": "sidecar:9.9.9"}, container]);
+        list.1["items"][0]["spec"] = json!({"template": {"spec": {"containers": containers}}});
+        let finding = check_server([(DAEMON_SETS, list), (FELIX, felix)], &[]).await;
+        format!("{}: {}", finding.status, finding.message)
+    }
+
+    fn felix(ebpf: bool) -> (u16, Value) {
+        (200, json!({"metadata": {}, "spec": {"bpfEnabled": ebpf}}))
+    }
+
+    #[tokio::test]
+    async fn other_data_planes_are_checked_by_version() {
+        for (name, tag, start, part) in [
+            ("antrea-agent", ":v2.2.0", "ok: Antrea", "follows"),
+            ("antrea-agent", ":v2.1.0", "warning: Antrea", "with Auto"),
+            ("antrea-agent", ":v1.11.3", "warning: Antrea", "ignores"),
+            ("antrea-agent", ":latest", "warning: Antrea", "no version"),
+            ("calico-node", ":v3.31.5@sha256:1", "ok: Calico", "follows"),
+            ("calico-node", ":v3.31.4-1", "warning: Calico", "ignores"),
+            ("calico-node", ":v3.30.9", "warning: Calico", "with Auto"),
+            ("calico-node", "@sha256:1", "warning: Calico", "no version"),
+            ("kube-router", "", "warning: kube-router", "ignores"),
+            ("ovnkube-node", "", "warning: OVN", "unknown"),
+        ] {
+            let container = json!({"name": name, "image": format!("host:5000/agent{tag}")});
+            let line = beside_kube_proxy(container, felix(true)).await;
+            assert!(
+                line.starts_with(start) && line.contains(part),
+                "{tag}: {line}"
+            );
+        }
+    }
+
+    #[tokio::test]
+    async fn settings_decide_whether_kube_proxy_is_replaced() {
+        let calico = |image| json!({"name": "calico-node", "image": image});
+        let by_variable = |value| json!({"name": "calico-node", "env": [{"name": "FELIX_BPFENABLED", "value": value}]});
+        let router = json!({"name": "kube-router", "args": ["--run-service-proxy=false"]});
+        for (container, felix, start) in [
+            (router, not_found(), "ok: kube-proxy,"),
+            (calico("node:v3.30.0"), felix(false), "ok: kube-proxy,"),
+            (calico("node:v3.30.0"), forbidden(), "warning: Calico may"),
+            (calico("node:v3.32.1"), forbidden(), "ok: kube-proxy or"),
+            (by_variable("false"), felix(true), "ok: kube-proxy,"),
+            (by_variable("true"), felix(false), "warning: Calico with"),
+        ] {
+            let line = beside_kube_proxy(container, felix).await;
+            assert!(line.starts_with(start), "{start}: {line}");
+        }
     }
 
     #[tokio::test]
@@ -329,7 +483,7 @@ mod tests {
             let answers = [(DAEMON_SETS, daemon_sets(names)), (CONFIG, on.clone())];
             check_server(answers, managers).await
         };
-        for names in [&["kube-proxy"][..], &["kube-proxy", "cilium"], &[]] {
+        for names in [&["kube-proxy"][..], &["kube-proxy", "cilium"]] {
             let line = check_ignored(names, &[mesh]).await;
             assert_eq!(
                 (line.status, line.message.as_str()),
@@ -342,6 +496,11 @@ mod tests {
                 "{names:?}"
             );
         }
+        let unknown = check_ignored(&[], &[mesh]).await.message;
+        assert!(
+            unknown.contains("followed; kube-proxy also reads"),
+            "{unknown}"
+        );
         assert_eq!(check_ignored(&["cilium"], &[mesh]).await.status, Status::Ok);
         let answers = [(DAEMON_SETS, daemon_sets(&["kube-proxy", "cilium"]))];
         let both = check_server(answers, &[mesh]).await;

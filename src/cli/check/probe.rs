@@ -19,6 +19,7 @@ use super::report::{self, Finding, failure, ok, warning};
 use super::served::{TRUST_ADVICE, TlsCheck};
 use super::target::{PODS_ADVICE, Readyz};
 use crate::api::{ApiError, call_within};
+use crate::docs::doc_url;
 use crate::webhook_configuration::Webhook;
 use crate::webhook_configuration::scope::{NamespaceLabels, selects};
 use zonewise_core::VERSION;
@@ -189,7 +190,10 @@ impl ProbeOutcome {
                 format!(
                     "not checked: needs permission to create endpointslices in namespace {namespace}"
                 ),
-                "grant it (docs/check.md#permissions); the dry run stores nothing",
+                concat!(
+                    "grant it; the dry run stores nothing: ",
+                    doc_url!("check.md#permissions")
+                ),
             ),
             Self::NoNamespace => failure(
                 format!("there is no namespace {namespace} to send a dry run to"),
@@ -230,8 +234,11 @@ fn exclusion(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
     Some(warning(message, advice))
 }
 
-const FIREWALL_ADVICE: &str = "allow traffic from the control plane to the pods' webhook port (firewall, NetworkPolicy, security \
-                        group; hostNetwork where the control plane can't reach pods): docs/installation.md";
+const FIREWALL_ADVICE: &str = concat!(
+    "allow traffic from the control plane to the pods' webhook port (firewall, NetworkPolicy, security \
+     group; hostNetwork where the control plane can't reach pods): ",
+    doc_url!("installation.md#clusters")
+);
 
 const TRUST_OR_CLUSTER_IP: &str = "put the serving certificate's CA into caBundle, and check that the control plane \
                                    reaches cluster IPs (it runs kube-proxy, or --enable-aggregator-routing is set); the \

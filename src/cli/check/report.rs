@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::api::ApiError;
 use crate::cli::render;
+use crate::docs::doc_url;
 use zonewise_core::VERSION;
 use zonewise_core::words;
 
@@ -56,7 +57,10 @@ pub(super) fn not_checked(error: &ApiError, needs: &str) -> Finding {
     if let ApiError::Forbidden(_) = error {
         return warning(
             format!("not checked: needs permission to {needs}"),
-            "grant it (docs/check.md#permissions), or run the check as a user who has it",
+            concat!(
+                "grant it, or run the check as a user who has it: ",
+                doc_url!("check.md#permissions")
+            ),
         );
     }
     let advice = "check the API server's health, and run the check again";
@@ -87,6 +91,12 @@ impl Finding {
 /// A check's name and its finding. The name also forms the anchor in docs/troubleshooting.md.
 pub(super) type NamedFinding = (&'static str, Finding);
 
+/// One line for each check that failed.
+pub(super) fn failures(checks: &[NamedFinding]) -> impl Iterator<Item = String> {
+    let failed = checks.iter().filter(|(_, it)| it.status == Status::Failure);
+    failed.map(|(name, it)| format!("{name}: {}", words::printable(&it.message)))
+}
+
 #[derive(Debug, Serialize)]
 struct Line {
     name: &'static str,
@@ -111,7 +121,7 @@ impl CheckReport {
         let line = |(name, finding)| Line {
             name,
             finding,
-            docs: format!("docs/troubleshooting.md#check-{name}"),
+            docs: format!("{}#check-{name}", doc_url!("troubleshooting.md")),
         };
         Self {
             schema_version: 1,
@@ -121,7 +131,7 @@ impl CheckReport {
         }
     }
 
-    pub(super) fn count(&self, status: Status) -> usize {
+    fn count(&self, status: Status) -> usize {
         let lines = self.checks.iter();
         lines.filter(|line| line.finding.status == status).count()
     }

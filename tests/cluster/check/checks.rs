@@ -1,13 +1,18 @@
 //! Tests of `zonewise check`.
 
+use std::io::{BufRead as _, BufReader};
+
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
+use k8s_openapi::api::apps::v1::DaemonSet;
 use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding};
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
-use super::command::{check, check_as, check_until, run};
+use super::command::{check, check_as, check_until, run, start, wait};
+use crate::support::endpoint;
 use crate::support::env::TestEnv;
+use crate::support::namespace::TestNamespace;
 use crate::support::objects::{self, from_json};
 use crate::support::port::Port;
 use crate::support::replica::Certificates;
@@ -55,12 +60,18 @@ pub async fn delete_webhook(env: &TestEnv) {
     }
 }
 
-async fn set_chart_timeout(env: &TestEnv) {
+/// Adds what the test environment lacks: kube-proxy's DaemonSet and the chart's timeout.
+async fn make_healthy(env: &TestEnv) {
+    let spec = objects::deployment("kube-proxy", 1).spec;
+    let kube_proxy = from_json(json!({"metadata": {"name": "kube-proxy"}, "spec": spec}));
+    let api: Api<DaemonSet> = Api::default_namespaced(env.client.clone());
+    let created = api.create(&PostParams::default(), &kube_proxy).await;
+    created.expect("a DaemonSet");
     change_webhook(env, json!({"timeoutSeconds": 1})).await;
 }
 
 pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
-    set_chart_timeout(env).await;
+    make_healthy(env).await;
     // Wait for the first leader election.
     let report = check_until(env, "lease", "ok", &[]).await;
     assert_eq!(report.output.code, Some(0), "{report:#?}");
@@ -71,7 +82,10 @@ pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
     assert_eq!(report.json["version"], VERSION);
     assert_eq!(report.json["status"], "ok");
     let probe = report.line("probe");
-    assert_eq!(probe["docs"], "docs/troubleshooting.md#check-probe");
+    assert_eq!(
+        probe["docs"],
+        "https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#check-probe"
+    );
     assert_eq!(probe["advice"], Value::Null);
     // A holder identity is the replica's name, `_` and a unique suffix.
     let (leader, _) = report.message("lease").split_once('_').expect("a holder");
@@ -100,12 +114,12 @@ pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
         table.out
     );
     assert!(!table.out.contains('\u{1b}'), "colour is for terminals");
-    each_line_is_documented();
+    each_line_is_documented(&NAMES);
 }
 
-fn each_line_is_documented() {
+fn each_line_is_documented(names: &[&str]) {
     let sections = include_str!("../../../docs/troubleshooting.md");
-    for name in NAMES {
+    for name in names {
         let anchor = format!("<a id=\"check-{name}\"></a>");
         assert!(
             sections.contains(&anchor),
@@ -191,7 +205,7 @@ async fn grant(env: &TestEnv, user: &str) {
 }
 
 pub async fn check_names_missing_permissions(env: &TestEnv) {
-    set_chart_timeout(env).await;
+    make_healthy(env).await;
     let unprivileged = kubeconfig_for(env, "unprivileged");
     let report = check_as(&unprivileged, &[]).await;
     assert_eq!(
@@ -286,7 +300,13 @@ pub async fn check_refuses_failure_policy_fail(env: &TestEnv) {
         (report.output.code, &report.json["status"]),
         (Some(1), &json!("failure"))
     );
-    assert_eq!(report.output.err, "error: 1 check failed\n");
+    assert_eq!(
+        report.output.err,
+        format!(
+            "error: 1 check failed\n  failure-policy: {}\n",
+            report.message("failure-policy")
+        )
+    );
     let report = check(env, &[]).await;
     report.assert("failure-policy", "warning", "timeoutSeconds");
 }
@@ -345,7 +365,14 @@ pub async fn check_sees_another_ca(env: &TestEnv) {
         ["served-certificate", "probe"]
     );
     assert_eq!(report.output.code, Some(1));
-    assert_eq!(report.output.err, "error: 2 checks failed\n");
+    assert_eq!(
+        report.output.err,
+        format!(
+            "error: 2 checks failed\n  served-certificate: {}\n  probe: {}\n",
+            report.message("served-certificate"),
+            report.message("probe")
+        )
+    );
 }
 
 pub async fn check_sees_a_closed_port(env: &TestEnv) {
@@ -382,6 +409,45 @@ pub async fn check_sees_no_configuration(env: &TestEnv) {
     report.assert("nodes", "ok", "3 zones");
 }
 
+pub async fn check_before_and_during_an_installation(env: &TestEnv) {
+    make_healthy(env).await;
+    let ns = TestNamespace::begin(env, "shop").await;
+    ns.auto_by_hand("web").await;
+    ns.write("web", "web", &endpoint::spread("10.9.0", [1, 1, 1]))
+        .await;
+    let report = check(env, &["--pre"]).await;
+    report.assert("existing-webhooks", "warning", "already installed");
+    report.assert("existing-opt-ins", "warning", "1 Service: shop/web");
+    delete_webhook(env).await;
+    let report = check(env, &["--pre", "--mode", "Observe"]).await;
+    assert_eq!(report.output.code, Some(0), "{report:#?}");
+    let names = report.with_status("ok");
+    assert_eq!(
+        names.join(" "),
+        "api-server permissions existing-webhooks nodes existing-opt-ins versions data-plane"
+    );
+    each_line_is_documented(&names);
+    let report = check_as(&kubeconfig_for(env, "unprivileged"), &["--pre"]).await;
+    report.assert("permissions", "failure", "not create clusterrolebindings, ");
+    assert_eq!(report.output.code, Some(1));
+
+    assert_eq!(check(env, &["--wait", "1s"]).await.output.code, Some(1));
+    let kubeconfig = env.kubeconfig().display().to_string();
+    let mut waiting = start(&["check", "--wait", "--kubeconfig", &kubeconfig]);
+    let mut progress = BufReader::new(waiting.stderr.take().unwrap()).lines();
+    let line = progress.next().unwrap().unwrap();
+    assert!(
+        line.starts_with("waiting for webhook-configuration: "),
+        "{line}"
+    );
+    Registration::everywhere("zonewise")
+        .register(&env.client, env.proxy.port, &env.ca())
+        .await;
+    let output = wait(waiting).await;
+    assert_eq!(output.code, Some(0), "{output:?}");
+    assert!(output.out.contains("ok       probe\n"), "{output:?}");
+}
+
 pub async fn check_without_a_cluster(env: &TestEnv) {
     let text = std::fs::read_to_string(env.kubeconfig()).expect("the kubeconfig can be read");
     let port = Port::reserve();
@@ -396,10 +462,10 @@ pub async fn check_without_a_cluster(env: &TestEnv) {
     );
     let path = env.dir().join("unreachable.kubeconfig");
     std::fs::write(&path, config).expect("the kubeconfig can be written");
-    let report = check_as(&path, &[]).await;
-    report.assert("api-server", "failure", "can't be queried");
-    assert_eq!(report.json["checks"].as_array().unwrap().len(), 1);
-    assert_eq!(report.output.code, Some(1));
+    let output = run(&["check", "--kubeconfig", path.to_str().unwrap()]).await;
+    assert_eq!((output.code, &*output.out), (Some(2), ""));
+    assert!(output.err.contains("can't be queried"), "{output:?}");
+    assert_eq!(output.err.lines().count(), 1, "{output:?}");
 
     let missing = run(&["check", "--kubeconfig", "no/such/file"]).await;
     assert_eq!((missing.code, &*missing.out), (Some(2), ""));

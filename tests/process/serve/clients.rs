@@ -92,7 +92,9 @@ fn assert_refused(answer: &Answer, sentence: &str) {
     assert_eq!(answer.status, 403, "{}", answer.text());
     assert!(answer.text().starts_with(sentence), "{}", answer.text());
     assert!(
-        answer.text().ends_with("in docs/certificates.md\n"),
+        answer
+            .text()
+            .ends_with("/docs/certificates.md#client-certificates\n"),
         "{}",
         answer.text()
     );
