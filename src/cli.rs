@@ -9,15 +9,18 @@ mod controller;
 mod decisions;
 mod demo;
 mod explain;
+mod plugin;
 mod render;
+mod replicas;
 mod serve;
 mod simulate;
 mod strip;
 mod values;
+mod version;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 #[cfg(unix)]
 use tokio::signal::unix::{Signal as Interrupt, Signal as Terminate, SignalKind, signal};
 #[cfg(windows)]
@@ -44,8 +47,8 @@ use zonewise_core::words;
 
 Exit status:
   0  success
-  1  the command failed
-  2  invalid arguments, no such Service, or an unreadable file or cluster"
+  1  the command ran and found a failure
+  2  the command could not run: invalid arguments, or an unusable file, port or cluster"
 )]
 struct Cli {
     #[command(subcommand)]
@@ -63,15 +66,16 @@ enum Command {
     #[command(subcommand)]
     Certs(certs::CertsCommand),
     Completions(completions::CompletionsArgs),
+    Version(version::VersionArgs),
 }
 
 /// The error message and exit status of a command.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
-    /// Invalid arguments or unreadable input: exit status 2.
+    /// The command could not run: exit status 2.
     #[error("{0}")]
     Usage(String),
-    /// The command ran and failed: exit status 1.
+    /// The command ran and found a failure: exit status 1.
     #[error("{0}")]
     Failed(String),
 }
@@ -93,7 +97,7 @@ fn ignore_closed_pipe(error: std::io::Error) -> Result<(), Failure> {
     if error.kind() == std::io::ErrorKind::BrokenPipe {
         Ok(())
     } else {
-        Err(Failure::failed(error))
+        Err(Failure::usage(error))
     }
 }
 
@@ -101,33 +105,51 @@ fn variable_name(flag: &str) -> String {
     format!("ZONEWISE_{}", flag.replace('-', "_").to_uppercase())
 }
 
-/// A hidden flag that refuses any value, also from the environment, and names its replacement.
-fn renamed_flag((old, new): (&'static str, &str)) -> clap::Arg {
-    let message = format!("this flag was renamed to --{new} ({})", variable_name(new));
-    let flag = clap::Arg::new(old).long(old).env(variable_name(old));
+/// A hidden flag that refuses any value and names its replacement.
+fn refused_flag(old: &'static str, new: &str) -> clap::Arg {
+    let message = format!("this flag was renamed to --{new}");
     let refuse = move |_: &str| Err::<(), _>(message.clone());
+    let flag = clap::Arg::new(old).long(old);
     flag.hide(true).value_name("VALUE").value_parser(refuse)
 }
 
-/// The command line, with an environment variable `ZONEWISE_SOME_FLAG` for each visible `--some-flag`.
-fn command() -> clap::Command {
-    fn with_variables(command: clap::Command) -> clap::Command {
-        let command = command.mut_args(|arg| match arg.get_long() {
-            Some(long) if !arg.is_hide_set() => {
-                let variable = variable_name(long);
-                arg.env(variable)
-            }
-            _ => arg,
-        });
-        command.mut_subcommands(with_variables)
+/// Refuses a former flag of `serve` and its environment variable.
+fn renamed_flag((old, new): (&'static str, &str)) -> clap::Arg {
+    refused_flag(old, &format!("{new} ({})", variable_name(new))).env(variable_name(old))
+}
+
+/// Gives a visible `--some-flag` the environment variable `ZONEWISE_SOME_FLAG`.
+fn with_variable(arg: clap::Arg) -> clap::Arg {
+    match arg.get_long().map(variable_name) {
+        Some(variable) if !arg.is_hide_set() => arg.env(variable),
+        _ => arg,
     }
-    with_variables(Cli::command())
+}
+
+/// The command line. Each flag of `serve` has an environment variable. Commands that must agree with a replica read its
+/// decision variables. They read no others, so the environment can't select a cluster or confirm a write.
+fn command() -> clap::Command {
+    let decisions = decisions::DecisionArgs::augment_args(clap::Command::new("decisions"));
+    Cli::command().mut_subcommands(|command| {
+        let name = command.get_name().to_owned();
+        command.mut_args(|arg| {
+            let is_decision = decisions
+                .get_arguments()
+                .any(|it| it.get_id() == arg.get_id());
+            match (name.as_str(), is_decision) {
+                ("serve", _) | ("strip", true) => with_variable(arg),
+                ("explain" | "check", true) => with_variable(arg).hide_short_help(true),
+                _ => arg,
+            }
+        })
+    })
 }
 
 /// Parses the arguments and runs the subcommand.
 #[must_use]
 pub fn main() -> ExitCode {
-    let cli = Cli::from_arg_matches(&command().get_matches()).unwrap_or_else(|error| error.exit());
+    let matches = plugin::as_invoked(command()).get_matches();
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     // kube's connections also use the default provider.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let result = match cli.command {
@@ -139,6 +161,7 @@ pub fn main() -> ExitCode {
         Command::Simulate(args) => simulate::run(&args),
         Command::Certs(command) => certs::run(&command),
         Command::Completions(args) => completions::run(&args),
+        Command::Version(args) => version::run(&args),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
@@ -200,25 +223,21 @@ mod tests {
     }
 
     #[test]
-    fn each_flag_has_an_environment_variable() {
-        check_flags(&command());
-    }
-
-    fn check_flags(command: &clap::Command) {
-        let flags = command
-            .get_arguments()
-            .filter(|a| a.get_long().is_some() && !a.is_hide_set());
-        for flag in flags.filter(|a| !["help", "version"].contains(&a.get_id().as_str())) {
-            let long = flag.get_long().unwrap();
-            let expected = format!("ZONEWISE_{}", long.replace('-', "_").to_uppercase());
-            let variable = flag.get_env().and_then(|e| e.to_str());
-            assert_eq!(
-                variable,
-                Some(&*expected),
-                "{} --{long}",
-                command.get_name()
-            );
+    fn only_serve_and_decisions_have_environment_variables() {
+        for command in command().get_subcommands() {
+            let name = command.get_name();
+            for flag in command.get_arguments().filter(|flag| !flag.is_hide_set()) {
+                let long = flag.get_long().unwrap_or_default();
+                let is_decision = flag.get_help_heading() == Some("Decisions");
+                let expected = (name == "serve" || is_decision && name != "simulate")
+                    .then(|| format!("ZONEWISE_{}", long.replace('-', "_").to_uppercase()));
+                let variable = flag.get_env().and_then(|it| it.to_str());
+                assert_eq!(variable, expected.as_deref(), "{name} --{long}");
+                // The kubelet sets such variables for each Service whose name starts with zonewise.
+                let is_service_link =
+                    |it: &str| it.contains("_PORT") || it.ends_with("_SERVICE_HOST");
+                assert!(!variable.is_some_and(is_service_link), "{name} --{long}");
+            }
         }
-        command.get_subcommands().for_each(check_flags);
     }
 }

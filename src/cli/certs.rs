@@ -42,7 +42,7 @@ pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {
     }
     let lifetime = time::Duration::try_from(args.lifetime)
         .map_err(|_| Failure::usage("--lifetime is too long"))?;
-    let bundle = certs::generate(&args.dns, lifetime).map_err(Failure::failed)?;
+    let bundle = certs::generate(&args.dns, lifetime).map_err(Failure::usage)?;
     fs::create_dir_all(&args.dir).map_err(|error| failed(&args.dir, &error))?;
     for (name, text, mode) in [
         ("ca.crt", &bundle.ca, 0o644),
@@ -69,5 +69,5 @@ fn write(path: &Path, text: &str, mode: u32) -> std::io::Result<()> {
 }
 
 fn failed(path: &Path, error: &std::io::Error) -> Failure {
-    Failure::failed(format!("{}: {error}", path.display()))
+    Failure::usage(format!("{}: {error}", path.display()))
 }

@@ -125,7 +125,7 @@ impl ControllerArgs {
             owner: self.owner(connection),
             ..LeaseSettings::new(namespace, &self.lease_name, &replica)
         };
-        let lease_client = lease::client(connection.config.clone()).map_err(Failure::failed)?;
+        let lease_client = lease::client(connection.config.clone()).map_err(Failure::usage)?;
         let elector = Elector::new(lease_client, lease);
         let client = connection.client.clone();
         let events = Events::new(client.clone(), &replica, events::POST_INTERVAL, registry);

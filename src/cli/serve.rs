@@ -190,7 +190,7 @@ impl LimitArgs {
 
 pub(super) fn run(args: ServeArgs) -> Result<(), Failure> {
     telemetry::init_logs(&args.logs.log_level, args.logs.log_format).map_err(Failure::usage)?;
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::failed)?;
+    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
     let result = runtime.block_on(serve(args));
     // The drain is over, so don't wait for the remaining tasks.
     runtime.shutdown_background();
@@ -200,7 +200,7 @@ pub(super) fn run(args: ServeArgs) -> Result<(), Failure> {
 async fn serve(args: ServeArgs) -> Result<(), Failure> {
     args.limits.check()?;
     // Install the handlers early: PID 1 of a container ignores signals without a handler.
-    let mut signals = Signals::new().map_err(Failure::failed)?;
+    let mut signals = Signals::new().map_err(Failure::usage)?;
     args.limits.raise_open_file_limit();
     let mut registry = Registry::default();
     let metrics = Metrics::register(&mut registry);
@@ -339,11 +339,11 @@ impl Servers {
         drain: &Drain,
     ) -> Result<Self, Failure> {
         let metrics = app.metrics.clone();
-        let tls = tls::server_config(certificate, clients.clone()).map_err(Failure::failed)?;
+        let tls = tls::server_config(certificate, clients.clone()).map_err(Failure::usage)?;
         let server = |name, address, router| -> Result<Server, Failure> {
             Ok(Server {
                 name,
-                listener: bind(address).map_err(Failure::failed)?,
+                listener: bind(address).map_err(Failure::usage)?,
                 tls: None,
                 clients: None,
                 router,
@@ -389,7 +389,7 @@ impl Servers {
 }
 
 fn local_address(server: &Server) -> Result<SocketAddr, Failure> {
-    server.listener.local_addr().map_err(Failure::failed)
+    server.listener.local_addr().map_err(Failure::usage)
 }
 
 const WEBHOOK_SERVER: &str = "the webhook server";

@@ -39,8 +39,7 @@ use zonewise_core::words;
 
 Exit status:
   0  success, regardless of the results
-  1  a file can't be written
-  2  a trace can't be read, or the arguments are wrong")]
+  2  a trace can't be read, a file can't be written, or the arguments are wrong")]
 pub(super) struct SimulateArgs {
     /// Seed of the first generated trace
     #[arg(
@@ -212,7 +211,7 @@ fn read(path: &Path) -> Result<Vec<Trace>, Failure> {
 }
 
 fn write_failure(path: &Path) -> impl Fn(io::Error) -> Failure {
-    move |error| Failure::failed(format!("can't write {}: {error}", path.display()))
+    move |error| Failure::usage(format!("can't write {}: {error}", path.display()))
 }
 
 /// Replays each trace with each heuristic, and handles `--write-trace`.

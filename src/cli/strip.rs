@@ -6,7 +6,6 @@ mod write;
 use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
 
-use clap::builder::BoolishValueParser;
 use indicatif::{ProgressBar, ProgressStyle};
 use kube::Client;
 use tokio::time::{MissedTickBehavior, interval};
@@ -17,6 +16,7 @@ use super::connect::ClusterArgs;
 use super::decisions::OptInArgs;
 use super::{Failure, Signals, values};
 use crate::api::ApiError;
+use crate::docs::doc_url;
 use zonewise_core::words;
 
 /// Remove the hints of Services that opted in to zonewise
@@ -34,8 +34,8 @@ use zonewise_core::words;
 /// Use -n or -l to skip the namespaces and slices that the webhook's selectors excluded. If zonewise only ever ran in
 /// mode Observe, there is nothing to strip.
 #[derive(Debug, clap::Args)]
-#[command(arg = super::renamed_flag(("pace", "qps")))]
-#[command(after_help = "Examples:
+#[command(arg = super::refused_flag("pace", "qps"))]
+#[command(after_help = concat!("Examples:
   zonewise strip -A --dry-run
   zonewise strip -n shop web api
   zonewise strip -A -l team=shop
@@ -45,10 +45,10 @@ Set mode: Off first, or uninstall zonewise: a webhook that is still Active would
 
 Exit status:
   0  all such hints were removed, or would be with --dry-run
-  1  strip refused to run, was stopped, or failed for some slices
+  1  strip found a webhook that restores hints, was stopped, or failed for some slices
   2  the arguments are wrong, a Service does not exist, there is no terminal for the prompt, or the cluster can't be read
 
-docs/strip.md has the full rule and the permissions.")]
+The full rule and the permissions: ", doc_url!("strip.md")))]
 pub(super) struct StripArgs {
     /// Strip only the slices of these Services
     names: Vec<String>,
@@ -59,13 +59,13 @@ pub(super) struct StripArgs {
     #[arg(short = 'l', long, value_name = "SELECTOR")]
     selector: Option<String>,
     /// Strip Services in all namespaces
-    #[arg(short = 'A', long, value_parser = BoolishValueParser::new())]
+    #[arg(short = 'A', long)]
     all_namespaces: bool,
     /// Show what would be stripped, using server-side dry runs
-    #[arg(long, value_parser = BoolishValueParser::new())]
+    #[arg(long)]
     dry_run: bool,
     /// Skip the confirmation prompt
-    #[arg(short, long, value_parser = BoolishValueParser::new())]
+    #[arg(short, long)]
     yes: bool,
     /// Slices per second; each write reaches kube-proxy on every node
     #[arg(long, default_value = "50", value_parser = values::qps, value_name = "NUMBER")]
@@ -83,7 +83,7 @@ pub(super) fn run(args: &StripArgs) -> Result<(), Failure> {
              stripped",
         ));
     }
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::failed)?;
+    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
     runtime.block_on(strip(args))
 }
 
@@ -117,7 +117,7 @@ async fn strip(args: &StripArgs) -> Result<(), Failure> {
         confirm(&plan, args.qps)?;
     }
     // Install the handlers after the prompt, so that Ctrl-C can abort it.
-    let mut signals = Signals::new().map_err(Failure::failed)?;
+    let mut signals = Signals::new().map_err(Failure::usage)?;
     StripRun::new(args, &client, &services, &plan)
         .run(&mut signals)
         .await
@@ -216,7 +216,7 @@ fn confirm(plan: &StripPlan, qps: f64) -> Result<(), Failure> {
     let mut answer = String::new();
     std::io::stdin()
         .read_line(&mut answer)
-        .map_err(Failure::failed)?;
+        .map_err(Failure::usage)?;
     if matches!(answer.trim(), "y" | "Y" | "yes" | "Yes") {
         Ok(())
     } else {

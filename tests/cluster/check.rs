@@ -1,9 +1,10 @@
 //! Tests the output and the writes of `zonewise check` and `zonewise strip`, on working and broken installations. Each
-//! test has its own control plane, because `check` reads the whole cluster.
+//! test has its own control plane, because `check` reads the whole cluster. `zonewise version` uses the shared one.
 
 mod checks;
 mod command;
 mod strips;
+mod versions;
 
 use futures::future::LocalBoxFuture;
 
@@ -19,6 +20,7 @@ tests![run_test:
     checks::check_sees_another_ca,
     checks::check_sees_a_closed_port,
     checks::check_sees_no_configuration,
+    checks::check_before_and_during_an_installation,
     checks::check_without_a_cluster,
     strips::strip_while_active,
     strips::strip_in_mode_off,
@@ -26,6 +28,8 @@ tests![run_test:
     strips::strip_of_services_that_change,
     strips::strip_with_rejected_writes,
 ];
+
+tests![versions::version_queries_the_ready_replicas()];
 
 fn run_test(_: &str, test: for<'a> fn(&'a TestEnv) -> LocalBoxFuture<'a, ()>) {
     crate::run(async { test(&TestEnv::start().await).await });

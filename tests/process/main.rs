@@ -14,6 +14,7 @@ mod cluster;
 mod dice;
 mod events;
 mod exposition;
+mod invocation;
 #[path = "../support/leader.rs"]
 #[allow(dead_code, reason = "the tests on the real API server use the rest")]
 mod leader;

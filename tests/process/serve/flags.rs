@@ -245,7 +245,7 @@ fn an_address_that_is_taken_is_named() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let output = fail("--webhook-bind-address", &address);
-    assert_refused(&output, 1, &[&format!("can't listen on {address}: ")]);
+    assert_refused(&output, 2, &[&format!("can't listen on {address}: ")]);
 }
 
 #[test]

@@ -1,0 +1,61 @@
+//! Pods that represent local processes. A port-forward reaches them through kube-apiserver and KWOK's kubelet.
+
+use std::path::PathBuf;
+
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
+use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, PostParams};
+use serde_json::json;
+
+use super::namespace::TestNamespace;
+use super::objects::from_json;
+
+/// Differs from the default, so that a client must read it from the pod.
+const STATUS_PORT: u16 = 9081;
+
+impl TestNamespace<'_> {
+    /// Creates a pod of zonewise whose status port leads to a loopback port. It becomes ready after a short delay.
+    pub async fn replica_pod(&self, name: &str, loopback_port: u16) {
+        let kind = GroupVersionKind::gvk("kwok.x-k8s.io", "v1alpha1", "PortForward");
+        let resource = ApiResource::from_gvk(&kind);
+        let target = json!({"address": "127.0.0.1", "port": loopback_port});
+        let spec = json!({"spec": {"forwards": [{"ports": [STATUS_PORT], "target": target}]}});
+        let forward = DynamicObject::new(name, &resource).data(spec);
+        let api = Api::namespaced_with(self.env.client.clone(), &self.namespace, &resource);
+        let created = api.create(&PostParams::default(), &forward).await;
+        created.expect("the PortForward is created");
+        let pod: Pod = from_json(json!({
+            "metadata": {"name": name, "labels": {"app.kubernetes.io/name": "zonewise"}},
+            "spec": {"nodeName": "node-a", "containers": [{
+                "name": "zonewise",
+                "image": "registry.test:5000/zonewise:tagged",
+                "ports": [{"name": "status", "containerPort": STATUS_PORT}],
+            }]},
+        }));
+        self.create(&pod).await;
+    }
+
+    /// The kubeconfig of a user who may only read the pods of this namespace and port-forward to them.
+    pub async fn viewer(&self) -> PathBuf {
+        self.pod_reader("viewer", &["get", "create"]).await
+    }
+
+    /// Like [`Self::viewer`], with these verbs on `pods/portforward`. The permissions apply after a short delay.
+    pub async fn pod_reader(&self, name: &str, verbs: &[&str]) -> PathBuf {
+        let user = format!("{}-{name}", self.namespace);
+        let role: Role = from_json(json!({"metadata": {"name": name}, "rules": [
+            {"apiGroups": [""], "resources": ["pods"], "verbs": ["get", "list"]},
+            {"apiGroups": [""], "resources": ["pods/portforward"], "verbs": verbs},
+        ]}));
+        let binding: RoleBinding = from_json(json!({
+            "metadata": {"name": name},
+            "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name},
+            "subjects": [{"kind": "User", "name": user}],
+        }));
+        self.create(&role).await;
+        self.create(&binding).await;
+        let path = self.env.dir().join(format!("{user}.kubeconfig"));
+        self.env.plane().impersonate(&user, &path);
+        path
+    }
+}
