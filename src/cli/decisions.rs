@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::values;
 use zonewise_core::cluster::node::{CONTROL_PLANE_LABELS, NodeRules};
-use zonewise_core::cluster::selector::NodeSelector;
+use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::capacity::{CapacityRules, Measure};
@@ -38,7 +38,7 @@ pub(super) struct DecisionArgs {
     capacity: Measure,
     /// Count only nodes that match this label selector, such as pool=web,!spot
     #[arg(long, value_parser = values::node_selector, value_name = "SELECTOR")]
-    capacity_node_selector: Option<NodeSelector>,
+    capacity_node_selector: Option<Selector>,
     /// Fraction of the counted nodes that may lack zone or CPU; these nodes are ignored. At 0, one such node disables
     /// all hints, as in Kubernetes
     #[arg(long, default_value = "0", value_parser = values::tolerance, allow_negative_numbers = true, value_name = "FRACTION")]

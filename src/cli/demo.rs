@@ -33,8 +33,10 @@ use crate::watch::WatchMetrics;
 use crate::{admin, certs};
 use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::report::{Filter, Report, slice_name};
-use zonewise_core::settings::Settings;
+use zonewise_core::decide::Verdict;
+use zonewise_core::decide::trial::MAX_ROUNDS;
+use zonewise_core::report::{Category, Filter, Report, Sort, slice_name};
+use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words::{self, with_causes};
 
 /// Run a demo without a cluster
@@ -49,14 +51,13 @@ use zonewise_core::words::{self, with_causes};
 Exit status:
   0  every response matches its plan
   1  a response differs from its plan
-  2  a file can't be read, or the arguments are wrong")]
+  2  a file can't be read, the server can't start, or the arguments are wrong")]
 pub(super) struct DemoArgs {
     /// Exit after the report instead of continuing to serve
     #[arg(long, value_parser = BoolishValueParser::new())]
     once: bool,
-    /// Read the cluster from these files or directories; - is standard input. The environment variable also applies to
-    /// explain
-    #[arg(short, long = "file", num_args = 1.., value_delimiter = ',', value_name = "FILE")]
+    /// Read the cluster from this file or directory; - is standard input. May be repeated
+    #[arg(short, long = "file", value_name = "FILE")]
     files: Vec<PathBuf>,
 }
 
@@ -64,7 +65,7 @@ const SAMPLE: &str = include_str!("../../examples/cluster.yaml");
 
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     let objects = read(&args.files)?;
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::failed)?;
+    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
     runtime.block_on(run_demo(args.once, &objects))
 }
 
@@ -75,7 +76,7 @@ fn read(files: &[PathBuf]) -> Result<Objects, Failure> {
     let mut objects = Objects::default();
     objects
         .add_text(Path::new("examples/cluster.yaml"), SAMPLE)
-        .map_err(Failure::failed)?;
+        .map_err(Failure::usage)?;
     Ok(objects)
 }
 
@@ -86,7 +87,7 @@ async fn run_demo(once: bool, objects: &Objects) -> Result<(), Failure> {
     let report = Report::new(&writer.cluster(), &settings, objects, &Filter::default());
     let demo = DemoServer::start(&writer, settings)?;
     let patched = submit_all(&report, slices, &demo, &mut writer).await?;
-    show(&report, slices.len(), &demo).or_else(super::ignore_closed_pipe)?;
+    show(&report, &demo).or_else(super::ignore_closed_pipe)?;
     if !once {
         demo.wait_for_exit(patched.or(slices.first())).await?;
     }
@@ -103,20 +104,20 @@ async fn submit_all<'a>(
     writer: &mut Writer,
 ) -> Result<Option<&'a Value>, Failure> {
     let (mut patched, mut wrong) = (None, Vec::new());
-    let services = report.services.iter();
-    let planned = services.flat_map(|service| service.input_indexes.iter().zip(&service.stored));
-    for (&index, planned) in planned {
-        let slice = &slices[index];
-        let stored = demo.write(slice).await?;
-        if stored != *planned {
-            wrong.push(slice_name(slice));
-        }
-        if stored != *slice {
-            patched.get_or_insert(slice);
-        }
-        // Update the cache as the watch would.
-        if let Some(typed) = typed_slice(&stored) {
-            writer.apply_slice(&typed);
+    for service in &report.services {
+        let input = service.input_indexes.iter().map(|index| &slices[*index]);
+        let stored = settle(input.clone().cloned().collect(), demo, writer).await?;
+        // Only the controller removes stale hints, and the demo has no controller.
+        let is_untouched =
+            service.row.decision == Verdict::Untouched && service.row.opt_in.is_none();
+        let is_applied = service.row.mode == Mode::Active && !is_untouched;
+        for ((slice, stored), planned) in input.zip(&stored).zip(&service.stored) {
+            if stored != if is_applied { planned } else { slice } {
+                wrong.push(slice_name(slice));
+            }
+            if stored != slice {
+                patched.get_or_insert(slice);
+            }
         }
     }
     if wrong.is_empty() {
@@ -128,9 +129,43 @@ async fn submit_all<'a>(
     )))
 }
 
-fn show(report: &Report, slices: usize, demo: &DemoServer) -> std::io::Result<()> {
+/// Submits the slices of one Service until they stop changing.
+async fn settle(
+    mut slices: Vec<Value>,
+    demo: &DemoServer,
+    writer: &mut Writer,
+) -> Result<Vec<Value>, Failure> {
+    for _ in 0..MAX_ROUNDS {
+        let previous = slices.clone();
+        for slice in &mut slices {
+            *slice = demo.write(slice).await?;
+            // Update the cache as the watch would.
+            writer.apply_slice(&typed_slice(slice).unwrap_or_default());
+        }
+        if slices == previous {
+            break;
+        }
+    }
+    Ok(slices)
+}
+
+/// Prints the zones, the list, and the long form of the first stripped and the first hinted Service.
+fn show(report: &Report, demo: &DemoServer) -> std::io::Result<()> {
     let mut out = anstream::stdout().lock();
-    render::report(&mut out, report)?;
+    let services = || report.services.iter();
+    let mut rows: Vec<_> = services().map(|service| service.row.clone()).collect();
+    rows.sort_by(|a, b| Sort::Problems.compare(a, b));
+    render::capacity(&mut out, &report.capacity)?;
+    writeln!(out)?;
+    render::rows(&mut out, &rows, render::width())?;
+    render::totals(&mut out, &report.totals)?;
+    for category in [Category::Stripped, Category::Hinted] {
+        if let Some(service) = services().find(|service| service.row.category == category) {
+            writeln!(out)?;
+            render::service(&mut out, service, &report.capacity)?;
+        }
+    }
+    let slices = services().map(|service| service.stored.len()).sum();
     let verb = if slices == 1 { "was" } else { "were" };
     writeln!(out)?;
     let text = format!(
@@ -152,15 +187,15 @@ struct DemoServer {
 impl DemoServer {
     fn start(writer: &Writer, settings: Settings) -> Result<Self, Failure> {
         let names = ["localhost".to_owned(), Ipv4Addr::LOCALHOST.to_string()];
-        let bundle = certs::generate(&names, time::Duration::DAY).map_err(Failure::failed)?;
+        let bundle = certs::generate(&names, time::Duration::DAY).map_err(Failure::usage)?;
         let mut registry = Registry::default();
         let metrics = Metrics::register(&mut registry);
         admin::register(&mut registry, writer.cluster(), &WatchMetrics::default());
-        let chain = serving::chain(bundle.certificate.as_bytes()).map_err(Failure::failed)?;
-        let key = serving::private_key(bundle.key.as_bytes()).map_err(Failure::failed)?;
-        let certificate = ServingCertificate::new(chain, key).map_err(Failure::failed)?;
+        let chain = serving::chain(bundle.certificate.as_bytes()).map_err(Failure::usage)?;
+        let key = serving::private_key(bundle.key.as_bytes()).map_err(Failure::usage)?;
+        let certificate = ServingCertificate::new(chain, key).map_err(Failure::usage)?;
         let current = CurrentCertificate::new(&certificate, metrics.clone());
-        let tls = tls::server_config(current, None).map_err(Failure::failed)?;
+        let tls = tls::server_config(current, None).map_err(Failure::usage)?;
         let app = App {
             cluster: writer.cluster(),
             settings: Arc::new(settings),
@@ -190,9 +225,9 @@ impl DemoServer {
         }
         let mut stored = slice.clone();
         if let Some(patch) = response["patch"].as_str() {
-            let patch = STANDARD.decode(patch).map_err(Failure::failed)?;
-            let patch: Patch = serde_json::from_slice(&patch).map_err(Failure::failed)?;
-            json_patch::patch(&mut stored, &patch).map_err(Failure::failed)?;
+            let patch = STANDARD.decode(patch).map_err(Failure::usage)?;
+            let patch: Patch = serde_json::from_slice(&patch).map_err(Failure::usage)?;
+            json_patch::patch(&mut stored, &patch).map_err(Failure::usage)?;
         }
         Ok(stored)
     }
@@ -201,9 +236,9 @@ impl DemoServer {
         let request = Request::post("/mutate?timeout=1s")
             .header(header::CONTENT_TYPE, "application/json")
             .body(review.to_string().into_bytes())
-            .map_err(Failure::failed)?;
+            .map_err(Failure::usage)?;
         self.client.request(request).await.map_err(|error| {
-            Failure::failed(format!(
+            Failure::usage(format!(
                 "calling the webhook failed: {}",
                 with_causes(&error)
             ))
@@ -213,9 +248,9 @@ impl DemoServer {
     /// Prints how to send `slice` with curl, then waits for Ctrl-C or SIGTERM.
     async fn wait_for_exit(&self, slice: Option<&Value>) -> Result<(), Failure> {
         // Install the handlers first: an unhandled signal would leave the files behind.
-        let mut signals = Signals::new().map_err(Failure::failed)?;
-        let dir = tempfile::tempdir().map_err(Failure::failed)?;
-        write_files(dir.path(), &self.ca, slice).map_err(Failure::failed)?;
+        let mut signals = Signals::new().map_err(Failure::usage)?;
+        let dir = tempfile::tempdir().map_err(Failure::usage)?;
+        write_files(dir.path(), &self.ca, slice).map_err(Failure::usage)?;
         let text = self.instructions(dir.path());
         write!(std::io::stdout(), "{text}").or_else(super::ignore_closed_pipe)?;
         signals.next().await;
@@ -260,8 +295,8 @@ fn start_server(
     drain: &Drain,
     metrics: &Metrics,
 ) -> Result<SocketAddr, Failure> {
-    let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).map_err(Failure::failed)?;
-    let address = listener.local_addr().map_err(Failure::failed)?;
+    let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).map_err(Failure::usage)?;
+    let address = listener.local_addr().map_err(Failure::usage)?;
     let server = Server {
         name,
         listener,
@@ -279,10 +314,10 @@ fn start_server(
 /// Trusts only this CA, as the API server does.
 fn client_with_ca(ca: &str, webhook: SocketAddr) -> Result<kube::Client, Failure> {
     let url = format!("https://localhost:{}", webhook.port());
-    let mut config = kube::Config::new(url.parse().map_err(Failure::failed)?);
-    let ca = CertificateDer::from_pem_slice(ca.as_bytes()).map_err(Failure::failed)?;
+    let mut config = kube::Config::new(url.parse().map_err(Failure::usage)?);
+    let ca = CertificateDer::from_pem_slice(ca.as_bytes()).map_err(Failure::usage)?;
     config.root_cert = Some(vec![ca.to_vec()]);
-    kube::Client::try_from(config).map_err(Failure::failed)
+    kube::Client::try_from(config).map_err(Failure::usage)
 }
 
 /// The AdmissionReview for an update that changes nothing.

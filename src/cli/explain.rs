@@ -1,59 +1,59 @@
 //! `zonewise explain`.
 
-use std::io::{ErrorKind, Write as _};
-use std::path::{Path, PathBuf};
+mod services;
 
-use clap::builder::BoolishValueParser;
+use std::io::{self, Write};
+use std::path::PathBuf;
+
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1 as core;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::Api;
 use kube::api::{ApiResource, DynamicObject, ListParams, TypeMeta};
 use kube::core::Resource;
-use serde::Deserialize as _;
+use serde::{Deserialize as _, Serialize};
 use serde_json::{Value, json};
 
+use self::services::ServiceArgs;
 use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
 use super::{Failure, render};
 use crate::api::for_each;
-use zonewise_core::cluster::files::{FileError, Objects};
-use zonewise_core::cluster::store::Cluster;
+use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::wire::Namespace;
-use zonewise_core::report::{Filter, Report};
+use zonewise_core::report::{Category, Depth, Report, Reporter, ServiceRow, Sort, SourceObjects};
 use zonewise_core::words;
 
 /// Explain the decision for each Service
 ///
-/// Reads Nodes, Namespaces, Services and EndpointSlices from a cluster or from files. Decides as the webhook would on
-/// the next write of each slice. Shows the decision, its numbers, and what kube-proxy will do in each zone. It changes
-/// nothing.
+/// Lists each Service with its decision, the traffic that stays in its zone and its busiest endpoint: now, and after the
+/// decision. With a name, also shows the zones, the reason and what to do. Reads a cluster or files, and changes nothing.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  zonewise explain -n shop web
+  zonewise explain -A
+  zonewise explain shop/web
+  zonewise explain -A --gains
+  zonewise explain -A --problems --fail-on strip,kept,drift
   zonewise explain -A -o json | jq '.services[] | select(.decision == \"Strip\") | .message'
   kubectl get nodes,namespaces,services,endpointslices -A -o yaml | zonewise explain -f -
 
 Exit status:
-  0  success, regardless of the decisions
+  0  success
+  1  a Service meets a condition of --fail-on
   2  the cluster or a file can't be read, there is no such Service, or the arguments are wrong")]
 pub(super) struct ExplainArgs {
-    /// Show only this Service; NAMESPACE/NAME replaces -n
-    #[arg(value_name = "[NAMESPACE/]NAME")]
-    name: Option<String>,
-    /// Show only this namespace; defaults to the kubeconfig context's namespace, or to all namespaces with -f
-    #[arg(short, long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
-    /// Show Services in all namespaces
-    #[arg(short = 'A', long, value_parser = BoolishValueParser::new())]
-    all_namespaces: bool,
+    #[command(flatten)]
+    services: ServiceArgs,
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Read Nodes, Namespaces, Services and EndpointSlices from these files or directories instead of a cluster; - is
-    /// standard input. The environment variable also applies to demo
-    #[arg(short, long = "file", num_args = 1.., value_delimiter = ',', value_name = "FILE")]
+    /// Read Nodes, Namespaces, Services and EndpointSlices from this file or directory instead of a cluster; - is
+    /// standard input. May be repeated
+    #[arg(short, long = "file", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Output format; yaml prints the slices as they would be stored
+    /// Exit with status 1 if a listed Service meets one of these conditions
+    #[arg(long, value_enum, value_delimiter = ',', value_name = "CONDITION,...")]
+    fail_on: Vec<FailOn>,
+    /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     output: ExplainOutput,
     #[command(flatten)]
@@ -62,137 +62,127 @@ pub(super) struct ExplainArgs {
 
 #[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
 enum ExplainOutput {
+    /// One line for each Service; the long form for named Services
     #[default]
     Table,
+    /// The long form of each Service
+    Wide,
+    /// The full record of each Service
     Json,
+    /// The same as json, in YAML
     Yaml,
+    /// The EndpointSlices as they would be stored, in YAML
+    Slices,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum FailOn {
+    /// It is opted in and has ready endpoints, but gets no hints
+    Strip,
+    /// No decision is possible, so it keeps its hints
+    Kept,
+    /// Its stored slices differ from the decision
+    Drift,
 }
 
 pub(super) fn run(args: &ExplainArgs) -> Result<(), Failure> {
     let (objects, default_namespace) = if args.files.is_empty() {
-        let runtime = tokio::runtime::Runtime::new().map_err(Failure::failed)?;
+        let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
         runtime.block_on(list(args))?
     } else {
-        (
-            Objects::read(&args.files).map_err(|error| read_failure(&error, args))?,
-            None,
-        )
+        (Objects::read(&args.files).map_err(Failure::usage)?, None)
     };
-    let filter = filter(args, default_namespace)?;
-    let cluster = objects
-        .load(args.decisions.store_rules(), Timestamp::now())
-        .cluster();
-    let report = Report::new(&cluster, &args.decisions.settings(), &objects, &filter);
-    if report.services.is_empty() {
-        let message = no_match_message(&cluster, &filter);
-        if args.name.is_some() || (args.namespace.is_some() && !args.all_namespaces) {
-            return Err(Failure::usage(message));
-        }
-        if matches!(args.output, ExplainOutput::Table) {
-            let advice = filter.namespace.map_or("", |_| "; -A shows all namespaces");
-            anstream::eprintln!("{message}{advice}");
-        }
-    }
-    print(args.output, &report).or_else(super::ignore_closed_pipe)
-}
-
-/// Accepts `web`, `shop/web`, and kubectl's `service/web`.
-fn filter(args: &ExplainArgs, default_namespace: Option<String>) -> Result<Filter, Failure> {
-    const KINDS: [&str; 3] = ["svc", "service", "services"];
-    let (prefix, name) = match args.name.as_deref().map(|name| name.rsplit_once('/')) {
-        Some(Some((prefix, name))) => (Some(prefix), Some(name)),
-        Some(None) => (None, args.name.as_deref()),
-        None => (None, None),
-    };
-    let prefix = prefix.filter(|prefix| !KINDS.contains(prefix));
-    if let (Some(prefix), Some(namespace)) = (prefix, &args.namespace)
-        && prefix != namespace
-    {
-        return Err(Failure::usage(format!(
-            "the argument names namespace {prefix}, but -n names {namespace}: remove one of them"
-        )));
-    }
-    let explicit = prefix.map(str::to_owned).or_else(|| args.namespace.clone());
-    Ok(Filter {
-        namespace: explicit
-            .or(default_namespace)
-            .filter(|_| !args.all_namespaces),
-        name: name.map(str::to_owned),
-    })
-}
-
-/// The message for a filter that matches no Service, with suggestions.
-fn no_match_message(cluster: &Cluster, filter: &Filter) -> String {
-    let (namespace, name) = (filter.namespace.as_deref(), filter.name.as_deref());
-    let name_suffix = name.map(|name| format!(" {name}")).unwrap_or_default();
-    let scope = namespace.map_or_else(|| "any namespace".to_owned(), |n| format!("namespace {n}"));
+    let filter = args.services.filter(default_namespace)?;
+    let writer = objects.load(args.decisions.store_rules(), Timestamp::now());
+    let (cluster, settings) = (writer.cluster(), args.decisions.settings());
     let known = cluster.service_names();
-    let known: Vec<(&str, &str)> = known.iter().filter_map(|s| s.split_once('/')).collect();
-    if known.is_empty() {
-        let suffix = if name.is_some() {
-            name_suffix
-        } else {
-            " at all".to_owned()
-        };
-        return format!("there is no Service{suffix} in the input");
-    }
-    let found_in = known.iter().filter(|(_, other)| name == Some(other));
-    let found_in: Vec<&str> = found_in.map(|(namespace, _)| *namespace).collect();
-    let candidates = known
-        .iter()
-        .filter(|(other, _)| namespace.is_none_or(|n| n == *other));
-    let candidates: Vec<&str> = candidates.map(|(_, name)| *name).collect();
-    let suggestion = if !found_in.is_empty() {
-        format!("it exists in {}", words::short_list(&found_in))
-    } else if let Some(similar) =
-        name.and_then(|name| words::nearest(name, candidates.iter().copied()))
-    {
-        format!("did you mean {similar}?")
-    } else if let [only] = candidates[..] {
-        format!("the only Service is {only}")
-    } else if !candidates.is_empty() {
-        format!("found {}", words::short_list(&candidates))
+    args.services.check_exist(&filter, &known)?;
+    let (depth, sort) = match args.output {
+        ExplainOutput::Table | ExplainOutput::Wide => (Depth::TradeOffs, Sort::Problems),
+        ExplainOutput::Json | ExplainOutput::Yaml => (Depth::TradeOffs, Sort::Name),
+        ExplainOutput::Slices => (Depth::Remedies, Sort::Name),
+    };
+    let reporter = Reporter {
+        source: Some(&SourceObjects::new(&objects)),
+        ..Reporter::new(&cluster, &settings, depth)
+    };
+    let sort = args.services.sort().unwrap_or(sort);
+    let if_empty = services::empty_message(&filter, &known);
+    if matches!(args.output, ExplainOutput::Table) && filter.names.is_empty() {
+        let report = reporter.list(&filter, sort);
+        print_list(&report, filter.gains, &if_empty).or_else(super::ignore_closed_pipe)?;
+        fail_on(&args.fail_on, report.services.iter())
     } else {
-        let mut namespaces: Vec<&str> = known.iter().map(|(namespace, _)| *namespace).collect();
-        namespaces.dedup();
-        format!("found Services in {}", words::short_list(&namespaces))
-    };
-    format!("there is no Service{name_suffix} in {scope}; {suggestion}")
-}
-
-/// `-f` consumes all following arguments, so a missing file may be a misplaced Service name.
-fn read_failure(error: &FileError, args: &ExplainArgs) -> Failure {
-    let may_be_name = |path: &Path| {
-        let is_name = |c: char| c.is_ascii_alphanumeric() || "-/".contains(c);
-        path.to_str().is_some_and(|path| path.chars().all(is_name))
-    };
-    let advice = match error {
-        FileError::Read { path, source }
-            if source.kind() == ErrorKind::NotFound
-                && args.name.is_none()
-                && args.files.len() > 1
-                && may_be_name(path) =>
-        {
-            "; a Service's name goes before -f"
-        }
-        _ => "",
-    };
-    Failure::usage(format!("{error}{advice}"))
-}
-
-fn print(output: ExplainOutput, report: &Report) -> std::io::Result<()> {
-    match output {
-        ExplainOutput::Table => render::report(&mut anstream::stdout().lock(), report),
-        ExplainOutput::Json => render::json(report),
-        ExplainOutput::Yaml => {
-            let mut out = std::io::stdout().lock();
-            for slice in report.services.iter().flat_map(|service| &service.stored) {
-                let text = serde_saphyr::to_string(slice).map_err(std::io::Error::other)?;
-                writeln!(out, "---\n{}", text.trim_end())?;
-            }
-            Ok(())
-        }
+        let report = reporter.full(&filter, sort);
+        print_full(&report, args.output, &if_empty).or_else(super::ignore_closed_pipe)?;
+        fail_on(
+            &args.fail_on,
+            report.services.iter().map(|service| &service.row),
+        )
     }
+}
+
+fn fail_on<'a>(
+    conditions: &[FailOn],
+    rows: impl Iterator<Item = &'a ServiceRow>,
+) -> Result<(), Failure> {
+    let failing = rows.filter(|row| {
+        conditions.iter().any(|condition| match condition {
+            FailOn::Strip => row.category == Category::Stripped,
+            FailOn::Kept => row.category == Category::Kept,
+            FailOn::Drift => row.drifted,
+        })
+    });
+    let mut names: Vec<String> = failing.map(ServiceRow::key).collect();
+    names.sort_unstable();
+    names.dedup();
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::failed(format!(
+        "--fail-on matches {}",
+        words::short_list(&names)
+    )))
+}
+
+fn print_list(report: &Report<ServiceRow>, gains: bool, if_empty: &str) -> io::Result<()> {
+    let out = &mut anstream::stdout().lock();
+    if report.services.is_empty() {
+        print_empty(out, report, if_empty)
+    } else if gains {
+        render::gains(out, report)
+    } else {
+        render::list(out, report)
+    }
+}
+
+fn print_full(report: &Report, output: ExplainOutput, if_empty: &str) -> io::Result<()> {
+    let out = &mut anstream::stdout().lock();
+    match output {
+        ExplainOutput::Json => render::json(report),
+        ExplainOutput::Yaml => print_yaml(out, report),
+        ExplainOutput::Slices => {
+            let mut slices = report.services.iter().flat_map(|service| &service.stored);
+            slices.try_for_each(|slice| print_yaml(out, slice))
+        }
+        _ if report.services.is_empty() => print_empty(out, report, if_empty),
+        ExplainOutput::Table => render::details(out, report),
+        ExplainOutput::Wide => render::wide(out, report),
+    }
+}
+
+/// Shows the zones only if they allow no hints, which can be why the list is empty.
+fn print_empty<S>(out: &mut impl Write, report: &Report<S>, message: &str) -> io::Result<()> {
+    anstream::eprintln!("{}", words::printable(message));
+    if report.capacity.usable {
+        return Ok(());
+    }
+    render::capacity(out, &report.capacity)
+}
+
+fn print_yaml(out: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
+    let text = serde_saphyr::to_string(value).map_err(io::Error::other)?;
+    writeln!(out, "---\n{}", text.trim_end())
 }
 
 async fn list(args: &ExplainArgs) -> Result<(Objects, Option<String>), Failure> {

@@ -1,16 +1,21 @@
-//! Prints reports for an 80-column terminal.
+//! Prints reports for a terminal. All text from the input passes through `words::printable`.
 
+mod list;
 mod service;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::sync::LazyLock;
 
 use anstyle::{AnsiColor, Color, Style};
 use serde::Serialize;
 
-use self::service::service;
+pub(super) use self::list::{gains, list, rows};
+pub(super) use self::service::service;
 use zonewise_core::planner::capacity::Measure;
-use zonewise_core::report::{CapacityReport, IgnoredNodeReport, Report};
+use zonewise_core::report::{
+    CapacityReport, Category, IgnoredNodeReport, QualityReport, Report, ServiceRow, Totals,
+};
 use zonewise_core::words;
 
 const fn colour(colour: AnsiColor) -> Style {
@@ -44,25 +49,149 @@ pub(super) fn json(value: &impl Serialize) -> io::Result<()> {
     writeln!(out)
 }
 
-/// In characters.
-const WIDTH: usize = 80;
 const INDENT: &str = "  ";
 
-pub(super) fn report(out: &mut impl Write, report: &Report) -> io::Result<()> {
-    if report.opted_in_services == 0 && !report.services.is_empty() {
-        paragraph(out, YELLOW, ("", ""), NONE_OPTED_IN)?;
-        writeln!(out)?;
+/// `COLUMNS`, or else the width of the terminal; `None` for a pipe and in unit tests.
+pub(super) fn terminal_width() -> Option<usize> {
+    const MIN: usize = 40;
+    static WIDTH: LazyLock<Option<usize>> = LazyLock::new(|| {
+        let columns = std::env::var("COLUMNS").ok();
+        let columns = columns
+            .and_then(|text| text.parse().ok())
+            .filter(|columns| *columns > 0);
+        columns.or_else(|| {
+            terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| width.0.into())
+        })
+    });
+    WIDTH.filter(|_| !cfg!(test)).map(|width| width.max(MIN))
+}
+
+/// The width for text, in characters.
+pub(super) fn width() -> usize {
+    terminal_width().unwrap_or(80)
+}
+
+/// Prints the long form of each Service, and then the findings about nodes.
+pub(super) fn details(out: &mut impl Write, report: &Report) -> io::Result<()> {
+    services(out, report)?;
+    let mut findings = Vec::new();
+    node_problems(&mut findings, &report.capacity, INDENT)?;
+    ignored_nodes(&mut findings, &report.capacity.ignored_nodes)?;
+    if !findings.is_empty() {
+        writeln!(out, "\n{BOLD}Nodes{BOLD:#}")?;
     }
+    out.write_all(&findings)
+}
+
+/// Prints the long form of each Service, the zones and the totals.
+pub(super) fn wide(out: &mut impl Write, report: &Report) -> io::Result<()> {
+    services(out, report)?;
+    writeln!(out)?;
     capacity(out, &report.capacity)?;
-    for report in &report.services {
-        writeln!(out)?;
-        service(out, report)?;
+    totals(out, &report.totals)
+}
+
+fn services(out: &mut impl Write, report: &Report) -> io::Result<()> {
+    for (index, record) in report.services.iter().enumerate() {
+        if index > 0 {
+            writeln!(out)?;
+        }
+        service(out, record, &report.capacity)?;
     }
     Ok(())
 }
 
-const NONE_OPTED_IN: &str = "No Service is opted in, so zonewise changes nothing. Below, \"To opt in\" says what a Service would gain; \
-                             `zonewise explain -A` shows all.";
+/// Prints an empty line and the totals.
+pub(super) fn totals(out: &mut impl Write, totals: &Totals) -> io::Result<()> {
+    if totals.services == 0 {
+        return Ok(());
+    }
+    let mut counts: Vec<_> = totals.categories.iter().collect();
+    counts.sort_by_key(|(category, _)| **category != Category::Hinted);
+    let counts = counts
+        .iter()
+        .map(|(category, count)| format!("{count} {}", category.label()));
+    let counts = counts.collect::<Vec<_>>().join(", ");
+    let drifted = match totals.drifted {
+        0 => String::new(),
+        drifted => format!("; {drifted} drifted"),
+    };
+    let services = words::count(totals.services, "Service");
+    writeln!(out)?;
+    paragraph(
+        out,
+        BOLD,
+        ("", ""),
+        &format!("{services}: {counts}{drifted}"),
+    )?;
+    let figures = [
+        (totals.now, "now"),
+        (totals.after, "as decided"),
+        (totals.with_overlap, "if all opted in to Overlap"),
+    ];
+    let known = figures
+        .iter()
+        .filter(|(quality, _)| quality.in_zone_share.is_some());
+    let shares: Vec<_> = known
+        .map(|(quality, when)| format!("{} {when}", words::share(quality.in_zone_share)))
+        .collect();
+    if shares.is_empty() {
+        return Ok(());
+    }
+    paragraph(
+        out,
+        BOLD,
+        ("", ""),
+        &format!("In zone {}", shares.join(", ")),
+    )?;
+    paragraph(
+        out,
+        DIM,
+        ("", ""),
+        "Planned figures, weighted by ready endpoints; no traffic is measured.",
+    )
+}
+
+fn service_name(row: &ServiceRow) -> String {
+    if row.name.is_empty() {
+        return "(slices of no Service)".to_owned();
+    }
+    words::printable(&row.key())
+}
+
+fn decision_style(row: &ServiceRow) -> Style {
+    match row.category {
+        Category::Hinted => GREEN,
+        Category::Stripped | Category::Excluded => YELLOW,
+        Category::Kept => CYAN,
+        _ => DIM,
+    }
+}
+
+/// Formats the in-zone share and the busiest endpoint. A figure gets an arrow if a change of hints changes it.
+fn figures(now: QualityReport, after: QualityReport, changes: bool) -> [String; 2] {
+    let in_zone = [now, after].map(|quality| words::share(quality.in_zone_share));
+    let busiest = [now, after].map(|quality| words::busiest(quality.worst_overload));
+    [in_zone, busiest].map(|[now, after]| {
+        if changes && now != after {
+            format!("{now} → {after}")
+        } else {
+            now
+        }
+    })
+}
+
+/// Prints a shell command, with a backslash at each line break.
+fn command(out: &mut impl Write, indent: &str, command: &str, width: usize) -> io::Result<()> {
+    // A line break inside quotes would change the argument.
+    let lines = if command.contains('\'') {
+        vec![words::printable(command)]
+    } else {
+        wrap(command, width - indent.len() - INDENT.len() - " \\".len())
+    };
+    let text = lines.join(&format!(" \\\n{indent}{INDENT}"));
+    writeln!(out, "{indent}{CYAN}{text}{CYAN:#}")
+}
 
 /// Prints wrapped text. The first line has the prefix `first`, all others the prefix `rest`.
 pub(super) fn paragraph(
@@ -72,7 +201,7 @@ pub(super) fn paragraph(
     text: &str,
 ) -> io::Result<()> {
     let mut indent = first;
-    for line in wrap(text, WIDTH - rest.len()) {
+    for line in wrap(text, width().saturating_sub(rest.len())) {
         writeln!(out, "{indent}{style}{line}{style:#}")?;
         indent = rest;
     }
@@ -82,13 +211,13 @@ pub(super) fn paragraph(
 /// Wraps at whitespace. A word longer than `width` gets its own line.
 fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
+    for word in text.split_whitespace().map(words::printable) {
         match lines.last_mut() {
-            Some(line) if length(line) + 1 + length(word) <= width => {
+            Some(line) if length(line) + 1 + length(&word) <= width => {
                 line.push(' ');
-                line.push_str(word);
+                line.push_str(&word);
             }
-            _ => lines.push(word.to_owned()),
+            _ => lines.push(word),
         }
     }
     lines
@@ -100,7 +229,7 @@ fn length(text: &str) -> usize {
 
 /// Shortens a long name by cutting out the middle, because zone names differ at the start or the end.
 fn shortened(name: &str, max: usize) -> String {
-    let name: Vec<char> = name.chars().collect();
+    let name: Vec<char> = words::printable(name).chars().collect();
     if name.len() <= max {
         return name.iter().collect();
     }
@@ -120,11 +249,14 @@ struct Columns {
 
 impl Columns {
     const MAX_BAR: usize = 16;
+    const MIN_NAME: usize = 8;
     const MIN_BAR: usize = 4;
 
     /// `others` is the total width of the other columns and their gaps, without the gap before the bar.
     fn new<'a>(names: impl Iterator<Item = &'a str>, others: usize) -> Self {
-        let free = WIDTH - INDENT.len() - others;
+        let free = width()
+            .saturating_sub(INDENT.len() + others)
+            .max(Self::MIN_NAME);
         let name = names.map(length).max().unwrap_or(0);
         let name = name.clamp("zone".len(), free);
         let bar = (free - name).saturating_sub(GAP.len()).min(Self::MAX_BAR);
@@ -171,7 +303,7 @@ fn regions(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
 }
 
 /// Prints the zones' shares, the nodes without zone or CPU, and the ignored nodes.
-fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
+pub(super) fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
     const OTHER_COLUMNS_WIDTH: usize = 36;
     let measure = match capacity.measure {
         Measure::Cpu => "allocatable CPU",
@@ -186,18 +318,24 @@ fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
             "{}{} {:5.1}%  {} on {}",
             columns.name(&zone.name),
             columns.bar(zone.share),
-            zone.share * 100.0,
+            words::in_percent(zone.share),
             cores(zone.milli_cpu),
             words::count(zone.nodes as usize, "node"),
         )?;
     }
     regions(out, capacity)?;
+    node_problems(out, capacity, INDENT)?;
+    ignored_nodes(out, &capacity.ignored_nodes)
+}
+
+/// Prints the findings that affect every Service.
+fn node_problems(out: &mut impl Write, capacity: &CapacityReport, indent: &str) -> io::Result<()> {
     if capacity.frozen {
-        let frozen = "capacity is frozen: too many nodes are NotReady at once";
-        paragraph(out, YELLOW, (INDENT, INDENT), frozen)?;
+        let frozen = "Capacity is frozen: too many nodes are NotReady at once";
+        paragraph(out, YELLOW, (indent, indent), frozen)?;
     }
-    if let Some(message) = &capacity.message {
-        paragraph(out, RED, (INDENT, INDENT), message)?;
+    if let (Some(reason), Some(message)) = (&capacity.reason, &capacity.message) {
+        paragraph(out, RED, (indent, indent), &format!("{reason}: {message}"))?;
     } else if !capacity.insufficient_nodes.is_empty() {
         let names: Vec<&str> = capacity
             .insufficient_nodes
@@ -205,18 +343,17 @@ fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
             .map(|node| &*node.name)
             .collect();
         let tolerated = format!(
-            "without zone or CPU, as --node-info-tolerance allows: {}",
+            "Nodes without zone or CPU, as --node-info-tolerance allows: {}",
             words::short_list(&names)
         );
-        paragraph(out, YELLOW, (INDENT, INDENT), &tolerated)?;
+        paragraph(out, YELLOW, (indent, indent), &tolerated)?;
     }
-    ignored_nodes(out, &capacity.ignored_nodes)?;
-    notes(out, &capacity.notes)
+    notes(out, &capacity.notes, indent)
 }
 
-fn notes(out: &mut impl Write, notes: &[String]) -> io::Result<()> {
+fn notes(out: &mut impl Write, notes: &[String], indent: &str) -> io::Result<()> {
     for note in notes {
-        paragraph(out, DIM, (INDENT, INDENT), note)?;
+        paragraph(out, DIM, (indent, indent), note)?;
     }
     Ok(())
 }
@@ -252,7 +389,8 @@ fn bar(fraction: f64, width: usize) -> String {
         clippy::cast_sign_loss,
         clippy::cast_precision_loss
     )]
-    let full = (fraction.clamp(0.0, 1.0) * width as f64).round() as usize;
+    let full =
+        (words::in_percent(fraction.clamp(0.0, 1.0)) * width as f64 / 100.0).round() as usize;
     format!("{}{}", "█".repeat(full), "·".repeat(width - full))
 }
 
@@ -270,7 +408,42 @@ fn cores(milli: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde::de::DeserializeOwned;
+    use zonewise_core::cluster::files::{Objects, expand};
+    use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::report::{Depth, Filter, Reporter, Sort};
+    use zonewise_core::settings::Settings;
+
     use super::*;
+
+    fn assert_round_trip<T: Serialize + DeserializeOwned>(
+        report: &T,
+        print: fn(&mut Vec<u8>, &T) -> io::Result<()>,
+    ) {
+        let parsed = serde_json::from_str(&serde_json::to_string(report).unwrap()).unwrap();
+        let [direct, parsed] = [report, &parsed].map(|report| {
+            let mut out = Vec::new();
+            print(&mut out, report).unwrap();
+            String::from_utf8(out).unwrap()
+        });
+        assert_eq!(direct, parsed);
+    }
+
+    #[test]
+    fn a_report_prints_the_same_after_a_json_round_trip() {
+        let files =
+            ["examples", "crates/core/tests/cases"].map(|folder| expand(folder.as_ref()).unwrap());
+        for file in files.concat() {
+            let objects = Objects::read(&[file]).unwrap();
+            let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
+            let (cluster, settings) = (writer.cluster(), Settings::default());
+            let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
+            assert_round_trip(&reporter.full(&Filter::default(), Sort::Name), wide);
+            let rows = reporter.list(&Filter::default(), Sort::Problems);
+            assert_round_trip(&rows, list);
+            assert_round_trip(&rows, gains);
+        }
+    }
 
     #[test]
     fn lines_break_between_words() {

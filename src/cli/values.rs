@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 
 use crate::telemetry::HumanDuration;
-use zonewise_core::cluster::selector::{self, NodeSelector};
+use zonewise_core::cluster::selector::{self, Selector};
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::capacity::Measure;
 use zonewise_core::planner::decimal;
@@ -215,8 +215,8 @@ pub(super) fn label_value(text: &str) -> Result<String, String> {
     ))
 }
 
-pub(super) fn node_selector(text: &str) -> Result<NodeSelector, String> {
-    NodeSelector::parse(text).map_err(|error| error.to_string())
+pub(super) fn node_selector(text: &str) -> Result<Selector, String> {
+    Selector::parse(text).map_err(|error| error.to_string())
 }
 
 /// A decimal between 0 and 1, in millionths.

@@ -36,7 +36,7 @@ impl LabelSet for BTreeMap<String, String> {
 
 impl LabelSet for SliceRecord {
     fn has(&self, key: &str, values: Option<&[String]>) -> Option<bool> {
-        Some(self.has_label(key, values))
+        Some(self.labels.has(key, values))
     }
 }
 

@@ -165,7 +165,7 @@ fn figures<'a>(
     (name, protocol): &PortName,
 ) -> (usize, &'a [ZoneReport]) {
     if !report.ports_differ {
-        return (report.ready_endpoints, &report.zones);
+        return (report.row.ready_endpoints, &report.zones);
     }
     let label = match &**protocol {
         "TCP" => name.clone(),

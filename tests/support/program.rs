@@ -58,7 +58,13 @@ pub fn folder() -> TempDir {
 
 /// A command with no terminal and without the variables that configure zonewise. It is killed when the test program ends.
 pub fn unconfigured(mut command: Command) -> Command {
-    const OTHERS: [&str; 4] = ["KUBECONFIG", "NO_COLOR", "RUST_BACKTRACE", "RUST_LOG"];
+    const OTHERS: [&str; 5] = [
+        "COLUMNS",
+        "KUBECONFIG",
+        "NO_COLOR",
+        "RUST_BACKTRACE",
+        "RUST_LOG",
+    ];
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("ZONEWISE_") || text.starts_with("CLICOLOR") || OTHERS.contains(&&*text)

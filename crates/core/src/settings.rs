@@ -1,5 +1,6 @@
 //! The settings that affect decisions.
 
+use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use crate::planner::allocation::Threshold;
@@ -11,7 +12,7 @@ use crate::planner::regions::RegionLimit;
 pub const FIELD_MANAGER: &str = "zonewise";
 
 /// What zonewise does with its decisions.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, IntoStaticStr)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, IntoStaticStr, Serialize, Deserialize)]
 pub enum Mode {
     /// Decide and patch.
     #[default]

@@ -11,6 +11,28 @@ pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{plural}")
 }
 
+/// Converts a fraction to percent. Drops the last bits, which JSON may change, so that 0.625 always rounds the same way.
+pub fn in_percent(fraction: f64) -> f64 {
+    (fraction * 1e9).round() / 1e7
+}
+
+/// Formats a fraction as in `35%`, or `-` if it is unknown.
+pub fn share(fraction: Option<f64>) -> String {
+    fraction.map_or_else(
+        || "-".into(),
+        |known| format!("{:.0}%", in_percent(known).abs()),
+    )
+}
+
+/// Formats a load above the average as in `+8%` or `even`, or `-` if it is unknown.
+pub fn busiest(overload: Option<f64>) -> String {
+    match overload.map(in_percent) {
+        None => "-".into(),
+        Some(..=0.5) => "even".into(),
+        Some(percent) => format!("+{percent:.0}%"),
+    }
+}
+
 /// Lists the first [`MAX_LISTED`] items and counts the rest: `a, b, c, +2 more`.
 pub fn short_list<S: AsRef<str>>(all: &[S]) -> String {
     let named: Vec<&str> = all.iter().take(MAX_LISTED).map(AsRef::as_ref).collect();

@@ -3,126 +3,151 @@
 use std::io::{self, Write};
 
 use super::{
-    BOLD, CYAN, Columns, DIM, GREEN, INDENT, PLAIN, WIDTH, YELLOW, length, notes, paragraph,
+    BOLD, Columns, DIM, INDENT, PLAIN, YELLOW, command, decision_style, figures, length, notes,
+    paragraph, service_name, width,
 };
+use zonewise_core::decide::Verdict;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::report::{
-    PortsReport, RegionalReport, RemedyReport, ServiceReport, TradeOffReport, ZoneReport, load,
-    port_list,
+    CapacityReport, Category, QualityReport, RegionalReport, RemedyReport, ServiceReport,
+    ServiceRow, TradeOffReport, ZoneReport, port_list,
 };
-use zonewise_core::words;
+use zonewise_core::settings::Mode;
+use zonewise_core::words::{self, busiest, in_percent, share};
 
-/// Statistics for a group of endpoints with the same ports.
-struct GroupStats<'a> {
-    service: &'a ServiceReport,
-    zones: &'a [ZoneReport],
-    regional: Option<&'a RegionalReport>,
-    ready: usize,
-    in_zone: Option<f64>,
-    worst_overload: Option<f64>,
-}
-
-impl<'a> GroupStats<'a> {
-    fn of_all(service: &'a ServiceReport) -> Self {
-        Self {
-            service,
-            zones: &service.zones,
-            regional: service.regional.as_ref(),
-            ready: service.ready_endpoints,
-            in_zone: service.in_zone_share,
-            worst_overload: service.worst_overload,
+/// Prints the long form. It omits a reason that `capacity` gives for the whole cluster.
+pub(in crate::cli) fn service(
+    out: &mut impl Write,
+    service: &ServiceReport,
+    capacity: &CapacityReport,
+) -> io::Result<()> {
+    let row = &service.row;
+    let is_cluster_wide = row.reason.is_some() && row.reason == capacity.reason;
+    let reason = row.reason.as_deref().unwrap_or_default();
+    heading(
+        out,
+        row,
+        if is_cluster_wide {
+            "(nodes allow no hints)"
+        } else {
+            reason
+        },
+    )?;
+    answer(out, service)?;
+    if !is_cluster_wide {
+        let style = if row.category <= Category::Hinted {
+            PLAIN
+        } else {
+            DIM
+        };
+        paragraph(out, style, (INDENT, INDENT), &service.cause)?;
+        for sentence in service.weights.sentences() {
+            paragraph(out, DIM, (INDENT, "    "), &sentence)?;
         }
-    }
-
-    fn of_ports(service: &'a ServiceReport, ports: &'a PortsReport) -> Self {
-        Self {
-            service,
-            zones: &ports.zones,
-            regional: ports.regional.as_ref(),
-            ready: ports.ready_endpoints,
-            in_zone: ports.in_zone_share,
-            worst_overload: ports.worst_overload,
-        }
-    }
-
-    /// Whether any endpoint is hinted, or kube-proxy follows hints in any zone.
-    fn has_hints(&self) -> bool {
-        let mut zones = self.zones.iter();
-        zones.any(|zone| zone.hinted > 0 || !matches!(zone.mode, TrafficMode::Cluster(_)))
-    }
-}
-
-pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
-    heading(out, service)?;
-    paragraph(out, PLAIN, (INDENT, INDENT), &service.message)?;
-    for sentence in service.weights.sentences() {
-        paragraph(out, DIM, (INDENT, "    "), &sentence)?;
-    }
-    let is_used = service.kube_proxy_chooses && service.ready_endpoints > 0;
-    if is_used && service.decision != "Kept" {
-        if service.ports.is_empty() {
-            stats(out, &GroupStats::of_all(service))?;
-        }
-        for ports in &service.ports {
-            writeln!(
-                out,
-                "{INDENT}{BOLD}Behind {}{BOLD:#}",
-                port_list(&ports.ports)
-            )?;
-            stats(out, &GroupStats::of_ports(service, ports))?;
+        if !matches!(
+            row.category,
+            Category::Kept | Category::Idle | Category::Ineligible
+        ) {
+            port_groups(out, service)?;
         }
         remedies(out, service)?;
-        trade_offs(out, &service.trade_offs)?;
+        trade_offs(out, service)?;
     }
-    notes(out, &service.notes)
+    notes(out, &service.notes, INDENT)
 }
 
-fn stats(out: &mut impl Write, stats: &GroupStats<'_>) -> io::Result<()> {
-    if stats.ready == 0 {
-        return writeln!(out, "{INDENT}{DIM}no ready endpoint{DIM:#}");
+/// Prints the effect of the decision, the opt-in, and whether the decision is applied.
+fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+    let row = &service.row;
+    let effect = effect(row, row.now, row.after).map(|effect| format!("Traffic {effect}."));
+    let opt_in = row.heuristic.as_ref().zip(row.opt_in.as_ref());
+    let threshold = in_percent(service.threshold);
+    let opt_in = opt_in
+        .map(|(heuristic, source)| format!("{heuristic} by {source}, threshold {threshold}%."));
+    let sentences: Vec<String> = effect.into_iter().chain(opt_in).collect();
+    let joined = [sentences.join(" ")];
+    let fits = INDENT.len() + length(&joined[0]) <= width();
+    for line in if fits { &joined[..] } else { &sentences } {
+        paragraph(out, BOLD, (INDENT, INDENT), line)?;
     }
-    if stats.has_hints() {
-        zones(out, stats, true)?;
-        exceptions(out, stats.zones)?;
-    } else if stats.service.decision == "Strip" {
-        zones(out, stats, false)?;
-        stats
-            .regional
-            .map_or(Ok(()), |regional| regions(out, regional))?;
+    let pending = match row.mode {
+        _ if row.drifted => "Drifted: the stored slices differ from this decision.",
+        Mode::Observe if row.changes => "Mode Observe: zonewise does not apply this decision.",
+        _ => "",
+    };
+    paragraph(out, YELLOW, (INDENT, INDENT), pending)
+}
+
+/// `None` if the traffic is unknown.
+fn effect(row: &ServiceRow, now: QualityReport, after: QualityReport) -> Option<String> {
+    now.in_zone_share.or(after.in_zone_share)?;
+    let [in_zone, busiest] = figures(now, after, row.changes);
+    Some(format!("in zone {in_zone}, busiest {busiest}"))
+}
+
+fn port_groups(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+    let row = &service.row;
+    if service.ports.is_empty() {
+        return tables(out, row, &service.zones, service.regional.as_ref());
     }
-    let summary = summary(stats);
-    paragraph(out, DIM, (INDENT, INDENT), &summary.unwrap_or_default())
+    for (ports, group) in service.ports.iter().zip(&service.port_groups) {
+        let ready = || words::count(ports.ready_endpoints, "ready endpoint");
+        let effect = effect(row, group.now.quality, group.after.quality).unwrap_or_else(ready);
+        let text = format!("Behind {}: {effect}", port_list(&ports.ports));
+        paragraph(out, BOLD, (INDENT, INDENT), &text)?;
+        if ports.ready_endpoints > 0 {
+            tables(out, row, &ports.zones, ports.regional.as_ref())?;
+        }
+    }
+    Ok(())
+}
+
+/// Prints the zones and regions of a port group, unless the Service neither has nor requests hints.
+fn tables(
+    out: &mut impl Write,
+    row: &ServiceRow,
+    zones: &[ZoneReport],
+    regional: Option<&RegionalReport>,
+) -> io::Result<()> {
+    let is_hinted =
+        |zone: &ZoneReport| zone.hinted > 0 || !matches!(zone.mode, TrafficMode::Cluster(_));
+    let has_hints = zones.iter().any(is_hinted);
+    if !has_hints && row.category != Category::Stripped {
+        return Ok(());
+    }
+    zone_table(out, row, zones, has_hints)?;
+    if has_hints {
+        exceptions(out, zones)?;
+    }
+    regional.map_or(Ok(()), |regional| regions(out, regional))
 }
 
 fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
-    let first = match service.decision {
-        "Hints" => "Would keep more: ",
-        "Untouched" => "To opt in: ",
-        _ => "Would help: ",
+    let mut prefix = match service.row.decision {
+        Verdict::Hints => "To keep more in zone,",
+        Verdict::Untouched => "To opt in,",
+        Verdict::Strip | Verdict::Kept => "To get hints,",
     };
-    let width = first.len();
-    for (index, remedy) in service.remedies.iter().enumerate() {
-        let prefix = if index == 0 { first } else { "or: " };
-        let (prefix, rest) = (
-            format!("{INDENT}{prefix:>width$}"),
-            " ".repeat(INDENT.len() + width),
-        );
-        paragraph(out, PLAIN, (&prefix, &rest), &describe_remedy(remedy))?;
+    for remedy in &service.remedies {
+        let text = format!("{prefix} {}", describe_remedy(remedy));
+        paragraph(out, PLAIN, (INDENT, INDENT), &text)?;
+        if let RemedyReport::Threshold { command: line, .. }
+        | RemedyReport::Overlap { command: line, .. } = remedy
+        {
+            command(out, "    ", line, width())?;
+        }
+        prefix = "Or";
     }
     Ok(())
 }
 
 fn describe_remedy(remedy: &RemedyReport) -> String {
-    let effect = |in_zone: f64, overload: f64| {
-        let at = if overload < 0.005 {
-            String::new()
-        } else {
-            format!(" at {:.0}% above the average", overload * 100.0)
-        };
+    let effect = |in_zone, overload| {
         format!(
-            "which keeps {:.0}% of the traffic in its zone{at}",
-            in_zone * 100.0
+            "in zone {}, busiest {}",
+            share(Some(in_zone)),
+            busiest(Some(overload))
         )
     };
     match remedy {
@@ -131,7 +156,7 @@ fn describe_remedy(remedy: &RemedyReport) -> String {
             zones,
             behind: by_ports,
         } => {
-            let more = words::count(*endpoints as usize, "more ready endpoint");
+            let more = words::count(*endpoints as usize, "ready endpoint");
             let mut parts: Vec<String> = Vec::new();
             for entry in by_ports {
                 let names = port_list(&entry.ports);
@@ -141,136 +166,127 @@ fn describe_remedy(remedy: &RemedyReport) -> String {
             if by_ports.is_empty() {
                 parts.extend(zones.iter().map(|(zone, more)| format!("{more} in {zone}")));
             }
-            format!("{more}: {}", parts.join(", "))
+            format!("add {more}: {}.", parts.join(", "))
         }
         RemedyReport::Threshold {
-            threshold,
             in_zone_share,
             worst_overload,
+            ..
         } => format!(
-            "the annotation zonewise.dev/overload-threshold: \"{threshold}\", {}",
+            "raise the threshold ({}):",
             effect(*in_zone_share, *worst_overload)
         ),
         RemedyReport::Overlap {
             in_zone_share,
             worst_overload,
-        } => format!(
-            "the annotation service.kubernetes.io/topology-mode: zonewise.dev/Overlap, {}",
-            effect(*in_zone_share, *worst_overload)
-        ),
+            ..
+        } => format!("use Overlap ({}):", effect(*in_zone_share, *worst_overload)),
     }
 }
 
-/// Prints the in-zone share and the worst overload for each threshold.
-fn trade_offs(out: &mut impl Write, trade_offs: &[TradeOffReport]) -> io::Result<()> {
-    if trade_offs.len() < 2 {
+/// Prints the result at each threshold, unless the decision and the remedies already show them all.
+fn trade_offs(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+    let suggested = service.remedies.iter().find_map(|remedy| match remedy {
+        RemedyReport::Threshold { in_zone_share, .. } => Some(*in_zone_share),
+        _ => None,
+    });
+    let is_shown = |point: &TradeOffReport| {
+        point.current || share(Some(point.in_zone_share)) == share(suggested)
+    };
+    if service.trade_offs.iter().all(is_shown) {
         return Ok(());
     }
     writeln!(out, "{INDENT}{DIM}threshold  in zone  busiest{DIM:#}")?;
-    for entry in trade_offs {
-        let percent = |fraction: f64| format!("{:.0}%", fraction * 100.0);
-        let mark = if entry.current { "  now" } else { "" };
+    for point in &service.trade_offs {
+        let mark = if point.current { "  as decided" } else { "" };
         writeln!(
             out,
-            "{INDENT}{:>9}  {:>7}  {:>+6.0}%{mark}",
-            percent(entry.threshold),
-            percent(entry.in_zone_share),
-            entry.worst_overload.max(0.0) * 100.0,
+            "{INDENT}{:>9}  {:>7}  {:>7}{mark}",
+            share(Some(point.threshold)),
+            share(Some(point.in_zone_share)),
+            busiest(Some(point.worst_overload)),
         )?;
     }
     Ok(())
 }
 
-fn heading(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
-    let style = match service.decision {
-        "Hints" => GREEN,
-        "Strip" => YELLOW,
-        "Kept" => CYAN,
-        _ => DIM,
-    };
-    let name = if service.name.is_empty() {
-        "(slices of no Service)".to_owned()
-    } else {
-        format!("{}/{}", service.namespace, service.name)
-    };
-    let reason = service
-        .reason
-        .map(|reason| format!(" {reason}"))
-        .unwrap_or_default();
-    let (address_type, decision) = (service.address_type, service.decision);
-    let width = length(&format!("{name} {address_type}  {decision}{reason}"));
-    let gap = if width <= WIDTH { "  " } else { "\n  " };
+fn heading(out: &mut impl Write, row: &ServiceRow, reason: &str) -> io::Result<()> {
+    let (name, style) = (service_name(row), decision_style(row));
+    let address_type = words::printable(&row.address_type);
+    let decision = words::printable(format!("{} {reason}", row.decision.as_str()).trim_end());
+    let fits = length(&format!("{name} {address_type}  {decision}")) <= width();
+    let gap = if fits { "  " } else { "\n  " };
     writeln!(
         out,
-        "{BOLD}{name}{BOLD:#} {address_type}{gap}{style}{decision}{style:#}{reason}",
+        "{BOLD}{name}{BOLD:#} {address_type}{gap}{style}{decision}{style:#}"
     )
 }
 
 /// Prints one row per zone. The hint columns appear only if `has_hints` is set.
-fn zones(out: &mut impl Write, stats: &GroupStats<'_>, has_hints: bool) -> io::Result<()> {
-    const WITH_HINTS: usize = 59;
+fn zone_table(
+    out: &mut impl Write,
+    row: &ServiceRow,
+    zones: &[ZoneReport],
+    has_hints: bool,
+) -> io::Result<()> {
+    const WITH_HINTS: usize = 56;
     const WITHOUT_HINTS: usize = 24;
-    let names = stats.zones.iter().map(|zone| &*zone.name);
+    let names = zones.iter().map(|zone| &*zone.name);
     let columns = Columns::new(names, if has_hints { WITH_HINTS } else { WITHOUT_HINTS });
     let (zone, gap) = (columns.name("zone"), columns.bar_padding());
     write!(out, "{zone}{DIM}   share  ready  minimum")?;
     if has_hints {
-        write!(out, "  hinted{gap}  overload  kube-proxy uses")?;
+        write!(out, "  hinted{gap}   load  kube-proxy uses")?;
     }
     writeln!(out, "{DIM:#}")?;
-    let max = stats.zones.iter().map(|zone| zone.hinted).max();
-    for zone in stats.zones {
-        let (name, share) = (columns.name(&zone.name), zone.share * 100.0);
-        let (ready, minimum) = (zone.endpoints, minimum(stats.service, zone));
-        write!(out, "{name}  {share:>5.1}%  {ready:>5}  {minimum:>7}")?;
+    let max = zones.iter().map(|zone| zone.hinted).max();
+    for zone in zones {
+        let (name, percent) = (columns.name(&zone.name), in_percent(zone.share));
+        let (ready, minimum) = (zone.endpoints, minimum(row, zone));
+        write!(out, "{name}  {percent:>5.1}%  {ready:>5}  {minimum:>7}")?;
         if has_hints {
             #[expect(clippy::cast_precision_loss)]
             let bar = columns.bar(zone.hinted as f64 / max.unwrap_or(0).max(1) as f64);
-            let (hinted, overload, used) = (zone.hinted, overload(zone), used(zone));
-            write!(out, "  {hinted:>6}{bar}  {overload:>8}  {used}")?;
+            let load = share(zone.overload.map(|overload| 1.0 + overload));
+            let (hinted, used) = (zone.hinted, used(zone));
+            write!(out, "  {hinted:>6}{bar}  {load:>5}  {used}")?;
         }
         writeln!(out)?;
     }
     Ok(())
 }
 
-/// Prints the load that hints would give each region. For a hinted Service, its message already has these figures.
+/// Prints the load that hints would give each region.
 fn regions(out: &mut impl Write, regional: &RegionalReport) -> io::Result<()> {
-    const HEADINGS: &str = "   share  ready  overload if hinted";
+    const HEADINGS: &str = "   share  ready  load with hints";
     let names = regional.regions.iter().map(|region| &*region.name);
     let columns = Columns::new(names.chain(["region"]), HEADINGS.len());
     writeln!(out, "{}{DIM}{HEADINGS}{DIM:#}", columns.name("region"))?;
     for region in &regional.regions {
-        let (name, share) = (columns.name(&region.name), region.share * 100.0);
-        let load = region
-            .average_load
-            .map(|load| format!("{:+.0}%", (load * 100.0).round() - 100.0));
-        let (ready, load) = (region.endpoints, load.as_deref().unwrap_or("-"));
-        writeln!(out, "{name}  {share:>5.1}%  {ready:>5}  {load:>18}")?;
+        let (name, percent) = (columns.name(&region.name), in_percent(region.share));
+        let (ready, load) = (region.endpoints, share(region.average_load));
+        writeln!(out, "{name}  {percent:>5.1}%  {ready:>5}  {load:>15}")?;
     }
-    Ok(())
+    let in_region = share(Some(regional.in_region_share));
+    writeln!(
+        out,
+        "{INDENT}{DIM}{in_region} of traffic stays in its region.{DIM:#}"
+    )
 }
 
 /// The minimum does not apply to Overlap, which shares endpoints between zones.
-fn minimum(service: &ServiceReport, zone: &ZoneReport) -> String {
-    if service.heuristic == Some(Heuristic::Overlap.as_str()) {
+fn minimum(row: &ServiceRow, zone: &ZoneReport) -> String {
+    if row.heuristic.as_deref() == Some(Heuristic::Overlap.as_str()) {
         return "-".to_owned();
     }
     zone.minimum.to_string()
 }
 
-fn overload(zone: &ZoneReport) -> String {
-    zone.overload.map_or_else(
-        || "-".to_owned(),
-        |overload| format!("{:+.0}%", overload * 100.0),
-    )
-}
-
-fn used(zone: &ZoneReport) -> String {
+fn used(zone: &ZoneReport) -> &'static str {
     match zone.mode {
-        TrafficMode::PreferSameNode => "its own node's".to_owned(),
-        TrafficMode::PreferSameZone => format!("its {} hinted", zone.hinted),
-        TrafficMode::Cluster(_) => "all endpoints".to_owned(),
+        TrafficMode::PreferSameNode => "its own node's",
+        TrafficMode::PreferSameZone => "the hinted ones",
+        TrafficMode::Cluster(_) => "all endpoints",
     }
 }
 
@@ -303,29 +319,4 @@ fn exception(zone: &ZoneReport) -> Option<String> {
         TrafficMode::PreferSameNode | TrafficMode::Cluster(_) => "all endpoints",
     };
     Some(format!("nodes without a node hint use {elsewhere}"))
-}
-
-/// Summarizes where traffic goes. `None` if there are hints but the in-zone share is unknown.
-fn summary(stats: &GroupStats<'_>) -> Option<String> {
-    let in_region = stats
-        .regional
-        .map(|regional| regional.in_region_share * 100.0);
-    let in_region =
-        in_region.map_or_else(String::new, |share| format!(", {share:.0}% in its region"));
-    let local = stats.in_zone.map(|share| {
-        format!(
-            "{:.0}% of traffic stays in its zone{in_region}",
-            share * 100.0
-        )
-    });
-    if !stats.has_hints() {
-        let local = local.map(|local| format!("; {local}")).unwrap_or_default();
-        return Some(format!("kube-proxy uses all ready endpoints{local}."));
-    }
-    // For `Hints`, the Service's message already includes the overload.
-    let worst = stats
-        .worst_overload
-        .filter(|_| stats.service.decision != "Hints");
-    let worst = worst.map(|worst| format!("; {}", load(worst)));
-    local.map(|local| format!("{local}{}.", worst.unwrap_or_default()))
 }

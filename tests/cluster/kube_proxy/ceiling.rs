@@ -10,6 +10,7 @@ use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Snapshot, decide};
+use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::report::{Filter, Report, ServiceReport};
 use zonewise_core::settings::Settings;
 
@@ -120,30 +121,33 @@ impl Case {
         }
     }
 
-    /// Applies decisions until no slice changes or waits for its siblings.
+    /// Stores the slices of the report, and checks that no slice would change again or waits for its siblings.
     fn converge(&mut self) -> ServiceReport {
         let now = "2026-01-01T00:00:00Z".parse().expect("a time");
         let cluster = self.objects.load(StoreRules::default(), now).cluster();
-        // The store has the callers now. Reports on their slices would only take time.
-        self.objects.slices.truncate(self.slices);
         let (name, settings) = (Some("shop/web"), Settings::default());
         let read =
             |slice: &Value| Arc::new(SliceRecord::read(&typed_slice(slice).expect("a slice")));
-        for _ in 0..5 {
-            let report = Report::new(&cluster, &settings, &self.objects, &Filter::default());
-            let service = report.services.into_iter().find(|s| s.name == "web");
-            let mut service = service.expect("it is reported");
-            self.objects.slices = std::mem::take(&mut service.stored);
-            let records: Vec<_> = self.slices().iter().map(read).collect();
-            let snapshot = Snapshot::take(&cluster, name).with_slices(records.clone());
-            let differs = |slice: &Arc<SliceRecord>| {
-                decide(&snapshot, name, slice, &StoredHints::AsSent, &settings).differs(slice)
-            };
-            if service.reason != Some("SiblingsOutOfStep") && !records.iter().any(differs) {
-                return service;
-            }
-        }
-        panic!("the slices do not converge: {}", json!(self.slices()));
+        let web = Filter {
+            names: vec!["shop/web".into()],
+            ..Filter::default()
+        };
+        let report = Report::new(&cluster, &settings, &self.objects, &web);
+        let service = report.services.into_iter().next();
+        let mut service = service.expect("it is reported");
+        self.objects.slices = std::mem::take(&mut service.stored);
+        let records: Vec<_> = self.slices().iter().map(read).collect();
+        let snapshot = Snapshot::take(&cluster, name).with_slices(records.clone());
+        let differs = |slice: &Arc<SliceRecord>| {
+            decide(&snapshot, name, slice, &StoredHints::AsSent, &settings).differs(slice)
+        };
+        let waits = service.row.reason.as_deref() == Some("SiblingsOutOfStep");
+        assert!(
+            !waits && !records.iter().any(differs),
+            "the slices do not converge: {}",
+            json!(self.slices())
+        );
+        service
     }
 
     /// The ready endpoints behind each port, by address and port number.
@@ -169,14 +173,14 @@ impl Case {
         let dump = || {
             format!(
                 "{:?}, {geography}: {}",
-                service.heuristic,
+                service.row.heuristic,
                 json!(self.slices())
             )
         };
         let (mut busiest, mut all_targets) = (0.0_f64, Vec::new());
         for (port, ready) in self.ports() {
             if ready.values().any(|endpoint| endpoint["hints"].is_null()) {
-                assert_ne!(service.decision, "Hints", "{}", dump());
+                assert_ne!(service.row.decision.as_str(), "Hints", "{}", dump());
                 continue;
             }
             let targets = ready.iter().map(|(key, endpoint)| {
@@ -208,7 +212,7 @@ impl Case {
             busiest = busiest.max(loads.worst_overload());
             all_targets.extend(targets);
         }
-        if service.decision != "Hints" {
+        if service.row.decision.as_str() != "Hints" {
             return Vec::new();
         }
         let reported = service.worst_overload.expect("it is known");
@@ -231,9 +235,10 @@ impl Case {
         let features = features
             .into_iter()
             .filter_map(|(name, has)| has.then_some(name));
+        let mut heuristics = Heuristic::ALL.map(Heuristic::as_str).into_iter();
         features
             .chain(["hinted", geography.source])
-            .chain(service.heuristic)
+            .chain(heuristics.find(|name| service.row.heuristic.as_deref() == Some(name)))
             .collect()
     }
 }

@@ -26,7 +26,7 @@ fn cluster_with_slices() -> String {
     )
 }
 
-fn yaml(value: &Value) -> String {
+pub fn yaml(value: &Value) -> String {
     serde_saphyr::to_string(value).unwrap()
 }
 
@@ -45,12 +45,12 @@ impl Folder {
 }
 
 /// A file of the repository.
-fn repository(path: &str) -> String {
+pub fn repository(path: &str) -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     root.join(path).display().to_string()
 }
 
-fn assert_success(output: &Output) -> &str {
+pub fn assert_success(output: &Output) -> &str {
     assert!(output.status.success(), "{}", stderr(output));
     assert_eq!(stderr(output), "");
     let text = stdout(output);
@@ -58,7 +58,7 @@ fn assert_success(output: &Output) -> &str {
     text
 }
 
-fn assert_failure(output: &Output, code: i32, parts: &[&str]) {
+pub fn assert_failure(output: &Output, code: i32, parts: &[&str]) {
     let text = stderr(output);
     assert_eq!(
         (output.status.code(), stdout(output)),
@@ -75,7 +75,7 @@ fn assert_failure(output: &Output, code: i32, parts: &[&str]) {
 }
 
 /// Undoes line wrapping.
-fn unwrapped(text: &str) -> String {
+pub fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -224,21 +224,21 @@ fn explain_names_the_nodes_that_lack_something() {
 }
 
 #[test]
-fn explain_in_yaml_prints_the_slices_as_they_would_be_stored() {
+fn explain_prints_the_slices_as_they_would_be_stored() {
     let folder = Folder::with("cluster.yaml", &cluster_with_slices());
     let output = run(&[
         "explain",
         "-f",
         &folder.path("cluster.yaml"),
         "-o",
-        "yaml",
+        "slices",
         "web",
     ]);
     let text = assert_success(&output);
     let slices: Vec<Value> = serde_saphyr::from_multiple(text).unwrap();
     assert_eq!(slices, [hinted(&balanced(), &ZONES)]);
     let again = run_with_input(
-        &["explain", "-f", "-", "-o", "yaml"],
+        &["explain", "-f", "-", "-o", "slices"],
         &(cluster::sample() + text),
     );
     let again: Vec<Value> = serde_saphyr::from_multiple(assert_success(&again)).unwrap();
@@ -247,7 +247,10 @@ fn explain_in_yaml_prints_the_slices_as_they_would_be_stored() {
 
 #[test]
 fn explain_reads_yaml_and_json_from_standard_input() {
-    let output = run_with_input(&["explain", "-f", "-"], &cluster_with_slices());
+    let output = run_with_input(
+        &["explain", "-o", "wide", "-f", "-"],
+        &cluster_with_slices(),
+    );
     let text = assert_success(&output);
     for part in [
         "zone-a",
@@ -326,20 +329,19 @@ fn a_cluster_without_services_still_shows_its_zones() {
 }
 
 #[test]
-fn only_a_missing_file_named_like_a_service_gets_a_suggestion() {
-    let folder = Folder::with("cluster.yaml", &cluster_with_slices());
-    let file = folder.path("cluster.yaml");
-    let advice = "; a Service's name goes before -f";
-    assert_failure(&run(&["explain", "-f", &file, "web"]), 2, &[advice]);
-    for arguments in [
-        ["explain", "-f", "web", "-A"],
-        ["explain", "-f", &file, "web.yaml"],
-        ["explain", "api", "-f", "web"],
-    ] {
-        let output = run(&arguments);
-        assert_failure(&output, 2, &["No such file"]);
-        assert!(!stderr(&output).contains(advice), "{}", stderr(&output));
-    }
+fn the_file_flag_takes_one_value_and_may_be_repeated() {
+    let folder = Folder::with("a,b.yaml", &cluster::sample());
+    let file = folder.path("a,b.yaml");
+    let output = run_with_input(
+        &["explain", "-f", &file, "-f", "-", "web"],
+        &yaml(&balanced()),
+    );
+    assert!(assert_success(&output).starts_with("shop/web IPv4  Hints\n"));
+    assert_failure(
+        &run(&["explain", "-f", &file, "web.yaml"]),
+        2,
+        &["repeat -f"],
+    );
 }
 
 #[test]
@@ -388,28 +390,32 @@ fn explain_names_the_file_that_is_missing_or_wrong_and_the_line() {
     assert_failure(
         &run(&["explain", "-o", "xml"]),
         2,
-        &["[possible values: table, json, yaml]"],
+        &["[possible values: table, wide, json, yaml, slices]"],
     );
 }
 
 #[test]
 fn the_example_works_with_explain_and_demo() {
-    let explained = run(&["explain", "-f", &repository("examples/cluster.yaml")]);
+    let arguments = ["explain", "-f", &repository("examples/cluster.yaml")];
+    let explained = zonewise()
+        .args(arguments)
+        .env("COLUMNS", "80")
+        .output()
+        .unwrap();
     let explained = assert_success(&explained);
     let played = run(&["demo", "--once"]);
     let played = assert_success(&played);
-    assert!(
-        played.starts_with(explained),
-        "the demo shows the report of its example"
-    );
+    let (zones, sent) = played
+        .split_once(explained)
+        .expect("the demo shows the list of its example");
     assert_fits_a_terminal(played);
-    let sent = &played[explained.len()..];
     assert!(
         sent.contains("slices were sent to https://localhost:"),
         "{sent}"
     );
-    for part in ["shop/web", "zone-a", "zone-b", "zone-c"] {
-        assert!(explained.contains(part), "{part:?} in {explained}");
+    assert!(explained.contains("shop/web"), "{explained}");
+    for part in ZONES {
+        assert!(zones.contains(part), "{part:?} in {zones}");
     }
 }
 
@@ -431,13 +437,20 @@ fn the_readme_shows_what_the_demo_prints() {
 
 #[test]
 fn the_sample_names_exclusions_with_correct_plurals() {
-    let explained = run(&["explain", "-f", &repository("examples/cluster.yaml")]);
+    let explained = run(&[
+        "explain",
+        "-o",
+        "wide",
+        "-f",
+        &repository("examples/cluster.yaml"),
+    ]);
     let text = unwrapped(assert_success(&explained));
     for part in [
         "control-plane-a, control-plane-b, control-plane-c (ControlPlane)",
         "worker-c3 (NotReady)",
         "worker-new (Settling: new, and still without zone or CPU)",
-        "2 ready endpoints for 3 zones, and each zone needs one of its own; add 2 ready endpoints.",
+        "2 ready endpoints for 3 zones, and each zone needs one of its own.",
+        "To get hints, add 2 ready endpoints: 1 in zone-a, 1 in zone-c.",
         "Endpoints 10.1.0.66, 10.1.0.67, 10.1.0.68 have no known zone",
     ] {
         assert!(text.contains(part), "{part:?} in {text}");
@@ -462,7 +475,7 @@ fn at_most_three_excluded_nodes_are_named() {
     let node = "---\nkind: Node\nmetadata: {name: NAME, labels: {node-role.kubernetes.io/control-plane: \"\"}}\n";
     let control_planes = ["cp1", "cp2", "cp3", "cp4", "cp5"].map(|name| node.replace("NAME", name));
     let input = cluster_with_slices() + &control_planes.concat();
-    let output = run_with_input(&["explain", "-f", "-"], &input);
+    let output = run_with_input(&["explain", "-o", "wide", "-f", "-"], &input);
     let text = assert_success(&output);
     assert!(
         text.contains("cp1, cp2, cp3, +2 more (ControlPlane)\n"),
@@ -480,7 +493,7 @@ fn long_names_fit_a_terminal_too() {
     let name = "a-service-whose-name-is-nearly-as-long-as-a-label-may-be-in-all";
     let slice = slice_of(name, endpoints(&[zones[0], zones[0], zones[1]]));
     let input = nodes + &cluster::service(name, "Auto") + "---\n" + &yaml(&slice);
-    let output = run_with_input(&["explain", "-f", "-"], &input);
+    let output = run_with_input(&["explain", "-o", "wide", "-f", "-"], &input);
     let text = assert_success(&output);
     assert_fits_a_terminal(text);
     assert!(
@@ -551,7 +564,7 @@ fn node_hints_are_reported_as_kube_proxy_follows_them() {
     let text = unwrapped(assert_success(&output));
     for part in [
         "- its own node's",
-        "- its 1 hinted",
+        "- the hinted ones",
         "zone-a, zone-b: nodes without a node hint use the zone's hinted endpoints",
     ] {
         assert!(text.contains(part), "{part:?} in {text}");
@@ -599,7 +612,10 @@ fn ports_that_differ_have_tables_of_their_own() {
         let ports = report["services"][0]["ports"].as_array().unwrap();
         assert_eq!(ports.len(), if differ { 2 } else { 0 });
         let text = explain(&[]);
-        for heading in ["  Behind port http\n", "  Behind port metrics\n"] {
+        for heading in [
+            "  Behind port http: in zone ",
+            "  Behind port metrics: in zone ",
+        ] {
             assert_eq!(text.contains(heading), differ, "{text}");
         }
     }
@@ -924,7 +940,7 @@ fn assert_ok_with_closed_pipe(arguments: &[&str]) {
 fn a_closed_pipe_is_not_an_error() {
     let folder = Folder::with("cluster.yaml", &cluster_with_slices());
     let file = folder.path("cluster.yaml");
-    for output in ["table", "json", "yaml"] {
+    for output in ["table", "wide", "json", "yaml", "slices"] {
         assert_ok_with_closed_pipe(&["explain", "-o", output, "-f", &file]);
     }
 }

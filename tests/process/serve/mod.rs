@@ -6,6 +6,7 @@ mod certificates;
 mod clients;
 mod commands;
 mod connections;
+mod explain;
 mod files;
 mod flags;
 mod overload;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::loose::{Loose, Pairs, RawQuantity};
-use super::selector::NodeSelector;
+use super::selector::{HashedLabels, Selector};
 use super::wire::{Condition, Node, Wire};
 use crate::planner::capacity::{self, CapacityRules, Cpu, Exclusion, ZONE_LABEL};
 use crate::planner::quantity::parse_cpu;
@@ -28,7 +28,7 @@ pub struct NodeRules {
     /// Labels that exclude a node, regardless of their value.
     pub excluded_labels: Vec<String>,
     /// If set, only matching nodes count.
-    pub selector: Option<NodeSelector>,
+    pub selector: Option<Selector>,
     /// The label that holds a node's region. If empty, the cluster is one region.
     pub region_label: String,
     /// How capacity is measured.
@@ -61,7 +61,7 @@ impl NodeRules {
         let is_selected = self
             .selector
             .as_ref()
-            .is_none_or(|selector| selector.matches(labels));
+            .is_none_or(|selector| selector.matches(&HashedLabels::read(labels)));
         (!is_selected).then_some(Exclusion::NotSelected)
     }
 }

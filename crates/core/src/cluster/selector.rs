@@ -1,10 +1,34 @@
 //! Label selectors in kubectl syntax: `pool=web,tier in (a,b),!spot`.
 
-use super::loose::Pairs;
+use super::loose::{Pairs, WireText};
+use super::name_hash::NameHash;
 
-/// A label selector for Nodes. All requirements must match.
+/// The labels of an object, as hashes of keys and values.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct HashedLabels(Box<[(NameHash, NameHash)]>);
+
+impl HashedLabels {
+    /// A null value is an empty string, as in the API server.
+    pub fn read<T: WireText>(labels: Option<&Pairs<T>>) -> Self {
+        let labels = labels.into_iter().flat_map(Pairs::iter);
+        let hashes =
+            labels.map(|(key, value)| (NameHash::of(key), NameHash::of(value.unwrap_or_default())));
+        Self(hashes.collect())
+    }
+
+    /// Whether the label `key` exists. If `values` is given, the label must have one of them.
+    pub fn has(&self, key: &str, values: Option<&[String]>) -> bool {
+        let key = NameHash::of(key);
+        let value = self.0.iter().find(|(known, _)| *known == key);
+        value.is_some_and(|(_, value)| {
+            values.is_none_or(|values| values.iter().any(|one| NameHash::of(one) == *value))
+        })
+    }
+}
+
+/// A label selector for Nodes or Services. All requirements must match.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodeSelector(Vec<Requirement>);
+pub struct Selector(Vec<Requirement>);
 
 /// Requires the label `key`. If `values` is set, the label must have one of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +56,7 @@ pub enum SelectorError {
     Value(String),
 }
 
-impl NodeSelector {
+impl Selector {
     /// Parses comma-separated requirements as `kubectl get -l` does: `key`, `!key`, `key=value`, `key!=value`, `key in
     /// (a,b)` and `key notin (a,b)`. `key>1` and `key<1` are not supported.
     ///
@@ -45,18 +69,9 @@ impl NodeSelector {
     }
 
     /// Whether `labels` meet every requirement.
-    pub fn matches(&self, labels: Option<&Pairs<Box<str>>>) -> bool {
+    pub fn matches(&self, labels: &HashedLabels) -> bool {
         self.0.iter().all(|requirement| {
-            let mut pairs = labels.into_iter().flat_map(Pairs::iter);
-            let label = pairs.find(|(key, _)| *key == requirement.key);
-            let is_met = label.is_some_and(|(_, value)| {
-                let is_value = |wanted: &String| wanted == value.unwrap_or_default();
-                requirement
-                    .values
-                    .as_ref()
-                    .is_none_or(|values| values.iter().any(is_value))
-            });
-            is_met != requirement.is_negated
+            labels.has(&requirement.key, requirement.values.as_deref()) != requirement.is_negated
         })
     }
 }
@@ -161,9 +176,9 @@ mod tests {
 
     fn matches(selector: &str, labels: &str) -> bool {
         let labels: Pairs<Box<str>> = serde_json::from_str(labels).unwrap();
-        NodeSelector::parse(selector)
+        Selector::parse(selector)
             .unwrap()
-            .matches(Some(&labels))
+            .matches(&HashedLabels::read(Some(&labels)))
     }
 
     #[test]
@@ -193,7 +208,11 @@ mod tests {
         ] {
             assert!(!matches(selector, web), "{selector}");
         }
-        assert!(!NodeSelector::parse("pool").unwrap().matches(None));
+        assert!(
+            !Selector::parse("pool")
+                .unwrap()
+                .matches(&HashedLabels::default())
+        );
     }
 
     #[test]
@@ -202,10 +221,10 @@ mod tests {
             "", "a,", "a=b c", "a in b", "a in (b", "a=(b)", "a b", "-a", "a=-b", "a>1", "/a",
             "a/", "a..b/c", "A.b/c", "a_b/c", "a/b/c",
         ] {
-            assert!(NodeSelector::parse(bad).is_err(), "{bad}");
+            assert!(Selector::parse(bad).is_err(), "{bad}");
         }
         assert_eq!(
-            NodeSelector::parse("a=b c").unwrap_err().to_string(),
+            Selector::parse("a=b c").unwrap_err().to_string(),
             "\"b c\" is not a valid label value"
         );
     }

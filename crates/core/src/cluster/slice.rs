@@ -3,10 +3,11 @@
 use std::hash::{DefaultHasher, Hasher as _};
 use std::net::{IpAddr, Ipv6Addr};
 
-use super::loose::{Loose, Pairs, WireText};
+use super::loose::{Loose, WireText};
 use super::name_hash::NameHash;
+use super::selector::HashedLabels;
 use super::weights::StoredWeights;
-use super::wire::{Endpoint, EndpointSlice, Metadata, Port, Wire};
+use super::wire::{Endpoint, EndpointSlice, Port, Wire};
 
 /// The label that ties a slice to its Service.
 pub const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
@@ -210,15 +211,16 @@ pub struct SliceRecord {
     /// One record per endpoint, in the slice's order.
     pub endpoints: Box<[EndpointRecord]>,
     /// Label keys and values, for matching a webhook's `objectSelector`.
-    pub labels: Box<[(NameHash, NameHash)]>,
+    pub labels: HashedLabels,
     /// The controller that writes the slice.
     pub manager: Manager,
     /// The hash of the resourceVersion, used to detect writes.
     pub version: NameHash,
     /// The annotation `zonewise.dev/weights`, if it is valid.
     pub weights: Option<StoredWeights>,
-    /// Whether any endpoint has node hints. zonewise never plans node hints.
-    pub has_node_hints: bool,
+    /// Each node hint with the index of its endpoint, sorted by index; `None` if no endpoint has `hints.forNodes`.
+    /// zonewise never plans node hints.
+    pub node_hints: Option<Box<[(usize, NameHash)]>>,
     /// The path of the first malformed field. If set, the slice can't be planned.
     pub malformed_field: Option<&'static str>,
 }
@@ -240,11 +242,11 @@ impl SliceRecord {
             ports,
             port_numbers,
             endpoints: endpoints.map(read_endpoint).collect(),
-            labels: metadata.map(read_labels).unwrap_or_default(),
+            labels: HashedLabels::read(metadata.and_then(|m| m.labels.get())),
             manager: Manager::read(metadata.and_then(|m| m.label(MANAGED_BY_LABEL))),
             version: NameHash::of(version.unwrap_or_default()),
             weights: StoredWeights::read(wire),
-            has_node_hints: wire.endpoints().any(Endpoint::has_node_hints),
+            node_hints: read_node_hints(wire),
             malformed_field: wire.malformed_field(),
         }
     }
@@ -257,29 +259,31 @@ impl SliceRecord {
             ports: Box::default(),
             port_numbers: Box::default(),
             endpoints: Box::default(),
-            labels: Box::default(),
+            labels: HashedLabels::default(),
             version: NameHash::of(""),
             manager: Manager::default(),
             weights: None,
-            has_node_hints: false,
+            node_hints: None,
             malformed_field: None,
         }
     }
 
-    /// Whether the slice has the label `key`. If `values` is given, the label must have one of them.
-    pub fn has_label(&self, key: &str, values: Option<&[String]>) -> bool {
-        let key = NameHash::of(key);
-        let value = self.labels.iter().find(|(known, _)| *known == key);
-        value.is_some_and(|(_, value)| {
-            values.is_none_or(|values| values.iter().any(|one| NameHash::of(one) == *value))
-        })
+    /// The nodes that the endpoint at `index` is hinted for.
+    pub fn hinted_nodes(&self, index: usize) -> impl Iterator<Item = NameHash> {
+        let all = self.node_hints.as_deref().unwrap_or_default();
+        let rest = all[all.partition_point(|(endpoint, _)| *endpoint < index)..].iter();
+        rest.map_while(move |(endpoint, node)| (*endpoint == index).then_some(*node))
     }
 }
 
-fn read_labels<T: WireText>(metadata: &Metadata<T>) -> Box<[(NameHash, NameHash)]> {
-    let labels = metadata.labels.get().into_iter().flat_map(Pairs::iter);
-    let labels = labels.filter_map(|(key, value)| Some((NameHash::of(key), NameHash::of(value?))));
-    labels.collect()
+fn read_node_hints<T: WireText>(wire: &EndpointSlice<T>) -> Option<Box<[(usize, NameHash)]>> {
+    let endpoints = wire.endpoints.items().iter().enumerate();
+    let hints = endpoints.flat_map(|(index, endpoint)| {
+        let nodes = endpoint.get().into_iter().flat_map(Endpoint::node_hints);
+        nodes.map(move |node| (index, NameHash::of(node)))
+    });
+    let has_any = wire.endpoints().any(Endpoint::has_node_hints);
+    has_any.then(|| hints.collect())
 }
 
 /// The Service that a slice belongs to, as `namespace/name`.

@@ -15,6 +15,7 @@ use super::callers::{self, CallerSpread, Callers};
 use super::changes::Changes;
 use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
+use super::selector::{HashedLabels, Selector};
 use super::service::ServiceRecord;
 use super::slices::Slices;
 use super::weights::StoredWeights;
@@ -189,6 +190,8 @@ impl ServiceState {
 pub struct Cluster {
     capacity: ArcSwap<MeasuredCapacity>,
     services: FastMap<Box<str>, Arc<ServiceState>>,
+    /// Separate from `services`, so that a label change invalidates no evaluation.
+    service_labels: FastMap<NameHash, HashedLabels>,
     /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
     zones_of_nodes: FastMap<NameHash, NameHash>,
@@ -214,6 +217,13 @@ impl Cluster {
     /// The current state of a Service, by `namespace/name`.
     pub fn service(&self, key: &str) -> Option<Arc<ServiceState>> {
         self.services.pin().get(key).cloned()
+    }
+
+    /// Whether the Service `namespace/name` exists and its labels match `selector`.
+    pub fn service_matches(&self, key: &str, selector: &Selector) -> bool {
+        let all = self.service_labels.pin();
+        let labels = all.get(&NameHash::of(key));
+        labels.is_some_and(|labels| selector.matches(labels))
     }
 
     /// The settings of a Namespace, if it has any.

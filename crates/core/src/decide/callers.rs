@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Snapshot;
 use super::endpoint_set::EndpointZone;
@@ -41,7 +41,7 @@ pub struct CallerCount {
 }
 
 /// Why a caller adds no weight.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CallerProblem {
     /// `--callers-across-namespaces=false` excludes the caller. Its existence is not checked.
     OtherNamespace,

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use super::kept::{EndpointHints, KeptHints};
@@ -43,7 +44,7 @@ pub enum Action {
 }
 
 /// The kind of an [`Action`], without its data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr, Serialize, Deserialize)]
 pub enum Verdict {
     /// [`Action::Hint`].
     Hints,
@@ -109,7 +110,7 @@ impl Decision {
         };
         let mut endpoints = slice.endpoints.iter().enumerate();
         !is_planned
-            || slice.has_node_hints
+            || slice.node_hints.is_some()
             || endpoints.any(|(index, endpoint)| self.hints_of(index, slice) != endpoint.hints)
     }
 
@@ -134,10 +135,10 @@ impl Decision {
             hints: self.hints_of(index, stored),
             ..endpoint.clone()
         });
+        let keeps_hints = matches!(self.action, Action::Keep(_) | Action::Leave);
         SliceRecord {
             endpoints: endpoints.collect(),
-            has_node_hints: stored.has_node_hints
-                && matches!(self.action, Action::Keep(_) | Action::Leave),
+            node_hints: stored.node_hints.clone().filter(|_| keeps_hints),
             ..stored.clone()
         }
     }

@@ -2,7 +2,6 @@
 //! that change.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
 
 use super::trial::Trial;
 use crate::planner::allocation::{Threshold, extra_needed, least_threshold, neediest_zone};
@@ -294,17 +293,19 @@ impl TradeOff {
 
 /// The budget of a trade-off search. The search returns at most 12 results: one per plan, plus the current result.
 const MAX_PLANS: u32 = 11;
-const MAX_DURATION: Duration = Duration::from_millis(50);
 
-/// Finds the best in-zone share at thresholds near `threshold`. `current` is the Service's result at `threshold`.
+/// Finds the best in-zone share at thresholds near `threshold`. `current` is the Service's result, if it has hints.
 /// Returns the results by ascending threshold. Omits a new result if a lower threshold gives at least the same share.
 ///
 /// The search tries thresholds 1, 2, 4, … percentage points above and below `threshold`. It then tries the values in
 /// between until the budget runs out.
 #[must_use]
-pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) -> Vec<TradeOff> {
+pub fn trade_offs(
+    trial: &Trial<'_>,
+    current: Option<TradeOff>,
+    threshold: Threshold,
+) -> Vec<TradeOff> {
     let joined = trial.joined();
-    let started = Instant::now();
     let highest = Threshold::MAX.millionths() / PERCENT;
     let start = threshold.millionths() / PERCENT;
     let distances = (0..10).map(|power| 1 << power).chain(1..=highest);
@@ -313,28 +314,25 @@ pub fn trade_offs(trial: &Trial<'_>, current: TradeOff, threshold: Threshold) ->
         [higher, start.checked_sub(distance)].into_iter().flatten()
     });
     let mut known = ShareCurve::default();
-    known.insert(start, Some(current));
+    known.insert(start, current);
     let mut points = Vec::new();
-    for planned in 0..MAX_PLANS {
+    for _ in 0..MAX_PLANS {
         let Some(percent) = outward.find(|percent| known.may_gain(*percent)) else {
             break;
         };
-        let elapsed = started.elapsed();
-        if elapsed + elapsed / planned.max(1) > MAX_DURATION {
-            break;
-        }
         let threshold = Threshold::from_millionths(percent * PERCENT);
         let quality = joined.with_threshold(threshold).quality();
         let point = quality.map(|quality| TradeOff::of(quality, threshold));
         known.insert(percent, point);
-        points.extend(point.filter(|point| !current.dominates(point)));
+        points
+            .extend(point.filter(|point| current.is_none_or(|current| !current.dominates(point))));
     }
     points.sort_by(|one, other| {
         let by_share = other.quality.in_zone.total_cmp(&one.quality.in_zone);
         one.threshold.cmp(&other.threshold).then(by_share)
     });
     points.dedup_by(|higher, lower| lower.dominates(higher));
-    points.push(current);
+    points.extend(current);
     points.sort_by_key(|point| point.threshold);
     points
 }

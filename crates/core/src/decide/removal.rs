@@ -77,6 +77,6 @@ pub fn has_kubernetes_hints(slice: &SliceRecord) -> bool {
         _ => false,
     };
     slice.manager == Manager::EndpointSliceController
-        && !slice.has_node_hints
+        && slice.node_hints.is_none()
         && slice.endpoints.iter().all(is_own_zone)
 }

@@ -15,15 +15,16 @@ use crate::words;
 #[must_use]
 pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceRecord]) -> String {
     let weights = decision.weights();
-    let ports = by_port(snapshot, slices, &weights, |_, _| Vec::new());
-    summarize(&ports, &weights, &decision.capacity)
+    let ports = by_port(snapshot, slices, &weights);
+    summarize(&ports, &weights, &decision.capacity, loads)
 }
 
-/// Like [`hinted`], for traffic that is already computed.
+/// Like [`hinted`], for traffic that is already computed. `ending` completes the sentence of each port group.
 pub(crate) fn summarize(
     ports: &[PortTraffic],
     weights: &[u64],
     capacity: &MeasuredCapacity,
+    ending: fn(&PortTraffic) -> String,
 ) -> String {
     let measure = match capacity.capacity.rules.measure {
         _ if *weights != *capacity.weights => "their weights",
@@ -39,12 +40,11 @@ pub(crate) fn summarize(
             "serve"
         };
         format!(
-            "{} {serve} {} in proportion to {measure}; {}; {}{}.",
+            "{} {serve} {} in proportion to {measure}; {}{}.",
             words::count(endpoints.len(), "ready endpoint"),
             words::count(zones, "zone"),
             zones_served(port),
-            load(port.traffic.worst_overload.unwrap_or_default()),
-            regions(&port.traffic.regions)
+            ending(port)
         )
     };
     if let [all] = ports {
@@ -54,6 +54,12 @@ pub(crate) fn summarize(
     let sentences =
         used.map(|port| format!("Behind {}, {}", port_list(&port.ports), sentence(port)));
     sentences.collect::<Vec<_>>().join(" ")
+}
+
+/// Describes the busiest endpoint and the regions, for the end of the summary.
+pub(crate) fn loads(port: &PortTraffic) -> String {
+    let busiest = load(port.traffic.worst_overload.unwrap_or_default());
+    format!("; {busiest}{}", regions(&port.traffic.regions))
 }
 
 /// Formats each region's average load, for the end of the summary.
@@ -84,8 +90,7 @@ fn zones_served(port: &PortTraffic) -> String {
 }
 
 /// Describes the load of the busiest endpoint.
-#[must_use]
-pub fn load(overload: f64) -> String {
+fn load(overload: f64) -> String {
     if overload < 0.005 {
         return "load is even".to_owned();
     }

@@ -21,13 +21,10 @@ pub struct PortTraffic {
 
 /// Computes the traffic of each port group (ports with the same endpoints). All `slices` belong to one Service and have
 /// the same address type.
-///
-/// `zones_of_node_hints` maps a slice index and an endpoint index to the zones of the endpoint's hinted Nodes.
 pub fn by_port(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
     weights: &[u64],
-    zones_of_node_hints: impl Fn(usize, usize) -> Vec<Option<NameHash>>,
 ) -> Vec<PortTraffic> {
     let capacity = snapshot.capacity();
     let number = |zone: &NameHash| capacity.zone_number(*zone).map(usize::from);
@@ -35,7 +32,10 @@ pub fn by_port(
     let endpoint = |backend: Backend<'_>| {
         let entry = set.used_entry(backend);
         let hints = entry.record.hints.zones();
-        let nodes = zones_of_node_hints(entry.slice, entry.index);
+        let nodes = slices[entry.slice].hinted_nodes(entry.index);
+        let nodes: Vec<_> = nodes
+            .map(|node| snapshot.cluster.zone_of_node(node))
+            .collect();
         let member = &set.members()[backend.member];
         RoutedEndpoint {
             zone: member.zone.counted().map(usize::from),

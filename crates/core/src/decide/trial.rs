@@ -19,7 +19,7 @@ use crate::planner::reason::Reason;
 use crate::settings::Settings;
 
 /// Slices converge after two rounds, or four with Overlap.
-const MAX_ROUNDS: u32 = 6;
+pub const MAX_ROUNDS: u32 = 6;
 
 /// A hypothetical version of a Service and its slices of one address type.
 #[derive(Debug, Clone)]
@@ -241,7 +241,7 @@ impl<'a> Trial<'a> {
             if converged {
                 let records: Vec<&SliceRecord> = slices.iter().map(|slice| &**slice).collect();
                 let weights = self.weights(&self.params()?);
-                let ports = by_port(&snapshot, &records, &weights, |_, _| Vec::new());
+                let ports = by_port(&snapshot, &records, &weights);
                 return traffic::quality(&ports);
             }
         }

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use super::quantity::Millicores;
@@ -58,7 +59,7 @@ impl CapacityNode {
 }
 
 /// The unit of a zone's capacity.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Measure {
     /// Allocatable CPU.
     #[default]

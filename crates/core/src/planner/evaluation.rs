@@ -169,7 +169,8 @@ impl<'a> Evaluation<'a> {
             .chain(std::iter::once((self.unnamed, self.endpoints)))
     }
 
-    fn load(&self, hints: &ZoneSet) -> f64 {
+    /// The load of an endpoint with these hints, as a multiple of the cluster's average.
+    pub fn load(&self, hints: &ZoneSet) -> f64 {
         // Any threshold works here: the load does not depend on it.
         self.ceiling(Threshold::KUBERNETES).load(self.served(hints))
     }

@@ -4,6 +4,7 @@
 //! Node hints take precedence, as they do since Kubernetes 1.34 enabled the feature gate
 //! `PreferSameTrafficDistribution`.
 
+use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use super::auto::Origin;
@@ -42,7 +43,7 @@ pub struct ReadyEndpoint {
 }
 
 /// Which endpoints kube-proxy spreads its node's traffic over.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, Serialize, Deserialize)]
 pub enum TrafficMode {
     /// The endpoints hinted for the node.
     PreferSameNode,
@@ -53,7 +54,7 @@ pub enum TrafficMode {
 }
 
 /// Why kube-proxy ignores hints.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FallbackCause {
     /// No endpoint is ready.
     NoReadyEndpoint,

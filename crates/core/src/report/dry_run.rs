@@ -1,109 +1,163 @@
-//! Applies decisions to the slices of one Service in memory.
+//! Applies decisions to the slices of one Service in memory, until they stop changing.
 
 use std::sync::Arc;
 
-use serde_json::Value;
-
-use super::{IndexedSlice, SliceReport, slice_name};
-use crate::cluster::files::typed_slice;
-use crate::cluster::slice::{AddressType, SliceRecord};
+use super::Reporter;
+use crate::cluster::service::ServiceRecord;
+use crate::cluster::slice::{AddressType, EndpointRecord, SliceRecord};
+use crate::decide::removal::strip_stale;
 use crate::decide::stored::StoredHints;
-use crate::decide::{Decision, Snapshot, Verdict, decide};
-use crate::patch::patch;
+use crate::decide::trial::MAX_ROUNDS;
+use crate::decide::weights::WeightsAction;
+use crate::decide::{Action, Decision, Snapshot, Verdict, decide, is_ignored};
+use crate::planner::allocation::Threshold;
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
 
-/// The result of deciding the slices of one Service and address type in sequence. Each decision sees the earlier
-/// results, as consecutive writes would.
-pub(super) struct DryRun {
-    /// The decision reported for the Service: the first with the highest [`priority`]. A Service without slices is
-    /// treated as one empty slice.
+/// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
+pub(super) struct DryRun<'a> {
+    pub snapshot: &'a Snapshot<'a>,
+    pub settings: &'a Settings,
+    /// `namespace/name`; empty for slices without a Service.
+    pub service: &'a str,
+    pub address_type: AddressType,
+    /// The decision reported for the Service: the first of the last round with the lowest [`rank`]. A Service without
+    /// slices is treated as one empty slice.
     pub overall: Decision,
-    /// The input slices, sorted by name.
+    /// The stored slices, sorted by name.
     pub before: Vec<Arc<SliceRecord>>,
-    /// The slices after the decisions.
+    /// The slices once they stop changing.
     pub after: Vec<Arc<SliceRecord>>,
-    pub reports: Vec<SliceReport>,
-    /// The full JSON of `before`.
-    pub input: Vec<Value>,
-    /// The full JSON of `after`.
-    pub stored: Vec<Value>,
+    /// For each slice, the decision that turns `before` into `after`.
+    pub applied: Vec<Decision>,
+    /// Whether the controller would write a slice in mode `Active`.
+    pub needs_write: bool,
+    /// Whether the webhook's selectors exclude a slice.
+    pub is_excluded: bool,
 }
 
-impl DryRun {
+impl<'a> DryRun<'a> {
     pub fn new(
-        snapshot: &Snapshot<'_>,
-        settings: &Settings,
-        service: Option<&str>,
-        address_type: AddressType,
-        slices: &[IndexedSlice<'_>],
+        reporter: &Reporter<'a>,
+        snapshot: &'a Snapshot<'a>,
+        service: &'a str,
+        (address_type, before): (AddressType, Vec<Arc<SliceRecord>>),
     ) -> Self {
-        let decide_on = |snapshot: &Snapshot<'_>, slice: &SliceRecord| {
-            decide(snapshot, service, slice, &StoredHints::AsSent, settings)
+        let unchanged = Decision {
+            action: Action::Leave,
+            ..Decision::bare(Reason::NotSynced)
         };
-        let others = of_other_types(snapshot, address_type);
-        let input = slices.iter().filter_map(|(_, slice)| record(slice));
-        let before: Vec<_> = input.collect();
-        let mut after = before.clone();
-        let (mut reports, mut stored) = (Vec::new(), Vec::new());
-        let mut overall: Option<Decision> = None;
-        for (i, (_, slice)) in slices.iter().enumerate() {
-            let snapshot = snapshot.with_slices([&others[..], &after].concat());
-            let decision = decide_on(&snapshot, &after[i]);
-            let (next, patch) = apply(&decision, slice);
-            if let Some(record) = record(&next) {
-                after[i] = record;
-            }
-            reports.push(SliceReport::new(&next, patch));
-            stored.push(next);
-            let outranks = |known: &Decision| priority(&decision) > priority(known);
-            if overall.as_ref().is_none_or(outranks) {
-                overall = Some(decision);
-            }
-        }
-        let without_slices = || decide_on(snapshot, &SliceRecord::empty(address_type));
-        Self {
-            overall: overall.unwrap_or_else(without_slices),
+        let mut run = Self {
+            snapshot,
+            settings: reporter.settings,
+            service,
+            address_type,
+            applied: vec![unchanged.clone(); before.len()],
+            overall: unchanged,
+            after: before.clone(),
             before,
-            after,
-            reports,
-            input: slices.iter().map(|(_, slice)| (*slice).clone()).collect(),
-            stored,
+            needs_write: false,
+            is_excluded: false,
+        };
+        let mut current = snapshot.clone();
+        for _ in 0..MAX_ROUNDS {
+            let previous = run.after.clone();
+            let decisions =
+                (0..previous.len()).map(|index| run.write(reporter, &mut current, index));
+            let overall = decisions.min_by_key(rank);
+            run.overall =
+                overall.unwrap_or_else(|| run.decide(snapshot, &SliceRecord::empty(address_type)));
+            if run.after == previous {
+                break;
+            }
         }
+        run
+    }
+
+    fn decide(&self, snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Decision {
+        let service = Some(self.service).filter(|service| !service.is_empty());
+        decide(
+            snapshot,
+            service,
+            slice,
+            &StoredHints::AsSent,
+            self.settings,
+        )
+    }
+
+    /// Decides one slice and stores the result in `after` and in `current`.
+    fn write(
+        &mut self,
+        reporter: &Reporter<'_>,
+        current: &mut Snapshot<'a>,
+        index: usize,
+    ) -> Decision {
+        let slice = &self.after[index];
+        let decision = self.decide(current, slice);
+        if (reporter.excludes)(self.service, slice) {
+            self.is_excluded |= !is_ignored(slice, self.settings);
+            return decision;
+        }
+        let mut applied = decision.clone();
+        if strip_stale(self.record(), &decision, slice, false).is_some() {
+            applied.action = kubernetes_hints(current, slice);
+        }
+        let differs = applied.differs(slice);
+        self.needs_write |=
+            differs || WeightsAction::for_drift(current, &decision, slice) != WeightsAction::Leave;
+        if differs || applied.verdict() == Verdict::Kept {
+            self.after[index] = Arc::new(applied.apply(slice));
+            // Decisions also read the slices of other address types.
+            let all = self
+                .snapshot
+                .service()
+                .into_iter()
+                .flat_map(|state| state.slices.iter());
+            let others = all.filter(|slice| slice.address_type != self.address_type);
+            *current = self
+                .snapshot
+                .with_slices(others.chain(&self.after).cloned().collect());
+        }
+        if differs || self.applied[index].verdict() == Verdict::Untouched {
+            self.applied[index] = applied;
+        }
+        decision
+    }
+
+    /// `None` if the Service does not exist.
+    pub fn record(&self) -> Option<&ServiceRecord> {
+        self.snapshot.service()?.service.as_deref()
+    }
+
+    pub fn threshold(&self) -> Threshold {
+        let params = self.overall.params.as_ref();
+        params.map_or(self.settings.threshold, |params| params.threshold)
+    }
+
+    /// Whether kube-proxy would use hints for this Service.
+    pub fn is_proxied(&self) -> bool {
+        self.record()
+            .is_some_and(|service| service.hints_unused.is_none())
+            && !self.snapshot.capacity().weights.is_empty()
     }
 }
 
-/// Ranks decisions for the report. A slice that gets no hints matters most, and an ignored slice least.
-fn priority(decision: &Decision) -> u8 {
+/// Once the controller removes stale hints, Kubernetes hints each ready endpoint for its own zone. An [`Action`] can
+/// name only zones with capacity, so other endpoints get no hint here.
+fn kubernetes_hints(snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Action {
+    let own_zone = |endpoint: &EndpointRecord| {
+        let zone = endpoint.zone.filter(|_| endpoint.ready);
+        let number = zone.and_then(|zone| snapshot.capacity().zone_number(zone));
+        number.into_iter().collect()
+    };
+    Action::Hint(slice.endpoints.iter().map(own_zone).collect())
+}
+
+/// A slice that gets no hints matters most, and an ignored slice least.
+fn rank(decision: &Decision) -> u8 {
     match (decision.verdict(), &decision.reason) {
-        (_, Some(Reason::IgnoredManager { .. })) => 0,
+        (_, Some(Reason::IgnoredManager { .. })) => 2,
         (Verdict::Hints, _) => 1,
-        _ => 2,
+        _ => 0,
     }
-}
-
-/// The Service's slices of other address types. Decisions read them too.
-fn of_other_types(snapshot: &Snapshot<'_>, address_type: AddressType) -> Vec<Arc<SliceRecord>> {
-    let state = snapshot.service().into_iter();
-    let slices = state.flat_map(|state| state.slices.iter());
-    let others = slices.filter(|slice| slice.address_type != address_type);
-    others.cloned().collect()
-}
-
-fn record(slice: &Value) -> Option<Arc<SliceRecord>> {
-    typed_slice(slice).map(|wire| Arc::new(SliceRecord::read(&wire)))
-}
-
-/// Returns the patched slice and the patch.
-fn apply(decision: &Decision, slice: &Value) -> (Value, Value) {
-    let typed = typed_slice(slice);
-    let patch = typed.and_then(|typed| patch(decision, &typed, None, None).finish());
-    let patch: json_patch::Patch = patch
-        .and_then(|bytes| serde_json::from_slice(&bytes).ok())
-        .unwrap_or_default();
-    let mut next = slice.clone();
-    if let Err(error) = json_patch::patch(&mut next, &patch) {
-        tracing::error!(slice = slice_name(slice), %error, "applying the patch failed");
-    }
-    (next, serde_json::to_value(&patch).unwrap_or_default())
 }

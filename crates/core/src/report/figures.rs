@@ -1,80 +1,132 @@
-//! Computes the per-port figures and the remedies (suggested fixes) of one Service.
+//! Computes the per-port figures of one Service.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
 
+use super::Keyword;
 use super::dry_run::DryRun;
-use super::{
-    EndpointsBehind, PortsReport, RegionalReport, RemedyReport, TradeOffReport, ZoneReport,
-};
-use crate::cluster::files::typed_slice;
-use crate::cluster::loose::Loose;
-use crate::cluster::name_hash::NameHash;
+use super::regions::RegionalReport;
 use crate::cluster::slice::SliceRecord;
-use crate::cluster::store::{Cluster, MeasuredCapacity};
-use crate::cluster::wire::{Endpoint, EndpointSlice};
+use crate::cluster::store::MeasuredCapacity;
 use crate::decide::endpoint_set::EndpointSet;
-use crate::decide::remedy::{self, Remedy, TradeOff};
-use crate::decide::summary;
-use crate::decide::traffic::{self, PortTraffic, by_port, label};
-use crate::decide::trial::Trial;
-use crate::decide::{Decision, Snapshot, is_ignored};
+use crate::decide::traffic::{self, PortTraffic, by_port};
+use crate::decide::{is_ignored, summary};
 use crate::planner::allocation::{self, Threshold};
 use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
-use crate::planner::reason::Reason;
-use crate::settings::Settings;
+use crate::planner::kube_proxy::TrafficMode;
+
+/// The effect of hints on traffic.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct QualityReport {
+    /// The busiest endpoint's load above the average, on the worst port.
+    pub worst_overload: Option<f64>,
+    /// The fraction of traffic that stays in its zone, on the worst port.
+    pub in_zone_share: Option<f64>,
+}
+
+impl From<Option<Quality>> for QualityReport {
+    fn from(quality: Option<Quality>) -> Self {
+        Self {
+            worst_overload: quality.map(|quality| quality.worst_overload),
+            in_zone_share: quality.map(|quality| quality.in_zone),
+        }
+    }
+}
+
+/// The figures of ports that have the same endpoints.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PortsReport {
+    /// Port names, with the suffix `/UDP` or `/SCTP` unless the protocol is TCP. An unnamed port is `""`.
+    pub ports: Vec<String>,
+    /// The number of ready endpoints behind each port.
+    pub ready_endpoints: usize,
+    /// The busiest endpoint's load above the average after the decision.
+    pub worst_overload: Option<f64>,
+    /// The fraction of traffic that stays in its zone after the decision.
+    pub in_zone_share: Option<f64>,
+    /// The lowest threshold at which Auto has a plan for these ports.
+    pub least_threshold: Option<f64>,
+    /// The figures by region; absent if the cluster is one region.
+    #[serde(flatten)]
+    pub regional: Option<RegionalReport>,
+    /// The zones with capacity.
+    pub zones: Vec<ZoneReport>,
+}
+
+/// The endpoints and load of one Service in one zone.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ZoneReport {
+    /// The value of the zone label.
+    pub name: Arc<str>,
+    /// The zone's share of the traffic, from 0 to 1.
+    pub share: f64,
+    /// The number of ready endpoints located in the zone.
+    pub endpoints: usize,
+    /// The region's ready endpoints times the zone's share of the region's traffic, such as 10 × 0.25 = 2.5.
+    pub desired: f64,
+    /// The fewest endpoints that can serve the zone and stay under the ceiling.
+    pub minimum: u32,
+    /// The number of endpoints hinted for the zone after the decision.
+    pub hinted: usize,
+    /// The busiest endpoint's load above the average, among the endpoints that serve the zone.
+    pub overload: Option<f64>,
+    /// How kube-proxy routes in the zone: `PreferSameZone`, `Cluster`, or `PreferSameNode` on nodes with node hints.
+    pub kube_proxy: Keyword,
+    /// The typed form of `kube_proxy`, with the reason if kube-proxy ignores the hints.
+    pub mode: TrafficMode,
+    /// How kube-proxy routes on the zone's nodes that have no node hint.
+    pub mode_elsewhere: TrafficMode,
+}
 
 /// The traffic distribution under one set of hints.
 pub(super) struct ServiceFigures {
-    capacity: Arc<MeasuredCapacity>,
+    pub capacity: Arc<MeasuredCapacity>,
     /// Each zone's capacity, or its weight in `zonewise.dev/zone-weights`.
-    weights: Vec<u64>,
+    pub weights: Vec<u64>,
     /// Ready endpoints behind any port. Duplicates count once.
     pub ready: usize,
-    ports: Vec<PortTraffic>,
+    pub ports: Vec<PortTraffic>,
     threshold: Threshold,
+    /// Whether kube-proxy would use hints for the Service.
+    pub proxied: bool,
 }
 
 impl ServiceFigures {
-    /// Returns the figures for the current hints and for the decided hints. The figures for the decided hints exclude
-    /// ignored slices, unless all slices are ignored.
-    pub fn before_and_after(
-        cluster: &Cluster,
-        snapshot: &Snapshot<'_>,
-        run: &DryRun,
-        settings: &Settings,
-    ) -> (Self, Self) {
-        let params = run.overall.params.as_ref();
-        let threshold = params.map_or(settings.threshold, |params| params.threshold);
+    /// The figures for the stored hints. They include ignored slices, because kube-proxy reads them.
+    pub fn now(run: &DryRun<'_>) -> Self {
+        Self::new(run, run.before.iter())
+    }
+
+    /// The figures for the decided hints. They exclude ignored slices, unless all slices are ignored.
+    pub fn after(run: &DryRun<'_>) -> Self {
+        let ignored = |slice: &Arc<SliceRecord>| is_ignored(slice, run.settings);
+        let all_ignored = run.after.iter().all(ignored);
+        Self::new(
+            run,
+            run.after
+                .iter()
+                .filter(|slice| all_ignored || !ignored(slice)),
+        )
+    }
+
+    fn new<'a>(run: &DryRun<'_>, slices: impl Iterator<Item = &'a Arc<SliceRecord>>) -> Self {
+        let records: Vec<&SliceRecord> = slices.map(|slice| &**slice).collect();
         let weights = run.overall.weights();
-        let compute = |slices: &[(&SliceRecord, &Value)]| {
-            let wires: Vec<_> = slices.iter().map(|(_, slice)| typed_slice(slice)).collect();
-            let records: Vec<&SliceRecord> = slices.iter().map(|(record, _)| *record).collect();
-            let zones = |slice: usize, index| {
-                let wire = wires[slice].as_ref();
-                wire.map_or_else(Vec::new, |wire| zones_of_node_hints(cluster, wire, index))
-            };
-            let capacity = snapshot.capacity();
-            let set = EndpointSet::gather_stored(&records, snapshot);
-            Self {
-                capacity: capacity.clone(),
-                ready: set.members().len(),
-                ports: by_port(snapshot, &records, &weights, zones),
-                weights: weights.clone(),
-                threshold,
-            }
-        };
-        let before = pairs(&run.before, &run.input);
-        let after = pairs(&run.after, &run.stored);
-        let included = after.iter().copied();
-        let included = included.filter(|(slice, _)| !is_ignored(slice, settings));
-        let included: Vec<_> = included.collect();
-        let after = if included.is_empty() { after } else { included };
-        (compute(&before), compute(&after))
+        let set = EndpointSet::gather_stored(&records, run.snapshot);
+        Self {
+            capacity: run.snapshot.capacity().clone(),
+            ready: set.members().len(),
+            ports: by_port(run.snapshot, &records, &weights),
+            weights,
+            threshold: run.threshold(),
+            proxied: run.is_proxied(),
+        }
     }
 
     pub fn ports_differ(&self) -> bool {
@@ -83,7 +135,7 @@ impl ServiceFigures {
 
     /// The overload and in-zone share on the worst port.
     pub fn quality(&self) -> Option<Quality> {
-        traffic::quality(&self.ports)
+        traffic::quality(&self.ports).filter(|_| self.proxied)
     }
 
     pub fn least_threshold(&self) -> Option<f64> {
@@ -98,14 +150,14 @@ impl ServiceFigures {
     }
 
     /// The figures of each port group. Loads are omitted if kube-proxy never uses hints for the Service.
-    pub fn ports(&self, proxied: bool) -> Vec<PortsReport> {
+    pub fn ports(&self) -> Vec<PortsReport> {
         let report = |port: &PortTraffic| PortsReport {
             ports: port.ports.clone(),
             ready_endpoints: port.endpoints.len(),
-            worst_overload: port.traffic.worst_overload.filter(|_| proxied),
-            in_zone_share: port.traffic.in_zone_share.filter(|_| proxied),
+            worst_overload: port.traffic.worst_overload.filter(|_| self.proxied),
+            in_zone_share: port.traffic.in_zone_share.filter(|_| self.proxied),
             least_threshold: self.least_threshold_for(port.endpoints.len()),
-            regional: RegionalReport::of(&port.traffic).filter(|_| proxied),
+            regional: RegionalReport::of(&port.traffic).filter(|_| self.proxied),
             zones: self.zones(port),
         };
         self.ports.iter().map(report).collect()
@@ -139,7 +191,7 @@ impl ServiceFigures {
                     .filter(|e| e.hints.contains(&i))
                     .count(),
                 overload: port.traffic.overload[i],
-                kube_proxy: port.traffic.modes[i].as_str(),
+                kube_proxy: port.traffic.modes[i].as_str().into(),
                 mode: port.traffic.modes[i],
                 mode_elsewhere: port.traffic.modes_elsewhere[i],
             }
@@ -148,112 +200,12 @@ impl ServiceFigures {
         zones.enumerate().map(zone).collect()
     }
 
-    /// The message for a `Hints` decision.
-    pub fn message(&self) -> String {
-        summary::summarize(&self.ports, &self.weights, &self.capacity)
+    /// Describes the hints. `ending` completes the sentence of each port group.
+    pub fn summary(&self, ending: fn(&PortTraffic) -> String) -> String {
+        summary::summarize(&self.ports, &self.weights, &self.capacity, ending)
     }
-
-    /// Suggests more endpoints, a higher threshold or Overlap, if they would help.
-    pub fn remedies(&self, trial: &Trial<'_>, overall: &Decision) -> Vec<RemedyReport> {
-        let remedies = match &overall.reason {
-            None => {
-                let in_zone = self.quality().map(|quality| quality.in_zone);
-                let higher = in_zone.and_then(|in_zone| remedy::higher_threshold(trial, in_zone));
-                higher.into_iter().collect()
-            }
-            // The Overlap annotation opts the Service in. Overlap also tolerates endpoints without a zone.
-            Some(Reason::NotOptedIn | Reason::LeftToKubernetes | Reason::NoZoneSpecified(_)) => {
-                remedy::overlap(trial).into_iter().collect()
-            }
-            Some(reason) if may_have_remedy(reason) => remedy::remedies(trial),
-            Some(_) => Vec::new(),
-        };
-        let reports = remedies.iter().map(|remedy| self.remedy(trial, remedy));
-        reports.collect()
-    }
-
-    fn remedy(&self, trial: &Trial<'_>, remedy: &Remedy) -> RemedyReport {
-        match remedy {
-            Remedy::Endpoints(more) => {
-                let in_zones = |more: &[u32]| -> BTreeMap<Arc<str>, u32> {
-                    let zones = self.capacity.capacity.zones.iter();
-                    let more = zones
-                        .map(|zone| zone.name.clone())
-                        .zip(more.iter().copied());
-                    more.filter(|(_, more)| *more > 0).collect()
-                };
-                let sum = |zone: usize| more.iter().map(|more| more[zone]).sum();
-                let sum: Vec<u32> = (0..self.weights.len()).map(sum).collect();
-                let behind = trial.port_sets().zip(more).filter(|_| more.len() > 1);
-                let behind = behind.filter(|(_, more)| more.iter().any(|more| *more > 0));
-                let behind = behind.map(|(slice, more)| EndpointsBehind {
-                    ports: slice.ports.iter().map(label).collect(),
-                    zones: in_zones(more),
-                });
-                RemedyReport::Endpoints {
-                    endpoints: more.iter().flatten().sum(),
-                    zones: in_zones(&sum),
-                    behind: behind.collect(),
-                }
-            }
-            Remedy::Threshold(threshold, quality) => RemedyReport::Threshold {
-                threshold: threshold.as_fraction(),
-                in_zone_share: quality.in_zone,
-                worst_overload: quality.worst_overload,
-            },
-            Remedy::Overlap(quality) => RemedyReport::Overlap {
-                in_zone_share: quality.in_zone,
-                worst_overload: quality.worst_overload,
-            },
-        }
-    }
-}
-
-fn pairs<'a>(
-    records: &'a [Arc<SliceRecord>],
-    slices: &'a [Value],
-) -> Vec<(&'a SliceRecord, &'a Value)> {
-    records.iter().map(|record| &**record).zip(slices).collect()
-}
-
-fn may_have_remedy(reason: &Reason) -> bool {
-    matches!(
-        reason,
-        Reason::Shortfall(_)
-            | Reason::InRegion { .. }
-            | Reason::RegionOverloaded { .. }
-            | Reason::TooManyZones { .. }
-            | Reason::NoBetterThanNone { zoneless: None }
-            | Reason::NoOverlap { .. }
-            | Reason::OwnZonesOverloaded { .. }
-            | Reason::PortBelowMinimum { .. }
-            | Reason::PortOverloaded { .. }
-    )
-}
-
-pub(super) fn trade_offs(points: Vec<TradeOff>, current: TradeOff) -> Vec<TradeOffReport> {
-    let report = |point: TradeOff| TradeOffReport {
-        threshold: point.threshold.as_fraction(),
-        in_zone_share: point.quality.in_zone,
-        worst_overload: point.quality.worst_overload,
-        current: point == current,
-    };
-    points.into_iter().map(report).collect()
 }
 
 fn count(endpoints: usize) -> u32 {
     u32::try_from(endpoints).unwrap_or(u32::MAX)
-}
-
-/// The zones of the Nodes in an endpoint's `hints.forNodes`; `None` for an unknown zone.
-fn zones_of_node_hints(
-    cluster: &Cluster,
-    slice: &EndpointSlice<Box<str>>,
-    index: usize,
-) -> Vec<Option<NameHash>> {
-    let endpoint = slice.endpoints.items().get(index).and_then(Loose::get);
-    let nodes = endpoint.into_iter().flat_map(Endpoint::node_hints);
-    nodes
-        .map(|node| cluster.zone_of_node(NameHash::of(node)))
-        .collect()
 }

@@ -2,37 +2,31 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::dry_run::DryRun;
-use super::split;
-use crate::cluster::annotations::{
-    ZONE_WEIGHTS, misplaced_on_namespace, misplaced_on_service, own_keys,
-};
-use crate::cluster::files::{Objects, typed_slice};
+use crate::cluster::annotations::ZONE_WEIGHTS;
+use crate::cluster::files::typed_slice;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, MeasuredCapacity};
-use crate::cluster::wire::{Endpoint, EndpointSlice, Service, Wire as _};
+use crate::cluster::wire::{Endpoint, EndpointSlice};
 use crate::decide::{Verdict, is_ignored};
 use crate::planner::capacity::{ZONE_LABEL, Zone};
 use crate::planner::counts::gcd;
 use crate::settings::Settings;
 use crate::words;
 
-/// The limit on misspelt annotations reported for one Service.
-const MAX_MISSPELT: usize = 10;
+/// Reports conflicting region labels and similar zone names.
+pub(super) fn for_zones(capacity: &MeasuredCapacity) -> Vec<String> {
+    let similar = similar(&capacity.capacity.zones);
+    mixed_regions(capacity).into_iter().chain(similar).collect()
+}
 
-/// Reports cordoned nodes, empty zone labels, conflicting region labels and similar zone names.
+/// Reports cordoned nodes and empty zone labels.
 pub(super) fn for_nodes(nodes: &[Value], capacity: &MeasuredCapacity) -> Vec<String> {
-    let zones = &capacity.capacity.zones;
-    let found = [
-        cordoned(nodes, capacity),
-        empty_labels(nodes),
-        mixed_regions(capacity),
-    ];
-    found.into_iter().flatten().chain(similar(zones)).collect()
+    let found = [cordoned(nodes, capacity), empty_labels(nodes)];
+    found.into_iter().flatten().collect()
 }
 
 fn name(object: &Value) -> &str {
@@ -144,28 +138,24 @@ fn normalize(zone: &str) -> String {
     zone.to_lowercase().replace(['-', '_', '.'], "")
 }
 
-/// The notes for a Service (`namespace/name`) and its slices.
-pub(super) fn for_service(
-    cluster: &Cluster,
-    objects: &Objects,
-    service: &str,
-    run: &DryRun,
-    settings: &Settings,
-) -> Vec<String> {
-    let slices: Vec<EndpointSlice<Box<str>>> = run.input.iter().filter_map(typed_slice).collect();
-    let included = slices.iter().zip(&run.before);
-    let included = included.filter(|(_, record)| !is_ignored(record, settings));
-    let included = included.flat_map(|(slice, _)| ready(slice));
-    let hints = run.overall.verdict() == Verdict::Hints;
-    let all: Vec<_> = slices.iter().flat_map(ready).collect();
+/// Reports slices that zonewise does not change, and hints that Cilium ignores.
+pub(super) fn for_service(run: &DryRun<'_>) -> Vec<String> {
+    const EXCLUDED: &str =
+        "The webhook's selectors exclude slices of this Service, so their hints do not change.";
     let notes = [
-        ignored(&run.before, settings),
-        zone_mismatch(cluster, &all),
-        misspelt_zone(cluster, &all),
-        cilium_note(included).filter(|_| hints),
+        run.is_excluded.then(|| EXCLUDED.to_owned()),
+        ignored(&run.before, run.settings),
+        cilium_note(run).filter(|_| run.overall.verdict() == Verdict::Hints),
     ];
-    let misspelt = misspelt(objects, service);
-    notes.into_iter().flatten().chain(misspelt).collect()
+    notes.into_iter().flatten().collect()
+}
+
+/// Reports endpoints whose zone is probably wrong.
+pub(super) fn for_slices(cluster: &Cluster, slices: &[Value]) -> Vec<String> {
+    let slices: Vec<_> = slices.iter().filter_map(typed_slice).collect();
+    let all: Vec<_> = slices.iter().flat_map(ready).collect();
+    let notes = [zone_mismatch(cluster, &all), misspelt_zone(cluster, &all)];
+    notes.into_iter().flatten().collect()
 }
 
 fn ready(slice: &EndpointSlice<Box<str>>) -> impl Iterator<Item = &Endpoint<Box<str>>> {
@@ -255,41 +245,15 @@ fn first_of(endpoints: &[&&Endpoint<Box<str>>]) -> String {
     }
 }
 
-fn cilium_note<'e>(mut endpoints: impl Iterator<Item = &'e Endpoint<Box<str>>>) -> Option<String> {
-    let has_no_zone =
-        |endpoint: &&Endpoint<Box<str>>| endpoint.zone.text().is_none_or(str::is_empty);
-    let first = endpoints.find(has_no_zone)?;
+fn cilium_note(run: &DryRun<'_>) -> Option<String> {
+    let included = run
+        .before
+        .iter()
+        .filter(|slice| !is_ignored(slice, run.settings));
+    let mut endpoints = included.flat_map(|slice| &slice.endpoints);
+    let first = endpoints.find(|endpoint| endpoint.ready && endpoint.zone.is_none())?;
     Some(format!(
         "Cilium ignores all hints of this Service because the ready endpoint {} has no zone field.",
-        first.address().unwrap_or_default()
+        first.address
     ))
-}
-
-/// Reports zonewise annotations on the Service or its Namespace that are misspelt or on the wrong kind of object.
-fn misspelt(objects: &Objects, service: &str) -> Vec<String> {
-    let (namespace, name) = split(service);
-    let is_service = |object: &&Value| {
-        let own = object
-            .pointer("/metadata/namespace")
-            .and_then(Value::as_str);
-        self::name(object) == name && own.unwrap_or("default") == namespace
-    };
-    let service = objects.services.iter().find(is_service);
-    let service = service.and_then(|object| Service::<Box<str>>::deserialize(object).ok());
-    let mut namespaces = objects
-        .namespaces
-        .iter()
-        .filter_map(|object| object.metadata());
-    let for_namespace = namespaces.find(|metadata| metadata.name.text() == Some(namespace));
-    let for_service = service.as_ref().and_then(|object| object.metadata());
-    let for_service = own_keys(for_service)
-        .filter_map(misplaced_on_service)
-        .map(|sentence| format!("Service {name}: {sentence}."));
-    let for_namespace = own_keys(for_namespace)
-        .filter_map(misplaced_on_namespace)
-        .map(|sentence| format!("Namespace {namespace}: {sentence}."));
-    for_service
-        .chain(for_namespace)
-        .take(MAX_MISSPELT)
-        .collect()
 }

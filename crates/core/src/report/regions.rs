@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::planner::kube_proxy::Traffic;
 use crate::planner::regions::RegionLoad;
 
 /// The regions of a Service, or of one group of its ports.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RegionalReport {
     /// The fraction of traffic that stays in its region after the decision.
@@ -18,7 +18,7 @@ pub struct RegionalReport {
 }
 
 /// The endpoints and load of one region.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RegionReport {
     /// The value of the region label, or `(unlabelled)`.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::{Decision, Snapshot};
@@ -13,7 +13,7 @@ use crate::settings::Settings;
 use crate::words;
 
 /// Where a Service's zone weights come from.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct WeightsReport {
     /// The source of the weights in the decision.
     pub source: WeightsSource,
@@ -25,7 +25,7 @@ pub struct WeightsReport {
 }
 
 /// A source of zone weights.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WeightsSource {
     /// CPU or nodes.
     Capacity,
@@ -38,7 +38,7 @@ pub enum WeightsSource {
 }
 
 /// The ready endpoints of one caller.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CallerReport {
     /// `namespace/name`.

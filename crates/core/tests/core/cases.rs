@@ -4,7 +4,7 @@ use std::path::Path;
 
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::node::NodeRules;
-use zonewise_core::cluster::selector::NodeSelector;
+use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Snapshot, decide, summary};
@@ -76,8 +76,8 @@ impl Case {
 fn verdict(service: &ServiceReport) -> String {
     format!(
         "{} {}",
-        service.decision,
-        service.reason.unwrap_or_default()
+        service.row.decision.as_str(),
+        service.row.reason.as_deref().unwrap_or_default()
     )
 }
 
@@ -117,7 +117,7 @@ fn figures_are_per_port_if_ports_have_different_endpoints() {
     let uses_all: Vec<&str> = service.ports[1]
         .zones
         .iter()
-        .map(|zone| zone.kube_proxy)
+        .map(|zone| &*zone.kube_proxy)
         .collect();
     assert_eq!(uses_all, ["PreferSameZone", "PreferSameZone", "Cluster"]);
 }
@@ -176,7 +176,7 @@ fn the_remedy_for_a_missing_zone_fits_its_cause() {
     assert_eq!(mirrored.objects.services.len(), 1);
     let mut unlabelled = Case::read("pod-on-unlabelled-node").with_heuristic(Heuristic::Auto);
     unlabelled.rules.nodes = NodeRules {
-        selector: NodeSelector::parse("topology.kubernetes.io/zone").ok(),
+        selector: Selector::parse("topology.kubernetes.io/zone").ok(),
         ..NodeRules::default()
     };
     let service = unlabelled.service();
@@ -229,7 +229,7 @@ fn one_endpoint_without_a_zone_blocks_auto_but_not_overlap() {
     ignoring.settings.ignored_slice_managers = vec![manager.to_owned()];
     let ignoring = ignoring.service();
     assert_eq!(
-        (&*verdict(&ignoring), ignoring.ready_endpoints),
+        (&*verdict(&ignoring), ignoring.row.ready_endpoints),
         ("Hints ", 12)
     );
     assert!(
@@ -239,7 +239,7 @@ fn one_endpoint_without_a_zone_blocks_auto_but_not_overlap() {
         ignoring.notes
     );
     assert_eq!(
-        rounded(ignoring.now.in_zone_share),
+        rounded(ignoring.row.now.in_zone_share),
         31,
         "kube-proxy reads all slices"
     );

@@ -19,7 +19,7 @@ use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::decide::{Snapshot, Verdict, params_for};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::reason::Reason;
-use zonewise_core::report::{Filter, Report};
+use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects};
 use zonewise_core::settings::Settings;
 
 use self::answers::{of_mutate, of_validate};
@@ -81,7 +81,11 @@ fn the_example_report_matches_the_golden_file() {
     let objects = Objects::read(&["../../examples/cluster.yaml"]).expect("the example can be read");
     let cluster = objects.load(StoreRules::default(), now()).cluster();
     let settings = Settings::default();
-    let report = Report::new(&cluster, &settings, &objects, &Filter::default());
+    let reporter = Reporter {
+        source: Some(&SourceObjects::new(&objects)),
+        ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
+    };
+    let report = reporter.full(&Filter::default(), Sort::Name);
     let mut report = serde_json::to_value(report).expect("a report is JSON");
     remove_messages(&mut report);
     let text = serde_json::to_string_pretty(&report).expect("a report is JSON") + "\n";
@@ -102,7 +106,7 @@ fn the_example_report_matches_the_golden_file() {
 fn remove_messages(json: &mut Value) {
     match json {
         Value::Object(members) => {
-            members.retain(|key, _| key != "message");
+            members.retain(|key, _| !["message", "cause", "why"].contains(&key.as_str()));
             members.values_mut().for_each(remove_messages);
         }
         Value::Array(items) => items.iter_mut().for_each(remove_messages),

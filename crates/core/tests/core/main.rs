@@ -20,6 +20,7 @@ mod properties;
 mod quantity_vectors;
 mod regions;
 mod replica_table;
+mod reports;
 #[path = "../../../../tests/support/tally.rs"]
 mod tally;
 

@@ -68,7 +68,11 @@ fn result(objects: &Objects) -> String {
         .iter()
         .map(|e| e.hints.join("+"))
         .collect();
-    service.reason.map_or(hints.join(" "), str::to_owned)
+    service
+        .row
+        .reason
+        .as_deref()
+        .map_or(hints.join(" "), str::to_owned)
 }
 
 #[test]
@@ -201,7 +205,10 @@ fn a_duplicate_behind_two_ports_does_not_make_hints_flap() {
         objects.slices = service(&objects).stored;
     }
     let next = service(&objects);
-    assert_eq!((next.decision, next.stored), ("Hints", objects.slices));
+    assert_eq!(
+        (next.row.decision.as_str(), next.stored),
+        ("Hints", objects.slices)
+    );
 }
 
 #[test]
@@ -224,7 +231,11 @@ fn a_region_too_large_for_the_overlap_search_is_hinted() {
     let service = service(&cluster(Overlap, &[("a1", 1100), ("a2", 0), ("b1", 400)]));
     let hinted: Vec<usize> = service.zones.iter().map(|zone| zone.hinted).collect();
     assert_eq!(
-        (service.decision, hinted[0] + hinted[1], hinted[2]),
+        (
+            service.row.decision.as_str(),
+            hinted[0] + hinted[1],
+            hinted[2]
+        ),
         ("Hints", 1100, 400)
     );
 }
@@ -241,8 +252,8 @@ fn an_overloaded_region_names_the_endpoints_that_it_lacks() {
         json!(with(1).remedies),
         json!([{"kind": "Endpoints", "endpoints": 2, "zones": {"a1": 2}}])
     );
-    assert_eq!(with(2).reason, Some("RegionOverloaded"));
-    assert_eq!(with(3).decision, "Hints");
+    assert_eq!(with(2).row.reason.as_deref(), Some("RegionOverloaded"));
+    assert_eq!(with(3).row.decision.as_str(), "Hints");
     assert_eq!(
         json!(with(3))["regions"][0],
         json!({"name": "a", "share": 0.5, "endpoints": 3, "averageLoad": 2.0})

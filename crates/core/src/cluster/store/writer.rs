@@ -12,6 +12,7 @@ use crate::cluster::freeze::{self, Freeze};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::node::{NodeRecord, NodeRules};
+use crate::cluster::selector::HashedLabels;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{self, SliceRecord};
 use crate::cluster::wire::{EndpointSlice, Namespace, Node, Service, Wire};
@@ -219,6 +220,9 @@ impl Writer {
         self.report_malformed(wire, Resource::Services);
         let name = wire.full_name();
         self.services.insert(&name, ());
+        let labels = HashedLabels::read(wire.metadata().and_then(|m| m.labels.get()));
+        let hash = NameHash::of(&name);
+        self.cluster.service_labels.pin().insert(hash, labels);
         let record = ServiceRecord::read(wire);
         let changed = self.update(&name, |state| {
             if state.service.as_deref() == Some(&record) {
@@ -237,6 +241,8 @@ impl Writer {
     /// Removes a Service by `namespace/name`. Its slices stay.
     pub fn remove_service(&mut self, name: &str) {
         self.services.remove(name);
+        let hash = NameHash::of(name);
+        self.cluster.service_labels.pin().remove(&hash);
         self.update(name, |state| {
             Some(ServiceState {
                 service: None,

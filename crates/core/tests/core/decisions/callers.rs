@@ -62,8 +62,8 @@ fn weights(env: &Fixture) -> Vec<u64> {
 
 fn explained(env: &Fixture) -> WeightsReport {
     let filter = Filter {
-        namespace: None,
-        name: Some("web".into()),
+        names: vec!["web".into()],
+        ..Filter::default()
     };
     let mut report = Report::new(
         &env.writer().cluster(),
@@ -319,7 +319,10 @@ fn more_endpoints_are_no_remedy_for_a_service_that_calls_itself() {
         env.add(slice("a"));
         let cluster = env.writer().cluster();
         let report = Report::new(&cluster, &env.settings, &env.objects, &Filter::default());
-        let web = report.services.iter().find(|service| service.name == "web");
+        let web = report
+            .services
+            .iter()
+            .find(|service| service.row.name == "web");
         json!(web.unwrap().remedies)[0]["kind"] == "Endpoints"
     };
     assert!(suggests_endpoints("front, batch/worker"));

@@ -360,7 +360,7 @@ fn two_slices_converge_to_the_quality_of_a_single_slice() {
     let report = zonewise_core::report::Report::new(&cluster, &env.settings, &objects, &filter);
     let in_zone = report.services[0].in_zone_share;
     assert!(in_zone > Some(0.73), "{in_zone:?}");
-    assert_eq!(report.services[0].decision, "Hints");
+    assert_eq!(report.services[0].row.decision.as_str(), "Hints");
 }
 
 #[test]
@@ -392,7 +392,7 @@ fn a_weight_for_a_zone_without_counted_nodes_is_reported() {
         &zonewise_core::report::Filter::default(),
     );
     assert_eq!(
-        report.services[0].reason,
+        report.services[0].row.reason.as_deref(),
         Some("WeighedZonesWithoutCapacity")
     );
 }

@@ -527,7 +527,11 @@ fn the_in_zone_share_is_optimal_in_two_regions() {
         }
         let dump = format!("{geography}, {threshold}: {targets:?}: {}", service.message);
         if geography.overloads_a_region(&targets) {
-            assert_eq!(service.reason, Some("RegionOverloaded"), "{dump}");
+            assert_eq!(
+                service.row.reason.as_deref(),
+                Some("RegionOverloaded"),
+                "{dump}"
+            );
             overloaded += 1;
             continue;
         }
@@ -539,7 +543,7 @@ fn the_in_zone_share_is_optimal_in_two_regions() {
         let bare: Vec<_> = targets.iter().map(|target| (target.zone, 0)).collect();
         let gains = best > Loads::of(&geography.weights, &bare).in_zone;
         assert_eq!(
-            service.reason,
+            service.row.reason.as_deref(),
             (!gains).then_some("NoBetterThanNone"),
             "{dump}"
         );

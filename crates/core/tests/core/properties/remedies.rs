@@ -12,6 +12,7 @@ use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Snapshot, decide};
 use zonewise_core::patch::patch;
+use zonewise_core::planner::reason::Reason;
 use zonewise_core::report::{Filter, RemedyReport, Report, ServiceReport};
 use zonewise_core::settings::Settings;
 
@@ -21,6 +22,7 @@ use crate::dice::Dice;
 use crate::for_all::for_all;
 use crate::geography::{Geography, SOURCES};
 use crate::now;
+use crate::reports::assert_routing_adds_up;
 use crate::tally::Tally;
 
 pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
@@ -63,14 +65,22 @@ fn objects((world, mode, threshold): RemedyCase) -> Objects {
 fn check_remedies(objects: &Objects) -> Result<Vec<&'static str>, TestCaseError> {
     let mut seen = Vec::new();
     for service in report(objects).services {
+        assert_routing_adds_up(&service);
         for remedy in &service.remedies {
             let (kind, promised) = promise(remedy);
             seen.push(kind);
-            seen.extend(service.reason);
+            seen.extend(Reason::names().find(|name| service.row.reason.as_deref() == Some(name)));
             let helped = report(&settle(applied(remedy, &service, objects.clone())));
-            let of_type = |other: &&ServiceReport| other.address_type == service.address_type;
+            let of_type =
+                |other: &&ServiceReport| other.row.address_type == service.row.address_type;
             let helped = helped.services.iter().find(of_type).expect("it is there");
-            prop_assert_eq!(helped.decision, "Hints", "{:?}: {}", remedy, helped.message);
+            prop_assert_eq!(
+                helped.row.decision.as_str(),
+                "Hints",
+                "{:?}: {}",
+                remedy,
+                helped.message
+            );
             let in_zone = helped.in_zone_share.unwrap_or_default();
             prop_assert!(in_zone > promised - 1e-9, "{:?} gives {}", remedy, in_zone);
         }
@@ -108,7 +118,7 @@ fn every_remedy_gives_its_hints_with_regions_and_callers() {
 pub fn report(objects: &Objects) -> Report {
     let cluster = objects.load(StoreRules::default(), now()).cluster();
     let mut report = Report::new(&cluster, &Settings::default(), objects, &Filter::default());
-    report.services.retain(|service| service.name == "web");
+    report.services.retain(|service| service.row.name == "web");
     report
 }
 
@@ -216,7 +226,7 @@ fn add<Z: std::fmt::Display>(
     };
     let fits = |slice: &&mut Value| {
         let own = ports_of(slice);
-        slice["addressType"] == service.address_type
+        slice["addressType"] == *service.row.address_type
             && !own.is_empty()
             && ports.is_none_or(|ports| own == ports)
     };
@@ -227,7 +237,7 @@ fn add<Z: std::fmt::Display>(
     for (zone, count) in zones {
         for _ in 0..*count {
             number += 1;
-            let address = match service.address_type {
+            let address = match &*service.row.address_type {
                 "IPv4" => format!("10.200.0.{number}"),
                 _ => format!("fd99::{number}"),
             };

@@ -8,7 +8,7 @@ use proptest::sample::select;
 use serde_json::{Value, json};
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::report::{Filter, Report, ServiceReport, TradeOffReport};
+use zonewise_core::report::{Depth, Reporter, ServiceReport, TradeOffReport};
 use zonewise_core::settings::Settings;
 
 use super::cluster::{CLEAR_DUPS, small_worlds};
@@ -20,11 +20,7 @@ use crate::now;
 /// The reports for `shop/web`.
 fn reports(objects: &Objects) -> Vec<ServiceReport> {
     let cluster = objects.load(StoreRules::default(), now()).cluster();
-    let one = Filter {
-        namespace: Some("shop".to_owned()),
-        name: Some("web".to_owned()),
-    };
-    Report::new(&cluster, &Settings::default(), objects, &one).services
+    Reporter::new(&cluster, &Settings::default(), Depth::TradeOffs).records("shop/web")
 }
 
 #[test]
@@ -99,7 +95,8 @@ fn the_in_zone_share_grows_with_the_threshold_and_the_current_point_is_marked() 
                 prop_assert!(within, "{:?} of {:?}", point, points);
             }
             let current: Vec<_> = points.iter().filter(|point| point.current).collect();
-            prop_assert_eq!(current.len(), usize::from(!points.is_empty()));
+            let is_hinted = service.row.reason.is_none() && service.row.ready_endpoints > 0;
+            prop_assert_eq!(current.len(), usize::from(is_hinted));
             for point in current {
                 marked.set(marked.get() + 1);
                 prop_assert_eq!(Some(point.in_zone_share), service.in_zone_share);

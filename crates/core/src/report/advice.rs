@@ -1,0 +1,277 @@
+//! The costly part of a report: remedies (suggested fixes), the gain from Overlap, and trade-offs. Each plans a changed
+//! copy of the Service.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::dry_run::DryRun;
+use super::figures::{QualityReport, ServiceFigures};
+use super::split;
+use crate::cluster::annotations::{
+    AnnotationKey, OVERLOAD_THRESHOLD, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+};
+use crate::cluster::selector::is_name;
+use crate::cluster::slice::SliceRecord;
+use crate::decide::remedy::{self, Remedy, TradeOff};
+use crate::decide::traffic::label;
+use crate::decide::trial::Trial;
+use crate::planner::allocation::Threshold;
+use crate::planner::counts::{ROUNDING, ratio};
+use crate::planner::heuristic::Heuristic;
+use crate::planner::keep::Quality;
+use crate::planner::reason::Reason;
+use crate::words::printable;
+
+/// A change that would give a Service hints, or better hints, and its expected result.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all_fields = "camelCase")]
+pub enum RemedyReport {
+    /// More ready endpoints.
+    Endpoints {
+        /// The total to add.
+        endpoints: u32,
+        /// The number to add in each zone.
+        zones: BTreeMap<Arc<str>, u32>,
+        /// The breakdown by port; empty unless ports differ.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        behind: Vec<EndpointsBehind>,
+    },
+    /// Another overload threshold.
+    Threshold {
+        /// The lowest sufficient threshold.
+        threshold: f64,
+        /// The fraction of traffic that would stay in its zone.
+        in_zone_share: f64,
+        /// The busiest endpoint's expected load above the average.
+        worst_overload: f64,
+        /// The shell command that makes the change.
+        command: String,
+    },
+    /// A switch to the Overlap heuristic.
+    Overlap {
+        /// The fraction of traffic that would stay in its zone.
+        in_zone_share: f64,
+        /// The busiest endpoint's expected load above the average.
+        worst_overload: f64,
+        /// The shell command that makes the change.
+        command: String,
+    },
+}
+
+/// The ready endpoints to add behind one set of ports.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct EndpointsBehind {
+    /// The ports of the slice that needs the endpoints.
+    pub ports: Vec<String>,
+    /// The number to add in each zone.
+    pub zones: BTreeMap<Arc<str>, u32>,
+}
+
+/// The result of planning at one threshold.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TradeOffReport {
+    /// The lowest threshold that gives this result, rounded up to a full percent.
+    pub threshold: f64,
+    /// The fraction of traffic that stays in its zone.
+    pub in_zone_share: f64,
+    /// The busiest endpoint's load above the average.
+    pub worst_overload: f64,
+    /// Whether this is the result at the Service's current threshold.
+    pub current: bool,
+    /// The shell command that sets this threshold.
+    pub command: String,
+}
+
+/// What the Overlap heuristic would give a Service.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Gain {
+    /// Unknown if Overlap would set no hints.
+    #[serde(flatten)]
+    pub overlap: QualityReport,
+    /// The rise of the in-zone share over the decision, times the number of ready endpoints.
+    pub score: f64,
+    /// The shell command that opts in. Set only if the Service is not opted in, and Overlap would keep more traffic in
+    /// its zone or bring the busiest endpoint under the ceiling.
+    pub command: Option<String>,
+}
+
+/// A smaller rise of the in-zone share is no reason to opt in.
+const MIN_RISE: f64 = 0.01;
+
+pub(super) struct Adviser<'a> {
+    run: &'a DryRun<'a>,
+    after: &'a ServiceFigures,
+    trial: Trial<'a>,
+    /// The result with Overlap, if that sets hints.
+    overlap: Option<Quality>,
+}
+
+impl<'a> Adviser<'a> {
+    /// `None` if hints can't affect the Service.
+    pub fn new(run: &'a DryRun<'a>, after: &'a ServiceFigures) -> Option<Self> {
+        if !after.proxied || after.ready == 0 || run.is_excluded {
+            return None;
+        }
+        let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+        let trial = Trial::new(run.snapshot, run.service, &slices, run.settings)?;
+        let overlap = match run.overall.params.as_ref().map(|params| params.heuristic) {
+            Some(Heuristic::Overlap) => after.quality().filter(|_| run.overall.reason.is_none()),
+            _ => trial.with_heuristic(Heuristic::Overlap).quality(),
+        };
+        Some(Self {
+            run,
+            after,
+            trial,
+            overlap,
+        })
+    }
+
+    pub fn gain(&self) -> Option<Gain> {
+        let (overlap, after) = (self.overlap?, self.after.quality()?);
+        let rise = overlap.in_zone - after.in_zone;
+        let limit = overlap
+            .worst_overload
+            .max(self.run.threshold().as_fraction());
+        let is_better = rise >= MIN_RISE || after.worst_overload > limit + ROUNDING;
+        let may_opt_in = matches!(
+            self.run.overall.reason,
+            Some(Reason::NotOptedIn | Reason::LeftToKubernetes)
+        );
+        Some(Gain {
+            overlap: self.overlap.into(),
+            score: rise * ratio(self.after.ready as u64, 1),
+            command: (may_opt_in && is_better).then(|| self.set_overlap()),
+        })
+    }
+
+    /// Empty unless the Service gets hints, or might get them at another threshold.
+    pub fn trade_offs(&self) -> Vec<TradeOffReport> {
+        let threshold = self.run.threshold();
+        let current = match &self.run.overall.reason {
+            None => self
+                .after
+                .quality()
+                .map(|quality| TradeOff::of(quality, threshold)),
+            Some(reason) if may_have_remedy(reason) => None,
+            Some(_) => return Vec::new(),
+        };
+        let report = |point: TradeOff| TradeOffReport {
+            threshold: point.threshold.as_fraction(),
+            in_zone_share: point.quality.in_zone,
+            worst_overload: point.quality.worst_overload,
+            current: Some(point) == current,
+            command: self.set_threshold(point.threshold),
+        };
+        let points = remedy::trade_offs(&self.trial, current, threshold);
+        points.into_iter().map(report).collect()
+    }
+
+    fn set_threshold(&self, threshold: Threshold) -> String {
+        self.annotate(OVERLOAD_THRESHOLD, &threshold.as_fraction().to_string())
+    }
+
+    fn set_overlap(&self) -> String {
+        let command = self.annotate(TOPOLOGY_MODE, Heuristic::Overlap.annotation());
+        match self
+            .run
+            .record()
+            .map(|service| &service.annotations.topology_mode)
+        {
+            // The old annotation takes precedence, so remove it.
+            Some(Some((AnnotationKey::TopologyAwareHints, _))) => {
+                format!("{command} {TOPOLOGY_AWARE_HINTS}-")
+            }
+            _ => command,
+        }
+    }
+
+    fn annotate(&self, key: &str, value: &str) -> String {
+        let (namespace, name) = split(self.run.service);
+        let (namespace, name) = (quoted(namespace), quoted(name));
+        format!("kubectl annotate --overwrite -n {namespace} svc/{name} {key}={value}")
+    }
+
+    /// Suggests more endpoints, a higher threshold or Overlap, if they would help.
+    pub fn remedies(&self) -> Vec<RemedyReport> {
+        let remedies = match &self.run.overall.reason {
+            None => {
+                let in_zone = self.after.quality().map(|quality| quality.in_zone);
+                let higher =
+                    in_zone.and_then(|in_zone| remedy::higher_threshold(&self.trial, in_zone));
+                higher.into_iter().collect()
+            }
+            // The Overlap annotation opts the Service in. Overlap also tolerates endpoints without a zone.
+            Some(Reason::NotOptedIn | Reason::LeftToKubernetes | Reason::NoZoneSpecified(_)) => {
+                self.overlap.map(Remedy::Overlap).into_iter().collect()
+            }
+            Some(reason) if may_have_remedy(reason) => remedy::remedies(&self.trial),
+            Some(_) => Vec::new(),
+        };
+        remedies.iter().map(|remedy| self.remedy(remedy)).collect()
+    }
+
+    fn remedy(&self, remedy: &Remedy) -> RemedyReport {
+        let all_zones = &self.run.snapshot.capacity().capacity.zones;
+        match remedy {
+            Remedy::Endpoints(more) => {
+                let in_zones = |more: &[u32]| -> BTreeMap<Arc<str>, u32> {
+                    let zones = all_zones.iter();
+                    let more = zones
+                        .map(|zone| zone.name.clone())
+                        .zip(more.iter().copied());
+                    more.filter(|(_, more)| *more > 0).collect()
+                };
+                let sum = |zone: usize| more.iter().map(|more| more[zone]).sum();
+                let sum: Vec<u32> = (0..all_zones.len()).map(sum).collect();
+                let behind = self.trial.port_sets().zip(more).filter(|_| more.len() > 1);
+                let behind = behind.filter(|(_, more)| more.iter().any(|more| *more > 0));
+                let behind = behind.map(|(slice, more)| EndpointsBehind {
+                    ports: slice.ports.iter().map(label).collect(),
+                    zones: in_zones(more),
+                });
+                RemedyReport::Endpoints {
+                    endpoints: more.iter().flatten().sum(),
+                    zones: in_zones(&sum),
+                    behind: behind.collect(),
+                }
+            }
+            Remedy::Threshold(threshold, quality) => RemedyReport::Threshold {
+                threshold: threshold.as_fraction(),
+                command: self.set_threshold(*threshold),
+                in_zone_share: quality.in_zone,
+                worst_overload: quality.worst_overload,
+            },
+            Remedy::Overlap(quality) => RemedyReport::Overlap {
+                command: self.set_overlap(),
+                in_zone_share: quality.in_zone,
+                worst_overload: quality.worst_overload,
+            },
+        }
+    }
+}
+
+fn may_have_remedy(reason: &Reason) -> bool {
+    matches!(
+        reason,
+        Reason::Shortfall(_)
+            | Reason::InRegion { .. }
+            | Reason::RegionOverloaded { .. }
+            | Reason::TooManyZones { .. }
+            | Reason::NoBetterThanNone { zoneless: None }
+            | Reason::NoOverlap { .. }
+            | Reason::OwnZonesOverloaded { .. }
+            | Reason::PortBelowMinimum { .. }
+            | Reason::PortOverloaded { .. }
+    )
+}
+
+/// Quotes a name for a POSIX shell. Valid names need no quotes.
+fn quoted(name: &str) -> String {
+    if is_name(name) {
+        return name.to_owned();
+    }
+    format!("'{}'", printable(name).replace('\'', r"'\''"))
+}

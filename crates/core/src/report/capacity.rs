@@ -1,0 +1,112 @@
+//! The zones' shares and the nodes that do not count.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Keyword, notes};
+use crate::cluster::store::MeasuredCapacity;
+use crate::planner::capacity::{Exclusion, InsufficientNode, Measure, Zone};
+use crate::planner::reason::Reason;
+
+/// The zones' shares, and any node problems that affect them.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CapacityReport {
+    /// Whether Services can be hinted.
+    pub usable: bool,
+    /// The reason if the capacity is unusable.
+    pub reason: Option<Keyword>,
+    /// The reason as a sentence.
+    pub message: Option<String>,
+    /// Whether capacity is frozen because many nodes are NotReady.
+    pub frozen: bool,
+    /// Whether shares follow CPU or node count.
+    pub measure: Measure,
+    /// Sorted by name.
+    pub zones: Vec<ZoneCapacityReport>,
+    /// Counted nodes without a zone or CPU.
+    pub insufficient_nodes: Vec<InsufficientNodeReport>,
+    /// Nodes that are excluded from capacity. All other nodes are counted.
+    pub ignored_nodes: Vec<IgnoredNodeReport>,
+    /// Possible node problems, as sentences.
+    pub notes: Vec<String>,
+}
+
+/// A zone's share.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ZoneCapacityReport {
+    /// The value of the zone label.
+    pub name: Arc<str>,
+    /// Absent if the cluster is one region.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub region: Option<Arc<str>>,
+    /// Allocatable CPU of its counted nodes, in millicores.
+    #[serde(rename = "milliCPU")]
+    pub milli_cpu: u64,
+    /// The fraction of the total capacity, from 0 to 1.
+    pub share: f64,
+    /// The number of counted nodes.
+    pub nodes: u32,
+}
+
+/// A counted node without a zone or CPU.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct InsufficientNodeReport {
+    /// The Node's `metadata.name`.
+    pub name: Box<str>,
+    /// `zone`, `cpu` or both.
+    pub missing: Vec<Keyword>,
+}
+
+/// A node that does not count toward capacity.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct IgnoredNodeReport {
+    /// The Node's `metadata.name`.
+    pub name: Box<str>,
+    /// The reason, such as `ControlPlane`.
+    pub because: Keyword,
+}
+
+impl CapacityReport {
+    /// Builds the report without the notes that need the Node objects.
+    pub fn new(measured: &MeasuredCapacity) -> Self {
+        let capacity = &measured.capacity;
+        let obstacle = capacity.obstacle();
+        let zone = |(i, zone): (usize, &Zone)| ZoneCapacityReport {
+            name: zone.name.clone(),
+            region: measured
+                .regions()
+                .map(|regions| regions.name_of_zone(i).clone()),
+            milli_cpu: zone.cpu.0,
+            share: capacity.share(i),
+            nodes: zone.nodes,
+        };
+        let insufficient = |node: &InsufficientNode| InsufficientNodeReport {
+            name: node.name.clone(),
+            missing: node
+                .missing
+                .iter()
+                .map(|what| what.as_str().into())
+                .collect(),
+        };
+        let ignored = |(name, because): &(Box<str>, Exclusion)| IgnoredNodeReport {
+            name: name.clone(),
+            because: because.as_str().into(),
+        };
+        Self {
+            usable: obstacle.is_none(),
+            reason: obstacle.as_ref().map(|reason| reason.as_str().into()),
+            message: obstacle.as_ref().map(Reason::message),
+            frozen: measured.frozen,
+            measure: capacity.rules.measure,
+            zones: capacity.zones.iter().enumerate().map(zone).collect(),
+            insufficient_nodes: capacity.insufficient.iter().map(insufficient).collect(),
+            ignored_nodes: capacity.ignored.iter().map(ignored).collect(),
+            notes: notes::for_zones(measured),
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Filters, sort orders and totals for lists of Services.
+
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, HashMap};
+
+use serde::{Deserialize, Serialize};
+use strum::{EnumString, IntoStaticStr, VariantNames};
+
+use super::figures::QualityReport;
+use super::row::{Category, ServiceRow};
+use super::split;
+use crate::cluster::selector::Selector;
+use crate::cluster::store::Cluster;
+use crate::planner::counts::ratio;
+use crate::words::in_percent;
+
+/// Which Services to report. All conditions must hold.
+#[derive(Debug, Clone, Default)]
+pub struct Filter {
+    /// Only this namespace.
+    pub namespace: Option<String>,
+    /// Only these Services, each as `name` or `namespace/name`. Empty selects all.
+    pub names: Vec<String>,
+    /// Only Services whose `namespace/name` contains this text, in any case.
+    pub text: Option<String>,
+    /// Only Services with matching labels.
+    pub selector: Option<Selector>,
+    /// Only rows with a problem.
+    pub problems: bool,
+    /// Only Services that are not opted in and would gain from Overlap.
+    pub gains: bool,
+}
+
+impl Filter {
+    /// Checks the conditions that need no decision. `service` is `namespace/name`.
+    pub fn selects(&self, cluster: &Cluster, service: &str) -> bool {
+        let (namespace, name) = split(service);
+        let is_named = |wanted: &String| wanted == name || wanted == service;
+        let contains = |text: &String| service.to_lowercase().contains(&text.to_lowercase());
+        let has_labels = |selector| cluster.service_matches(service, selector);
+        self.namespace.as_ref().is_none_or(|only| only == namespace)
+            && (self.names.is_empty() || self.names.iter().any(is_named))
+            && self.text.as_ref().is_none_or(contains)
+            && self.selector.as_ref().is_none_or(has_labels)
+    }
+
+    /// Checks the remaining conditions.
+    pub fn keeps(&self, row: &ServiceRow) -> bool {
+        (!self.problems || row.problem) && (!self.gains || row.opt_in_command().is_some())
+    }
+}
+
+/// The order of a list. Unknown figures come last, and names break ties.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, EnumString, IntoStaticStr, VariantNames,
+)]
+#[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
+pub enum Sort {
+    /// Problems first, then by [`Category`].
+    #[default]
+    Problems,
+    /// By namespace, name and address type.
+    Name,
+    /// The lowest in-zone share now comes first.
+    InZone,
+    /// The highest load now comes first.
+    Busiest,
+    /// The most ready endpoints come first.
+    Endpoints,
+    /// The highest gain from Overlap comes first.
+    Gain,
+}
+
+impl Sort {
+    /// A total order.
+    pub fn compare(self, a: &ServiceRow, b: &ServiceRow) -> Ordering {
+        let ascending = |figure: fn(&ServiceRow) -> Option<f64>| {
+            // Adding zero turns -0 into 0.
+            let key = |row| figure(row).map_or(f64::INFINITY, in_percent) + 0.0;
+            key(a).total_cmp(&key(b))
+        };
+        let order = match self {
+            Self::Problems => (!a.problem, a.category).cmp(&(!b.problem, b.category)),
+            Self::Name => Ordering::Equal,
+            Self::InZone => ascending(|row| row.now.in_zone_share),
+            Self::Busiest => ascending(|row| Some(-row.now.worst_overload?)),
+            Self::Endpoints => b.ready_endpoints.cmp(&a.ready_endpoints),
+            Self::Gain => ascending(|row| Some(-row.gain.as_ref()?.score)),
+        };
+        order.then_with(|| {
+            (&a.namespace, &a.name, &a.address_type).cmp(&(&b.namespace, &b.name, &b.address_type))
+        })
+    }
+}
+
+/// The sums of a list. In-zone shares are averages in which each row weighs by its ready endpoints. Overloads are
+/// maxima.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Totals {
+    /// A dual-stack Service counts once, here and in the other counts.
+    pub services: usize,
+    /// Services by the most urgent category of their rows. Empty categories are absent.
+    pub categories: BTreeMap<Category, usize>,
+    /// Services with a problem.
+    pub problems: usize,
+    /// Services that have drifted.
+    pub drifted: usize,
+    /// With the stored hints.
+    pub now: QualityReport,
+    /// With the decided hints.
+    pub after: QualityReport,
+    /// With Overlap wherever it would set hints. Unknown until every gain is computed.
+    pub with_overlap: QualityReport,
+}
+
+impl Totals {
+    /// Takes rows in any order.
+    pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Self {
+        let mut services = HashMap::new();
+        for row in rows.clone().filter(|row| !row.name.is_empty()) {
+            let entry = services.entry((&row.namespace, &row.name));
+            let (category, problem, drifted) = entry.or_insert((row.category, false, false));
+            *category = row.category.min(*category);
+            *problem |= row.problem;
+            *drifted |= row.drifted;
+        }
+        // All three figures cover the same rows, so that they are comparable.
+        let known = rows.filter(|row| row.now.in_zone_share.and(row.after.in_zone_share).is_some());
+        let with_overlap = |row: &ServiceRow| {
+            let overlap = row.gain.as_ref()?.overlap;
+            Some(overlap.in_zone_share.map_or(row.after, |_| overlap))
+        };
+        let mut totals = Self {
+            services: services.len(),
+            now: combined(known.clone(), |row| Some(row.now)).unwrap_or_default(),
+            after: combined(known.clone(), |row| Some(row.after)).unwrap_or_default(),
+            with_overlap: combined(known, with_overlap).unwrap_or_default(),
+            ..Self::default()
+        };
+        for (category, problem, drifted) in services.into_values() {
+            *totals.categories.entry(category).or_default() += 1;
+            totals.problems += usize::from(problem);
+            totals.drifted += usize::from(drifted);
+        }
+        totals
+    }
+}
+
+fn combined<'a>(
+    rows: impl Iterator<Item = &'a ServiceRow>,
+    quality: impl Fn(&ServiceRow) -> Option<QualityReport>,
+) -> Option<QualityReport> {
+    let (mut endpoints, mut in_zone, mut worst) = (0.0, 0.0, 0.0_f64);
+    for row in rows {
+        let (quality, weight) = (quality(row)?, ratio(row.ready_endpoints as u64, 1));
+        endpoints += weight;
+        in_zone += weight * quality.in_zone_share?;
+        worst = worst.max(quality.worst_overload?);
+    }
+    (endpoints > 0.0).then(|| QualityReport {
+        worst_overload: Some(worst),
+        in_zone_share: Some(in_zone / endpoints),
+    })
+}

@@ -1,0 +1,251 @@
+//! One line of the list of Services.
+
+use serde::{Deserialize, Serialize};
+
+use super::advice::{Gain, RemedyReport};
+use super::dry_run::DryRun;
+use super::figures::{QualityReport, ServiceFigures};
+use super::{Keyword, split};
+use crate::decide::{Decision, Verdict};
+use crate::planner::reason::Reason;
+use crate::settings::Mode;
+use crate::words::{self, busiest, share};
+
+/// The decision for a Service's endpoints of one address type, and its effect.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceRow {
+    /// The Service's namespace; empty for slices without a Service.
+    pub namespace: String,
+    /// The Service's name; empty for slices without a Service.
+    pub name: String,
+    /// `IPv4`, `IPv6` or `FQDN`.
+    pub address_type: Keyword,
+    /// The source of the opt-in, such as `topology-mode`.
+    pub opt_in: Option<Keyword>,
+    /// `Auto`, `Overlap` or `PreferZone`.
+    pub heuristic: Option<Keyword>,
+    /// The heuristic, or else `PreferSameZone`, `PreferSameNode` or `Disabled`.
+    pub requested: Option<Keyword>,
+    /// Only `Active` applies the decision.
+    pub mode: Mode,
+    /// The decision once the slices stop changing.
+    pub decision: Verdict,
+    /// The reason for any decision other than `Hints`.
+    pub reason: Option<Keyword>,
+    /// How the totals count this row.
+    pub category: Category,
+    /// The number of ready endpoints. Duplicates count once.
+    pub ready_endpoints: usize,
+    /// With the stored hints. Includes ignored slices, because kube-proxy reads them.
+    pub now: QualityReport,
+    /// With the decided hints, also in mode `Observe`.
+    pub after: QualityReport,
+    /// Whether the decided hints differ from the stored hints.
+    pub changes: bool,
+    /// Whether the controller has a slice to write. Only in mode `Active`.
+    pub drifted: bool,
+    /// Whether the Service has drifted, or its category is `Stripped`, `Kept` or `Excluded`.
+    pub problem: bool,
+    /// The reason or the remedies in a few words; may be empty.
+    pub why: String,
+    /// `None` until it is computed.
+    pub gain: Option<Gain>,
+}
+
+/// The state of a Service, most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Category {
+    /// It is opted in and has ready endpoints, but gets no hints.
+    Stripped,
+    /// No decision is possible.
+    Kept,
+    /// It is opted in, but the webhook's selectors exclude one of its slices.
+    Excluded,
+    /// It gets hints.
+    Hinted,
+    /// Kubernetes writes the hints for its `trafficDistribution`.
+    LeftToKubernetes,
+    /// It has no opt-in, opts out, or names the heuristic of another implementation.
+    NotOptedIn,
+    /// It is opted in, but no endpoint is ready.
+    Idle,
+    /// An opt-in has no effect, for example because the Service is headless.
+    Ineligible,
+}
+
+impl Category {
+    fn of(run: &DryRun<'_>, ready: usize) -> Self {
+        match (run.overall.verdict(), &run.overall.reason) {
+            _ if run.is_excluded && run.overall.params.is_some() => Self::Excluded,
+            (_, Some(Reason::NotOptedIn | Reason::OptedOut | Reason::OtherHeuristic { .. })) => {
+                Self::NotOptedIn
+            }
+            (Verdict::Kept, _) => Self::Kept,
+            (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::Idle,
+            (Verdict::Hints, _) => Self::Hinted,
+            (Verdict::Strip, _) => Self::Stripped,
+            (
+                _,
+                Some(
+                    Reason::LeftToKubernetes
+                    | Reason::PreferSameNode
+                    | Reason::NoBetterThanNone { .. },
+                ),
+            ) => Self::LeftToKubernetes,
+            (Verdict::Untouched, _) => Self::Ineligible,
+        }
+    }
+
+    /// The words that follow a count, as in `3 not opted in`.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Stripped => "stripped",
+            Self::Kept => "kept",
+            Self::Excluded => "excluded by selectors",
+            Self::Hinted => "hinted",
+            Self::LeftToKubernetes => "left to Kubernetes",
+            Self::NotOptedIn => "not opted in",
+            Self::Idle => "without ready endpoints",
+            Self::Ineligible => "not eligible",
+        }
+    }
+}
+
+impl ServiceRow {
+    pub(super) fn new(
+        run: &DryRun<'_>,
+        (now, after): (&ServiceFigures, &ServiceFigures),
+        remedies: &[RemedyReport],
+        gain: Option<Gain>,
+    ) -> Self {
+        let (namespace, name) = split(run.service);
+        let Decision {
+            reason,
+            params,
+            mode,
+            ..
+        } = &run.overall;
+        let heuristic = params.as_ref().map(|params| params.heuristic.as_str());
+        let requested = match reason {
+            Some(Reason::LeftToKubernetes) => Some("PreferSameZone"),
+            Some(Reason::PreferSameNode) => Some("PreferSameNode"),
+            Some(Reason::OptedOut) => Some("Disabled"),
+            _ => heuristic,
+        };
+        let category = Category::of(run, after.ready);
+        let drifted = run.needs_write && *mode == Mode::Active;
+        Self {
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+            address_type: run.address_type.as_str().into(),
+            opt_in: params.as_ref().map(|params| params.source.as_str().into()),
+            heuristic: heuristic.map(Into::into),
+            requested: requested.map(Into::into),
+            mode: *mode,
+            decision: run.overall.verdict(),
+            reason: reason.as_ref().map(|reason| reason.as_str().into()),
+            category,
+            ready_endpoints: after.ready,
+            now: now.quality().into(),
+            after: after.quality().into(),
+            changes: run.before != run.after,
+            drifted,
+            problem: drifted || category < Category::Hinted,
+            why: why(run, category, remedies),
+            gain,
+        }
+    }
+
+    /// `namespace/name`.
+    pub fn key(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
+    }
+
+    /// The command that opts the Service in, if it would gain from that.
+    pub fn opt_in_command(&self) -> Option<&str> {
+        self.gain.as_ref()?.command.as_deref()
+    }
+}
+
+fn why(run: &DryRun<'_>, category: Category, remedies: &[RemedyReport]) -> String {
+    let pending = match run.overall.mode {
+        _ if !run.needs_write => "",
+        Mode::Active => "drifted",
+        Mode::Observe | Mode::Off => "mode Observe",
+    };
+    let brief = |remedy| brief_remedy(remedy, category);
+    let (cause, advice) = match (category, remedies) {
+        (Category::Stripped, [only]) => ("", format!("needs {}", brief(only))),
+        (Category::Stripped, [first, .., last]) => {
+            ("", format!("needs {}, or {}", brief(first), brief(last)))
+        }
+        (Category::LeftToKubernetes, [only]) => (category.label(), brief(only)),
+        (Category::LeftToKubernetes | Category::Idle | Category::Excluded, _) => {
+            (category.label(), String::new())
+        }
+        (_, [only]) => ("", brief(only)),
+        _ => (
+            run.overall.reason.as_ref().map_or("", brief_reason),
+            String::new(),
+        ),
+    };
+    let mut parts = vec![pending, cause, &advice];
+    parts.retain(|part| !part.is_empty());
+    parts.join("; ")
+}
+
+fn brief_remedy(remedy: &RemedyReport, category: Category) -> String {
+    let (change, in_zone, overload) = match *remedy {
+        RemedyReport::Endpoints { endpoints, .. } => {
+            return words::count(endpoints as usize, "pod");
+        }
+        RemedyReport::Threshold {
+            threshold,
+            in_zone_share,
+            worst_overload,
+            ..
+        } => (
+            format!("threshold {threshold}"),
+            in_zone_share,
+            worst_overload,
+        ),
+        RemedyReport::Overlap {
+            in_zone_share,
+            worst_overload,
+            ..
+        } => ("Overlap".to_owned(), in_zone_share, worst_overload),
+    };
+    let in_zone = share(Some(in_zone));
+    match category {
+        Category::Stripped => format!("{change} ({in_zone})"),
+        _ => format!("{change}: {in_zone}, {}", busiest(Some(overload))),
+    }
+}
+
+/// Rare reasons appear by name.
+fn brief_reason(reason: &Reason) -> &'static str {
+    match reason {
+        Reason::InRegion { reason, .. } => brief_reason(reason),
+        Reason::InsufficientNodeInfo { .. } | Reason::NodesReadyInOneZoneOnly { .. } => {
+            "nodes allow no hints"
+        }
+        Reason::Shortfall(_) | Reason::NoOverlap { .. } | Reason::PortBelowMinimum { .. } => {
+            "too few endpoints"
+        }
+        Reason::NoZoneSpecified(_) | Reason::NoBetterThanNone { zoneless: Some(_) } => {
+            "endpoints lack a zone"
+        }
+        Reason::NoBetterThanNone { .. } => "hints would not help",
+        Reason::NotOptedIn => "not opted in",
+        Reason::OptedOut => "opted out",
+        Reason::OtherHeuristic { .. } => "unknown topology-mode",
+        Reason::InternalTrafficPolicyLocal => "traffic stays on its node",
+        Reason::Headless => "no cluster IP",
+        Reason::ReservedService => "never changed",
+        Reason::ModeOff => "mode Off",
+        Reason::InvalidAnnotation { .. } => "invalid annotation",
+        Reason::UnreadableObject { .. } => "malformed object",
+        _ => reason.as_str(),
+    }
+}

@@ -1,0 +1,151 @@
+//! The full record of a Service.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::advice::{Adviser, RemedyReport, TradeOffReport};
+use super::dry_run::DryRun;
+use super::figures::{PortsReport, ServiceFigures, ZoneReport};
+use super::regions::RegionalReport;
+use super::routing::{PortGroupReport, port_groups};
+use super::row::ServiceRow;
+use super::slices::SliceReport;
+use super::weights::WeightsReport;
+use super::{Depth, notes};
+use crate::decide::summary;
+use crate::planner::reason::Reason;
+
+/// A Service's endpoints of one address type.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceReport {
+    /// The fields that a list shows.
+    #[serde(flatten)]
+    pub row: ServiceRow,
+    /// The overload threshold, as a fraction.
+    pub threshold: f64,
+    /// Where the zones' shares come from.
+    pub weights: WeightsReport,
+    /// The reason, or a summary of the hints, as text.
+    pub message: String,
+    /// `message` without the loads and the advice that other fields have.
+    pub cause: String,
+    /// Whether ports have different endpoints. This happens if slices have different ports, or if only some of their
+    /// port numbers match. Like kube-proxy, the report then treats each port separately.
+    pub ports_differ: bool,
+    /// The busiest endpoint's load above the average after the decision, on the worst port.
+    pub worst_overload: Option<f64>,
+    /// The fraction of traffic that stays in its zone after the decision, on the worst port.
+    pub in_zone_share: Option<f64>,
+    /// The lowest threshold at which Auto has a plan; `None` if ports differ or the cluster has several regions.
+    pub least_threshold: Option<f64>,
+    /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it.
+    pub remedies: Vec<RemedyReport>,
+    /// The best in-zone share at each threshold, lowest threshold first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub trade_offs: Vec<TradeOffReport>,
+    /// Other findings, as sentences.
+    pub notes: Vec<String>,
+    /// The figures by region; absent if the cluster is one region, or if ports differ.
+    #[serde(flatten)]
+    pub regional: Option<RegionalReport>,
+    /// The zones with capacity; empty if ports differ.
+    pub zones: Vec<ZoneReport>,
+    /// One entry for each group of ports with the same endpoints; empty unless ports differ.
+    pub ports: Vec<PortsReport>,
+    /// The traffic now and after: one entry for each of `ports`, or one for all ports.
+    pub port_groups: Vec<PortGroupReport>,
+    /// Sorted by name, which is also the decision order.
+    pub slices: Vec<SliceReport>,
+    /// The index of each slice in the source objects; empty without them.
+    #[serde(skip)]
+    pub input_indexes: Vec<usize>,
+    /// The slices as they would be stored; empty without the source objects.
+    #[serde(skip)]
+    pub stored: Vec<Value>,
+}
+
+/// What a row and a full record share.
+pub(super) struct Assessment {
+    pub row: ServiceRow,
+    now: ServiceFigures,
+    after: ServiceFigures,
+    remedies: Vec<RemedyReport>,
+    trade_offs: Vec<TradeOffReport>,
+}
+
+impl Assessment {
+    pub fn new(run: &DryRun<'_>, depth: Depth) -> Self {
+        let (now, after) = (ServiceFigures::now(run), ServiceFigures::after(run));
+        let has_advice = depth >= Depth::Remedies;
+        let adviser = has_advice.then(|| Adviser::new(run, &after)).flatten();
+        let remedies: Vec<_> = adviser.iter().flat_map(Adviser::remedies).collect();
+        let gain = adviser.as_ref().and_then(Adviser::gain).unwrap_or_default();
+        let trade_offs = adviser
+            .filter(|_| depth == Depth::TradeOffs)
+            .map(|adviser| adviser.trade_offs());
+        Self {
+            row: ServiceRow::new(run, (&now, &after), &remedies, has_advice.then_some(gain)),
+            now,
+            after,
+            remedies,
+            trade_offs: trade_offs.unwrap_or_default(),
+        }
+    }
+
+    pub fn into_report(self, run: &DryRun<'_>) -> ServiceReport {
+        let after = &self.after;
+        let (regional, zones, ports) = match <[_; 1]>::try_from(after.ports()) {
+            Ok([all]) => (all.regional, all.zones, Vec::new()),
+            Err(ports) => (None, Vec::new(), ports),
+        };
+        let (message, cause) = match &run.overall.reason {
+            None => (
+                after.summary(summary::loads),
+                after.summary(|_| String::new()),
+            ),
+            Some(reason) => (reason.message(), self.cause(reason)),
+        };
+        let slices = run
+            .after
+            .iter()
+            .map(|slice| SliceReport::cached(slice, &after.capacity));
+        ServiceReport {
+            threshold: run.threshold().as_fraction(),
+            weights: WeightsReport::new(run.snapshot, run.service, &run.overall, run.settings),
+            message,
+            cause,
+            ports_differ: after.ports_differ(),
+            worst_overload: self.row.after.worst_overload,
+            in_zone_share: self.row.after.in_zone_share,
+            least_threshold: after.least_threshold(),
+            row: self.row,
+            remedies: self.remedies,
+            trade_offs: self.trade_offs,
+            notes: notes::for_service(run),
+            regional,
+            zones,
+            ports,
+            port_groups: port_groups(&self.now, after),
+            slices: slices.collect(),
+            input_indexes: Vec::new(),
+            stored: Vec::new(),
+        }
+    }
+
+    /// Removes the advice that follows a message's last semicolon if the remedies repeat it.
+    fn cause(&self, reason: &Reason) -> String {
+        let message = reason.message();
+        let is_repeated = matches!(
+            reason,
+            Reason::Shortfall(_)
+                | Reason::OwnZonesOverloaded { .. }
+                | Reason::NotOptedIn
+                | Reason::LeftToKubernetes
+        );
+        match message.rsplit_once("; ") {
+            Some((cause, _)) if is_repeated && !self.remedies.is_empty() => format!("{cause}."),
+            _ => message,
+        }
+    }
+}

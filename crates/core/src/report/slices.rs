@@ -1,0 +1,96 @@
+//! The slices of a Service after the decision.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::cluster::files::typed_slice;
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::slice::{EndpointRecord, SliceRecord};
+use crate::cluster::store::MeasuredCapacity;
+use crate::cluster::wire::Endpoint;
+use crate::decide::Decision;
+use crate::patch::patch;
+
+/// A slice after the decision.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SliceReport {
+    /// The slice's `metadata.name`.
+    pub name: String,
+    /// In slice order.
+    pub endpoints: Vec<EndpointReport>,
+    /// The JSON patch that applies the decision; null without the source objects.
+    pub patch: Value,
+}
+
+/// An endpoint after the decision.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EndpointReport {
+    /// The first of its `addresses`.
+    pub address: String,
+    /// The endpoint's `zone` field.
+    pub zone: Option<String>,
+    /// The `ready` condition.
+    pub ready: bool,
+    /// The zones in `hints.forZones`.
+    pub hints: Vec<String>,
+}
+
+/// The slice's `metadata.name`, or `""` if it is missing.
+pub fn slice_name(slice: &Value) -> &str {
+    let name = slice.pointer("/metadata/name").and_then(Value::as_str);
+    name.unwrap_or_default()
+}
+
+impl SliceReport {
+    /// The cache has only hashes of zone names, so it can't name a zone without capacity.
+    pub(super) fn cached(slice: &SliceRecord, capacity: &MeasuredCapacity) -> Self {
+        let name = |zone: &NameHash| match capacity.zone_number(*zone) {
+            Some(number) => capacity.capacity.zones[usize::from(number)]
+                .name
+                .to_string(),
+            None => "(no capacity)".to_owned(),
+        };
+        let endpoint = |endpoint: &EndpointRecord| EndpointReport {
+            address: endpoint.address.to_string(),
+            zone: endpoint.zone.as_ref().map(name),
+            ready: endpoint.ready,
+            hints: endpoint.hints.zones().iter().map(name).collect(),
+        };
+        Self {
+            name: slice.name.to_string(),
+            endpoints: slice.endpoints.iter().map(endpoint).collect(),
+            patch: Value::Null,
+        }
+    }
+
+    /// Applies `decision` to `slice`.
+    pub(super) fn patched(slice: &mut Value, decision: &Decision) -> Self {
+        let patch =
+            typed_slice(slice).and_then(|typed| patch(decision, &typed, None, None).finish());
+        let patch: json_patch::Patch = patch
+            .and_then(|bytes| serde_json::from_slice(&bytes).ok())
+            .unwrap_or_default();
+        if let Err(error) = json_patch::patch(slice, &patch) {
+            tracing::error!(slice = slice_name(slice), %error, "applying the patch failed");
+        }
+        let typed = typed_slice(slice).unwrap_or_default();
+        Self {
+            name: slice_name(slice).to_owned(),
+            endpoints: typed.endpoints().map(EndpointReport::new).collect(),
+            patch: serde_json::to_value(&patch).unwrap_or_default(),
+        }
+    }
+}
+
+impl EndpointReport {
+    fn new(endpoint: &Endpoint<Box<str>>) -> Self {
+        Self {
+            address: endpoint.address().unwrap_or_default().to_owned(),
+            zone: endpoint.zone.text().map(str::to_owned),
+            ready: endpoint.is_ready(),
+            hints: endpoint.zone_hints().map(str::to_owned).collect(),
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Adds what the cache lacks to a report: patches, complete slices, slices without a Service, and some notes.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::dry_run::DryRun;
+use super::service::ServiceReport;
+use super::slices::{SliceReport, slice_name};
+use super::{notes, split};
+use crate::cluster::annotations::{misplaced_on_namespace, misplaced_on_service, own_keys};
+use crate::cluster::files::{Objects, typed_slice};
+use crate::cluster::slice::{SliceRecord, service_of};
+use crate::cluster::store::Cluster;
+use crate::cluster::wire::{Service, Wire};
+
+/// The limit on misspelt annotations reported for one object.
+const MAX_MISSPELT: usize = 10;
+
+/// An index of the objects that a cache was loaded from. As in the cache, the last object with a name wins.
+#[derive(Debug)]
+pub struct SourceObjects<'a> {
+    pub(super) objects: &'a Objects,
+    /// The index of each slice, by namespace and name.
+    slices: BTreeMap<(&'a str, &'a str), usize>,
+    /// Notes on annotations, by a Service's `namespace/name` or a Namespace's name.
+    misspelt: HashMap<String, Vec<String>>,
+}
+
+impl<'a> SourceObjects<'a> {
+    /// Reads each object once.
+    pub fn new(objects: &'a Objects) -> Self {
+        let key = |slice: &'a Value| {
+            let namespace = slice["metadata"]["namespace"].as_str();
+            (namespace.unwrap_or_default(), slice_name(slice))
+        };
+        let services = objects
+            .services
+            .iter()
+            .flat_map(Service::<Box<str>>::deserialize);
+        let services = services.map(|service| misspelt(&service, misplaced_on_service));
+        let namespaces = objects.namespaces.iter();
+        let namespaces = namespaces.map(|namespace| misspelt(namespace, misplaced_on_namespace));
+        Self {
+            objects,
+            slices: objects.slices.iter().map(key).zip(0..).collect(),
+            misspelt: services.chain(namespaces).collect(),
+        }
+    }
+
+    /// The slices that name no Service. They come from any namespace, so each is named `namespace/name`.
+    pub(super) fn orphans(&self) -> Vec<Arc<SliceRecord>> {
+        let orphans = self.slices.iter().filter_map(|((namespace, name), index)| {
+            let wire = typed_slice(&self.objects.slices[*index])?;
+            service_of(&wire).is_none().then(|| SliceRecord {
+                name: format!("{namespace}/{name}").into(),
+                ..SliceRecord::read(&wire)
+            })
+        });
+        orphans.map(Arc::new).collect()
+    }
+
+    pub(super) fn complete(&self, report: &mut ServiceReport, run: &DryRun<'_>, cluster: &Cluster) {
+        let (namespace, _) = split(run.service);
+        for (slice, decision) in report.slices.iter_mut().zip(&run.applied) {
+            let key = match run.service {
+                "" => split(&slice.name),
+                _ => (namespace, &*slice.name),
+            };
+            if let Some(&index) = self.slices.get(&key) {
+                let mut stored = self.objects.slices[index].clone();
+                *slice = SliceReport::patched(&mut stored, decision);
+                report.input_indexes.push(index);
+                report.stored.push(stored);
+            }
+        }
+        report
+            .notes
+            .extend(notes::for_slices(cluster, &report.stored));
+        let misspelt = [run.service, namespace].map(|name| self.misspelt.get(name));
+        report
+            .notes
+            .extend(misspelt.into_iter().flatten().flatten().cloned());
+    }
+}
+
+/// Returns an object's full name, and notes on its annotations that are misspelt or on the wrong kind of object.
+fn misspelt<W: Wire>(object: &W, check: fn(&str) -> Option<String>) -> (String, Vec<String>) {
+    let name = object.full_name();
+    let sentences = own_keys(object.metadata()).filter_map(check);
+    let notes = sentences.map(|sentence| format!("{} {}: {sentence}.", W::KIND, split(&name).1));
+    let notes = notes.take(MAX_MISSPELT).collect();
+    (name, notes)
+}

@@ -1,0 +1,233 @@
+//! Rows, totals and full records, from the cache alone and with the source objects.
+
+use std::process::Command;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use zonewise_core::cluster::files::{Objects, expand};
+use zonewise_core::cluster::selector::Selector;
+use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::report::{
+    Category, Depth, Filter, RemedyReport, Report, Reporter, ServiceReport, Sort, Totals,
+};
+use zonewise_core::settings::Settings;
+use zonewise_core::words::share;
+
+use crate::decisions::annotate;
+use crate::now;
+
+fn example() -> Objects {
+    Objects::read(&["../../examples/cluster.yaml"]).unwrap()
+}
+
+fn load(objects: &Objects) -> Arc<Cluster> {
+    objects.load(StoreRules::default(), now()).cluster()
+}
+
+fn service<'a>(objects: &'a mut Objects, name: &str) -> &'a mut Value {
+    let mut services = objects.services.iter_mut();
+    services
+        .find(|service| service["metadata"]["name"] == name)
+        .unwrap()
+}
+
+fn record(objects: &Objects, name: &str) -> ServiceReport {
+    let (cluster, settings) = (load(objects), Settings::default());
+    let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
+    reporter.records(&format!("shop/{name}")).remove(0)
+}
+
+#[track_caller]
+fn assert_near(one: f64, other: f64) {
+    assert!((one - other).abs() < 1e-6, "{one} is not {other}");
+}
+
+/// The matrix must give the in-zone share, and the loads must give the busiest endpoint.
+pub fn assert_routing_adds_up(service: &ServiceReport) {
+    for routing in service
+        .port_groups
+        .iter()
+        .flat_map(|group| [&group.now, &group.after])
+    {
+        let flows = routing.matrix.iter().enumerate();
+        let in_zone = flows.map(|(zone, flow)| flow.share * flow.to[zone]).sum();
+        assert_near(in_zone, routing.quality.in_zone_share.unwrap_or(0.0));
+        for flow in &routing.matrix {
+            assert_near(flow.to.iter().sum::<f64>() + flow.elsewhere, 1.0);
+        }
+        let busiest = routing
+            .loads
+            .iter()
+            .map(|group| group.load - 1.0)
+            .reduce(f64::max);
+        assert_near(
+            busiest.unwrap_or(0.0),
+            routing.quality.worst_overload.unwrap_or(0.0),
+        );
+    }
+}
+
+#[test]
+fn the_cache_alone_gives_the_same_records_and_after_becomes_now() {
+    let without_additions = |record: &ServiceReport| {
+        let mut json = json!(record);
+        json["notes"].take();
+        for slice in json["slices"].as_array_mut().unwrap() {
+            slice["patch"].take();
+        }
+        json
+    };
+    let files = ["../../examples", "tests/cases"].map(|folder| expand(folder.as_ref()).unwrap());
+    for file in files.concat() {
+        let mut objects = Objects::read(&[&file]).unwrap();
+        let (cluster, settings, all) = (load(&objects), Settings::default(), Filter::default());
+        let mut complete = Report::new(&cluster, &settings, &objects, &all).services;
+        complete.retain(|service| !service.row.name.is_empty());
+        let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
+        let cached = reporter.full(&all, Sort::Name).services;
+        objects.slices = complete
+            .iter()
+            .flat_map(|service| service.stored.clone())
+            .collect();
+        let later = Report::new(&load(&objects), &settings, &objects, &all).services;
+        assert_eq!([cached.len(), later.len()], [complete.len(); 2]);
+        for ((cached, complete), later) in cached.iter().zip(&complete).zip(later) {
+            assert_eq!(without_additions(cached), without_additions(complete));
+            assert!(reporter.rows(&cached.row.key()).contains(&cached.row));
+            assert_routing_adds_up(cached);
+            assert_eq!(
+                (later.row.now, later.row.drifted),
+                (cached.row.after, false)
+            );
+        }
+    }
+}
+
+#[test]
+fn the_matrix_and_the_loads_follow_the_hints() {
+    let cart = record(&example(), "cart");
+    let group = &cart.port_groups[0];
+    let rows: Vec<_> = group.now.matrix.iter().map(|flow| &flow.to).collect();
+    assert_eq!(
+        json!(rows),
+        json!([[1.0, 0.0, 0.0], [0.0, 1.0, 0.0], [0.5, 0.5, 0.0]])
+    );
+    assert_eq!(
+        json!(group.now.loads[1]),
+        json!({"zone": "zone-b", "hints": ["zone-b"], "load": 0.75, "count": 1})
+    );
+    let web = record(&example(), "web");
+    let counts = web.port_groups[0].now.loads.iter().map(|group| group.count);
+    assert_eq!(counts.collect::<Vec<_>>(), [4, 4, 4]);
+}
+
+#[test]
+fn totals_weigh_by_ready_endpoints_and_wait_for_every_gain() {
+    let (cluster, settings) = (load(&example()), Settings::default());
+    let totals = |depth| {
+        let reporter = Reporter::new(&cluster, &settings, depth);
+        let rows = ["shop/web", "shop/checkout", "shop/database"].map(|name| reporter.rows(name));
+        Totals::of(rows.iter().flatten())
+    };
+    let (cheap, costly) = (totals(Depth::Decisions), totals(Depth::Remedies));
+    assert_eq!((cheap.services, cheap.problems, cheap.drifted), (3, 2, 1));
+    // web has 12 endpoints of each address type, and checkout has 5.
+    assert_near(
+        cheap.now.in_zone_share.unwrap(),
+        (24.0 / 3.0 + 5.0 * 0.35) / 29.0,
+    );
+    assert_near(
+        cheap.after.in_zone_share.unwrap(),
+        (20.0 + 5.0 * 0.35) / 29.0,
+    );
+    assert_eq!(
+        (cheap.with_overlap.in_zone_share, cheap.after),
+        (None, costly.after)
+    );
+    assert!(costly.with_overlap.in_zone_share > costly.after.in_zone_share);
+}
+
+#[test]
+fn an_excluded_slice_does_not_change() {
+    let (cluster, settings) = (load(&example()), Settings::default());
+    let reporter = Reporter {
+        excludes: &|_, _| true,
+        ..Reporter::new(&cluster, &settings, Depth::Remedies)
+    };
+    let api = reporter.rows("shop/api").remove(0);
+    assert_eq!(
+        (api.category, api.problem, api.drifted, api.after),
+        (Category::Excluded, true, false, api.now)
+    );
+    assert_eq!(reporter.rows("shop/blog")[0].opt_in_command(), None);
+}
+
+#[test]
+fn a_label_change_reaches_the_filter_but_keeps_the_service_state() {
+    let mut objects = example();
+    let mut writer = objects.load(StoreRules::default(), now());
+    let cluster = writer.cluster();
+    let before = cluster.service("shop/web").unwrap();
+    let filter = Filter {
+        selector: Selector::parse("team=a").ok(),
+        text: Some("P/W".into()),
+        ..Filter::default()
+    };
+    assert!(!filter.selects(&cluster, "shop/web"));
+    for name in ["web", "api"] {
+        service(&mut objects, name)["metadata"]["labels"] = json!({"team": "a"});
+    }
+    objects.apply(&mut writer, now());
+    assert!(filter.selects(&cluster, "shop/web") && !filter.selects(&cluster, "shop/api"));
+    assert!(Arc::ptr_eq(&before, &cluster.service("shop/web").unwrap()));
+    writer.remove_service("shop/web");
+    assert!(!filter.selects(&cluster, "shop/web"));
+}
+
+/// Lets a shell parse `command`, and applies its arguments as kubectl would.
+fn pasted(command: &str, mut objects: Objects) -> Objects {
+    let script = format!("kubectl() {{ printf '%s\\n' \"$@\"; }}; {command}");
+    let output = Command::new("sh").args(["-c", &script]).output().unwrap();
+    let output = String::from_utf8(output.stdout).unwrap();
+    let arguments: Vec<&str> = output.lines().collect();
+    assert_eq!(arguments[..4], ["annotate", "--overwrite", "-n", "shop"]);
+    let service = service(&mut objects, arguments[4].strip_prefix("svc/").unwrap());
+    for change in &arguments[5..] {
+        if let Some((key, value)) = change.split_once('=') {
+            annotate(service, key, value);
+        } else {
+            let annotations = service["metadata"]["annotations"].as_object_mut().unwrap();
+            annotations.remove(change.strip_suffix('-').unwrap());
+        }
+    }
+    objects
+}
+
+#[test]
+fn commands_work_with_the_old_annotation_and_a_hostile_name() {
+    let (mut objects, name) = (example(), "it's $(echo x); y");
+    let checkout = service(&mut objects, "checkout");
+    annotate(
+        checkout,
+        "service.kubernetes.io/topology-aware-hints",
+        "auto",
+    );
+    checkout["metadata"]["name"] = name.into();
+    for slice in &mut objects.slices {
+        let label = &mut slice["metadata"]["labels"]["kubernetes.io/service-name"];
+        if label == "checkout" {
+            *label = name.into();
+        }
+    }
+    let stripped = record(&objects, name);
+    let remedies = stripped.remedies.iter().filter_map(|remedy| match remedy {
+        RemedyReport::Endpoints { .. } => None,
+        RemedyReport::Threshold { command, .. } | RemedyReport::Overlap { command, .. } => {
+            Some(command)
+        }
+    });
+    let commands = remedies.chain(stripped.trade_offs.iter().map(|point| &point.command));
+    let results = commands
+        .map(|command| share(record(&pasted(command, objects.clone()), name).in_zone_share));
+    assert_eq!(results.collect::<Vec<_>>(), ["100%", "65%", "100%"]);
+}

@@ -1,0 +1,159 @@
+//! The arguments that select and order Services.
+
+use clap::builder::{BoolishValueParser, PossibleValuesParser, TypedValueParser as _};
+use strum::VariantNames as _;
+
+use crate::cli::Failure;
+use zonewise_core::cluster::selector::Selector;
+use zonewise_core::report::{Filter, Sort};
+use zonewise_core::words;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ServiceArgs {
+    /// Show the long form of these Services; NAMESPACE/NAME replaces -n
+    #[arg(value_name = "[NAMESPACE/]NAME")]
+    names: Vec<String>,
+    /// Show only this namespace; defaults to the kubeconfig context's namespace, or to all namespaces with -f
+    #[arg(short, long, value_name = "NAMESPACE")]
+    namespace: Option<String>,
+    /// Show Services in all namespaces
+    #[arg(short = 'A', long, value_parser = BoolishValueParser::new())]
+    all_namespaces: bool,
+    /// Show only Services with these labels, such as team=shop,tier!=batch
+    #[arg(short = 'l', long, value_parser = Selector::parse)]
+    selector: Option<Selector>,
+    /// Show only Services that are stripped, kept or drifted
+    #[arg(long)]
+    problems: bool,
+    /// Show only Services that would gain from opting in, best first, each with the command
+    #[arg(long, conflicts_with = "problems")]
+    gains: bool,
+    /// Order of the Services; defaults to problems in tables, and to name otherwise
+    #[arg(long, value_name = "ORDER")]
+    #[arg(value_parser = PossibleValuesParser::new(Sort::VARIANTS).try_map(|name| name.parse::<Sort>()))]
+    sort: Option<Sort>,
+}
+
+impl ServiceArgs {
+    pub(super) fn sort(&self) -> Option<Sort> {
+        self.sort.or(self.gains.then_some(Sort::Gain))
+    }
+
+    pub(super) fn filter(&self, default_namespace: Option<String>) -> Result<Filter, Failure> {
+        let namespace = self.namespace.clone().or(default_namespace);
+        let namespace = namespace.filter(|_| !self.all_namespaces);
+        let names = self
+            .names
+            .iter()
+            .map(|name| self.qualify(name, namespace.as_deref()));
+        Ok(Filter {
+            names: names.collect::<Result<_, _>>()?,
+            namespace: namespace.filter(|_| self.names.is_empty()),
+            text: None,
+            selector: self.selector.clone(),
+            problems: self.problems,
+            gains: self.gains,
+        })
+    }
+
+    /// Accepts `web`, `shop/web`, and kubectl's `service/web`.
+    fn qualify(&self, argument: &str, default: Option<&str>) -> Result<String, Failure> {
+        const KINDS: [&str; 3] = ["svc", "service", "services"];
+        let (prefix, name) = split(argument);
+        let prefix = prefix.filter(|prefix| !KINDS.contains(prefix));
+        if let (Some(prefix), Some(namespace)) = (prefix, &self.namespace)
+            && prefix != namespace
+        {
+            return Err(Failure::usage(format!(
+                "the argument names namespace {prefix}, but -n names {namespace}: remove one of them"
+            )));
+        }
+        let namespace = prefix.or(default);
+        Ok(namespace.map_or_else(
+            || name.to_owned(),
+            |namespace| format!("{namespace}/{name}"),
+        ))
+    }
+
+    /// Fails if a name, or the namespace of `-n`, matches none of the `known` Services (`namespace/name`).
+    pub(super) fn check_exist(&self, filter: &Filter, known: &[Box<str>]) -> Result<(), Failure> {
+        let names = filter.names.iter().map(|name| split(name));
+        let names = names.map(|(namespace, name)| (namespace, Some(name)));
+        let namespace = self.namespace.as_ref().and(filter.namespace.as_deref());
+        let mut wanted = names.chain(namespace.map(|namespace| (Some(namespace), None)));
+        match wanted.find(|(namespace, name)| !exists(known, *namespace, *name)) {
+            None => Ok(()),
+            Some((_, Some(name))) if name.contains('.') => Err(Failure::usage(format!(
+                "{name} is not a valid Service name; to read several files, repeat -f"
+            ))),
+            Some((namespace, name)) => {
+                Err(Failure::usage(no_match_message(known, namespace, name)))
+            }
+        }
+    }
+}
+
+fn split(name: &str) -> (Option<&str>, &str) {
+    let (prefix, rest) = name.rsplit_once('/').unzip();
+    (prefix, rest.unwrap_or(name))
+}
+
+fn exists(known: &[Box<str>], namespace: Option<&str>, name: Option<&str>) -> bool {
+    let mut known = known.iter().map(|service| split(service));
+    known.any(|other| {
+        (namespace.is_none() || namespace == other.0) && name.is_none_or(|name| name == other.1)
+    })
+}
+
+/// What to say in place of an empty list.
+pub(super) fn empty_message(filter: &Filter, known: &[Box<str>]) -> String {
+    let namespace = filter.namespace.as_deref();
+    let message = if !exists(known, namespace, None) {
+        &no_match_message(known, namespace, None)
+    } else if filter.problems {
+        "no selected Service has a problem"
+    } else if filter.gains {
+        "no selected Service would gain from opting in"
+    } else {
+        "no Service matches the selector"
+    };
+    let advice = namespace.map_or("", |_| "; -A shows all namespaces");
+    format!("{message}{advice}")
+}
+
+/// The message for a filter that matches no Service, with suggestions.
+fn no_match_message(known: &[Box<str>], namespace: Option<&str>, name: Option<&str>) -> String {
+    let name_suffix = name.map(|name| format!(" {name}")).unwrap_or_default();
+    let scope = namespace.map_or_else(|| "any namespace".to_owned(), |n| format!("namespace {n}"));
+    let known: Vec<(&str, &str)> = known.iter().filter_map(|s| s.split_once('/')).collect();
+    if known.is_empty() {
+        let suffix = if name.is_some() {
+            name_suffix
+        } else {
+            " at all".to_owned()
+        };
+        return format!("there is no Service{suffix} in the input");
+    }
+    let found_in = known.iter().filter(|(_, other)| name == Some(other));
+    let found_in: Vec<&str> = found_in.map(|(namespace, _)| *namespace).collect();
+    let candidates = known
+        .iter()
+        .filter(|(other, _)| namespace.is_none_or(|n| n == *other));
+    let candidates: Vec<&str> = candidates.map(|(_, name)| *name).collect();
+    let suggestion = if !found_in.is_empty() {
+        format!("it exists in {}", words::short_list(&found_in))
+    } else if let Some(similar) =
+        name.and_then(|name| words::nearest(name, candidates.iter().copied()))
+    {
+        format!("did you mean {similar}?")
+    } else if let [only] = candidates[..] {
+        format!("the only Service is {only}")
+    } else if !candidates.is_empty() {
+        format!("found {}", words::short_list(&candidates))
+    } else {
+        let mut namespaces: Vec<&str> = known.iter().map(|(namespace, _)| *namespace).collect();
+        namespaces.dedup();
+        format!("found Services in {}", words::short_list(&namespaces))
+    };
+    format!("there is no Service{name_suffix} in {scope}; {suggestion}")
+}

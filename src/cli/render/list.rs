@@ -1,0 +1,165 @@
+//! Prints one line for each Service. In a pipe, lines are never cut or wrapped.
+
+use std::io::{self, Write};
+
+use anstyle::Style;
+
+use super::{
+    BOLD, DIM, GAP, INDENT, PLAIN, YELLOW, command, decision_style, figures, length, node_problems,
+    paragraph, service_name, terminal_width, totals,
+};
+use zonewise_core::decide::Verdict;
+use zonewise_core::report::{Report, ServiceRow};
+use zonewise_core::words;
+
+const NONE_OPTED_IN: &str =
+    "No Service is opted in. `zonewise explain -A --gains` shows which would gain.";
+
+/// The last column is never cut below this width.
+const MIN_LAST: usize = "Overlap: 62%, +12%".len();
+
+/// The cells of one line.
+type Cells = Vec<(Style, String)>;
+
+/// Prints the rows, the totals and the findings about nodes.
+pub(in crate::cli) fn list(out: &mut impl Write, report: &Report<ServiceRow>) -> io::Result<()> {
+    rows(
+        out,
+        &report.services,
+        terminal_width().unwrap_or(usize::MAX),
+    )?;
+    totals(out, &report.totals)?;
+    if report.opted_in_services == 0 {
+        paragraph(out, YELLOW, ("", ""), NONE_OPTED_IN)?;
+    }
+    node_problems(out, &report.capacity, "")
+}
+
+/// Prints the table. Hides OPT-IN, and then BUSIEST, if WHY would otherwise be too narrow.
+pub(in crate::cli) fn rows(
+    out: &mut impl Write,
+    rows: &[ServiceRow],
+    width: usize,
+) -> io::Result<()> {
+    const USUAL_WHY: usize = 30;
+    let mut lines = vec![headings(&[
+        "OPT-IN", "DECISION", "IN ZONE", "BUSIEST", "WHY",
+    ])];
+    lines.extend(rows.iter().map(cells));
+    let mut hidden = Vec::new();
+    for (column, why) in [(1, USUAL_WHY), (3, MIN_LAST)] {
+        if total(&widths(&lines), why) > width {
+            hidden.push(lines[0][column].1.clone());
+            for line in &mut lines {
+                line.remove(column);
+            }
+        }
+    }
+    let widths = fitted(&lines, width);
+    lines
+        .iter()
+        .try_for_each(|cells| line(out, cells, &widths))?;
+    if hidden.is_empty() {
+        return Ok(());
+    }
+    let text = format!("A wider terminal also shows {}.", hidden.join(" and "));
+    paragraph(out, DIM, ("", ""), &text)
+}
+
+fn cells(row: &ServiceRow) -> Cells {
+    let [in_zone, busiest] = figures(row.now, row.after, row.changes);
+    let decision = match row.decision {
+        Verdict::Untouched => "-",
+        decision => decision.as_str(),
+    };
+    vec![
+        (PLAIN, name(row)),
+        (
+            PLAIN,
+            words::printable(row.requested.as_deref().unwrap_or("-")),
+        ),
+        (decision_style(row), decision.to_owned()),
+        (PLAIN, in_zone),
+        (PLAIN, busiest),
+        (
+            if row.problem { PLAIN } else { DIM },
+            words::printable(&row.why),
+        ),
+    ]
+}
+
+/// Prints the effect of Overlap on each Service, and the command that opts it in.
+pub(in crate::cli) fn gains(out: &mut impl Write, report: &Report<ServiceRow>) -> io::Result<()> {
+    let width = terminal_width().unwrap_or(usize::MAX);
+    let mut lines = vec![headings(&["READY", "IN ZONE WITH OVERLAP", "BUSIEST"])];
+    lines.extend(report.services.iter().map(|row| {
+        let overlap = row.gain.as_ref().map_or(row.after, |gain| gain.overlap);
+        let [in_zone, busiest] = figures(row.now, overlap, true);
+        let cells = [name(row), row.ready_endpoints.to_string(), in_zone, busiest];
+        cells.map(|text| (BOLD, text)).to_vec()
+    }));
+    let widths = fitted(&lines, width);
+    line(out, &lines[0], &widths)?;
+    for (row, cells) in report.services.iter().zip(&lines[1..]) {
+        line(out, cells, &widths)?;
+        command(out, INDENT, row.opt_in_command().unwrap_or_default(), width)?;
+    }
+    totals(out, &report.totals)
+}
+
+fn name(row: &ServiceRow) -> String {
+    match &*row.address_type {
+        "IPv4" => service_name(row),
+        other => format!("{} {}", service_name(row), words::printable(other)),
+    }
+}
+
+const NAME: &str = "NAMESPACE/NAME";
+
+fn headings(others: &[&str]) -> Cells {
+    let all = [NAME].iter().chain(others);
+    all.map(|text| (DIM, (*text).to_owned())).collect()
+}
+
+fn widths(lines: &[Cells]) -> Vec<usize> {
+    let widest = |column: usize| lines.iter().map(|line| length(&line[column].1)).max();
+    (0..lines[0].len()).filter_map(widest).collect()
+}
+
+/// The width of a table whose last column has at most `max_last` characters.
+fn total(widths: &[usize], max_last: usize) -> usize {
+    let last = widths.len() - 1;
+    widths[..last].iter().sum::<usize>() + last * GAP.len() + widths[last].min(max_last)
+}
+
+/// Narrows the last column, and then the first, until the table fits.
+fn fitted(lines: &[Cells], width: usize) -> Vec<usize> {
+    let mut widths = widths(lines);
+    let excess = total(&widths, MIN_LAST).saturating_sub(width);
+    widths[0] = widths[0].saturating_sub(excess).max(NAME.len());
+    let last = widths.len() - 1;
+    widths[last] = widths[last].min(width.saturating_sub(total(&widths, 0)).max(MIN_LAST));
+    widths
+}
+
+/// A name that does not fit gets its own line, because the next command needs all of it. Other cells are cut.
+fn line(out: &mut impl Write, cells: &Cells, widths: &[usize]) -> io::Result<()> {
+    let mut padding = 0;
+    for (column, ((style, text), &width)) in cells.iter().zip(widths).enumerate() {
+        if column == 0 && length(text) > width {
+            writeln!(out, "{style}{text}{style:#}")?;
+            padding = width + GAP.len();
+        } else if !text.is_empty() {
+            let text = cut(text, width);
+            write!(out, "{}{style}{text}{style:#}", " ".repeat(padding))?;
+            padding = width - length(&text) + GAP.len();
+        }
+    }
+    writeln!(out)
+}
+
+/// Prefers the last clause, because it has the advice.
+fn cut(text: &str, width: usize) -> String {
+    let last = text.rsplit_once("; ").filter(|_| length(text) > width);
+    words::truncate(last.map_or(text, |(_, last)| last), width)
+}

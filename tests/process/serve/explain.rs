@@ -1,0 +1,205 @@
+//! The list of `zonewise explain`, its flags, and now and after.
+
+use std::collections::HashSet;
+use std::process::Output;
+
+use serde_json::{Value, json};
+use zonewise::controller::evaluation::evaluate;
+use zonewise_core::cluster::files::Objects;
+use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::report::{Depth, Reporter};
+use zonewise_core::settings::Settings;
+use zonewise_core::words::share;
+
+use super::commands::{assert_failure, assert_success, repository, unwrapped, yaml};
+use crate::binary::{run_with_input, stderr, stdout};
+use crate::cluster::{self, ZONES, endpoints, hinted, slice_of};
+use crate::program::zonewise;
+
+fn example() -> String {
+    std::fs::read_to_string(repository("examples/cluster.yaml")).unwrap()
+}
+
+fn explain(input: &str, arguments: &str) -> Output {
+    let all = ["explain", "-f", "-"]
+        .into_iter()
+        .chain(arguments.split_whitespace());
+    run_with_input(&all.collect::<Vec<_>>(), input)
+}
+
+/// The listed Services, in order.
+fn listed(input: &str, arguments: &str) -> String {
+    let output = explain(input, arguments);
+    let lines = assert_success(&output).lines();
+    let names = lines.filter_map(|line| line.strip_prefix("shop/")?.split(' ').next());
+    names.collect::<Vec<_>>().join(" ")
+}
+
+/// The example, and a Service with a `trafficDistribution` and one endpoint per zone.
+fn with_feed(hints: &[&str]) -> String {
+    let service = json!({"kind": "Service", "metadata": {"name": "feed", "namespace": "shop", "labels": {"team": "news"}},
+        "spec": {"clusterIP": "10.96.0.77", "trafficDistribution": "PreferSameZone"}});
+    let mut slice = hinted(&slice_of("feed", endpoints(&ZONES)), hints);
+    slice["metadata"]["labels"]["endpointslice.kubernetes.io/managed-by"] =
+        "endpointslice-controller.k8s.io".into();
+    [example(), yaml(&service), yaml(&slice)].join("---\n")
+}
+
+#[test]
+fn the_list_has_one_line_per_service_and_arrows_only_for_changes() {
+    let output = explain(&with_feed(&ZONES), "");
+    let lines: Vec<_> = assert_success(&output).lines().map(unwrapped).collect();
+    for line in [
+        "NAMESPACE/NAME OPT-IN DECISION IN ZONE BUSIEST WHY",
+        "shop/checkout Auto Strip 35% even needs 2 pods, or Overlap (65%)",
+        "shop/web IPv6 Auto Hints 33% → 83% even drifted",
+        "shop/blog - - 33% even Overlap: 62%, +12%",
+        "shop/feed PreferSameZone - 100% +50% left to Kubernetes; Overlap: 58%, even",
+    ] {
+        assert!(lines.iter().any(|own| own == line), "{line} in {lines:#?}");
+    }
+}
+
+#[test]
+fn flags_select_and_order_services() {
+    let input = with_feed(&ZONES);
+    for (arguments, expected) in [
+        (
+            "--problems",
+            "cart checkout console partners orders api search web web legacy",
+        ),
+        (
+            "--problems --mode Observe",
+            "cart checkout console partners orders",
+        ),
+        ("--gains", "blog feed"),
+        ("-l team=news", "feed"),
+        ("-l team!=news shop/feed svc/api", "api"),
+        ("--sort name cart api", "api cart"),
+        ("--sort in-zone agent cart search", "search cart agent"),
+        ("--sort busiest api cart feed", "feed cart api"),
+        ("--sort endpoints api cart search", "search api cart"),
+    ] {
+        assert_eq!(listed(&input, arguments), expected, "{arguments}");
+    }
+    let command = "  kubectl annotate --overwrite -n shop svc/blog service.kubernetes.io/topology-mode=zonewise.dev/Overlap\n";
+    assert!(stdout(&explain(&input, "--gains")).contains(command));
+    assert_eq!(
+        stderr(&explain(&input, "-l a=b")),
+        "no Service matches the selector\n"
+    );
+    assert_failure(&explain(&input, "web crat"), 2, &["did you mean cart?"]);
+}
+
+#[test]
+fn fail_on_exits_with_1_after_the_output() {
+    for (arguments, failing) in [
+        ("kept", Some("shop/orders")),
+        ("strip checkout web -o json", Some("shop/checkout")),
+        ("kept,drift checkout web", Some("shop/web")),
+        ("strip,kept legacy blog", None),
+        ("drift --mode Observe", None),
+        ("strip,kept,drift --mode Off", None),
+    ] {
+        let output = explain(&example(), &format!("--fail-on {arguments}"));
+        let error = failing.map(|names| format!("error: --fail-on matches {names}\n"));
+        assert_eq!(
+            output.status.code(),
+            Some(error.is_some().into()),
+            "{arguments}"
+        );
+        assert_eq!(stderr(&output), error.unwrap_or_default());
+        assert!(stdout(&output).contains("shop"));
+    }
+}
+
+#[test]
+fn the_report_and_the_controller_agree_on_drift() {
+    let input = with_feed(&["zone-b", "zone-a", "zone-c"]);
+    let mut objects = Objects::default();
+    objects.add_text("test".as_ref(), &input).unwrap();
+    let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
+    let (cluster, settings) = (writer.cluster(), Settings::default());
+    let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
+    for name in cluster.service_names() {
+        let evaluation = evaluate(&cluster, &settings, &name, &HashSet::new()).unwrap();
+        let drifted = reporter.rows(&name).iter().any(|row| row.drifted);
+        assert_eq!(drifted, !evaluation.drifted.is_empty(), "{name}");
+    }
+    let feed = reporter.rows("shop/feed").remove(0);
+    let shares = [feed.now, feed.after].map(|quality| share(quality.in_zone_share));
+    assert_eq!(shares, ["25%", "100%"], "Kubernetes replaces stale hints");
+    assert_success(&run_with_input(&["demo", "--once", "-f", "-"], &input));
+}
+
+#[test]
+fn json_and_yaml_have_the_same_full_records_with_or_without_a_name() {
+    let text = |arguments| assert_success(&explain(&example(), arguments)).to_owned();
+    // JSON is also YAML. One parser reads all numbers the same way.
+    let [all, as_yaml, named] = ["-o json", "-o yaml", "-o json checkout"]
+        .map(|arguments| serde_saphyr::from_str::<Value>(&text(arguments)).unwrap());
+    assert_eq!(all, as_yaml);
+    let checkout = &named["services"][0];
+    assert_eq!(checkout["tradeOffs"][0]["threshold"], 0.25);
+    assert!(all["services"].as_array().unwrap().contains(checkout));
+}
+
+#[test]
+fn a_node_problem_appears_once() {
+    let node = "---\nkind: Node\nmetadata: {name: n7}\n\
+                status: {allocatable: {cpu: 1}, conditions: [{type: Ready, status: \"True\"}]}\n";
+    for arguments in ["", "-o wide", "web api"] {
+        let output = explain(&(example() + node), arguments);
+        let text = assert_success(&output);
+        let counts = ["InsufficientNodeInfo", "n7"].map(|part| text.matches(part).count());
+        assert_eq!(counts, [1, 1], "{text}");
+    }
+}
+
+#[test]
+fn output_uses_the_width_and_stays_within_it() {
+    for (output, columns) in [
+        ("table", 60),
+        ("table", 80),
+        ("table", 100),
+        ("wide", 80),
+        ("wide", 120),
+    ] {
+        let arguments = [
+            "explain",
+            "-o",
+            output,
+            "-f",
+            &repository("examples/cluster.yaml"),
+        ];
+        let output = zonewise()
+            .args(arguments)
+            .env("COLUMNS", columns.to_string())
+            .output()
+            .unwrap();
+        let text = assert_success(&output);
+        let widest = text.lines().map(|line| line.chars().count()).max().unwrap();
+        assert!((columns - 10..=columns).contains(&widest), "{text}");
+    }
+}
+
+#[test]
+fn control_characters_in_zone_and_port_names_are_escaped() {
+    let zone = "zone-\u{1b}[2J\u{9b}";
+    let node = json!({"kind": "Node", "metadata": {"name": "n7", "labels": {"topology.kubernetes.io/zone": zone}},
+        "status": {"allocatable": {"cpu": "4"}, "conditions": [{"type": "Ready", "status": "True"}]}});
+    let mut slice = slice_of("web", endpoints(&[zone]));
+    slice["metadata"]["name"] = "web-other".into();
+    slice["ports"][0]["name"] = zone.into();
+    let documents = [node, slice, cluster::balanced()].map(|object| yaml(&object));
+    let input = cluster::sample() + "---\n" + &documents.join("---\n");
+    for arguments in ["web", "-o wide"] {
+        let output = explain(&input, arguments);
+        let text = assert_success(&output);
+        assert!(text.contains(r"zone-\u{1b}[2J\u{9b}"), "{text}");
+        assert!(
+            text.chars().all(|c| c == '\n' || !c.is_control()),
+            "{text:?}"
+        );
+    }
+}
