@@ -7,7 +7,7 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::helm::{Helm, Release};
+use super::helm::{Helm, Release, flags, variables};
 use super::program::{folder, zonewise};
 use super::refusals::refused;
 use super::switches::switches;
@@ -57,8 +57,9 @@ impl Pod {
     }
 
     /// The first line on stderr: a log line or a usage error.
-    fn first_line(&self, arguments: &[&str]) -> String {
+    fn first_line(&self, arguments: &[&str], container: &Value) -> String {
         let mut child = zonewise()
+            .envs(variables(container))
             .args(arguments.iter().map(|argument| self.outside(argument)))
             .arg("--kubeconfig")
             .arg(self.files.path().join("kubeconfig"))
@@ -98,7 +99,7 @@ current-context: none
 fn assert_starts(pod: &Pod, values: &Value) {
     let objects = Helm::four().objects(&Release::usual(), values);
     let arguments = objects.arguments();
-    let line = pod.first_line(&arguments);
+    let line = pod.first_line(&arguments, objects.container());
     let logged: Result<Value, _> = serde_json::from_str(&line);
     assert!(logged.is_ok(), "{arguments:?}: {line}");
 }
@@ -118,7 +119,7 @@ fn the_program_starts_with_each_value_overridden() {
     for switch in switches() {
         let [_, values] = switch.values();
         let objects = Helm::four().objects(&Release::usual(), &values);
-        if objects.arguments() != usual.arguments() {
+        if flags(objects.container()) != flags(usual.container()) {
             assert_starts(&pod, &values);
         }
     }
@@ -130,7 +131,7 @@ fn an_unknown_flag_is_detected() {
     let objects = Helm::four().objects(&Release::usual(), &certificates("provided"));
     let mut arguments = objects.arguments();
     arguments.push("--no-such-flag=1");
-    let line = pod.first_line(&arguments);
+    let line = pod.first_line(&arguments, objects.container());
     assert!(line.contains("error: unexpected argument '--"), "{line}");
 }
 
@@ -221,8 +222,12 @@ fn each<T: Into<Value>>(path: &str, values: impl IntoIterator<Item = T>) -> Vec<
 }
 
 /// The stderr of `zonewise serve`. It reports the missing certificate only if all flags parse.
-fn serve_without_certificate(flags: &[&str]) -> String {
-    let output = zonewise().arg("serve").args(flags).output();
+fn serve_without_certificate(flags: &[&str], variables: &[(&str, &str)]) -> String {
+    let output = zonewise()
+        .arg("serve")
+        .args(flags)
+        .envs(variables.to_vec())
+        .output();
     String::from_utf8_lossy(&output.expect("zonewise runs").stderr).into_owned()
 }
 
@@ -240,7 +245,7 @@ fn the_program_accepts_the_boundary_values_of_the_chart() {
         let objects = Helm::four().objects(&Release::usual(), &values);
         let mut flags = objects.arguments().split_off(1);
         flags.retain(|flag| !is_a_certificate(flag));
-        let output = serve_without_certificate(&flags);
+        let output = serve_without_certificate(&flags, &variables(objects.container()));
         assert!(output.contains(NO_CERTIFICATE), "{values}: {output}");
         if values.get("certificates").is_some() {
             assert_starts(&pod, &values);
@@ -324,7 +329,7 @@ fn the_chart_refuses_what_the_program_cannot_read(helm: &Helm) {
         ("mode", json!("Enforce"), "--mode=Enforce"),
         ("freezeNotReady", json!(1.1), "--freeze-not-ready=1.1"),
     ] {
-        let output = serve_without_certificate(&[flag]);
+        let output = serve_without_certificate(&[flag], &[]);
         assert!(!output.contains(NO_CERTIFICATE), "{flag}: {output}");
         // The schema checks enums and lists the choices.
         let message = match path {
@@ -334,7 +339,7 @@ fn the_chart_refuses_what_the_program_cannot_read(helm: &Helm) {
         };
         refused(helm, &at(path, value), &message);
     }
-    let output = serve_without_certificate(&[]);
+    let output = serve_without_certificate(&[], &[]);
     assert!(output.contains(NO_CERTIFICATE), "{output}");
 }
 
@@ -366,11 +371,9 @@ fn the_chart_knows_every_flag() {
 fn control_plane_nodes_count_without_excluded_labels() {
     let counted = |values: &Value| {
         let objects = Helm::four().objects(&Release::usual(), values);
-        let label = objects.flag("--excluded-node-labels");
-        let label = label.expect("the flag is always given");
-        let flag = format!("--excluded-node-labels={label}");
         let output = zonewise()
-            .args(["explain", "-o", "json", &flag, "-f"])
+            .envs(variables(objects.container()))
+            .args(["explain", "-o", "json", "-f"])
             .arg(root().join("tests/chart/control_plane_node.yaml"))
             .output()
             .expect("zonewise runs");

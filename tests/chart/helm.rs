@@ -197,26 +197,43 @@ impl Objects {
         all[0]
     }
 
+    /// The replicas' container.
+    pub fn container(&self) -> &Value {
+        &self.the("Deployment")["spec"]["template"]["spec"]["containers"][0]
+    }
+
     /// The arguments of the container.
     pub fn arguments(&self) -> Vec<&str> {
-        let container = &self.the("Deployment")["spec"]["template"]["spec"]["containers"][0];
-        let arguments = container["args"]
-            .as_array()
-            .expect("the container has arguments");
+        let arguments = self.container()["args"].as_array();
+        let arguments = arguments.expect("the container has arguments");
         arguments.iter().filter_map(Value::as_str).collect()
     }
 
-    /// The value of a flag.
+    /// The value of a flag, from an argument or a variable.
     pub fn flag(&self, name: &str) -> Option<&str> {
-        let arguments = self.arguments();
-        let value = |argument: &&'_ str| {
-            argument
-                .strip_prefix(name)
-                .is_some_and(|rest| rest.starts_with('='))
-        };
-        let found = arguments.into_iter().find(value)?;
-        Some(&found[name.len() + 1..])
+        let mut flags = flags(self.container()).into_iter();
+        flags.find_map(|(flag, value)| (flag == name).then_some(value))
     }
+}
+
+/// A container's environment variables that have a literal value.
+pub fn variables(container: &Value) -> Vec<(&str, &str)> {
+    let all = container["env"].as_array().into_iter().flatten();
+    all.filter_map(|it| it["name"].as_str().zip(it["value"].as_str()))
+        .collect()
+}
+
+/// The flags that a container's arguments and variables set, with their values.
+pub fn flags(container: &Value) -> Vec<(String, &str)> {
+    let arguments = container["args"].as_array().into_iter().flatten();
+    let arguments = arguments.filter_map(|it| it.as_str()?.split_once('='));
+    let flag = |name: &str| {
+        name.replace("ZONEWISE", "-")
+            .replace('_', "-")
+            .to_lowercase()
+    };
+    let all = arguments.chain(variables(container));
+    all.map(|(name, value)| (flag(name), value)).collect()
 }
 
 fn is_hook(object: &Value) -> bool {

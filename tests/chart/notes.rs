@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::helm::{Helm, Objects, Release};
+use super::helm::{Helm, Objects, Release, flags, output_of, variables};
 use super::program::zonewise;
 use super::render::test_pod;
 use super::tools::{chart, copy, text_of};
@@ -56,6 +56,7 @@ fn helm_test_and_notes_check_with_the_flags_of_the_replicas(helm: &Helm) {
         "trafficDistribution": "Auto",
         "overloadThreshold": 0.35,
         "nodeGrace": "90s",
+        "capacityNodeSelector": "pool in (web,api)",
         "freezeNotReady": 0.7,
         "excludedNodeLabels": ["example.com/edge"],
         "ignoredSliceManagers": ["mesh.example.com", "mirror"],
@@ -63,58 +64,55 @@ fn helm_test_and_notes_check_with_the_flags_of_the_replicas(helm: &Helm) {
     });
     let objects = helm.objects(&Release::usual(), &values);
     let known = flags_of("check");
-    let flag = |argument: &str| argument.split('=').next().unwrap_or_default().to_owned();
-    let serve_args = objects
-        .arguments()
-        .into_iter()
-        .filter(|it| known.contains(&flag(it)));
-    let serve_args: BTreeSet<&str> = serve_args.collect();
-    assert!(serve_args.len() > 9, "{serve_args:?}");
-    assert!(serve_args.contains("--ignored-slice-managers=mesh.example.com,mirror"));
-    let check_args = texts(&test_pod(&objects)["spec"]["containers"][0]["args"]);
-    let missing: Vec<_> = serve_args
-        .iter()
-        .filter(|it| !check_args.contains(*it))
-        .collect();
-    assert_eq!(missing, Vec::<&&str>::new());
+    let mut shared = flags(objects.container());
+    shared.retain(|(flag, _)| known.contains(flag));
+    assert!(shared.len() > 9, "{shared:?}");
+    assert!(shared.contains(&(
+        "--ignored-slice-managers".to_owned(),
+        "mesh.example.com,mirror"
+    )));
+    let of_check = flags(&test_pod(&objects)["spec"]["containers"][0]);
+    shared.retain(|flag| !of_check.contains(flag));
+    assert_eq!(shared, []);
+    let quoted = of_check.iter().map(|(flag, value)| {
+        let quote = if value.contains(' ') { "'" } else { "" };
+        format!("{quote}{flag}={value}{quote}")
+    });
+    let line = format!(
+        "  zonewise check {}\n",
+        quoted.collect::<Vec<_>>().join(" ")
+    );
     let without_test = merged(&values, &json!({"helmTest": {"enabled": false}}));
     let notes = notes(helm, &without_test);
-    let line = notes
-        .lines()
-        .find_map(|line| line.strip_prefix("  zonewise "));
-    let words: Vec<&str> = line.expect("NOTES has the line").split(' ').collect();
-    assert_eq!(words, check_args);
+    assert!(notes.contains(&line), "{notes:?} has no {line:?}");
 }
 
 #[test]
-fn notes_show_explain_with_the_shell_quoted_flags_of_the_replicas() {
+fn explain_in_a_replica_inherits_all_decision_settings() {
     let values = json!({
-        "overloadThreshold": 0.35,
-        "capacityNodeSelector": "pool in (web,api)",
-        "extraArgs": ["--drift-qps=5", "--keep-overload=0.2"],
+        "capacityNodeSelector": "pool=web",
+        "ignoredSliceManagers": ["mirror"],
+        "extraArgs": ["--drift-qps=5", "--keep-overload=0.2", "--keep-in-zone=0.01"],
     });
-    let known = flags_of("explain");
     let objects = Helm::four().objects(&Release::usual(), &values);
-    let serve_args = objects.arguments().into_iter().filter(|argument| {
+    let known = flags_of("explain");
+    for argument in objects.arguments() {
         let flag = argument.split('=').next().unwrap_or_default();
-        known.contains(flag)
-    });
-    let quoted = serve_args.map(|argument| {
-        if argument.contains(' ') {
-            format!("'{argument}'")
-        } else {
-            argument.to_owned()
+        assert!(!known.contains(flag), "{flag} must be a variable");
+    }
+    let variables = variables(objects.container());
+    assert!(variables.contains(&("ZONEWISE_KEEP_OVERLOAD", "0.2")));
+    assert!(variables.contains(&("ZONEWISE_CAPACITY_NODE_SELECTOR", "pool=web")));
+    for command in ["serve", "explain", "check"] {
+        for (name, _) in &variables {
+            let output = zonewise().arg(command).env(name, "?").output();
+            let error = output_of(&output.expect("zonewise runs")).expect_err("it is refused");
+            assert!(
+                error.contains("invalid value '?'"),
+                "{command} ignores {name}: {error}"
+            );
         }
-    });
-    let line = ["zonewise explain -A".to_owned()].into_iter().chain(quoted);
-    let line = line.collect::<Vec<_>>().join(" ");
-    let output = notes(&Helm::four(), &values);
-    assert!(output.contains(&line), "{output:?} has no {line:?}");
-}
-
-fn texts(values: &Value) -> Vec<&str> {
-    let values = values.as_array().expect("a list");
-    values.iter().filter_map(Value::as_str).collect()
+    }
 }
 
 #[test]
@@ -142,10 +140,11 @@ fn notes_say_that_nothing_is_opted_in_and_how_to_see_what_would_gain() {
         .expect("NOTES has the sentence");
     let gain: Vec<&str> = gain.lines().collect();
     assert!(gain[1].ends_with("To see which Services would gain:"));
-    assert!(gain[2].starts_with("  zonewise explain -A "), "{gain:?}");
+    let explain = "  kubectl -n zonewise exec deployment/zonewise -- zonewise explain -A";
+    assert_eq!(gain[2], format!("{explain} --gains"));
     for opted_in in ["trafficDistribution", "defaultMode"] {
         let output = render(json!({opted_in: "Overlap"}));
-        assert!(!output.contains(nothing) && output.contains("  zonewise explain -A "));
+        assert!(!output.contains(nothing) && output.contains(&format!("{explain}\n")));
     }
 }
 

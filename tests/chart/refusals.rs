@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::helm::{Helm, Release};
+use super::helm::{Helm, Release, flags};
 use super::values::{CA, at, certificates, merged, variants};
 
 /// Asserts that helm fails with an error that contains `message`.
@@ -328,9 +328,8 @@ fn every_flag_that_the_chart_ever_sets() {
     let client = json!({"clientAuthentication": {"caConfigMap": "ca", "subjectNames": ["a"]}});
     let rendered = variants().into_iter().flat_map(|variant| {
         let objects = Helm::four().objects(&Release::usual(), &merged(&variant, &client));
-        let flags = objects.arguments().split_off(1);
-        let names = flags.into_iter().filter_map(|flag| flag.split('=').next());
-        names.map(str::to_owned).collect::<Vec<_>>()
+        let set = flags(objects.container()).into_iter();
+        set.map(|(flag, _)| flag).collect::<Vec<_>>()
     });
     let mut flags: BTreeSet<String> = rendered.collect();
     assert!(flags.len() > 20, "{flags:?}");

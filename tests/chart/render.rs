@@ -217,7 +217,7 @@ fn off_has_no_webhook_configuration_no_pod_and_no_permission() {
     let text = Helm::four()
         .template_file(&Release::usual(), &file)
         .expect("unquoted words are understood");
-    assert!(text.contains("--mode=Off"));
+    assert_eq!(Objects::parse(&text).flag("--mode"), Some("Off"));
 }
 
 #[test]

@@ -212,13 +212,23 @@ Flags for `zonewise explain` and `zonewise check`: decisionArgs and the --keep-*
 {{- end }}
 
 {{/*
+explainArgs as environment variables, which a command under `kubectl exec` inherits.
+*/}}
+{{- define "zonewise.decisionEnv" -}}
+{{- range include "zonewise.explainArgs" . | fromYamlArray }}
+{{- $flag := splitn "=" 2 . }}
+- name: ZONEWISE_{{ trimPrefix "--" $flag._0 | replace "-" "_" | upper }}
+  value: {{ $flag._1 | quote }}
+{{- end }}
+{{- end }}
+
+{{/*
 The arguments of `zonewise check`, for the helm test and for NOTES.
 */}}
 {{- define "zonewise.checkArgs" -}}
 - --namespace={{ include "zonewise.namespace" . }}
 - --webhook-configuration={{ include "zonewise.clusterScopedName" . }}
 - --lease-name={{ include "zonewise.fullname" . }}
-{{ include "zonewise.explainArgs" . }}
 {{- end }}
 
 {{/*
@@ -244,7 +254,6 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 {{- define "zonewise.args" -}}
 {{- $fullname := include "zonewise.fullname" . -}}
 {{- $namespace := include "zonewise.namespace" . -}}
-{{ include "zonewise.decisionArgs" . }}
 - --validation={{ include "zonewise.validation" . }}
 {{- if and (include "zonewise.validates" .) .Values.controller.enabled }}
 - --validating-webhook-configuration={{ include "zonewise.clusterScopedName" . }}

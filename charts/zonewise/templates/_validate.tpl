@@ -167,7 +167,7 @@ certificates.certManager.caDuration ({{ .caDuration }}) is less than twice certi
 
 {{- define "zonewise.reservedFlags" -}}
 {{- $flags := list "--tls-cert-file" "--tls-private-key-file" "--certificate-secret" "--certificate-names" "--certificate-lifetime" "--ca-lifetime" "--client-ca-file" "--client-subject-names" "--owner-deployment" "--lease-namespace" "--lease-name" "--webhook-configuration" "--validating-webhook-configuration" "--replica-name" "--kubeconfig" "--context" "--from-files" "--panic-on-service" "--watch-life-seconds" "--ignored-slice-managers" "--capacity-node-selector" "--honor-traffic-distribution" "--default-heuristic" -}}
-{{- range include "zonewise.args" . | fromYamlArray -}}
+{{- range printf "%s\n%s" (include "zonewise.decisionArgs" .) (include "zonewise.args" .) | fromYamlArray -}}
 {{- $flags = append $flags (splitList "=" . | first) -}}
 {{- end -}}
 {{- $flags | uniq | toJson -}}

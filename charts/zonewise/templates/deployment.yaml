@@ -57,7 +57,9 @@ spec:
             - serve
             {{- include "zonewise.args" . | nindent 12 }}
             {{- range .Values.extraArgs }}
+            {{- if not (hasPrefix "--keep-" .) }}
             - {{ . | quote }}
+            {{- end }}
             {{- end }}
           env:
             # With hostNetwork, the hostname is the node's name, not the pod's.
@@ -65,6 +67,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            {{- include "zonewise.decisionEnv" . | trim | nindent 12 }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -212,12 +212,15 @@ fn values_of_an_older_chart_that_come_with_reuse_values_are_ignored() {
         }
         let deployment = installed.own("apps/v1", "Deployment", name).await;
         let deployment = deployment.expect("there is a Deployment").data;
-        let arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"].to_string();
+        let flags = super::helm::flags(&deployment["spec"]["template"]["spec"]["containers"][0]);
         assert!(
-            arguments.contains("\"--traffic-distribution=None\""),
-            "{arguments}"
+            flags.contains(&("--traffic-distribution".to_owned(), "None")),
+            "{flags:?}"
         );
-        assert!(!arguments.contains("honor"), "{arguments}");
+        assert!(
+            !flags.iter().any(|(flag, _)| flag.contains("honor")),
+            "{flags:?}"
+        );
         installed
             .helm(&["uninstall", name])
             .unwrap_or_else(|said| panic!("{said}"));

@@ -4,14 +4,13 @@ use std::process::Stdio;
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Patch, PatchParams};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::env::{InstallEnv, json_of};
 use super::installation::command;
 use super::permissions::Account;
-use super::pods::texts;
+use super::pods::run_hook;
 use crate::chart::helm::output_of;
-use crate::support::program::zonewise;
 use crate::support::wait::eventually;
 
 /// The ServiceAccount of the helm test.
@@ -45,12 +44,11 @@ pub async fn passes(env: &InstallEnv) -> Account {
     .await;
     let account = Account::read(env, CHECK).await;
     assert_eq!(pod["spec"]["serviceAccountName"], CHECK);
-    let arguments = texts(&pod["spec"]["containers"][0]["args"]);
-    let result = check(env, &arguments).await;
+    let result = run_hook(env, &pod["spec"]).await;
     let result = result.unwrap_or_else(|said| panic!("{said}"));
     assert!(result.contains("ok       probe\n"), "{result}");
     assert!(result.ends_with(" 0 failures\n"), "{result}");
-    checks_the_service(env, &arguments).await;
+    checks_the_service(env, &pod["spec"]).await;
     let succeeded = Patch::Merge(json!({"status": {"phase": "Succeeded"}}));
     let pods = env.own::<Pod>();
     let result = pods
@@ -65,20 +63,11 @@ pub async fn passes(env: &InstallEnv) -> Account {
 
 /// `check` inspects the Service only if the webhook is configured with one. The probe then fails: the Service reaches
 /// no process.
-async fn checks_the_service(env: &InstallEnv, arguments: &[String]) {
+async fn checks_the_service(env: &InstallEnv, spec: &Value) {
     env.call_the_service().await;
-    let result = check(env, arguments).await.expect_err("a failure");
+    let result = run_hook(env, spec).await.expect_err("a failure");
     assert!(result.contains("ok       webhook-service\n"), "{result}");
     assert!(result.contains("has 2 ready endpoints"), "{result}");
     assert!(result.contains("failure  probe\n"), "{result}");
     env.call(&env.url()).await;
-}
-
-async fn check(env: &InstallEnv, arguments: &[String]) -> Result<String, String> {
-    let kubeconfig = env.kubeconfig_of(CHECK).await.display().to_string();
-    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let mut command = zonewise();
-    command.args([&arguments[..], &["--kubeconfig", &kubeconfig]].concat());
-    let output = tokio::task::block_in_place(|| command.output());
-    output_of(&output.expect("zonewise runs"))
 }

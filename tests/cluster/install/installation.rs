@@ -34,8 +34,8 @@ pub async fn installs(env: &mut InstallEnv) {
     assert_eq!(env.bundle().await, None);
     let deployment = env.own::<Deployment>().get("zonewise").await;
     let deployment = json_of(&deployment.expect("there is a Deployment"));
-    let arguments = &deployment["spec"]["template"]["spec"]["containers"][0]["args"];
-    let begun = pods::begin(env, &deployment["spec"]["replicas"], arguments).await;
+    let container = &deployment["spec"]["template"]["spec"]["containers"][0];
+    let begun = pods::begin(env, &deployment["spec"]["replicas"], container).await;
     let started = Timestamp::now();
     assert_eq!(begun.len(), 2);
     is_ready_once_trusted(env, begun[0].metrics_port).await;
@@ -43,7 +43,7 @@ pub async fn installs(env: &mut InstallEnv) {
     for replica in &begun {
         replica.until_ready().await;
     }
-    pods::are_running(env, begun, arguments);
+    pods::are_running(env, begun, container);
     hints::create_services(env).await;
     hints::all_are_hinted(env, [3, 3, 3]).await;
     owns_the_bundle(env).await;

@@ -11,6 +11,8 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use super::env::{InstallEnv, json_of};
+use crate::chart::helm::{output_of, variables};
+use crate::support::program::zonewise;
 use crate::support::replica::Replica;
 use crate::support::wait::eventually;
 
@@ -19,7 +21,7 @@ use crate::support::wait::eventually;
 pub struct Pods {
     running: Vec<Arc<Replica>>,
     ending: Vec<JoinHandle<()>>,
-    arguments: Value,
+    container: Value,
 }
 
 impl Pods {
@@ -29,7 +31,7 @@ impl Pods {
 
     /// Terminates all processes, as if their pods were deleted.
     pub fn end(&mut self) {
-        self.arguments = Value::Null;
+        self.container = Value::Null;
         for replica in self.running.drain(..) {
             let runtime = Handle::current();
             self.ending.push(tokio::task::spawn_blocking(move || {
@@ -51,24 +53,24 @@ impl Pods {
 pub async fn roll_out(env: &mut InstallEnv) {
     let deployment = env.own::<Deployment>().get("zonewise").await;
     let deployment = json_of(&deployment.expect("there is a Deployment"));
-    let arguments = &deployment["spec"]["template"]["spec"]["containers"][0]["args"];
-    if env.pods.arguments == *arguments {
+    let container = &deployment["spec"]["template"]["spec"]["containers"][0];
+    if env.pods.container == *container {
         return;
     }
-    let begun = begin(env, &deployment["spec"]["replicas"], arguments).await;
+    let begun = begin(env, &deployment["spec"]["replicas"], container).await;
     for replica in &begun {
         replica.until_ready().await;
         env.proxy.add(replica);
     }
     env.pods.end();
     env.pods.running = begun;
-    env.pods.arguments = arguments.clone();
+    env.pods.container = container.clone();
 }
 
-/// Starts a process for each pod with these arguments. Does not wait for readiness.
-pub async fn begin(env: &InstallEnv, count: &Value, arguments: &Value) -> Vec<Arc<Replica>> {
+/// Starts a process for each pod with this container. Does not wait for readiness.
+pub async fn begin(env: &InstallEnv, count: &Value, container: &Value) -> Vec<Arc<Replica>> {
     let pods = eventually("the Deployment's pods are there", async || {
-        let pods = pods_with(env, arguments).await;
+        let pods = pods_with(env, container).await;
         let enough = pods.len() as u64 == count.as_u64().expect("a number of replicas");
         enough.then_some(pods).ok_or_else(|| format!("not {count}"))
     })
@@ -82,23 +84,22 @@ pub async fn begin(env: &InstallEnv, count: &Value, arguments: &Value) -> Vec<Ar
     pods.iter().map(begin).collect()
 }
 
-/// Records the running processes and their arguments.
-pub fn are_running(env: &mut InstallEnv, running: Vec<Arc<Replica>>, arguments: &Value) {
+/// Records the running processes and their container.
+pub fn are_running(env: &mut InstallEnv, running: Vec<Arc<Replica>>, container: &Value) {
     for replica in &running {
         env.proxy.add(replica);
     }
     env.pods.running = running;
-    env.pods.arguments = arguments.clone();
+    env.pods.container = container.clone();
 }
 
-async fn pods_with(env: &InstallEnv, arguments: &Value) -> Vec<Value> {
+async fn pods_with(env: &InstallEnv, container: &Value) -> Vec<Value> {
     let ours = ListParams::default().labels("app.kubernetes.io/name=zonewise");
     let pods = env.own::<Pod>().list(&ours).await;
     let pods = pods.expect("pods are listed").items;
     let pods = pods.iter().map(json_of);
     pods.filter(|pod| {
-        pod["metadata"]["deletionTimestamp"].is_null()
-            && pod["spec"]["containers"][0]["args"] == *arguments
+        pod["metadata"]["deletionTimestamp"].is_null() && pod["spec"]["containers"][0] == *container
     })
     .collect()
 }
@@ -118,6 +119,21 @@ fn replica_of(pod: &Value, dir: &Path, kubeconfig: &Path) -> Replica {
         all.push(format!("--kubeconfig={}", kubeconfig.display()));
         all
     })
+}
+
+/// Runs the container of a hook's pod to its end, as the pod's ServiceAccount.
+pub async fn run_hook(env: &InstallEnv, spec: &Value) -> Result<String, String> {
+    let account = spec["serviceAccountName"]
+        .as_str()
+        .expect("it has an account");
+    let container = &spec["containers"][0];
+    let mut command = zonewise();
+    command
+        .args(texts(&container["args"]))
+        .envs(variables(container));
+    command.env("KUBECONFIG", env.kubeconfig_of(account).await);
+    let output = tokio::task::block_in_place(|| command.output());
+    output_of(&output.expect("zonewise runs"))
 }
 
 /// Rewrites a bind address argument to loopback.
@@ -140,7 +156,7 @@ fn value_of(variable: &Value, pod: &str) -> (String, String) {
 }
 
 /// The strings of a JSON array.
-pub fn texts(list: &Value) -> Vec<String> {
+fn texts(list: &Value) -> Vec<String> {
     let texts = list.as_array().expect("a list").iter();
     let text = |value: &Value| value.as_str().expect("a text").to_owned();
     texts.map(text).collect()

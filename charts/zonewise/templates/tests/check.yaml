@@ -111,6 +111,8 @@ spec:
       args:
         - check
         {{- include "zonewise.checkArgs" . | nindent 8 }}
+      env:
+        {{- include "zonewise.decisionEnv" . | trim | nindent 8 }}
       resources:
         requests:
           cpu: 10m
