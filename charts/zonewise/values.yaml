@@ -212,6 +212,10 @@ webhook:
   # all. `{matchLabels: {zonewise.dev/hints: enabled}}` limits the impact of a hanging webhook (docs/installation.md).
   # @section -- Webhook configuration
   objectSelector: {}
+  # -- More CEL conditions that a slice must meet, as `[{name: NAME, expression: CEL}]`. Prefer the selectors: zonewise
+  # does not evaluate conditions, so it reports excluded slices of opted-in Services as drifted.
+  # @section -- Webhook configuration
+  matchConditions: []
   # -- Annotations of the webhook configuration, such as `admissions.enforcer/disabled: "true"` on AKS.
   # @section -- Webhook configuration
   annotations: {}
@@ -234,6 +238,10 @@ strategy:
 # @section -- Pods
 revisionHistoryLimit: 3
 
+# -- Seconds that a new pod must be ready before a rollout continues.
+# @section -- Pods
+minReadySeconds: 0
+
 podDisruptionBudget:
   # -- Create a PodDisruptionBudget. Pods that are not ready never block a drain.
   # @section -- Pods
@@ -241,6 +249,9 @@ podDisruptionBudget:
   # -- Number or percentage of pods that may be unavailable. At least 1, so that a single replica never blocks a drain.
   # @section -- Pods
   maxUnavailable: 1
+  # -- Number or percentage of pods that must stay available. It replaces `maxUnavailable`, and must allow one eviction.
+  # @section -- Pods
+  minAvailable: ""
 
 # -- CPU and memory. The memory request follows a measurement: 62 MiB with 5,000 nodes and 10,000 Services of 10
 # endpoints each. That is 14 MiB plus about 500 bytes per endpoint. Webhook calls in flight can add 64 MiB
@@ -262,6 +273,11 @@ shutdownDelaySeconds: 15
 # seconds.
 # @section -- Pods
 terminationGracePeriodSeconds: 30
+
+# -- Lifecycle hooks of the container. The image has no shell, so use `sleep` or `httpGet`. `shutdownDelaySeconds`
+# already delays the shutdown.
+# @section -- Pods
+lifecycle: {}
 
 # -- Timing of the startup probe (`/healthz`).
 # @section -- Pods
@@ -364,6 +380,14 @@ extraVolumes: []
 # @section -- Pods
 extraVolumeMounts: []
 
+# -- More containers in the replicas' pods. They get the token of zonewise's ServiceAccount.
+# @section -- Pods
+extraContainers: []
+
+# -- Init containers of the replicas' pods.
+# @section -- Pods
+extraInitContainers: []
+
 # -- Use the node's network, for clusters whose API server can't reach pods. This needs one node per replica and changes
 # the defaults of `strategy`. The Pod Security Standards `baseline` and `restricted` forbid it.
 # @section -- Network
@@ -377,6 +401,10 @@ dnsPolicy: ""
 # -- DNS settings of pods.
 # @section -- Network
 dnsConfig: {}
+
+# -- Entries for the replicas' `/etc/hosts`, as `[{ip: ADDRESS, hostnames: [NAME]}]`.
+# @section -- Network
+hostAliases: []
 
 # -- Address to listen on. `[::]` accepts IPv6 and IPv4, and falls back to `0.0.0.0` on a node without IPv6. `0.0.0.0`
 # accepts only IPv4.
@@ -418,10 +446,13 @@ serviceMesh:
   skipWebhookPort: true
 
 networkPolicy:
-  # -- Create a NetworkPolicy that allows ingress only to the webhook and metrics ports. It allows any source, because a
-  # policy can't select API servers.
+  # -- Create a NetworkPolicy that allows ingress only to the webhook and metrics ports.
   # @section -- Network
   enabled: false
+  # -- Peers that may reach both ports; empty allows any source. Include Prometheus and every API server, usually as an
+  # `ipBlock`. An API server that is blocked waits for the timeout and stores slices without hints.
+  # @section -- Network
+  ingressFrom: []
   # -- Egress rules, which must allow the API server. Empty allows all egress.
   # @section -- Network
   egress: []
@@ -448,6 +479,10 @@ rbac:
   # -- Create roles and bindings, also for the helm test. docs/security.md explains each permission.
   # @section -- Permissions
   create: true
+  # -- Create the Role `FULLNAME-viewer`, which allows port-forwards to the replicas. You bind it. It reaches every port
+  # of every pod in the namespace (docs/security.md).
+  # @section -- Permissions
+  viewerRole: false
 
 serviceMonitor:
   # -- Create a ServiceMonitor. Needs the Prometheus operator.
@@ -463,6 +498,15 @@ serviceMonitor:
   # -- Annotations of the ServiceMonitor.
   # @section -- Monitoring
   annotations: {}
+  # -- Labels of the Service to copy to the metrics.
+  # @section -- Monitoring
+  targetLabels: []
+  # -- Labels of the pods to copy to the metrics.
+  # @section -- Monitoring
+  podTargetLabels: []
+  # -- Keep a metric's own label if the target has a label of the same name.
+  # @section -- Monitoring
+  honorLabels: false
   # -- Scrape interval.
   # @section -- Monitoring
   interval: 30s
@@ -497,7 +541,10 @@ prometheusRule:
   # -- Names of alerts to disable.
   # @section -- Monitoring
   disabled: []
-  # -- Labels on every alert.
+  # -- More alerting or recording rules, added unchanged to the chart's group.
+  # @section -- Monitoring
+  extraRules: []
+  # -- Labels on each of the chart's own alerts.
   # @section -- Monitoring
   alertLabels: {}
   # -- URL of the runbook. Each alert appends its name as an anchor.
@@ -533,3 +580,8 @@ helmTest:
   # the chart creates one.
   # @section -- Helm test
   serviceAccountName: ""
+
+# -- More objects to install, each as a map or a string. Helm renders them as templates, so they can use `.Release` and
+# `.Values`.
+# @section -- Other objects
+extraObjects: []

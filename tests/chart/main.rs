@@ -26,6 +26,7 @@ mod alerts;
 mod arguments;
 mod dashboard;
 mod effects;
+mod extras;
 mod helm;
 mod names;
 mod notes;

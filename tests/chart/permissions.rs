@@ -93,6 +93,17 @@ fn helm_test_roles_match_the_security_docs() {
 }
 
 #[test]
+fn the_viewer_role_matches_the_security_docs_and_is_not_bound() {
+    let documented = block("docs/security.md", "### The viewer role");
+    let usual = rendered(&json!({}));
+    let mut added = rendered(&json!({"rbac": {"viewerRole": true}}));
+    added.0.retain(|object| !usual.0.contains(object));
+    assert_eq!(added.0.len(), 1);
+    assert_eq!(added.the("Role")["metadata"]["name"], "zonewise-viewer");
+    assert_eq!(roles(&added), roles(&documented));
+}
+
+#[test]
 fn roles_with_external_certificates_match_the_controller_docs() {
     let documented = block("docs/controller.md", "## Permissions");
     let mut documented = granted([documented.the("ClusterRole"), documented.the("Role")]);

@@ -41,7 +41,7 @@ fn helm_3_and_4_render_the_same_objects() {
 }
 
 #[test]
-fn templates_use_no_lookup_clock_or_randomness() {
+fn manifests_use_no_lookup_clock_or_randomness() {
     let forbidden = [
         "lookup ",
         "rand",
@@ -55,7 +55,11 @@ fn templates_use_no_lookup_clock_or_randomness() {
         "derivePassword",
     ];
     for file in templates() {
-        let text = text_of(&file);
+        let mut text = text_of(&file);
+        // NOTES list Services, but are not part of the manifest.
+        if file.ends_with("/NOTES.txt") {
+            text = text.replace(r#"lookup "v1" "Service""#, "");
+        }
         let actions = text
             .split("{{")
             .skip(1)

@@ -55,6 +55,7 @@ pub fn switches() -> Vec<Switch> {
         network(),
         permissions(),
         monitoring(),
+        extras(),
     ];
     groups.into_iter().flatten().collect()
 }
@@ -343,5 +344,41 @@ fn monitoring() -> Vec<Switch> {
         ),
         switch("helmTest.enabled", json!(false)),
         switch("helmTest.serviceAccountName", json!("checker")),
+    ]
+}
+
+fn extras() -> Vec<Switch> {
+    let containers = json!([{"name": "helper", "image": "registry.example/helper:1"}]);
+    let metadata = json!({"name": "map", "namespace": "{{ .Release.Namespace }}"});
+    let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata});
+    let text = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: text\n  namespace: {{ .Release.Namespace }}";
+    let alert = json!({"alert": "Mine", "expr": "up == 0", "annotations": {"summary": "{{ $labels.pod }}"}});
+    vec![
+        switch("extraObjects", json!([map, text])),
+        switch("extraContainers", containers.clone()),
+        switch("extraInitContainers", containers),
+        switch(
+            "hostAliases",
+            json!([{"ip": "10.0.0.1", "hostnames": ["api.example"]}]),
+        ),
+        switch("lifecycle", json!({"preStop": {"sleep": {"seconds": 4}}})),
+        switch("minReadySeconds", json!(599)),
+        switch("podDisruptionBudget.minAvailable", json!("50%")),
+        switch(
+            "webhook.matchConditions",
+            json!([{"name": "not-batch", "expression": "request.namespace != 'batch'"}]),
+        ),
+        switch(
+            "networkPolicy.ingressFrom",
+            json!([{"ipBlock": {"cidr": "10.0.0.0/28"}}, {"namespaceSelector": {}}]),
+        ),
+        switch(
+            "prometheusRule.extraRules",
+            json!([alert, {"record": "job:up:sum", "expr": "sum(up)"}]),
+        ),
+        switch("serviceMonitor.targetLabels", json!(["team"])),
+        switch("serviceMonitor.podTargetLabels", json!(["tier"])),
+        switch("serviceMonitor.honorLabels", json!(true)),
+        switch("rbac.viewerRole", json!(true)),
     ]
 }

@@ -84,9 +84,9 @@
   numbers: true
   pattern: '^((0|[1-9][0-9]{0,8})%)?$'
   remedy: set it to a number or to a percentage such as 25%.
-- values: [podDisruptionBudget.maxUnavailable]
+- values: [podDisruptionBudget.maxUnavailable, podDisruptionBudget.minAvailable]
   numbers: true
-  pattern: '^([1-9][0-9]?|100)%$'
+  pattern: '^(([1-9][0-9]?|100)%)?$'
   remedy: set it to a positive number or to a percentage up to 100%, such as 50%.
 - values: [serviceMonitor.interval, serviceMonitor.scrapeTimeout]
   pattern: '^[1-9][0-9]*[smh]$'

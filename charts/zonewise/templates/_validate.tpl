@@ -5,7 +5,7 @@ Formats are checked first, because the other checks assume well-formed values.
 {{- define "zonewise.validate" -}}
 {{- include "zonewise.refuse" (list "These values are malformed" (include "zonewise.validate.formats" .)) -}}
 {{- $messages := "" -}}
-{{- range list "failurePolicy" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" -}}
+{{- range list "failurePolicy" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "containers" "matchConditions" "disruptionBudget" "viewerRole" "extraRules" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" -}}
 {{- $messages = printf "%s\n%s" $messages (include (printf "zonewise.validate.%s" .) $) -}}
 {{- end -}}
 {{- include "zonewise.refuse" (list "These values conflict" $messages) -}}
@@ -240,10 +240,70 @@ extraVolumes has {{ .name }}, a name that the chart uses: choose another.
 {{- end }}
 {{- end -}}
 
+{{- define "zonewise.validate.containers" -}}
+{{- $seen := list "zonewise" -}}
+{{- range $value := list "extraInitContainers" "extraContainers" }}
+{{- range index $.Values $value }}
+{{- if has .name $seen }}
+{{ $value }} has {{ .name }}, the name of another container in the pod: choose another.
+{{- end }}
+{{- $seen = append $seen .name }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "zonewise.validate.matchConditions" -}}
+{{- $seen := list -}}
+{{- range list "person" "hinted" "slice" }}
+{{- range include (printf "zonewise.%sConditions" .) $ | fromYamlArray }}
+{{- if has .name $seen }}
+webhook.matchConditions has {{ .name }}, the name of another condition of the webhooks: choose another.
+{{- end }}
+{{- $seen = append $seen .name }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "zonewise.validate.disruptionBudget" -}}
+{{- with .Values.podDisruptionBudget }}
+{{- if and .enabled .minAvailable }}
+{{- $replicas := int $.Values.replicaCount }}
+{{- $pods := int .minAvailable }}
+{{- if kindIs "string" .minAvailable }}
+{{- /* Kubernetes rounds a percentage up. */}}
+{{- $pods = div (trimSuffix "%" .minAvailable | mul $replicas | add 99) 100 }}
+{{- end }}
+{{- if ge $pods $replicas }}
+podDisruptionBudget.minAvailable ({{ .minAvailable }}) allows no eviction with replicaCount {{ $replicas }}: a drain would never end. Lower it, or raise replicaCount.
+{{- end }}
+{{- if ne (.maxUnavailable | default 1 | toString) "1" }}
+podDisruptionBudget.minAvailable and podDisruptionBudget.maxUnavailable are both set: remove one of them.
+{{- end }}
+{{- else if and .enabled (not .maxUnavailable) }}
+podDisruptionBudget.minAvailable and podDisruptionBudget.maxUnavailable are both empty: set one of them.
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "zonewise.validate.viewerRole" -}}
+{{- if and .Values.rbac.viewerRole (not .Values.rbac.create) }}
+rbac.viewerRole is true, but rbac.create is false: set rbac.create=true, or create the Role in docs/security.md yourself.
+{{- end }}
+{{- end -}}
+
+{{- define "zonewise.validate.extraRules" -}}
+{{- range $index, $rule := .Values.prometheusRule.extraRules }}
+{{- if eq (empty .alert) (empty .record) }}
+prometheusRule.extraRules[{{ $index }}] needs exactly one name: set either alert or record.
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{- define "zonewise.validate.shutdown" -}}
-{{- $minimum := add (int .Values.shutdownDelaySeconds) 11 -}}
+{{- $sleep := int (((.Values.lifecycle).preStop).sleep).seconds -}}
+{{- $minimum := add (int .Values.shutdownDelaySeconds) $sleep 11 -}}
 {{- if lt (int .Values.terminationGracePeriodSeconds) (int $minimum) }}
-terminationGracePeriodSeconds ({{ .Values.terminationGracePeriodSeconds }}) is not more than shutdownDelaySeconds ({{ .Values.shutdownDelaySeconds }}) plus the 10 seconds that a request may take: the pod would be killed during a request. Set terminationGracePeriodSeconds to {{ $minimum }} or more.
+terminationGracePeriodSeconds ({{ .Values.terminationGracePeriodSeconds }}) is not more than shutdownDelaySeconds ({{ .Values.shutdownDelaySeconds }}) plus the 10 seconds that a request may take{{ with $sleep }} plus lifecycle.preStop.sleep.seconds ({{ . }}){{ end }}: the pod would be killed during a request. Set terminationGracePeriodSeconds to {{ $minimum }} or more.
 {{- end }}
 {{- end -}}
 

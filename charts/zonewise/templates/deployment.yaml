@@ -5,6 +5,9 @@ metadata:
 spec:
   replicas: {{ include "zonewise.isOn" . | empty | ternary 0 (int64 .Values.replicaCount) }}
   revisionHistoryLimit: {{ int64 .Values.revisionHistoryLimit }}
+  {{- with .Values.minReadySeconds }}
+  minReadySeconds: {{ int64 . }}
+  {{- end }}
   strategy:
     type: {{ .Values.strategy.type }}
     {{- if eq .Values.strategy.type "RollingUpdate" }}
@@ -41,6 +44,10 @@ spec:
       dnsConfig:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- with .Values.hostAliases }}
+      hostAliases:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . | quote }}
       {{- end }}
@@ -49,6 +56,10 @@ spec:
       {{- end }}
       securityContext:
         {{- include "zonewise.podSecurityContext" . | nindent 8 }}
+      {{- with .Values.extraInitContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: zonewise
           image: {{ include "zonewise.image" . | quote }}
@@ -97,6 +108,10 @@ spec:
               path: /readyz
               port: metrics
             {{- toYaml .Values.readinessProbe | nindent 12 }}
+          {{- with .Values.lifecycle }}
+          lifecycle:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           resources:
             {{- .Values.resources | default dict | toYaml | nindent 12 }}
           securityContext:
@@ -105,6 +120,9 @@ spec:
           volumeMounts:
             {{- toYaml . | nindent 12 }}
           {{- end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- with include "zonewise.volumes" . | fromYamlArray }}
       volumes:
         {{- toYaml . | nindent 8 }}

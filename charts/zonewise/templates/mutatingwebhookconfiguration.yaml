@@ -55,6 +55,9 @@ webhooks:
   expression: {{ include "zonewise.excludeService" (list "default" "kubernetes") | quote }}
 - name: is-not-zonewises-own
   expression: {{ include "zonewise.excludeService" (list (include "zonewise.namespace" .) (include "zonewise.fullname" .)) | quote }}
+{{- with .Values.webhook.matchConditions }}
+{{ toYaml . }}
+{{- end }}
 {{- end }}
 {{- define "zonewise.excludeService" -}}
 !(request.namespace == '{{ index . 0 }}' && object.metadata.?labels.orValue({})[?'kubernetes.io/service-name'].orValue('') == '{{ index . 1 }}')

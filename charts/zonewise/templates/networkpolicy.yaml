@@ -13,12 +13,15 @@ spec:
     - Egress
     {{- end }}
   ingress:
-    # Any source: a policy can't select API servers or kubelets.
     - ports:
         - port: {{ int64 .Values.ports.webhook }}
           protocol: TCP
         - port: {{ int64 .Values.ports.metrics }}
           protocol: TCP
+      {{- with .Values.networkPolicy.ingressFrom }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
   {{- with .Values.networkPolicy.egress }}
   egress:
     {{- toYaml . | nindent 4 }}

@@ -4,8 +4,10 @@ kind: PodDisruptionBudget
 metadata:
   {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.fullname" .) "namespace" (include "zonewise.namespace" .)) | nindent 2 }}
 spec:
-  {{- with .Values.podDisruptionBudget.maxUnavailable }}
-  maxUnavailable: {{ kindIs "string" . | ternary . (int64 .) }}
+  {{- with .Values.podDisruptionBudget.minAvailable }}
+  minAvailable: {{ toJson . }}
+  {{- else }}
+  maxUnavailable: {{ toJson .Values.podDisruptionBudget.maxUnavailable }}
   {{- end }}
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:

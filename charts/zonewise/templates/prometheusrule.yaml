@@ -20,6 +20,6 @@ spec:
   groups:
     - name: {{ include "zonewise.clusterScopedName" $ | quote }}
       rules:
-        {{- toYaml $rules | nindent 8 }}
+        {{- concat $rules (.extraRules | default list) | default list | toYaml | nindent 8 }}
 {{- end }}
 {{- end }}

@@ -11,10 +11,21 @@ spec:
   selector:
     matchLabels:
       {{- include "zonewise.selectorLabels" $ | nindent 6 }}
+  {{- with .targetLabels }}
+  targetLabels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- with .podTargetLabels }}
+  podTargetLabels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   endpoints:
     - port: metrics
       path: /metrics
       scheme: http
+      {{- if .honorLabels }}
+      honorLabels: true
+      {{- end }}
       interval: {{ .interval }}
       scrapeTimeout: {{ .scrapeTimeout }}
       {{- with .relabelings }}

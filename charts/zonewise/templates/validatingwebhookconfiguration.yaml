@@ -48,13 +48,16 @@ webhooks:
       {{- toYaml . | nindent 6 }}
     {{- end }}
     matchConditions:
-      # Writes by programs are not validated, so they are not sent.
-      - name: is-by-a-person
-        expression: "!request.userInfo.username.startsWith('system:') || request.userInfo.username == 'system:admin'"
-      - name: is-not-being-deleted
-        expression: "!has(object.metadata.deletionTimestamp)"
+      {{- include "zonewise.personConditions" . | nindent 6 }}
       {{- .conditions | nindent 6 }}
   {{- end }}
+{{- end }}
+{{- define "zonewise.personConditions" -}}
+# Writes by programs are not validated, so they are not sent.
+- name: is-by-a-person
+  expression: "!request.userInfo.username.startsWith('system:') || request.userInfo.username == 'system:admin'"
+- name: is-not-being-deleted
+  expression: "!has(object.metadata.deletionTimestamp)"
 {{- end }}
 {{- define "zonewise.annotatedConditions" -}}
 - name: has-a-topology-annotation

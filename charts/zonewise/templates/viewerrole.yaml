@@ -1,0 +1,15 @@
+{{- if and .Values.rbac.viewerRole (include "zonewise.isOn" .) }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- include "zonewise.metadata" (dict "context" . "name" (printf "%s-viewer" (include "zonewise.fullname" .)) "namespace" (include "zonewise.namespace" .)) | nindent 2 }}
+rules:
+  # Find a replica.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list]
+  # A port-forward over WebSocket needs both verbs.
+  - apiGroups: [""]
+    resources: [pods/portforward]
+    verbs: [get, create]
+{{- end }}
