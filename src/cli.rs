@@ -62,6 +62,8 @@ enum Command {
     Explain(explain::ExplainArgs),
     Check(check::CheckArgs),
     Strip(strip::StripArgs),
+    #[command(hide = true)]
+    Cleanup(strip::cleanup::CleanupArgs),
     Simulate(simulate::SimulateArgs),
     #[command(subcommand)]
     Certs(certs::CertsCommand),
@@ -137,7 +139,7 @@ fn command() -> clap::Command {
                 .get_arguments()
                 .any(|it| it.get_id() == arg.get_id());
             match (name.as_str(), is_decision) {
-                ("serve", _) | ("strip", true) => with_variable(arg),
+                ("serve", _) | ("strip" | "cleanup", true) => with_variable(arg),
                 ("explain" | "check", true) => with_variable(arg).hide_short_help(true),
                 _ => arg,
             }
@@ -158,6 +160,7 @@ pub fn main() -> ExitCode {
         Command::Explain(args) => explain::run(&args),
         Command::Check(args) => check::run(&args),
         Command::Strip(args) => strip::run(&args),
+        Command::Cleanup(args) => strip::cleanup::run(&args),
         Command::Simulate(args) => simulate::run(&args),
         Command::Certs(command) => certs::run(&command),
         Command::Completions(args) => completions::run(&args),

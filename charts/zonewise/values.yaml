@@ -339,12 +339,12 @@ priorityClassName: ""
 # @section -- Pods
 runtimeClassName: ""
 
-# -- Node selector of the replicas and the helm test. The image needs Linux.
+# -- Node selector of the replicas, the helm test and the cleanup Job. The image needs Linux.
 # @section -- Pods
 nodeSelector:
   kubernetes.io/os: linux
 
-# -- Tolerations of the replicas and the helm test.
+# -- Tolerations of the replicas, the helm test and the cleanup Job.
 # @section -- Pods
 tolerations: []
 
@@ -579,6 +579,20 @@ helmTest:
   # -- Existing ServiceAccount in zonewise's namespace for the test, with the permissions in docs/check.md. If empty,
   # the chart creates one.
   # @section -- Helm test
+  serviceAccountName: ""
+
+cleanup:
+  # -- Remove the stored hints in a Job before `helm uninstall`. An error in the Job does not stop the uninstall. A pod
+  # that can't start does; then pass `--no-hooks` (docs/upgrading.md).
+  # @section -- Uninstall
+  enabled: false
+  # -- Deadline of the Job, at least `20s`. zonewise stops after three quarters of it. From `5m` on, raise Helm's
+  # `--timeout` too.
+  # @section -- Uninstall
+  timeout: 120s
+  # -- Existing ServiceAccount in zonewise's namespace for the Job, with the permissions in docs/security.md. If empty,
+  # the chart creates one.
+  # @section -- Uninstall
   serviceAccountName: ""
 
 # -- More objects to install, each as a map or a string. Helm renders them as templates, so they can use `.Release` and

@@ -1,5 +1,6 @@
 //! `zonewise strip`.
 
+pub(super) mod cleanup;
 mod selection;
 mod write;
 
@@ -31,7 +32,7 @@ use zonewise_core::words;
 /// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone. That controller also
 /// acts on topology-mode: Auto, so it may restore the hints of such Services.
 ///
-/// Use -n or -l to skip the namespaces and slices that the webhook's selectors excluded. If zonewise only ever ran in
+/// Use --namespace-selector and -l to skip what the webhook's selectors excluded. If zonewise only ever ran in
 /// mode Observe, there is nothing to strip.
 #[derive(Debug, clap::Args)]
 #[command(arg = super::refused_flag("pace", "qps"))]
@@ -58,6 +59,9 @@ pub(super) struct StripArgs {
     /// Label selector for slices, in kubectl syntax; use the webhook's objectSelector
     #[arg(short = 'l', long, value_name = "SELECTOR")]
     selector: Option<String>,
+    /// Label selector for Namespaces, with -A; use the webhook's namespaceSelector
+    #[arg(long, requires = "all_namespaces", value_name = "SELECTOR")]
+    namespace_selector: Option<String>,
     /// Strip Services in all namespaces
     #[arg(short = 'A', long)]
     all_namespaces: bool,
@@ -99,6 +103,7 @@ async fn strip(args: &StripArgs) -> Result<(), Failure> {
         namespace: Some(namespace).filter(|_| !args.all_namespaces),
         names: args.names.clone(),
         selector: args.selector.clone(),
+        namespace_selector: args.namespace_selector.clone(),
     };
     let unreadable = |error: ApiError| unreadable(&error, &scope);
     let services = OptIns::list(&client, &scope, args.opt_in.settings());

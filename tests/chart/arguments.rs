@@ -7,7 +7,7 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::helm::{Helm, Release, flags, variables};
+use super::helm::{Helm, Release, flags, output_of, variables};
 use super::program::{folder, zonewise};
 use super::refusals::refused;
 use super::switches::switches;
@@ -123,6 +123,26 @@ fn the_program_starts_with_each_value_overridden() {
             assert_starts(&pod, &values);
         }
     }
+}
+
+#[test]
+fn the_cleanup_job_logs_a_failure_and_succeeds_before_its_deadline() {
+    let objects = Helm::four().objects(&Release::usual(), &at("cleanup.enabled", json!(true)));
+    let job = objects.hooks().into_iter().find(|it| it["kind"] == "Job");
+    let job = &job.expect("there is a Job")["spec"];
+    assert_eq!(job["activeDeadlineSeconds"], 120);
+    let arguments = job["template"]["spec"]["containers"][0]["args"].as_array();
+    let arguments = arguments.into_iter().flatten().filter_map(Value::as_str);
+    let pod = Pod::new();
+    let output = zonewise()
+        .args(arguments.map(|it| it.replace("--timeout=90s", "--timeout=1s")))
+        .env("KUBECONFIG", pod.files.path().join("kubeconfig"))
+        .output();
+    let log = output_of(&output.expect("zonewise runs")).expect("the exit status is 0");
+    assert!(
+        log.contains("cleanup failed: not finished after 1s\n"),
+        "{log}"
+    );
 }
 
 #[test]

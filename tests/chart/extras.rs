@@ -115,7 +115,15 @@ fn invalid_extras_are_refused(helm: &Helm) {
             json!({"create": false, "viewerRole": true}),
             "rbac.viewerRole is true, but rbac.create is false",
         ),
+        (
+            "cleanup.timeout",
+            json!(120),
+            "cleanup.timeout is \"120\": set it to a duration",
+        ),
+        ("cleanup.timeout", json!("19s"), "at least 20s"),
     ] {
         refused(helm, &at(path, value), message);
     }
+    let values = json!({"cleanup": {"enabled": true}, "rbac": {"create": false}});
+    refused(helm, &values, "set cleanup.serviceAccountName to");
 }

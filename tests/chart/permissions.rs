@@ -104,6 +104,19 @@ fn the_viewer_role_matches_the_security_docs_and_is_not_bound() {
 }
 
 #[test]
+fn cleanup_roles_match_the_security_docs_even_in_mode_off() {
+    let documented = block("docs/security.md", "### The cleanup Job");
+    let objects = rendered(&json!({"mode": "Off", "cleanup": {"enabled": true}}));
+    for kind in ["ClusterRole", "Role"] {
+        let hook = objects
+            .hooks()
+            .into_iter()
+            .filter(|hook| hook["kind"] == kind);
+        assert_eq!(granted(hook), granted([documented.the(kind)]), "{kind}");
+    }
+}
+
+#[test]
 fn roles_with_external_certificates_match_the_controller_docs() {
     let documented = block("docs/controller.md", "## Permissions");
     let mut documented = granted([documented.the("ClusterRole"), documented.the("Role")]);

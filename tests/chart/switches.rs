@@ -27,6 +27,7 @@ fn switch(path: &'static str, value: Value) -> Switch {
         "serviceMonitor",
         "prometheusRule",
         "grafanaDashboard",
+        "cleanup",
     ]
     .contains(&group);
     let with = if optional && !path.ends_with(".enabled") {
@@ -380,5 +381,8 @@ fn extras() -> Vec<Switch> {
         switch("serviceMonitor.podTargetLabels", json!(["tier"])),
         switch("serviceMonitor.honorLabels", json!(true)),
         switch("rbac.viewerRole", json!(true)),
+        switch("cleanup.enabled", json!(true)),
+        switch("cleanup.timeout", json!("4m")),
+        switch("cleanup.serviceAccountName", json!("cleaner")),
     ]
 }

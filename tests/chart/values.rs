@@ -75,6 +75,7 @@ pub fn everything() -> Value {
         "serviceMonitor": {"enabled": true},
         "prometheusRule": {"enabled": true},
         "grafanaDashboard": {"enabled": true},
+        "cleanup": {"enabled": true},
     })
 }
 
@@ -139,7 +140,7 @@ pub fn unusual_names() -> Vec<(Release, Value)> {
     names.push((release(), json!({"nameOverride": "o".repeat(63)})));
     names.push((
         release(),
-        json!({"fullnameOverride": "f".repeat(63), "namespaceOverride": "0-0"}),
+        json!({"fullnameOverride": "f".repeat(63), "namespaceOverride": "0-0", "cleanup": {"enabled": true}}),
     ));
     names.push((
         release(),

@@ -6,6 +6,7 @@
 //!
 //! Needs helm 4 (`make chart-tools`).
 
+mod cleanup;
 mod env;
 mod hangs;
 mod helm_test;

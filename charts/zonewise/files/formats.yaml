@@ -15,6 +15,7 @@
     - runtimeClassName
     - serviceAccount.name
     - helmTest.serviceAccountName
+    - cleanup.serviceAccountName
   pattern: '^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$'
   remedy: set it to an object's name, of lower-case letters, digits, dashes and dots.
 - values: [overloadThreshold, regionOverload]
@@ -94,3 +95,6 @@
 - values: [prometheusRule.runbookUrl]
   pattern: '^https?://\S+$'
   remedy: set it to a URL, https://….
+- values: [cleanup.timeout]
+  pattern: '^(([2-9][0-9]|[1-9][0-9]{2,4})s|[1-9][0-9]{0,3}[mh])?$'
+  remedy: set it to a duration of one unit and at least 20s, such as 120s or 4m.

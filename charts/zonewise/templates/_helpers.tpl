@@ -83,14 +83,6 @@ annotations:
 {{- end -}}
 
 {{/*
-Metadata for the helm test. Its app name differs, so that the selector of the replicas does not match its pod.
-*/}}
-{{- define "zonewise.hookMetadata" -}}
-{{- $name := printf "%s-check" (include "zonewise.name" .context | trunc 57 | trimAll "-") -}}
-{{- include "zonewise.metadata" (merge (dict "appName" $name) .) -}}
-{{- end -}}
-
-{{/*
 Off and off are false in YAML unless they are quoted.
 */}}
 {{- define "zonewise.mode" -}}
@@ -123,13 +115,6 @@ Whether to register the validating webhooks.
 
 {{- define "zonewise.serviceAccountName" -}}
 {{- .Values.serviceAccount.name | default (include "zonewise.fullname" .) -}}
-{{- end -}}
-
-{{/*
-No fullname contains a dot, so the test can't delete the ServiceAccount of another release.
-*/}}
-{{- define "zonewise.checkName" -}}
-{{- printf "%s.check" (include "zonewise.fullname" .) -}}
 {{- end -}}
 
 {{- define "zonewise.dnsName" -}}

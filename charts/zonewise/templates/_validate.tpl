@@ -5,7 +5,7 @@ Formats are checked first, because the other checks assume well-formed values.
 {{- define "zonewise.validate" -}}
 {{- include "zonewise.refuse" (list "These values are malformed" (include "zonewise.validate.formats" .)) -}}
 {{- $messages := "" -}}
-{{- range list "failurePolicy" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "containers" "matchConditions" "disruptionBudget" "viewerRole" "extraRules" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" -}}
+{{- range list "failurePolicy" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "containers" "matchConditions" "disruptionBudget" "viewerRole" "cleanup" "extraRules" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" -}}
 {{- $messages = printf "%s\n%s" $messages (include (printf "zonewise.validate.%s" .) $) -}}
 {{- end -}}
 {{- include "zonewise.refuse" (list "These values conflict" $messages) -}}
@@ -32,7 +32,7 @@ Fails if there are errors. Takes a heading and the errors, one per line.
 {{- range $name := .values -}}
 {{- $found := $.Values -}}
 {{- range splitList "." $name -}}
-{{- $found = get $found . -}}
+{{- $found = get ($found | default dict) . -}}
 {{- end -}}
 {{- $isList := kindIs "slice" $found -}}
 {{- range $isList | ternary $found (list $found) -}}
@@ -288,6 +288,12 @@ podDisruptionBudget.minAvailable and podDisruptionBudget.maxUnavailable are both
 {{- define "zonewise.validate.viewerRole" -}}
 {{- if and .Values.rbac.viewerRole (not .Values.rbac.create) }}
 rbac.viewerRole is true, but rbac.create is false: set rbac.create=true, or create the Role in docs/security.md yourself.
+{{- end }}
+{{- end -}}
+
+{{- define "zonewise.validate.cleanup" -}}
+{{- if and (.Values.cleanup).enabled (not .Values.rbac.create) (not .Values.cleanup.serviceAccountName) }}
+cleanup.enabled is true, but rbac.create is false: set cleanup.serviceAccountName to a ServiceAccount with the permissions in docs/security.md.
 {{- end }}
 {{- end -}}
 

@@ -26,6 +26,8 @@ pub(super) struct Selection {
     pub names: Vec<String>,
     /// A label selector for slices, in kubectl syntax.
     pub selector: Option<String>,
+    /// A label selector for Namespaces, in kubectl syntax.
+    pub namespace_selector: Option<String>,
 }
 
 impl Selection {
@@ -68,7 +70,21 @@ impl OptIns {
             services.add(&service.wire);
         })
         .await?;
+        if let Some(selector) = &scope.namespace_selector {
+            services.retain_namespaces(client, selector).await?;
+        }
         Ok(services)
+    }
+
+    /// Drops the opt-ins in Namespaces that `selector` does not match.
+    async fn retain_namespaces(&mut self, client: &Client, selector: &str) -> Result<(), ApiError> {
+        let namespaces = objects::<Namespace<Box<str>>>(client, None);
+        let mut selected = BTreeSet::new();
+        let add = |namespace: WireObject<_>| selected.extend(namespace.metadata.name);
+        for_each(&namespaces, ListParams::default().labels(selector), add).await?;
+        self.sources
+            .retain(|service, _| selected.contains(service.split('/').next().unwrap_or_default()));
+        Ok(())
     }
 
     /// Without permission to read Namespaces, `zonewise strip` ignores their settings.

@@ -98,18 +98,16 @@ fn an_unknown_field_is_rejected() {
     });
 }
 
-/// The pods that the Deployment and the helm test would create.
+/// The pods that the Deployment, the cleanup Job and the helm test would create, in this order.
 fn pods(objects: &Objects) -> Vec<Value> {
-    let template = &objects.the("Deployment")["spec"]["template"];
-    let metadata = json!({"name": "replica", "namespace": "restricted"});
-    let replica =
-        json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]});
-    let hooks = objects.hooks();
-    let test = hooks
-        .into_iter()
-        .find(|hook| hook["kind"] == "Pod")
-        .cloned();
-    [Some(replica), test].into_iter().flatten().collect()
+    let metadata = json!({"name": "pod", "namespace": "restricted"});
+    let pod = |object: &Value| match object.pointer("/spec/template/spec") {
+        Some(spec) => {
+            Some(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}))
+        }
+        None => (object["kind"] == "Pod").then(|| object.clone()),
+    };
+    objects.0.iter().filter_map(pod).collect()
 }
 
 #[test]

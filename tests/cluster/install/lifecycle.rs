@@ -10,8 +10,8 @@ use kube::api::Api;
 use serde_json::{Value, json};
 
 use super::env::{InstallEnv, SHOP, held};
-use super::hints;
 use super::pods::roll_out;
+use super::{cleanup, hints};
 use crate::chart::helm::{Release, text};
 use crate::chart::remains::remains;
 use crate::chart::tools::{chart, text_of};
@@ -190,16 +190,22 @@ async fn strip(env: &InstallEnv) {
     );
 }
 
-/// The garbage collector deletes the Secret and the Lease with the Deployment.
+/// The garbage collector deletes the Secret and the Lease with the Deployment. The Job stays until its TTL ends.
 pub async fn is_uninstalled(env: &mut InstallEnv) {
-    env.helm(&["-n", "zonewise", "uninstall", "zonewise"]);
+    upgrade(
+        env,
+        &chart_with(env, "0.2.2", &env.url()),
+        &cleanup::values(),
+    );
+    cleanup::uninstalls(env).await;
     env.pods.end();
     env.pods.ended().await;
     let release = Release::usual();
-    eventually("nothing is left", async || {
+    eventually("only the Job is left", async || {
         let remains = remains(&env.client, &release).await;
         remains
-            .is_empty()
+            .iter()
+            .eq(["Job zonewise-cleanup"])
             .then_some(())
             .ok_or_else(|| format!("{remains:?}"))
     })
