@@ -1,5 +1,7 @@
 # docs/image.md describes how to build and verify the image.
 
+# With --sbom, also list the crates in Cargo.lock.
+ARG BUILDKIT_SBOM_SCAN_CONTEXT=true
 ARG BUILDER_IMAGE=docker.io/library/rust:1.95.0-slim-trixie
 ARG BASE_IMAGE=gcr.io/distroless/static-debian13:nonroot
 

@@ -14,6 +14,7 @@ CONTROLPLANE_SOURCES := $(wildcard tests/controlplane/*.go) tests/controlplane/g
 CONTROLPLANE_LDFLAGS := -s -w $(foreach it,gitVersion=$(KUBERNETES) gitMajor=1 gitMinor=$(word 2,$(subst ., ,$(KUBERNETES))),-X k8s.io/component-base/version.$(it))
 CONTROLPLANE_KEY := $(KUBERNETES)-$(shell (cat $(CONTROLPLANE_SOURCES); echo '$(CONTROLPLANE_LDFLAGS)') | sha256sum | cut -c1-12)
 CONTROLPLANE := $(CACHE)/controlplane/$(CONTROLPLANE_KEY)/controlplane
+ACTIONLINT := $(CACHE)/actionlint/v1.7.12/actionlint
 # Tools of the chart, each built from its Go module.
 HELM := $(CACHE)/helm/v4.3.1/helm
 HELM_3 := $(CACHE)/helm/v3.22.0/helm
@@ -137,6 +138,9 @@ $(HELM_3): ; $(call step,building helm $(notdir $(@D)): about 2 minutes the firs
 $(HELM_DOCS): ; $(call step,building helm-docs $(notdir $(@D)): seconds)
 	$(call go_install,github.com/norwoodj/helm-docs/cmd/helm-docs)
 
+$(ACTIONLINT): ; $(call step,building actionlint $(notdir $(@D)): seconds)
+	$(call go_install,github.com/rhysd/actionlint/cmd/actionlint)
+
 # remove_all_sd omits cloud service discovery, which is most of the code.
 $(PROMTOOL): ; $(call step,building promtool $(notdir $(@D)): about 2 minutes the first time)
 	$(call go_install,github.com/prometheus/prometheus/cmd/promtool,-tags remove_all_sd)
@@ -153,9 +157,10 @@ quantities: ## Check the CPU vectors against apimachinery's parser
 	$(call step,CPU quantities by apimachinery)
 	@cd tests/quantities && $(call fast_go,run) . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
 
-lint: ## Fail on code that is not formatted, and on warnings
+lint: $(ACTIONLINT) ## Fail on code that is not formatted, and on warnings
 	$(call step,format and lint)
 	@.ci/words
+	@$(ACTIONLINT)
 	@cargo fmt --check
 	@unformatted=$$(gofmt -l $(GO_MODULES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	@CLIPPY_CONF_DIR=$(abspath .ci) cargo clippy --workspace --all-targets -- -D warnings
