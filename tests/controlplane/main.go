@@ -5,6 +5,7 @@
 // flags, feature gates and metrics of its own, just as in a cluster.
 //
 // `controlplane kube-proxy` starts nothing: it lets kube-proxy's own code say which endpoints of given slices it uses.
+// `controlplane kubectl` is kubectl of the same version.
 package main
 
 import (
