@@ -15,12 +15,15 @@ mod installation;
 mod lifecycle;
 mod permissions;
 mod pods;
+mod quickstart;
 
 use std::time::Instant;
 
 use crate::support::env::say;
 use env::InstallEnv;
 use permissions::Account;
+
+tests!(quickstart::the_commands_of_the_quickstart_work());
 
 #[test]
 fn an_installation_works_from_install_to_uninstall() {

@@ -20,7 +20,7 @@ use crate::support::slices;
 use crate::support::wait::eventually;
 
 /// A copy of the chart with another version, which calls the webhooks at `url`.
-fn chart_with(env: &InstallEnv, version: &str, url: &str) -> String {
+pub fn chart_with(env: &InstallEnv, version: &str, url: &str) -> String {
     let folder = env.dir.path().join(version);
     let copied = Command::new("cp")
         .arg("-R")

@@ -129,6 +129,6 @@ fn first_line(stdout: ChildStdout, limit: Duration) -> Option<String> {
 }
 
 /// The program named by `ZONEWISE_CONTROLPLANE`, or the newest build of `make controlplane`.
-pub(super) fn program() -> PathBuf {
+pub fn program() -> PathBuf {
     tool("ZONEWISE_CONTROLPLANE", "controlplane", "v", "controlplane")
 }
