@@ -103,6 +103,7 @@ start_zonewise() {
   "$zonewise" certs generate --dir "$bench/certs" --dns localhost 127.0.0.1 >/dev/null
   start zonewise "$zonewise" serve --kubeconfig "$kubeconfig" --shutdown-delay-duration 0s \
     --webhook-bind-address "127.0.0.1:$port" --metrics-bind-address "127.0.0.1:$((port + 1))" \
+    --status-bind-address 127.0.0.1:0 \
     --tls-cert-file "$bench/certs/tls.crt" --tls-private-key-file "$bench/certs/tls.key"
   wait_until zonewise 120 curl --silent --fail "${metrics%/metrics}/readyz"
   wait_until zonewise 120 leads

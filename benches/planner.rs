@@ -8,17 +8,24 @@
 //! - `evaluate_all`: evaluates 10,000 Services of 10 endpoints on 5,000 nodes, as after a capacity change. In
 //!   `two_callers`, each Service has two callers and stored weights.
 //! - `evaluate_large`: evaluates one large Service in slices of 100. The time is quadratic in the endpoints.
+//! - `status`: responses of the status API for 10,000 Services, without the network. The targets are 20 ms for `summary`
+//!   and 100 ms for `list`, which reads all ten pages.
 
+use std::cell::LazyCell;
 use std::collections::HashSet;
 use std::hint::black_box;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::body::Body;
+use axum::http::Request;
 use criterion::{BenchmarkId, Criterion, Throughput};
 use jiff::Timestamp;
 use serde_json::{Value, json};
+use tower::ServiceExt as _;
 use zonewise::controller::evaluation::evaluate;
+use zonewise::status::{Indexer, StatusState, router};
 use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
@@ -65,6 +72,7 @@ fn main() {
     time_decisions(&mut criterion);
     time_evaluations(&mut criterion);
     time_large_evaluations(&mut criterion);
+    time_status(&mut criterion);
     criterion.final_summary();
 }
 
@@ -232,6 +240,43 @@ fn time_large_evaluations(criterion: &mut Criterion) {
                 let evaluation = evaluate(&setup.cluster, &setup.settings, SERVICE, &none);
                 assert_eq!(evaluation.expect("nothing panics").drifted.len(), 0);
             });
+        });
+    }
+    group.finish();
+}
+
+fn time_status(criterion: &mut Criterion) {
+    let router = LazyCell::new(|| {
+        let mut objects = large_cluster(5000, SERVICES);
+        // Mix the categories, so that the list needs sorting.
+        for service in objects.services.iter_mut().step_by(2) {
+            service["metadata"]["annotations"] = json!({});
+        }
+        let writer = objects.load(StoreRules::default(), Timestamp::now());
+        let state = StatusState::new(writer.cluster(), Arc::default());
+        let mut indexer = Indexer::new(state.clone());
+        while indexer.step() {}
+        router(state)
+    });
+    let get = |path: &String| {
+        let request = Request::get(path)
+            .header("host", "localhost")
+            .body(Body::empty());
+        let response = router.clone().oneshot(request.expect("the path is valid"));
+        let Ok(response) = futures::executor::block_on(response);
+        assert_eq!(black_box(response).status(), 200);
+    };
+    let page = |offset| format!("/api/v1/services?limit=1000&offset={offset}");
+    let mut group = criterion.benchmark_group("status");
+    group.sample_size(20);
+    for (name, paths) in [
+        ("summary", vec!["/api/v1/summary".to_owned()]),
+        ("page", vec![page(0)]),
+        ("list", (0..SERVICES).step_by(1000).map(page).collect()),
+    ] {
+        group.bench_function(BenchmarkId::new(name, SERVICES), |bencher| {
+            LazyCell::force(&router);
+            bencher.iter(|| paths.iter().for_each(get));
         });
     }
     group.finish();

@@ -76,7 +76,7 @@ serve() {
   case $1 in
     zonewise)
       exec "$target/release/zonewise" serve --webhook-bind-address "$address" --shutdown-delay-duration 0s \
-        --metrics-bind-address "127.0.0.1:$((port + 3))" --from-files "$cluster" \
+        --metrics-bind-address "127.0.0.1:$((port + 3))" --status-bind-address 127.0.0.1:0 --from-files "$cluster" \
         --tls-cert-file "$certificate" --tls-private-key-file "$key"
       ;;
     body_only)

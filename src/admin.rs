@@ -35,10 +35,18 @@ pub(crate) fn routes(app: App, registry: Arc<Registry>) -> Router {
 
 async fn serve_metrics(State(registry): State<Arc<Registry>>) -> Response {
     const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-    let mut text = String::new();
-    match prometheus_client::encoding::text::encode(&mut text, &registry) {
-        Ok(()) => ([(header::CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
-        Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")).into_response(),
+    // Metrics for each Service take a while to encode, so keep them off the webhook's threads.
+    let encoded = tokio::task::spawn_blocking(move || {
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &registry).map(|()| text)
+    });
+    match encoded.await {
+        Ok(Ok(text)) => ([(header::CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
+        _ => (
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "encoding the metrics failed\n",
+        )
+            .into_response(),
     }
 }
 
@@ -67,7 +75,7 @@ pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &W
 struct ClusterCollector(Arc<Cluster>);
 
 /// Encodes a gauge with one label.
-fn gauges<'a>(
+pub(crate) fn gauges<'a>(
     encoder: &mut DescriptorEncoder<'_>,
     (name, help): (&str, &str),
     label: &str,
@@ -81,12 +89,12 @@ fn gauges<'a>(
 }
 
 #[expect(clippy::cast_precision_loss)]
-fn number(count: u64) -> f64 {
+pub(crate) fn number(count: u64) -> f64 {
     count as f64
 }
 
 /// Encodes a gauge without labels.
-fn gauge(
+pub(crate) fn gauge(
     encoder: &mut DescriptorEncoder<'_>,
     (name, help): (&str, &str),
     value: f64,

@@ -9,6 +9,7 @@ mod controller;
 mod decisions;
 mod demo;
 mod explain;
+mod live;
 mod plugin;
 mod render;
 mod replicas;
@@ -140,7 +141,10 @@ fn command() -> clap::Command {
                 .any(|it| it.get_id() == arg.get_id());
             match (name.as_str(), is_decision) {
                 ("serve", _) | ("strip" | "cleanup", true) => with_variable(arg),
-                ("explain" | "check", true) => with_variable(arg).hide_short_help(true),
+                ("explain", true) => with_variable(arg)
+                    .hide_short_help(true)
+                    .conflicts_with("live"),
+                ("check", true) => with_variable(arg).hide_short_help(true),
                 _ => arg,
             }
         })

@@ -26,6 +26,7 @@ mod file_watch;
 mod for_all;
 mod server;
 mod simulate;
+pub mod status;
 mod telemetry;
 #[cfg(test)]
 #[expect(unreachable_pub, reason = "shared with integration tests")]

@@ -1,4 +1,4 @@
-//! The accept loop of the webhook's HTTPS server and of the plain HTTP admin server.
+//! The accept loop of the webhook's HTTPS server and of the plain HTTP servers.
 //!
 //! [`connection`] serves HTTP/1.1 with timeouts, [`routes`] handles requests within memory limits, and [`drain`] shuts
 //! down without losing a request.

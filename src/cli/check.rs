@@ -22,7 +22,7 @@ use time::OffsetDateTime;
 use self::cluster::ClusterState;
 use self::configuration::OwnWebhook;
 use self::probe::{Clues, ProbeOutcome};
-use self::report::{CheckReport, NamedFinding, failures, not_checked};
+use self::report::{CheckReport, NamedFinding, failures, not_checked, ok};
 use self::served::{Handshakes, TlsCheck};
 use self::target::Target;
 use self::trust::CaBundle;
@@ -30,6 +30,7 @@ use self::versions::Version;
 use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
 use super::render::{self, Output};
+use super::replicas::{DEFAULT_SELECTOR, ReplicaArgs};
 use super::{Failure, values};
 use crate::api::{ApiError, call};
 use crate::docs::doc_url;
@@ -67,9 +68,9 @@ pub(super) struct CheckArgs {
     /// Retry until no check fails, for at most this long; 5m without a value
     #[arg(long, num_args = 0..=1, default_missing_value = "5m", value_parser = values::duration, value_name = "DURATION")]
     wait: Option<Duration>,
-    /// Namespace of zonewise, used for the dry run and the Lease; defaults to the namespace of the service account or
-    /// kubeconfig context
-    #[arg(short, long, value_name = "NAMESPACE")]
+    /// Namespace of zonewise, used for the dry run, the Lease and the replicas; defaults to the namespace of the service
+    /// account or kubeconfig context
+    #[arg(short, long, alias = "zonewise-namespace", value_name = "NAMESPACE")]
     namespace: Option<String>,
     /// Name of the MutatingWebhookConfiguration; defaults to the one with a webhook named *.zonewise.dev
     #[arg(long, value_name = "NAME")]
@@ -77,6 +78,9 @@ pub(super) struct CheckArgs {
     /// Name of the Lease
     #[arg(long, default_value = "zonewise", value_name = "NAME")]
     lease_name: String,
+    /// Label selector for the pods of zonewise
+    #[arg(long, default_value = DEFAULT_SELECTOR, value_name = "SELECTOR", hide_short_help = true)]
+    zonewise_selector: String,
     #[command(flatten)]
     cluster: ClusterArgs,
     /// Output format
@@ -109,18 +113,38 @@ async fn check(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     let namespace = args.namespace.as_deref().unwrap_or(&connected.namespace);
     let essentials = Essentials::wait(args, &connected, namespace).await?;
     let mut checks = essentials.checks;
-    let cluster = ClusterState::read(client, &args.decisions).await;
+    let mut answered = None;
+    if !args.pre {
+        let replicas = ReplicaArgs {
+            zonewise_namespace: namespace.to_owned(),
+            zonewise_selector: args.zonewise_selector.clone(),
+        };
+        let finding;
+        (answered, finding) = match ClusterState::ask(client, &replicas).await {
+            Ok((state, finding)) => (Some(state), finding),
+            Err(why) => (
+                None,
+                ok(format!(
+                    "not asked, so nodes, services and drift follow this command's flags: {why}"
+                )),
+            ),
+        };
+        checks.push(("replicas", finding));
+    }
+    let cluster = match answered {
+        Some(state) => state,
+        None => ClusterState::read(client, &args.decisions, essentials.scope.as_ref()).await,
+    };
     checks.push(("nodes", cluster.nodes()));
     if args.pre {
         checks.push(("existing-opt-ins", cluster.already_opted_in()));
     } else {
-        let [services, drift] = cluster.services_and_drift(essentials.scope.as_ref());
+        let [services, drift] = cluster.services_and_drift(essentials.scope.is_some());
         checks.extend([("services", services), ("drift", drift)]);
     }
-    let opted_in = cluster.without_annotation;
+    let opted_in = cluster.without_annotation();
     let skew = versions::skew(essentials.version, &cluster.kubelets, opted_in);
-    let ignored = args.decisions.settings().ignored_slice_managers;
-    let data_plane = data_plane::check(client, &ignored).await;
+    let data_plane = data_plane::check(client, &cluster.ignored_slice_managers).await;
     checks.extend([("versions", skew), ("data-plane", data_plane)]);
     if !args.pre {
         let lease = lease::check(client, namespace, &args.lease_name).await;

@@ -13,9 +13,8 @@ use crate::controller::lease::{self, Elector, LeaseSettings};
 use crate::controller::metrics::ControllerMetrics;
 use crate::controller::owner::OwnerDeployment;
 use crate::controller::work_queue::Delays;
+use crate::status::StatusState;
 use crate::webhook_configuration::{ConfigurationName, Kind};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::settings::Settings;
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Controller", args = RENAMED_FLAGS.map(super::renamed_flag))]
@@ -51,7 +50,7 @@ pub(super) struct ControllerArgs {
     /// resubmitted. When it changes, failed slices are retried. Each replica checks that the CA bundle trusts its
     /// certificate; with --certificate-secret the leader sets the bundle
     #[arg(long, value_name = "NAME")]
-    webhook_configuration: Option<String>,
+    pub(super) webhook_configuration: Option<String>,
     /// The ValidatingWebhookConfiguration that calls zonewise, for its CA bundle
     #[arg(long, value_name = "NAME")]
     validating_webhook_configuration: Option<String>,
@@ -115,8 +114,7 @@ impl ControllerArgs {
     pub(super) fn prepare(
         &self,
         connection: &ApiConnection,
-        cluster: Arc<Cluster>,
-        decisions: Arc<Settings>,
+        status: &StatusState,
         registry: &mut Registry,
     ) -> Result<ControllerTasks, Failure> {
         let replica = self.replica_name();
@@ -127,11 +125,16 @@ impl ControllerArgs {
         };
         let lease_client = lease::client(connection.config.clone()).map_err(Failure::usage)?;
         let elector = Elector::new(lease_client, lease);
+        status
+            .controller
+            .leadership
+            .get_or_init(|| elector.leadership());
         let client = connection.client.clone();
         let events = Events::new(client.clone(), &replica, events::POST_INTERVAL, registry);
         let drift = DriftDeps {
-            cluster,
-            decisions,
+            cluster: status.cluster.clone(),
+            decisions: status.settings.clone(),
+            state: status.controller.clone(),
             settings: DriftSettings {
                 delays: Delays {
                     debounce: self.drift_debounce,

@@ -28,6 +28,7 @@ use crate::server::request::BodyLimits;
 use crate::server::routes;
 use crate::server::tls;
 use crate::server::{Limits, Server, bind};
+use crate::status::{self, StatusState};
 use crate::telemetry::{Metrics, Readiness};
 use crate::watch::WatchMetrics;
 use crate::{admin, certs};
@@ -82,7 +83,10 @@ fn read(files: &[PathBuf]) -> Result<Objects, Failure> {
 
 async fn run_demo(once: bool, objects: &Objects) -> Result<(), Failure> {
     let mut writer = objects.load(StoreRules::default(), Timestamp::now());
-    let settings = Settings::default();
+    let settings = Settings {
+        replica: "demo".to_owned(),
+        ..Settings::default()
+    };
     let slices = &objects.slices;
     let report = Report::new(&writer.cluster(), &settings, objects, &Filter::default());
     let demo = DemoServer::start(&writer, settings)?;
@@ -179,6 +183,7 @@ fn show(report: &Report, demo: &DemoServer) -> std::io::Result<()> {
 struct DemoServer {
     webhook: SocketAddr,
     metrics: SocketAddr,
+    status: SocketAddr,
     ca: String,
     client: kube::Client,
     control: DrainControl,
@@ -208,6 +213,7 @@ impl DemoServer {
         let webhook = start("webhook", Some(Arc::new(tls)), routes::webhook(app.clone()))?;
         Ok(Self {
             webhook,
+            status: start_status(&app, &mut registry).map_err(Failure::usage)?,
             metrics: start("metrics", None, admin::routes(app, Arc::new(registry)))?,
             client: client_with_ca(&bundle.ca, webhook)?,
             ca: bundle.ca,
@@ -266,13 +272,15 @@ Try it by hand; the pipeline decodes the base64 patch:
     'https://localhost:{}/mutate?timeout=1s' |
     jq -r '.response.patch // empty' | base64 -d | jq -c '.[]'
   curl http://{}/metrics
+  curl http://{}/api/v1/services
 
 Press Ctrl-C to exit.
 ",
             dir.join("ca.crt").display(),
             dir.join("review.json").display(),
             self.webhook.port(),
-            self.metrics
+            self.metrics,
+            self.status
         )
     }
 }
@@ -308,6 +316,18 @@ fn start_server(
         metrics: metrics.clone(),
     };
     tokio::spawn(server.run());
+    Ok(address)
+}
+
+/// Starts the status server on its default port, or on a free port if that one is taken.
+fn start_status(app: &App, registry: &mut Registry) -> std::io::Result<SocketAddr> {
+    let listener =
+        bind(status::DEFAULT_ADDRESS).or_else(|_| bind((Ipv4Addr::LOCALHOST, 0).into()))?;
+    let address = listener.local_addr()?;
+    let state = StatusState::new(app.cluster.clone(), app.settings.clone());
+    status::metrics::register(registry, state.clone(), 0);
+    tokio::spawn(status::run_indexer(state.clone()));
+    tokio::spawn(status::run_server(state, listener, app.metrics.clone()));
     Ok(address)
 }
 

@@ -1,5 +1,6 @@
 //! `zonewise explain`.
 
+mod live;
 mod services;
 
 use std::io::{self, Write};
@@ -17,11 +18,17 @@ use serde_json::{Value, json};
 use self::services::ServiceArgs;
 use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
+use super::live::LiveReplica;
+use super::replicas::ReplicaArgs;
 use super::{Failure, render};
 use crate::api::for_each;
+use crate::status::list::Detail;
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::wire::Namespace;
-use zonewise_core::report::{Category, Depth, Report, Reporter, ServiceRow, Sort, SourceObjects};
+use zonewise_core::report::{
+    Category, Depth, Filter, Report, Reporter, ServiceReport, ServiceRow, Sort, SourceObjects,
+};
+use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
 /// Explain the decision for each Service
@@ -33,6 +40,7 @@ use zonewise_core::words;
   zonewise explain -A
   zonewise explain shop/web
   zonewise explain -A --gains
+  zonewise explain -A --live
   zonewise explain -A --problems --fail-on strip,kept,drift
   zonewise explain -A -o json | jq '.services[] | select(.decision == \"Strip\") | .message'
   kubectl get nodes,namespaces,services,endpointslices -A -o yaml | zonewise explain -f -
@@ -50,6 +58,12 @@ pub(super) struct ExplainArgs {
     /// standard input. May be repeated
     #[arg(short, long = "file", value_name = "FILE")]
     files: Vec<PathBuf>,
+    /// Ask a running replica through a port-forward. It answers with its own settings and selectors, so decision flags
+    /// do not apply
+    #[arg(long, conflicts_with = "files")]
+    live: bool,
+    #[command(flatten)]
+    replicas: ReplicaArgs,
     /// Exit with status 1 if a listed Service meets one of these conditions
     #[arg(long, value_enum, value_delimiter = ',', value_name = "CONDITION,...")]
     fail_on: Vec<FailOn>,
@@ -85,41 +99,101 @@ enum FailOn {
     Drift,
 }
 
+impl ExplainArgs {
+    fn is_list(&self, filter: &Filter) -> bool {
+        matches!(self.output, ExplainOutput::Table) && filter.names.is_empty()
+    }
+
+    fn show_list(
+        &self,
+        report: &Report<ServiceRow>,
+        filter: &Filter,
+        if_empty: &str,
+        mode: Mode,
+    ) -> Result<(), Failure> {
+        print_list(report, filter.gains, if_empty, mode).or_else(super::ignore_closed_pipe)?;
+        fail_on(&self.fail_on, report.services.iter())
+    }
+
+    fn show_full(&self, report: &Report, if_empty: &str) -> Result<(), Failure> {
+        print_full(report, self.output, if_empty).or_else(super::ignore_closed_pipe)?;
+        fail_on(&self.fail_on, report.services.iter().map(|it| &it.row))
+    }
+
+    fn sort(&self) -> Sort {
+        self.services.sort().unwrap_or(match self.output {
+            ExplainOutput::Table | ExplainOutput::Wide => Sort::Problems,
+            _ => Sort::Name,
+        })
+    }
+}
+
 pub(super) fn run(args: &ExplainArgs) -> Result<(), Failure> {
+    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
+    if args.live {
+        return runtime.block_on(explain_live(args));
+    }
     let (objects, default_namespace) = if args.files.is_empty() {
-        let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
         runtime.block_on(list(args))?
     } else {
         (Objects::read(&args.files).map_err(Failure::usage)?, None)
     };
+    explain(args, &objects, default_namespace)
+}
+
+fn explain(
+    args: &ExplainArgs,
+    objects: &Objects,
+    default_namespace: Option<String>,
+) -> Result<(), Failure> {
     let filter = args.services.filter(default_namespace)?;
     let writer = objects.load(args.decisions.store_rules(), Timestamp::now());
     let (cluster, settings) = (writer.cluster(), args.decisions.settings());
     let known = cluster.service_names();
     args.services.check_exist(&filter, &known)?;
-    let (depth, sort) = match args.output {
-        ExplainOutput::Table | ExplainOutput::Wide => (Depth::TradeOffs, Sort::Problems),
-        ExplainOutput::Json | ExplainOutput::Yaml => (Depth::TradeOffs, Sort::Name),
-        ExplainOutput::Slices => (Depth::Remedies, Sort::Name),
+    let depth = match args.output {
+        ExplainOutput::Slices => Depth::Remedies,
+        _ => Depth::TradeOffs,
     };
     let reporter = Reporter {
-        source: Some(&SourceObjects::new(&objects)),
+        source: Some(&SourceObjects::new(objects)),
         ..Reporter::new(&cluster, &settings, depth)
     };
-    let sort = args.services.sort().unwrap_or(sort);
     let if_empty = services::empty_message(&filter, &known);
-    if matches!(args.output, ExplainOutput::Table) && filter.names.is_empty() {
-        let report = reporter.list(&filter, sort);
-        print_list(&report, filter.gains, &if_empty).or_else(super::ignore_closed_pipe)?;
-        fail_on(&args.fail_on, report.services.iter())
+    if args.is_list(&filter) {
+        let report = reporter.list(&filter, args.sort());
+        args.show_list(&report, &filter, &if_empty, settings.mode)
     } else {
-        let report = reporter.full(&filter, sort);
-        print_full(&report, args.output, &if_empty).or_else(super::ignore_closed_pipe)?;
-        fail_on(
-            &args.fail_on,
-            report.services.iter().map(|service| &service.row),
-        )
+        let report = reporter.full(&filter, args.sort());
+        args.show_full(&report, &if_empty)
     }
+}
+
+async fn explain_live(args: &ExplainArgs) -> Result<(), Failure> {
+    if matches!(args.output, ExplainOutput::Slices) {
+        return Err(Failure::usage(
+            "-o slices needs complete EndpointSlices, which replicas do not keep; remove --live",
+        ));
+    }
+    let connection = args.cluster.connect().await?;
+    let filter = args.services.filter(Some(connection.namespace))?;
+    let replica = LiveReplica::find(&args.replicas, &connection.client).await?;
+    let known = live::known_names(&replica, &args.services, &filter).await?;
+    let if_empty = services::empty_message(&filter, &known);
+    let (mode, warnings) = (replica.summary.mode, replica.warnings());
+    let explained = if args.is_list(&filter) {
+        let rows = replica.services(&filter, Detail::Gains).await?;
+        let report = live::report(replica.summary, rows, &filter, args.sort(), |row| row);
+        args.show_list(&report, &filter, &if_empty, mode)
+    } else {
+        let records: Vec<ServiceReport> = replica.services(&filter, Detail::Full).await?;
+        let report = live::report(replica.summary, records, &filter, args.sort(), |it| &it.row);
+        args.show_full(&report, &if_empty)
+    };
+    for (problem, advice) in warnings {
+        anstream::eprintln!("warning: {}; {advice}", words::printable(&problem));
+    }
+    explained
 }
 
 fn fail_on<'a>(
@@ -145,15 +219,28 @@ fn fail_on<'a>(
     )))
 }
 
-fn print_list(report: &Report<ServiceRow>, gains: bool, if_empty: &str) -> io::Result<()> {
+fn print_list(
+    report: &Report<ServiceRow>,
+    gains: bool,
+    if_empty: &str,
+    mode: Mode,
+) -> io::Result<()> {
     let out = &mut anstream::stdout().lock();
     if report.services.is_empty() {
-        print_empty(out, report, if_empty)
+        print_empty(out, report, if_empty)?;
     } else if gains {
-        render::gains(out, report)
+        render::gains(out, report)?;
     } else {
-        render::list(out, report)
+        render::list(out, report)?;
     }
+    let note = match mode {
+        Mode::Active => return Ok(()),
+        Mode::Observe => {
+            "The mode is Observe: zonewise applies its decisions only in Namespaces that set mode Active."
+        }
+        Mode::Off => "The mode is Off: zonewise leaves every slice alone.",
+    };
+    render::paragraph(out, render::YELLOW, ("", ""), note)
 }
 
 fn print_full(report: &Report, output: ExplainOutput, if_empty: &str) -> io::Result<()> {

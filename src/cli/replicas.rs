@@ -22,9 +22,11 @@ use tower::BoxError;
 use super::Failure;
 use crate::api::{ApiError, call_within, for_each};
 use crate::docs::doc_url;
+use crate::status::DEFAULT_ADDRESS;
+use crate::status::summary::ReplicaIdentity;
 use zonewise_core::words;
 
-const DEFAULT_STATUS_PORT: u16 = 8081;
+pub(super) const DEFAULT_SELECTOR: &str = "app.kubernetes.io/name=zonewise";
 const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -41,27 +43,19 @@ const PERMISSIONS: &str = concat!(
 pub(super) struct ReplicaArgs {
     /// Namespace that zonewise is installed in
     #[arg(long, default_value = "zonewise", value_name = "NAMESPACE")]
-    zonewise_namespace: String,
+    pub zonewise_namespace: String,
     /// Label selector for the pods of zonewise
     #[arg(
         long,
-        default_value = "app.kubernetes.io/name=zonewise",
+        default_value = DEFAULT_SELECTOR,
         value_name = "SELECTOR",
         hide_short_help = true
     )]
-    zonewise_selector: String,
-}
-
-/// The key `replica` of `/api/v1/summary`.
-#[derive(Debug, Deserialize)]
-pub(super) struct ReplicaIdentity {
-    pub version: String,
-    pub leader: bool,
+    pub zonewise_selector: String,
 }
 
 impl ReplicaArgs {
     /// The leader, or another replica that answers if no leader does.
-    #[expect(dead_code, reason = "for commands that read one replica")]
     pub(super) async fn leader(&self, client: &Client) -> Result<ReplicaPod, Failure> {
         let (pod, identity) = self.identify(client).await?.swap_remove(0);
         identity.map(|_| pod)
@@ -143,7 +137,7 @@ impl ReplicaPod {
         (is_ready && pod.metadata.deletion_timestamp.is_none()).then(|| Self {
             name: pod.name_any(),
             image: container.image.clone().unwrap_or_default(),
-            status_port: port.unwrap_or(DEFAULT_STATUS_PORT),
+            status_port: port.unwrap_or(DEFAULT_ADDRESS.port()),
             api: api.clone(),
         })
     }
@@ -160,10 +154,12 @@ impl ReplicaPod {
     pub(super) async fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
         let response = self.get(path).await?;
         let (status, body) = (response.status(), response.body());
+        let path = path.split_once('?').map_or(path, |(path, _)| path);
         let unusable =
             |what| Failure::usage(format!("pod {} answers {path} with {what}", self.name));
         if !status.is_success() {
-            let text = words::for_log(String::from_utf8_lossy(body).trim());
+            let error: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+            let text = words::for_log(error["error"].as_str().unwrap_or("no message"));
             return Err(unusable(format!("{status}: {text}")));
         }
         serde_json::from_slice(body).map_err(|error| {
@@ -192,7 +188,7 @@ impl ReplicaPod {
         };
         forward.abort();
         Err(Failure::usage(format!(
-            "pod {name} does not answer on port {port}: {problem}; check its --status-bind-address"
+            "pod {name} does not answer on port {port}: {problem}; check its --status-api and --status-bind-address"
         )))
     }
 }

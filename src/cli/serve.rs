@@ -28,6 +28,7 @@ use crate::server::request::BodyLimits;
 use crate::server::routes;
 use crate::server::tls;
 use crate::server::{Limits, Server, bind, descriptors};
+use crate::status::{self, StatusState};
 use crate::telemetry::{self, HumanDuration, LogFormat, Metrics, Readiness};
 use crate::watch::{self, WatchMetrics};
 use zonewise_core::VERSION;
@@ -44,6 +45,8 @@ use zonewise_core::settings::{Mode, Settings, Validation};
 pub(super) struct ServeArgs {
     #[command(flatten)]
     listen: ListenArgs,
+    #[command(flatten)]
+    status: StatusArgs,
     #[command(flatten)]
     certificates: CertificateArgs,
     #[command(flatten)]
@@ -75,6 +78,20 @@ struct ListenArgs {
     /// Address of /metrics, /healthz and /readyz (plain HTTP)
     #[arg(long, default_value = "[::]:8080", value_name = "ADDRESS")]
     metrics_bind_address: SocketAddr,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Status")]
+struct StatusArgs {
+    /// Serve the read-only status API, which `explain --live` and `check` read
+    #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    status_api: bool,
+    /// Address of the status API (plain HTTP). It has no authentication, so keep it on loopback
+    #[arg(long, default_value_t = status::DEFAULT_ADDRESS, value_name = "ADDRESS")]
+    status_bind_address: SocketAddr,
+    /// Export metrics for each of at most this many Services, opted-in Services first; 500 without a value
+    #[arg(long, default_value = "0", num_args = 0..=1, default_missing_value = "500", value_parser = clap::value_parser!(u16).range(..=10_000), value_name = "NUMBER")]
+    service_metrics: u16,
 }
 
 #[derive(Debug, clap::Args)]
@@ -218,11 +235,12 @@ async fn serve(args: ServeArgs) -> Result<(), Failure> {
     admin::register(&mut registry, app.cluster.clone(), &watches);
     let current = certificate.current.clone();
     let (control, drain) = drain::channel();
+    let status = start_status(&args.status, &app, &mut registry, &mut tasks)?;
     start_controller(
         &args,
         connection,
         certificate,
-        &app,
+        (&app, &status),
         &mut registry,
         &drain,
         &mut tasks,
@@ -271,25 +289,49 @@ impl ServeArgs {
     }
 }
 
+fn start_status(
+    args: &StatusArgs,
+    app: &App,
+    registry: &mut Registry,
+    tasks: &mut Tasks,
+) -> Result<Arc<StatusState>, Failure> {
+    let state = StatusState::new(app.cluster.clone(), app.settings.clone());
+    status::metrics::register(registry, state.clone(), args.service_metrics.into());
+    tasks.spawn("the status indexer", status::run_indexer(state.clone()));
+    if args.status_api {
+        let listener = bind(args.status_bind_address).map_err(|error| {
+            Failure::usage(format!(
+                "{error}; change --status-bind-address, or pass --status-api false"
+            ))
+        })?;
+        let server = status::run_server(state.clone(), listener, app.metrics.clone());
+        tasks.spawn("the status server", server);
+    }
+    Ok(state)
+}
+
 /// Starts the certificate task. Also starts the controller if it is enabled and there is a cluster.
 fn start_controller(
     args: &ServeArgs,
     connection: Option<ApiConnection>,
     certificate: CertificateSetup,
-    app: &App,
+    (app, status): (&App, &StatusState),
     registry: &mut Registry,
     drain: &Drain,
     tasks: &mut Tasks,
 ) -> Result<(), Failure> {
+    if let (Some(connection), Some(name)) = (&connection, &args.controller.webhook_configuration)
+        && !args.controller.is_enabled()
+    {
+        let (state, client) = (status.controller.clone(), connection.client.clone());
+        tasks.spawn(
+            "the selector reader",
+            state.poll_scopes(client, name.clone()),
+        );
+    }
     let connection = connection.filter(|_| args.controller.is_enabled());
-    let prepare = |connection: &ApiConnection, registry: &mut Registry| {
-        let (cluster, settings) = (app.cluster.clone(), app.settings.clone());
-        args.controller
-            .prepare(connection, cluster, settings, registry)
-    };
-    let controller = connection.as_ref();
-    let controller = controller.map(|connection| prepare(connection, registry));
-    let controller = controller.transpose()?;
+    let prepare = |connection| args.controller.prepare(connection, status, registry);
+    let controller = connection.as_ref().map(prepare).transpose()?;
     let task = certificate.into_task(
         connection.as_ref().zip(controller.as_ref()),
         &args.controller,

@@ -1,5 +1,7 @@
 //! The drift controller's API calls: write a slice, read the webhook configuration.
 
+use std::time::Duration;
+
 use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
@@ -14,6 +16,9 @@ use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::decide::Decision;
 use zonewise_core::settings::FIELD_MANAGER;
+
+/// How often to read the webhook configuration.
+pub(super) const CONFIGURATION_PERIOD: Duration = Duration::from_secs(10);
 
 /// Writes a slice. `version` is the hash of the resourceVersion that the slice had when it was evaluated.
 pub(super) async fn write(

@@ -24,11 +24,13 @@ use super::evaluation::{ServiceEvaluation, SliceWrite};
 use super::events::Events;
 use super::lease::Leadership;
 use super::metrics::ControllerMetrics;
+use super::state::ControllerState;
 use super::work_queue::{Delays, SliceName, WorkQueue, WriteOutcome};
 use crate::api::ApiError;
 use crate::change_log::ChangeLog;
 use crate::telemetry::Labels;
 use crate::webhook_configuration::scope::Scope;
+use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity};
 use zonewise_core::decide::settling::Settling;
 use zonewise_core::settings::Settings;
@@ -55,18 +57,19 @@ pub(crate) struct DriftDeps {
     pub(crate) leadership: Leadership,
     pub(crate) events: Arc<Events>,
     pub(crate) metrics: ControllerMetrics,
+    pub(crate) state: Arc<ControllerState>,
 }
 
 /// Limits concurrent tasks: one posts Events, the others make API calls.
 const MAX_TASKS: usize = 9;
 
-const CONFIGURATION_PERIOD: Duration = Duration::from_secs(10);
-
 /// Runs until the process exits. The cluster cache must have synced.
 pub(crate) async fn run(deps: DriftDeps) {
     let changed = Arc::new(Notify::new());
     let wake = Arc::clone(&changed);
-    deps.cluster.changes().subscribe(move || wake.notify_one());
+    deps.cluster
+        .changes()
+        .subscribe(Subscriber::Controller, move || wake.notify_one());
     let mut controller = DriftController::new(deps);
     loop {
         controller.step().await;
@@ -171,7 +174,7 @@ impl DriftController {
             self.deps.metrics.leader.set(i64::from(term.is_some()));
             self.resync(now);
         }
-        let changed = self.deps.cluster.changes().take();
+        let changed = self.deps.cluster.changes().take(Subscriber::Controller);
         for (name, change) in changed.services {
             self.term
                 .queue
@@ -191,6 +194,7 @@ impl DriftController {
         let (waiting, parked) = self.term.queue.waiting_and_parked();
         metrics.drifted.set(number(waiting));
         metrics.parked.set(number(parked));
+        self.deps.state.set_failing(self.term.queue.failing());
     }
 
     /// Waits for a change, a deadline or a finished task, and handles the task's result.

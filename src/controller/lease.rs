@@ -21,8 +21,10 @@
 //! ```
 
 use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
@@ -103,6 +105,7 @@ pub fn client(mut config: kube::Config) -> kube::Result<Client> {
 #[derive(Debug, Clone)]
 pub struct Leadership {
     term: watch::Receiver<LeaseTerm>,
+    holder: Arc<ArcSwapOption<String>>,
     /// The term when [`Self::changed`] last returned.
     seen: Option<u64>,
 }
@@ -124,6 +127,11 @@ impl LeaseTerm {
 impl Leadership {
     pub fn is_leader(&self) -> bool {
         self.term().is_some()
+    }
+
+    /// The name of the replica that held the Lease at the last attempt. `None` if that attempt failed.
+    pub fn holder(&self) -> Option<Arc<String>> {
+        self.holder.load_full()
     }
 
     /// The number of the current term (an unbroken period as leader), starting at 1. `None` if this process does not
@@ -153,6 +161,7 @@ pub struct Elector {
     settings: LeaseSettings,
     client: Client,
     term: watch::Sender<LeaseTerm>,
+    holder: Arc<ArcSwapOption<String>>,
     /// The last observed spec, and when it was first observed.
     observed: Option<(LeaseSpec, Instant)>,
     log: ChangeLog,
@@ -167,6 +176,7 @@ impl Elector {
             client,
             settings,
             term: watch::Sender::default(),
+            holder: Arc::default(),
             observed: None,
             log: ChangeLog::default(),
         }
@@ -176,6 +186,7 @@ impl Elector {
     pub fn leadership(&self) -> Leadership {
         Leadership {
             term: self.term.subscribe(),
+            holder: self.holder.clone(),
             seen: None,
         }
     }
@@ -207,6 +218,9 @@ impl Elector {
             if let Ok(holder) = &renewed {
                 self.record_holder(holder, started);
             }
+            let identity = renewed.as_ref().ok().and_then(|it| it.rsplit_once('_'));
+            self.holder
+                .store(identity.map(|(replica, _)| Arc::new(replica.to_owned())));
             self.log_result(renewed.map(drop));
             let until = self.term.borrow().until;
             if until.is_some_and(|until| until <= Instant::now()) {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::state::{FailingSlice, FailingSlices};
 use zonewise_core::cluster::changes::ServiceChange;
 use zonewise_core::cluster::name_hash::NameHash;
 
@@ -28,6 +29,9 @@ const MAX_DEBOUNCES: u32 = 5;
 
 /// A slice that still drifts after this many writes is parked: it is not retried until something changes.
 const MAX_TRIES: u32 = 8;
+
+/// The status API reports a slice that still drifts after this many writes.
+const FAILING_TRIES: u32 = 2;
 
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
@@ -305,6 +309,23 @@ impl WorkQueue {
         let slices = || self.services.values().flat_map(|s| s.slices.values());
         let parked = slices().filter(|slice| slice.is_parked()).count();
         (slices().count() - parked, parked)
+    }
+
+    pub(crate) fn failing(&self) -> FailingSlices {
+        let services = self.services.iter().filter_map(|(service, entry)| {
+            let slices = entry
+                .slices
+                .iter()
+                .filter(|(_, it)| it.tries >= FAILING_TRIES);
+            let slices = slices.map(|(name, it)| FailingSlice {
+                name: name.clone(),
+                tries: it.tries,
+                parked: it.is_parked(),
+            });
+            let slices: BTreeSet<_> = slices.collect();
+            (!slices.is_empty()).then(|| (service.clone(), Vec::from_iter(slices)))
+        });
+        services.collect()
     }
 
     /// Records a foreign write. Delays the evaluation until a quiet period has passed, up to `max_quiet_wait`.

@@ -6,8 +6,9 @@ use k8s_openapi::api::admissionregistration::v1::RuleWithOperations;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde::Deserialize;
 
-use zonewise_core::cluster::slice::SliceRecord;
+use zonewise_core::cluster::selector::HashedLabels;
 use zonewise_core::cluster::slices::Slices;
+use zonewise_core::cluster::store::Cluster;
 
 /// Kubernetes sets this label to the name of each namespace.
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
@@ -34,21 +35,21 @@ impl LabelSet for BTreeMap<String, String> {
     }
 }
 
-impl LabelSet for SliceRecord {
+impl LabelSet for HashedLabels {
     fn has(&self, key: &str, values: Option<&[String]>) -> Option<bool> {
-        Some(self.labels.has(key, values))
+        Some(HashedLabels::has(self, key, values))
     }
 }
 
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct NamespaceLabels<'a> {
+#[derive(Debug)]
+pub(crate) struct NamespaceLabels<'a, L = HashedLabels> {
     /// The value of [`NAMESPACE_NAME`].
     pub name: &'a str,
     /// `None` if only the name is known.
-    pub all: Option<&'a BTreeMap<String, String>>,
+    pub all: Option<&'a L>,
 }
 
-impl LabelSet for NamespaceLabels<'_> {
+impl<L: LabelSet> LabelSet for NamespaceLabels<'_, L> {
     fn has(&self, key: &str, values: Option<&[String]>) -> Option<bool> {
         match self.all {
             Some(all) => all.has(key, values),
@@ -122,10 +123,10 @@ impl Scope {
     }
 
     /// Whether the API server certainly skips the webhook when this slice is updated.
-    pub(crate) fn excludes(&self, slice: &impl LabelSet, namespace: NamespaceLabels<'_>) -> bool {
+    pub(crate) fn excludes(&self, slice: &impl LabelSet, namespace: &NamespaceLabels<'_>) -> bool {
         !self.covers("UPDATE")
             || selects(self.object_selector.as_ref(), slice) == Some(false)
-            || selects(self.namespace_selector.as_ref(), &namespace) == Some(false)
+            || selects(self.namespace_selector.as_ref(), namespace) == Some(false)
     }
 }
 
@@ -135,26 +136,27 @@ pub(crate) fn are_narrow(scopes: &[Scope]) -> bool {
     !scopes.is_empty() && scopes.iter().all(Scope::is_narrow)
 }
 
-/// Returns the names of the slices that all scopes certainly exclude. `service` is `namespace/name`. The cache has no
-/// Namespace labels, so a namespaceSelector is matched only against the Namespace's name.
+/// Returns the names of the slices that all scopes certainly exclude. `service` is `namespace/name`. If the Namespace
+/// is not cached, a namespaceSelector is matched only against the Namespace's name.
 #[must_use]
 pub(crate) fn excluded<'s>(
     scopes: &[Scope],
+    cluster: &Cluster,
     service: &str,
     slices: &'s Slices,
 ) -> HashSet<&'s str> {
     if !are_narrow(scopes) {
         return HashSet::new();
     }
+    let (name, _) = service.split_once('/').unwrap_or_default();
+    let labels = cluster.namespace_labels(name);
     let namespace = NamespaceLabels {
-        name: service
-            .split_once('/')
-            .map_or("", |(namespace, _)| namespace),
-        all: None,
+        name,
+        all: labels.as_ref(),
     };
     let out = slices
         .iter()
-        .filter(|slice| scopes.iter().all(|s| s.excludes(&***slice, namespace)));
+        .filter(|slice| scopes.iter().all(|s| s.excludes(&slice.labels, &namespace)));
     out.map(|slice| &*slice.name).collect()
 }
 
@@ -163,12 +165,13 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use zonewise_core::cluster::slice::SliceRecord;
     use zonewise_core::cluster::wire::EndpointSlice;
 
-    fn slice(labels: &Value) -> SliceRecord {
+    fn slice(labels: &Value) -> HashedLabels {
         let slice = json!({"metadata": {"labels": labels}});
         let slice: EndpointSlice<Box<str>> = serde_json::from_value(slice).unwrap();
-        SliceRecord::read(&slice)
+        SliceRecord::read(&slice).labels
     }
 
     fn check(selector: &Value, labels: &impl LabelSet) -> Option<bool> {
@@ -230,7 +233,7 @@ mod tests {
             all: None,
         };
         let web = slice(&json!({"app": "web"}));
-        let excludes = |changes: &Value| scope(changes).excludes(&web, namespace);
+        let excludes = |changes: &Value| scope(changes).excludes(&web, &namespace);
         assert!(!excludes(&json!({})));
         let app = |team: &str| json!({"matchLabels": {"app": team}});
         assert!(!excludes(&json!({"objectSelector": app("web")})));

@@ -38,7 +38,7 @@ impl Pod {
     fn outside(&self, argument: &str) -> String {
         let at = |name: &str| self.files.path().join(name).display().to_string();
         match argument.split_once('=') {
-            Some((flag @ ("--webhook-bind-address" | "--metrics-bind-address"), _)) => {
+            Some((flag, _)) if flag.ends_with("-bind-address") => {
                 format!("{flag}=127.0.0.1:0")
             }
             Some((flag @ "--log-format", _)) => format!("{flag}=json"),

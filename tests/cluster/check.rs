@@ -1,8 +1,10 @@
 //! Tests the output and the writes of `zonewise check` and `zonewise strip`, on working and broken installations. Each
-//! test has its own control plane, because `check` reads the whole cluster. `zonewise version` uses the shared one.
+//! test has its own control plane, because `check` reads the whole cluster. The tests of port-forwards use the shared
+//! one.
 
 mod checks;
 mod command;
+mod live;
 mod strips;
 mod versions;
 
@@ -29,6 +31,7 @@ tests![run_test:
     strips::strip_with_rejected_writes,
 ];
 
+tests![live::a_viewer_gets_the_answers_of_a_replica()];
 tests![versions::version_queries_the_ready_replicas()];
 
 fn run_test(_: &str, test: for<'a> fn(&'a TestEnv) -> LocalBoxFuture<'a, ()>) {

@@ -92,6 +92,7 @@ pub struct Setup {
     dir: TempDir,
     /// The webhook and metrics ports, reserved until the process is gone.
     ports: [Port; 2],
+    status_port: Port,
     flags: Vec<(String, String)>,
     environment: Vec<(String, String)>,
     open_files: Option<(u32, u32)>,
@@ -123,6 +124,7 @@ impl Setup {
         let setup = Self {
             dir,
             ports: [Port::reserve(), Port::reserve()],
+            status_port: Port::reserve(),
             flags: Vec::new(),
             environment: Vec::new(),
             open_files: None,
@@ -130,11 +132,13 @@ impl Setup {
         let file = |name: &str| setup.path(name).display().to_string();
         let (certificate, key) = (file("certs/tls.crt"), file("certs/tls.key"));
         let [webhook, metrics] = setup.ports().map(|port| format!("127.0.0.1:{port}"));
+        let status = format!("127.0.0.1:{}", setup.status_port.number());
         setup
             .flag("--tls-cert-file", certificate)
             .flag("--tls-private-key-file", key)
             .flag("--webhook-bind-address", webhook)
             .flag("--metrics-bind-address", metrics)
+            .flag("--status-bind-address", status)
             .flag("--log-format", "json")
             .flag("--shutdown-delay-duration", "0s")
     }
@@ -289,6 +293,12 @@ impl Serve {
         self.tls()
             .connect(self.webhook)
             .expect("the webhook takes a connection")
+    }
+
+    /// A connection to the status API.
+    pub fn status(&self) -> Connection {
+        let address = (Ipv4Addr::LOCALHOST, self.setup.status_port.number());
+        Connection::plain(address.into()).expect("the status server takes a connection")
     }
 
     /// Sends a review over a new connection.

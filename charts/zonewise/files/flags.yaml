@@ -44,7 +44,10 @@
 - --replica-name
 - --request-timeout
 - --resync-period
+- --service-metrics
 - --shutdown-delay-duration
+- --status-api
+- --status-bind-address
 - --tls-cert-file
 - --tls-private-key-file
 - --traffic-distribution

@@ -270,6 +270,7 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 {{- end }}
 - --webhook-bind-address={{ .Values.listenAddress }}:{{ int64 .Values.ports.webhook }}
 - --metrics-bind-address={{ .Values.listenAddress }}:{{ int64 .Values.ports.metrics }}
+- --status-bind-address=127.0.0.1:8081
 - --shutdown-delay-duration={{ int64 .Values.shutdownDelaySeconds }}s
 - {{ printf "--log-level=%s" .Values.log.level | quote }}
 - --log-format={{ .Values.log.format }}

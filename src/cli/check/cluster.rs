@@ -1,7 +1,7 @@
 //! Checks of the cluster's state: zones and CPU of nodes, opted-in Services, and drifted slices (slices with outdated
 //! hints).
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -12,54 +12,76 @@ use serde_json::{Value, json};
 
 use super::report::{Finding, not_checked, ok, warning};
 use super::versions::Version;
-use crate::api::{ApiError, WireObject, for_each, objects};
+use crate::api::{ApiError, for_each, objects};
+use crate::cli::Failure;
 use crate::cli::decisions::DecisionArgs;
-use crate::controller::evaluation::{AddressTypeDecision, ServiceEvaluation, evaluate};
-use crate::webhook_configuration::scope::{self, Scope};
-use zonewise_core::cluster::service::ServiceRecord;
+use crate::cli::live::LiveReplica;
+use crate::cli::replicas::ReplicaArgs;
+use crate::status::inputs::ReportInputs;
+use crate::status::list::Detail;
+use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
-use zonewise_core::cluster::wire::{EndpointSlice, Namespace, Node, Service, Wire as _};
+use zonewise_core::cluster::wire::{EndpointSlice, Namespace, Node, Service};
 use zonewise_core::decide::Verdict;
-use zonewise_core::decide::policy::Policy;
-use zonewise_core::planner::reason::Reason;
-use zonewise_core::report::CapacityReport;
+use zonewise_core::decide::policy::OptInSource;
+use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceRow};
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
 
-/// The listed objects, and the errors of any lists that failed.
+/// The decisions of a replica or of this command, and the errors of any lists that failed.
 pub(super) struct ClusterState {
-    cluster: Arc<Cluster>,
-    settings: Settings,
+    capacity: CapacityReport,
+    /// The rows of one Service are adjacent.
+    rows: Vec<ServiceRow>,
+    mode: Mode,
+    pub ignored_slice_managers: Vec<String>,
     nodes: Result<(), ApiError>,
     /// The result of listing namespaces, Services and slices.
     others: Result<(), ApiError>,
     /// Kubelet versions. The check assumes that kube-proxy has the same versions.
     pub kubelets: BTreeSet<Version>,
-    /// The number of opted-in Services that have no topology-mode annotation.
-    pub without_annotation: usize,
-    /// Services that name the heuristic of another implementation.
-    foreign: Vec<String>,
 }
 
-/// A Service's `namespace/name` and its evaluation.
-type NamedEvaluation = (Box<str>, ServiceEvaluation);
-
 impl ClusterState {
+    /// Reads the decisions of a replica. The finding names the replica, or its problems.
+    pub(super) async fn ask(
+        client: &Client,
+        replicas: &ReplicaArgs,
+    ) -> Result<(Self, Finding), Failure> {
+        let replica = LiveReplica::find(replicas, client).await?;
+        let (pod, mode) = (&replica.pod.name, replica.summary.mode);
+        let answers = ok(format!(
+            "pod {pod} answers for nodes, services and drift, with its own settings (mode {mode:?})"
+        ));
+        let warnings = replica
+            .warnings()
+            .into_iter()
+            .map(|(problem, advice)| warning(problem, advice));
+        let state = Self {
+            rows: replica.services(&Filter::default(), Detail::Rows).await?,
+            capacity: replica.summary.capacity,
+            mode,
+            ignored_slice_managers: replica.summary.settings.ignored_slice_managers,
+            nodes: Ok(()),
+            others: Ok(()),
+            kubelets: list_nodes(client, drop).await.unwrap_or_default(),
+        };
+        Ok((state, warnings.fold(answers, Finding::and)))
+    }
+
     /// Lists nodes, namespaces, Services and slices. A failed list does not stop the others.
-    pub(super) async fn read(client: &Client, decisions: &DecisionArgs) -> Self {
+    pub(super) async fn read(
+        client: &Client,
+        decisions: &DecisionArgs,
+        scope: Option<&Scope>,
+    ) -> Self {
         let now = Timestamp::now();
-        let settings = decisions.settings();
         let mut writer = Writer::new(decisions.store_rules());
         for resource in Resource::ALL {
             writer.begin(resource);
         }
-        let (mut kubelets, mut foreign) = (BTreeSet::new(), Vec::new());
-        let mut without_annotation = 0;
         let all = ListParams::default;
-        let resource = ApiResource::erase::<core::Node>(&());
-        let nodes = Api::<DynamicObject>::all_with(client.clone(), &resource);
-        let nodes = for_each(&nodes, all(), |node| {
-            kubelets.extend(kubelet(&node.data));
+        let nodes = list_nodes(client, |node| {
             // Any JSON object deserializes into a wire type.
             if let Ok(node) = serde_json::from_value::<Node<Box<str>>>(json!(node)) {
                 writer.apply_node(&node, now);
@@ -67,40 +89,64 @@ impl ClusterState {
         });
         let nodes = nodes.await;
         let namespaces = objects::<Namespace<Box<str>>>(client, None);
-        let namespaces = for_each(&namespaces, all(), |namespace| {
-            writer.apply_namespace(&namespace.wire);
-        });
-        let namespaces = namespaces.await;
-        let cluster = writer.cluster();
+        let namespaces = for_each(&namespaces, all(), |it| writer.apply_namespace(&it.wire)).await;
         let services = objects::<Service<Box<str>>>(client, None);
-        let services = for_each(&services, all(), |WireObject { wire: service, .. }| {
-            let record = ServiceRecord::read(&service);
-            let name = service.full_name();
-            let namespace = name.split_once('/').and_then(|(n, _)| cluster.namespace(n));
-            let policy = Policy::resolve(&name, &record, namespace.as_deref(), &settings);
-            if policy.source.is_some() && record.annotations.topology_mode.is_none() {
-                without_annotation += 1;
-            }
-            if let Some(Reason::OtherHeuristic { value }) = policy.reason() {
-                foreign.push(format!("{name} ({value})"));
-            }
-            writer.apply_service(&service);
-        });
-        let services = services.await;
+        let services = for_each(&services, all(), |it| writer.apply_service(&it.wire)).await;
         let slices = objects::<EndpointSlice<Box<str>>>(client, None);
-        let slices = for_each(&slices, all(), |slice| writer.apply_slice(&slice.wire)).await;
+        let slices = for_each(&slices, all(), |it| writer.apply_slice(&it.wire)).await;
         for resource in Resource::ALL {
             writer.finish(resource, now);
         }
         Self {
-            cluster: writer.cluster(),
-            settings,
-            nodes,
+            kubelets: nodes.iter().flatten().copied().collect(),
+            nodes: nodes.map(drop),
             others: namespaces.and(services).and(slices),
-            kubelets,
-            without_annotation,
-            foreign,
+            ..Self::decide(&writer.cluster(), decisions.settings(), scope)
         }
+    }
+
+    fn decide(cluster: &Cluster, settings: Settings, scope: Option<&Scope>) -> Self {
+        let inputs = ReportInputs {
+            cluster,
+            settings: &settings,
+            scopes: Arc::new(scope.into_iter().cloned().collect()),
+        };
+        let names = cluster.service_names().into_iter();
+        Self {
+            capacity: CapacityReport::new(&cluster.capacity()),
+            rows: names
+                .flat_map(|name| inputs.rows(&name, Depth::Decisions))
+                .collect(),
+            mode: settings.mode,
+            ignored_slice_managers: settings.ignored_slice_managers,
+            nodes: Ok(()),
+            others: Ok(()),
+            kubelets: BTreeSet::new(),
+        }
+    }
+
+    /// The rows of each Service that has a matching row.
+    fn having(&self, matches: impl Fn(&ServiceRow) -> bool) -> impl Iterator<Item = &[ServiceRow]> {
+        let services = self
+            .rows
+            .chunk_by(|a, b| (&a.namespace, &a.name) == (&b.namespace, &b.name));
+        services.filter(move |rows| rows.iter().any(&matches))
+    }
+
+    fn names(&self, matches: impl Fn(&ServiceRow) -> bool) -> Vec<String> {
+        self.having(matches).map(|rows| rows[0].key()).collect()
+    }
+
+    /// The number of opted-in Services that have no topology-mode annotation.
+    pub(super) fn without_annotation(&self) -> usize {
+        let annotations =
+            [OptInSource::TopologyMode, OptInSource::TopologyAwareHints].map(OptInSource::as_str);
+        self.having(|row| {
+            row.opt_in
+                .as_deref()
+                .is_some_and(|it| !annotations.contains(&it))
+        })
+        .count()
     }
 
     /// Checks that the nodes provide a usable capacity.
@@ -108,13 +154,12 @@ impl ClusterState {
         if let Err(error) = &self.nodes {
             return not_checked(error, "list nodes");
         }
-        let measured = self.cluster.capacity();
-        let capacity = CapacityReport::new(&measured);
+        let capacity = &self.capacity;
         let lacking = capacity.insufficient_nodes.iter();
         let lacking =
             lacking.map(|node| format!("{} (no {})", node.name, node.missing.join(", no ")));
         let lacking: Vec<String> = lacking.collect();
-        if !measured.capacity.culprits().is_empty() {
+        if capacity.reason.as_deref() == Some("InsufficientNodeInfo") {
             return warning(
                 format!(
                     "no Service gets hints, since nodes lack zone or CPU: {}",
@@ -130,7 +175,7 @@ impl ClusterState {
                 "find out why the nodes are NotReady; --freeze-not-ready sets the limit",
             );
         }
-        if let Some(message) = capacity.message {
+        if let Some(message) = &capacity.message {
             let message = format!("no Service gets hints: {message}");
             return warning(message, "wait until two zones have Ready nodes");
         }
@@ -163,13 +208,10 @@ impl ClusterState {
         if let Some(unreadable) = self.unreadable() {
             return unreadable;
         }
-        let taken = self
-            .evaluations()
-            .filter(|(_, it)| it.is_active() && it.is_opted_in());
-        let names: Vec<Box<str>> = taken.map(|(name, _)| name).collect();
+        let names = self.names(is_managed);
         if names.is_empty() {
             return ok(
-                "no Service with slices is opted in and in mode Active, so an installation changes no hints",
+                "no Service is opted in and in mode Active, so an installation changes no hints",
             );
         }
         let (count, names) = (
@@ -183,54 +225,33 @@ impl ClusterState {
     }
 
     /// Checks which opted-in Services get hints, and which slices have drifted.
-    pub(super) fn services_and_drift(&self, scope: Option<&Scope>) -> [Finding; 2] {
+    pub(super) fn services_and_drift(&self, has_webhook: bool) -> [Finding; 2] {
         let both = |finding: Finding| [finding.clone(), finding];
         if let Some(unreadable) = self.unreadable() {
             return both(unreadable);
         }
-        let (active, inactive): (Vec<NamedEvaluation>, Vec<NamedEvaluation>) = self
-            .evaluations()
-            .partition(|(_, evaluation)| evaluation.is_active());
-        if active.is_empty() && self.settings.mode != Mode::Active {
-            let mode = self.settings.mode;
+        let (active, mode) = (
+            self.having(|row| row.mode == Mode::Active).count(),
+            self.mode,
+        );
+        if active == 0 && mode != Mode::Active {
             return both(ok(format!(
                 "not checked: no Service gets hints with --mode {mode:?}"
             )));
         }
-        let inactive = inactive.iter().filter(|(_, one)| one.is_opted_in()).count();
-        [
-            self.services(&active, inactive, scope),
-            self.drift(&active, scope),
-        ]
+        [self.services(active, has_webhook), self.drift()]
     }
 
-    /// Evaluates every Service, and skips a Service if its evaluation panics.
-    fn evaluations(&self) -> impl Iterator<Item = NamedEvaluation> {
-        let names = self.cluster.service_names().into_iter();
-        names.filter_map(|name| {
-            let evaluation = evaluate(&self.cluster, &self.settings, &name, &HashSet::new());
-            Some((name, evaluation.ok()?))
-        })
-    }
-
-    /// `inactive` is the number of opted-in Services that are not in mode Active.
-    fn services(
-        &self,
-        active: &[NamedEvaluation],
-        inactive: usize,
-        scope: Option<&Scope>,
-    ) -> Finding {
-        let (mut opted_in, mut excluded, mut without) = (0, Vec::new(), Vec::new());
-        for (name, evaluation) in active.iter().filter(|(_, one)| one.is_opted_in()) {
-            opted_in += 1;
-            if !self.excluded(name, scope).is_empty() {
-                excluded.push(name);
-            }
-            if let Some(why) = no_hints_reason(evaluation) {
-                without.push(format!("{name} ({why})"));
-            }
-        }
-        let all = words::count(active.len(), "Service");
+    /// `active` is the number of Services in mode Active.
+    fn services(&self, active: usize, has_webhook: bool) -> Finding {
+        let opted_in = self.having(is_managed).count();
+        let inactive = self.having(|row| row.opt_in.is_some()).count() - opted_in;
+        let excluded = self.names(|row| is_managed(row) && row.category == Category::Excluded);
+        let foreign = self.names(|row| row.reason.as_deref() == Some("OtherHeuristic"));
+        let with_reason =
+            |rows: &[ServiceRow]| Some(format!("{} ({})", rows[0].key(), no_hints_reason(rows)?));
+        let without: Vec<_> = self.having(is_managed).filter_map(with_reason).collect();
+        let all = words::count(active, "Service");
         let mut parts = vec![format!("{opted_in} of {all} opted in")];
         if !without.is_empty() {
             let (number, names) = (without.len(), words::short_list(&without));
@@ -241,8 +262,8 @@ impl ClusterState {
         if inactive > 0 {
             parts.push(format!("{inactive} more opted in, but not in mode Active"));
         }
-        if !self.foreign.is_empty() {
-            let names = words::short_list(&self.foreign);
+        if !foreign.is_empty() {
+            let names = words::short_list(&foreign);
             parts.push(format!("left to another implementation: {names}"));
         }
         if !excluded.is_empty() {
@@ -253,66 +274,62 @@ impl ClusterState {
             let advice = "label the Services to match the selectors (see webhook-scope); slices inherit the labels";
             return warning(parts.join("; "), advice);
         }
-        if scope.is_none() && opted_in > 0 {
+        if !has_webhook && opted_in > 0 {
             parts.push("found no webhook that sets their hints".to_owned());
             return warning(parts.join("; "), "see webhook-configuration");
         }
         ok(parts.join("; "))
     }
 
-    /// Returns the Service's slices that the webhook's rules or selectors exclude.
-    fn excluded(&self, service: &str, scope: Option<&Scope>) -> HashSet<Box<str>> {
-        let (Some(scope), Some(state)) = (scope, self.cluster.service(service)) else {
-            return HashSet::new();
-        };
-        let excluded = scope::excluded(std::slice::from_ref(scope), service, &state.slices);
-        excluded.into_iter().map(Box::from).collect()
-    }
-
-    /// Ignores excluded slices, because the webhook can't update them.
-    fn drift(&self, active: &[NamedEvaluation], scope: Option<&Scope>) -> Finding {
-        if self.cluster.capacity().frozen {
+    fn drift(&self) -> Finding {
+        if self.capacity.frozen {
             return ok("not checked: capacity is frozen because too many nodes are NotReady");
         }
-        let (mut slices, mut services) = (0, Vec::new());
-        for (name, evaluation) in active {
-            let excluded = self.excluded(name, scope);
-            let drifted = evaluation.drifted.iter();
-            let drifted = drifted
-                .filter(|slice| !excluded.contains(&slice.name))
-                .count();
-            if drifted > 0 {
-                slices += drifted;
-                services.push(name);
-            }
-        }
+        let services = self.names(|row| row.drifted);
         if services.is_empty() {
             return ok("no slice has drifted");
         }
-        let (slices, names) = (words::count(slices, "slice"), words::short_list(&services));
+        let (count, names) = (
+            words::count(services.len(), "Service"),
+            words::short_list(&services),
+        );
         warning(
-            format!("outdated hints in {slices} of {names}"),
-            "run the check again in a minute: the leader corrects them. If they remain, see the lease and probe checks, \
-             and pass the same flags as to zonewise serve",
+            format!("outdated hints in {count}: {names}"),
+            "run the check again in a minute: the leader corrects them. If they remain, see the lease and probe checks. \
+             If no replica was asked, pass the same flags as to zonewise serve",
         )
     }
 }
 
+fn is_managed(row: &ServiceRow) -> bool {
+    row.mode == Mode::Active && row.opt_in.is_some()
+}
+
 /// Returns the reason for each address type that gets no hints, or one reason if it applies to all.
-fn no_hints_reason(evaluation: &ServiceEvaluation) -> Option<String> {
-    let types = evaluation.address_types.iter();
-    let refused = types.filter(|state| state.decision.verdict() != Verdict::Hints);
-    let refused: Vec<&AddressTypeDecision> = refused.collect();
-    let first = refused.first()?.decision.reason_str();
-    let is_same = |state: &&AddressTypeDecision| state.decision.reason_str() == first;
-    if refused.len() == evaluation.address_types.len() && refused.iter().all(is_same) {
-        return Some(first.to_owned());
+fn no_hints_reason(rows: &[ServiceRow]) -> Option<String> {
+    let refused = rows.iter().filter(|row| row.decision != Verdict::Hints);
+    let first = &refused.clone().next()?.reason;
+    if rows.iter().all(|row| row.reason == *first) {
+        return first.as_deref().map(str::to_owned);
     }
-    let each = refused.iter().map(|state| {
-        let reason = state.decision.reason_str();
-        format!("{}: {reason}", state.address_type.as_str())
-    });
+    let each =
+        refused.filter_map(|row| Some(format!("{}: {}", row.address_type, row.reason.as_ref()?)));
     Some(each.collect::<Vec<_>>().join(", "))
+}
+
+/// Passes each node to `apply`, and returns the kubelet versions.
+async fn list_nodes(
+    client: &Client,
+    mut apply: impl FnMut(DynamicObject),
+) -> Result<BTreeSet<Version>, ApiError> {
+    let resource = ApiResource::erase::<core::Node>(&());
+    let nodes = Api::<DynamicObject>::all_with(client.clone(), &resource);
+    let mut kubelets = BTreeSet::new();
+    let listed = for_each(&nodes, ListParams::default(), |node| {
+        kubelets.extend(kubelet(&node.data));
+        apply(node);
+    });
+    listed.await.map(|()| kubelets)
 }
 
 fn kubelet(node: &Value) -> Option<Version> {
@@ -372,23 +389,13 @@ mod tests {
     }
 
     fn state_with(objects: &Objects, rules: StoreRules, settings: Settings) -> ClusterState {
-        ClusterState {
-            cluster: objects.load(rules, Timestamp::now()).cluster(),
-            settings,
-            nodes: Ok(()),
-            others: Ok(()),
-            kubelets: BTreeSet::new(),
-            without_annotation: 0,
-            foreign: Vec::new(),
-        }
+        let cluster = objects.load(rules, Timestamp::now()).cluster();
+        ClusterState::decide(&cluster, settings, Some(&everything()))
     }
 
-    fn state(services: &[Value], slices: &[Value]) -> ClusterState {
-        state_with(
-            &objects(services, slices),
-            StoreRules::default(),
-            Settings::default(),
-        )
+    fn state(services: &[Value], slices: &[Value], scope: &Scope) -> ClusterState {
+        let writer = objects(services, slices).load(StoreRules::default(), Timestamp::now());
+        ClusterState::decide(&writer.cluster(), Settings::default(), Some(scope))
     }
 
     /// The scope of a webhook that is called for every write.
@@ -398,7 +405,7 @@ mod tests {
     }
 
     fn check(services: &[Value], slices: &[Value]) -> String {
-        let [services, _] = state(services, slices).services_and_drift(Some(&everything()));
+        let [services, _] = state(services, slices, &everything()).services_and_drift(true);
         services.message
     }
 
@@ -492,17 +499,15 @@ mod tests {
                 ..Settings::default()
             };
             let state = state_with(&objects, StoreRules::default(), settings);
-            state
-                .services_and_drift(Some(&everything()))
-                .map(|line| line.message)
+            state.services_and_drift(true).map(|line| line.message)
         };
         let with_chain = "1 of 1 Service opted in; 1 more opted in, but not in mode Active";
         let [services, drift] = check("lab", "Observe", Mode::Active);
         assert_eq!(services, with_chain);
-        assert_eq!(drift, "outdated hints in 1 slice of shop/web");
+        assert_eq!(drift, "outdated hints in 1 Service: shop/web");
         let [services, drift] = check("lab", "Active", Mode::Observe);
         assert_eq!(services, with_chain);
-        assert_eq!(drift, "outdated hints in 1 slice of lab/web");
+        assert_eq!(drift, "outdated hints in 1 Service: lab/web");
         let [services, _] = check("lab", "Active", Mode::Off);
         assert_eq!(
             services,
@@ -512,12 +517,13 @@ mod tests {
 
     #[test]
     fn excluded_slices_do_not_count_as_drifted() {
-        let state = state(&[service("web", "Auto")], &[slice("web", "IPv4", 2)]);
+        let state =
+            |scope: &Scope| state(&[service("web", "Auto")], &[slice("web", "IPv4", 2)], scope);
         let drift = |selector: Value| {
             let rules = json!([{"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*"]}]);
             let scope = json!({"rules": rules, "objectSelector": {"matchLabels": selector}});
             let scope = serde_json::from_value(scope).unwrap();
-            state.services_and_drift(Some(&scope))[1].message.clone()
+            state(&scope).services_and_drift(true)[1].message.clone()
         };
         let others = json!({"hints": "please"});
         let scope: Scope = serde_json::from_value(json!({
@@ -525,20 +531,20 @@ mod tests {
             "objectSelector": {"matchLabels": others},
         }))
         .unwrap();
-        let [services, _] = state.services_and_drift(Some(&scope));
+        let [services, _] = state(&scope).services_and_drift(true);
         assert!(
             services.message.ends_with("exclude get no hints: shop/web"),
             "{}",
             services.message
         );
-        let [services, _] = state.services_and_drift(None);
+        let [services, _] = state(&everything()).services_and_drift(false);
         assert!(
             services
                 .message
                 .ends_with("found no webhook that sets their hints")
         );
         let named = json!({"kubernetes.io/service-name": "web"});
-        assert!(drift(named).starts_with("outdated hints in 1 slice"));
+        assert!(drift(named).starts_with("outdated hints in 1 Service"));
         let others = json!({"hints": "please"});
         assert_eq!(drift(others), "no slice has drifted");
     }

@@ -73,7 +73,7 @@ fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     }
     let pending = match row.mode {
         _ if row.drifted => "Drifted: the stored slices differ from this decision.",
-        Mode::Observe if row.changes => "Mode Observe: zonewise does not apply this decision.",
+        Mode::Observe => "Mode Observe: zonewise does not apply this decision.",
         _ => "",
     };
     paragraph(out, YELLOW, (INDENT, INDENT), pending)

@@ -183,7 +183,12 @@ impl DriftController {
         let Some(state) = evaluation.service.clone() else {
             return;
         };
-        let left_out = scope::excluded(self.term.scopes(), service, &state.slices);
+        let left_out = scope::excluded(
+            self.term.scopes(),
+            &self.deps.cluster,
+            service,
+            &state.slices,
+        );
         evaluation
             .drifted
             .retain(|slice| !left_out.contains(&*slice.name));

@@ -263,6 +263,7 @@ fn deps(
         leadership: elector.leadership(),
         events: Arc::new(events),
         metrics: ControllerMetrics::register(&mut registry),
+        state: Arc::default(),
     };
     (deps, elector)
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
-use super::{CONFIGURATION_PERIOD, DriftController, MAX_TASKS, TaskResult};
+use super::{DriftController, MAX_TASKS, TaskResult};
 use crate::api::ApiError;
-use crate::controller::calls::{self, WebhookScopes};
+use crate::controller::calls::{self, CONFIGURATION_PERIOD, WebhookScopes};
 use crate::controller::evaluation::SliceWrite;
 use crate::controller::work_queue::{SliceName, WriteOutcome};
 use crate::webhook_configuration::scope;
@@ -128,6 +128,7 @@ impl DriftController {
             self.term.configuration.get_or_insert_default();
             return;
         };
+        self.deps.state.set_scopes(read.scopes.clone());
         let before = self.term.configuration.replace(read);
         if before == self.term.configuration {
             return;

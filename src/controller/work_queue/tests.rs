@@ -397,7 +397,17 @@ fn a_parked_slice_is_retried_when_its_service_changes() {
 #[test]
 fn a_parked_slice_is_retried_on_resync() {
     let mut test = parked();
+    let failing: Vec<_> = test.queue.failing().into_values().flatten().collect();
+    assert_eq!(
+        failing,
+        [FailingSlice {
+            name: "a".into(),
+            tries: MAX_TRIES,
+            parked: true
+        }]
+    );
     test.resync();
+    assert!(test.queue.failing().is_empty());
     assert_eq!(test.next_taken_at(), Some(0.0));
 }
 

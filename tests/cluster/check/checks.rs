@@ -20,7 +20,7 @@ use crate::support::webhook::{self, Registration};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-const NAMES: [&str; 17] = [
+const NAMES: [&str; 18] = [
     "api-server",
     "webhook-configuration",
     "webhook-rules",
@@ -32,6 +32,7 @@ const NAMES: [&str; 17] = [
     "probe",
     "validating-webhook",
     "other-webhooks",
+    "replicas",
     "nodes",
     "services",
     "drift",
@@ -109,7 +110,7 @@ pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
         table.out
     );
     assert!(
-        table.out.ends_with("17 ok, 0 warnings, 0 failures\n"),
+        table.out.ends_with("18 ok, 0 warnings, 0 failures\n"),
         "{}",
         table.out
     );

@@ -2,31 +2,16 @@
 
 use std::path::Path;
 
-use axum::http::HeaderMap;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
+use zonewise_core::VERSION;
 
 use super::command::run;
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;
-use crate::support::objects;
 use crate::support::port::Port;
 use crate::support::wait::eventually;
-
-/// Serves a summary that is larger than the buffers of a port-forward, and returns the port.
-async fn serve_summary(version: &'static str, leader: bool) -> u16 {
-    let summary = axum::routing::get(async move |headers: HeaderMap| {
-        assert_eq!(headers["host"], "localhost");
-        let replica = json!({"version": version, "leader": leader});
-        json!({"schemaVersion": 1, "padding": "x".repeat(2 << 20), "replica": replica}).to_string()
-    });
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let port = listener.local_addr().unwrap().port();
-    let router = axum::Router::new().route("/api/v1/summary", summary);
-    tokio::spawn(axum::serve(listener, router).into_future());
-    port
-}
+use crate::support::{http, objects};
 
 /// Repeats the command until its output contains `part`.
 async fn prints(kubeconfig: &Path, format: &str, part: &str) -> String {
@@ -62,19 +47,32 @@ pub async fn version_queries_the_ready_replicas() {
 
     let closed = Port::reserve();
     ns.replica_pod("a", closed.number()).await;
-    ns.replica_pod("b", serve_summary("1.0.0", false).await)
-        .await;
-    ns.replica_pod("c", serve_summary("2.0.0", true).await)
-        .await;
-    let rows = "Replica:    2.0.0 (c, leader)\nReplica:    1.0.0 (b)\nReplica:    tagged (a, by image tag)\n\
-                Note:       pod a does not answer on port 9081: ";
-    prints(&viewer, "table", rows).await;
-    let report: Value = serde_json::from_str(&prints(&viewer, "json", "2.0.0").await).unwrap();
+    let follower = env
+        .another_replica("follower")
+        .with("--controller", "false");
+    follower.start().await;
+    ns.replica_pod("b", follower.status_port).await;
+    ns.replica_pod("c", env.replica.status_port).await;
+    let rows = format!(
+        "Replica:    {VERSION} (c, leader)\nReplica:    {VERSION} (b)\nReplica:    tagged (a, by image tag)\n\
+         Note:       pod a does not answer on port 9081: "
+    );
+    prints(&viewer, "table", &rows).await;
+    eventually("the summary names the leader", async || {
+        let (_, text) = http::get(env.replica.status_port, "/api/v1/summary")?;
+        let summary: Value = serde_json::from_str(&text).unwrap();
+        (summary["leader"].is_string() && summary["leader"] == summary["replica"]["name"])
+            .then_some(())
+            .ok_or(text)
+    })
+    .await;
+    let report: Value =
+        serde_json::from_str(&prints(&viewer, "json", r#""leader": true"#).await).unwrap();
     let server = env.client.apiserver_version().await.unwrap();
     assert_eq!(report["apiServer"], server.git_version);
     assert_eq!(
         report["replicas"][0],
-        json!({"name": "c", "image": "registry.test:5000/zonewise:tagged", "version": "2.0.0", "leader": true})
+        json!({"name": "c", "image": "registry.test:5000/zonewise:tagged", "version": VERSION, "leader": true})
     );
 
     for verb in ["get", "create"] {

@@ -81,8 +81,10 @@ pub struct Replica {
     pub webhook_port: u16,
     /// Serves `/metrics` and `/readyz`.
     pub metrics_port: u16,
+    /// Serves `/api/v1`.
+    pub status_port: u16,
     /// Keeps the ports reserved while the process is down.
-    _ports: [Port; 2],
+    _ports: [Port; 3],
     log: PathBuf,
     arguments: Vec<String>,
     variables: Vec<(String, String)>,
@@ -110,14 +112,18 @@ impl Replica {
         variables: Vec<(String, String)>,
         arguments: impl FnOnce([u16; 2]) -> Vec<String>,
     ) -> Self {
-        let ports = [Port::reserve(), Port::reserve()];
-        let [webhook_port, metrics_port] = [&ports[0], &ports[1]].map(Port::number);
+        let ports = [Port::reserve(), Port::reserve(), Port::reserve()];
+        let [webhook_port, metrics_port, status_port] = ports.each_ref().map(Port::number);
+        let mut arguments = arguments([webhook_port, metrics_port]);
+        arguments.retain(|argument| !argument.starts_with("--status-bind-address="));
+        arguments.push(format!("--status-bind-address=127.0.0.1:{status_port}"));
         Self {
             webhook_port,
             metrics_port,
+            status_port,
             _ports: ports,
             log: dir.join(format!("{name}.log")),
-            arguments: arguments([webhook_port, metrics_port]),
+            arguments,
             variables,
             child: Mutex::new(None),
         }

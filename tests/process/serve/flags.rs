@@ -266,6 +266,7 @@ fn help_sorts_flags_under_headings_and_says_which_take_commas() {
             "tls-cert-file tls-private-key-file certificate-secret certificate-names certificate-lifetime \
              ca-lifetime client-ca-file client-subject-names",
         ),
+        ("Status:", "status-api status-bind-address service-metrics"),
         ("Cluster:", "kubeconfig context from-files"),
         (
             "Limits:",

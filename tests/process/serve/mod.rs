@@ -12,4 +12,5 @@ mod flags;
 mod overload;
 mod refusals;
 mod shutdown;
+mod status;
 mod telemetry;

@@ -1,4 +1,4 @@
-//! Notifies the controller of changes in the store, the cache of cluster objects.
+//! Notifies subscribers of changes in the store, the cache of cluster objects.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -6,9 +6,21 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 
 use super::name_hash::NameHash;
 
-/// Collects changes for one subscriber. Nothing is collected before [`Self::subscribe`].
+/// A reader of [`Changes`].
+#[derive(Debug, Clone, Copy)]
+pub enum Subscriber {
+    /// The drift controller.
+    Controller,
+    /// The status API.
+    Status,
+}
+
+/// Collects changes separately for each [`Subscriber`]. Nothing is collected before [`Self::subscribe`].
 #[derive(Debug, Default)]
-pub struct Changes {
+pub struct Changes([Subscription; 2]);
+
+#[derive(Debug, Default)]
+struct Subscription {
     wake: OnceLock<Wake>,
     pending: Mutex<ChangeSet>,
 }
@@ -40,19 +52,22 @@ pub struct ServiceChange {
 
 impl Changes {
     /// Starts to collect changes, and calls `wake` after each change. Subscribing again has no effect.
-    pub fn subscribe(&self, wake: impl Fn() + Send + Sync + 'static) {
-        let _ = self.wake.set(Wake(Box::new(wake)));
+    pub fn subscribe(&self, subscriber: Subscriber, wake: impl Fn() + Send + Sync + 'static) {
+        let _ = self.0[subscriber as usize].wake.set(Wake(Box::new(wake)));
     }
 
     /// Returns and clears the pending changes.
-    pub fn take(&self) -> ChangeSet {
-        std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner))
+    pub fn take(&self, subscriber: Subscriber) -> ChangeSet {
+        let pending = &self.0[subscriber as usize].pending;
+        std::mem::take(&mut *pending.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn note(&self, change: impl FnOnce(&mut ChangeSet)) {
-        if let Some(Wake(wake)) = self.wake.get() {
-            change(&mut self.pending.lock().unwrap_or_else(PoisonError::into_inner));
-            wake();
+    fn note(&self, change: impl Fn(&mut ChangeSet)) {
+        for Subscription { wake, pending } in &self.0 {
+            if let Some(Wake(wake)) = wake.get() {
+                change(&mut pending.lock().unwrap_or_else(PoisonError::into_inner));
+                wake();
+            }
         }
     }
 

@@ -28,7 +28,10 @@ impl HashedLabels {
 
 /// A label selector for Nodes or Services. All requirements must match.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Selector(Vec<Requirement>);
+pub struct Selector {
+    text: Box<str>,
+    requirements: Vec<Requirement>,
+}
 
 /// Requires the label `key`. If `values` is set, the label must have one of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,12 +68,20 @@ impl Selector {
     pub fn parse(text: &str) -> Result<Self, SelectorError> {
         let parts = parts(text).ok_or_else(|| SelectorError::Parenthesis(text.to_owned()))?;
         let requirements = parts.into_iter().map(requirement);
-        requirements.collect::<Result<_, _>>().map(Self)
+        Ok(Self {
+            text: text.into(),
+            requirements: requirements.collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// The text that was parsed.
+    pub fn as_str(&self) -> &str {
+        &self.text
     }
 
     /// Whether `labels` meet every requirement.
     pub fn matches(&self, labels: &HashedLabels) -> bool {
-        self.0.iter().all(|requirement| {
+        self.requirements.iter().all(|requirement| {
             labels.has(&requirement.key, requirement.values.as_deref()) != requirement.is_negated
         })
     }

@@ -194,6 +194,7 @@ pub struct Cluster {
     service_labels: FastMap<NameHash, HashedLabels>,
     /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
+    namespace_labels: FastMap<NameHash, HashedLabels>,
     zones_of_nodes: FastMap<NameHash, NameHash>,
     synced: [AtomicBool; Resource::ALL.len()],
     unreadable: [AtomicU64; Resource::ALL.len()],
@@ -231,6 +232,14 @@ impl Cluster {
         self.namespaces.pin().get(name).cloned()
     }
 
+    /// The labels of a Namespace, if it exists.
+    pub fn namespace_labels(&self, name: &str) -> Option<HashedLabels> {
+        self.namespace_labels
+            .pin()
+            .get(&NameHash::of(name))
+            .cloned()
+    }
+
     /// Whether any Node is in this zone, including Nodes that do not count toward capacity.
     pub fn has_zone(&self, zone: &str) -> bool {
         let hash = NameHash::of(zone);
@@ -250,7 +259,7 @@ impl Cluster {
         self.zones_of_nodes.pin().get(&node).copied()
     }
 
-    /// Change notifications for the controller.
+    /// Change notifications for the controller and the status API.
     pub fn changes(&self) -> &Changes {
         &self.changes
     }

@@ -157,6 +157,31 @@ impl ServiceRow {
         }
     }
 
+    /// The only row of a Service whose decision panicked.
+    pub fn panicked(service: &str, mode: Mode) -> Self {
+        let (namespace, name) = split(service);
+        Self {
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+            address_type: "IPv4".into(),
+            opt_in: None,
+            heuristic: None,
+            requested: None,
+            mode,
+            decision: Verdict::Kept,
+            reason: Some("Panic".into()),
+            category: Category::Kept,
+            ready_endpoints: 0,
+            now: QualityReport::default(),
+            after: QualityReport::default(),
+            changes: false,
+            drifted: false,
+            problem: true,
+            why: "deciding panicked".to_owned(),
+            gain: Some(Gain::default()),
+        }
+    }
+
     /// `namespace/name`.
     pub fn key(&self) -> String {
         format!("{}/{}", self.namespace, self.name)

@@ -188,11 +188,22 @@ impl Writer {
         let name = wire.full_name();
         self.namespaces.insert(&name, ());
         self.update_namespace(&name, NamespaceRecord::read(wire));
+        let labels = HashedLabels::read(wire.metadata().and_then(|m| m.labels.get()));
+        let all = self.cluster.namespace_labels.pin();
+        let has_changed = all.insert(NameHash::of(&name), labels.clone()) != Some(&labels);
+        // The webhook's namespaceSelector may now select or exclude the Services.
+        if has_changed && self.cluster.has_synced(Resource::Namespaces) {
+            self.note_services_in(&name);
+        }
     }
 
     /// Removes a Namespace.
     pub fn remove_namespace(&mut self, name: &str) {
         self.namespaces.remove(name);
+        self.cluster
+            .namespace_labels
+            .pin()
+            .remove(&NameHash::of(name));
         self.update_namespace(name, NamespaceRecord::default());
     }
 
@@ -207,6 +218,10 @@ impl Writer {
         } else {
             namespaces.insert(name.into(), Arc::new(record));
         }
+        self.note_services_in(name);
+    }
+
+    fn note_services_in(&self, name: &str) {
         let services = self.cluster.services.pin();
         for service in services.keys() {
             if matches!(service.split_once('/'), Some((namespace, _)) if namespace == name) {

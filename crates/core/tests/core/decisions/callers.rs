@@ -6,6 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
+use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::cluster::files::typed_slice;
 use zonewise_core::cluster::slice::MANAGED_BY_LABEL;
 use zonewise_core::cluster::store::{Cluster, Writer};
@@ -274,12 +275,15 @@ fn the_leaders_patch_adds_no_manager_and_later_no_ops_store_nothing() {
 #[test]
 fn a_changed_spread_affects_the_callees_and_no_other_service() {
     let mut writer = called_by("front, web, late").writer();
-    writer.cluster().changes().subscribe(|| ());
+    writer
+        .cluster()
+        .changes()
+        .subscribe(Subscriber::Controller, || ());
     let changed = |writer: &Writer| {
         let mut names: Vec<_> = writer
             .cluster()
             .changes()
-            .take()
+            .take(Subscriber::Controller)
             .services
             .into_keys()
             .collect();
@@ -335,7 +339,7 @@ fn a_request_cannot_jump_to_a_time_that_no_value_supersedes() {
         let mut env = called_by("front");
         env.add(weighted(cached));
         admitted(&env, &weighted(sent), &weighted(cached))["metadata"]["annotations"][WEIGHTS]
-            .take()
+            .take(Subscriber::Controller)
     };
     assert_eq!(stored(OLD, "6325-04-08T15:04:31Z c=5"), OLD);
     let next = "5000-01-01T00:00:01Z a=1";
@@ -347,7 +351,7 @@ fn weights_are_not_added_beyond_the_size_limit_of_annotations() {
     let stored = |bytes: usize| {
         let sent = with(slice("abc"), "k", &"v".repeat(bytes - 1));
         admitted(&called_by("front"), &sent, &weighted(OLD))["metadata"]["annotations"][WEIGHTS]
-            .take()
+            .take(Subscriber::Controller)
     };
     let free = 262_144 - WEIGHTS.len() - OLD.len();
     assert_eq!((stored(free), stored(free + 1)), (json!(OLD), Value::Null));

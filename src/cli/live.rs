@@ -1,0 +1,96 @@
+//! Reads the summary and the Services from a running replica.
+
+use std::time::{Duration, Instant};
+
+use kube::Client;
+use serde::de::DeserializeOwned;
+
+use super::Failure;
+use super::replicas::{ReplicaArgs, ReplicaPod};
+use crate::status::list::{Detail, MAX_LIMIT, ServicePage};
+use crate::status::summary::ReplicaSummary;
+use zonewise_core::report::Filter;
+use zonewise_core::words;
+
+/// A replica is ready a few seconds before it has a row for every Service.
+const MAX_SYNC_WAIT: Duration = Duration::from_secs(30);
+
+pub(super) struct LiveReplica {
+    pub pod: ReplicaPod,
+    pub summary: ReplicaSummary,
+}
+
+impl LiveReplica {
+    /// Prefers the leader.
+    pub(super) async fn find(args: &ReplicaArgs, client: &Client) -> Result<Self, Failure> {
+        let (pod, began) = (args.leader(client).await?, Instant::now());
+        loop {
+            let summary: ReplicaSummary = pod.json("/api/v1/summary").await?;
+            if summary.synced || began.elapsed() > MAX_SYNC_WAIT {
+                return Ok(Self { pod, summary });
+            }
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+    }
+
+    /// Reads all pages, sorted by name. Ignores `filter.gains`, because the replica would skip pending gains.
+    pub(super) async fn services<S: DeserializeOwned>(
+        &self,
+        filter: &Filter,
+        detail: Detail,
+    ) -> Result<Vec<S>, Failure> {
+        let path = format!(
+            "/api/v1/services?sort=name&limit={MAX_LIMIT}&detail={detail}&problems={}&namespace={}&names={}&labelSelector={}",
+            filter.problems,
+            encode(filter.namespace.as_deref().unwrap_or_default()),
+            encode(&filter.names.join(",")),
+            encode(
+                filter
+                    .selector
+                    .as_ref()
+                    .map_or("", |selector| selector.as_str())
+            ),
+        );
+        let (mut services, mut next) = (Vec::new(), Some(String::new()));
+        while let Some(after) = next {
+            let page: ServicePage<S> = self
+                .pod
+                .json(&format!("{path}&after={}", encode(&after)))
+                .await?;
+            services.extend(page.services);
+            next = page.next;
+        }
+        Ok(services)
+    }
+
+    /// Problems that no row shows, each with advice.
+    pub(super) fn warnings(&self) -> Vec<(String, &'static str)> {
+        let (pod, failing) = (&self.pod.name, &self.summary.failing_services);
+        let mut warnings = Vec::new();
+        if !self.summary.selectors_known {
+            warnings.push((
+                format!("pod {pod} has not read the webhook's selectors, so it assumes that they exclude no Service"),
+                "check that its --webhook-configuration exists, and that it may get it",
+            ));
+        }
+        if !failing.is_empty() {
+            warnings.push((
+                format!(
+                    "pod {pod} fails to rewrite the slices of {}",
+                    words::short_list(failing)
+                ),
+                "see its log, and the probe of zonewise check",
+            ));
+        }
+        warnings
+    }
+}
+
+/// Percent-encodes the value of a query parameter.
+fn encode(text: &str) -> String {
+    let encoded = text.bytes().map(|byte| match byte {
+        b'a'..=b'z' | b'0'..=b'9' | b'-' | b'/' => char::from(byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    });
+    encoded.collect()
+}

@@ -1,0 +1,65 @@
+//! The controller's state, as the status API shows it.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use arc_swap::ArcSwap;
+use kube::Client;
+use serde::Serialize;
+use tokio::sync::Notify;
+
+use super::calls::{self, CONFIGURATION_PERIOD};
+use super::lease::Leadership;
+use crate::webhook_configuration::scope::Scope;
+
+/// A slice that still drifts after repeated writes.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(crate) struct FailingSlice {
+    pub name: Box<str>,
+    pub tries: u32,
+    pub parked: bool,
+}
+
+/// Sorted slices by the `namespace/name` of their Service.
+pub(crate) type FailingSlices = BTreeMap<Arc<str>, Vec<FailingSlice>>;
+
+#[derive(Debug, Default)]
+pub(crate) struct ControllerState {
+    /// Unset if no controller runs.
+    pub leadership: OnceLock<Leadership>,
+    /// The webhook's rules and selectors; empty if unknown.
+    pub scopes: ArcSwap<Vec<Scope>>,
+    pub failing: ArcSwap<FailingSlices>,
+    /// Signals a change of `scopes` or `failing` to one waiter.
+    pub changed: Notify,
+}
+
+impl ControllerState {
+    pub(super) fn set_scopes(&self, scopes: Vec<Scope>) {
+        self.set(&self.scopes, scopes);
+    }
+
+    pub(super) fn set_failing(&self, failing: FailingSlices) {
+        self.set(&self.failing, failing);
+    }
+
+    fn set<T: PartialEq>(&self, field: &ArcSwap<T>, value: T) {
+        if **field.load() != value {
+            field.store(Arc::new(value));
+            self.changed.notify_one();
+        }
+    }
+
+    /// Keeps `scopes` current in a replica without a controller.
+    pub(crate) async fn poll_scopes(self: Arc<Self>, client: Client, configuration: String) {
+        loop {
+            match calls::configuration(&client, &configuration).await {
+                Ok(read) => self.set_scopes(read.scopes),
+                Err(error) => {
+                    tracing::debug!(configuration, %error, "reading the webhook's selectors failed")
+                }
+            }
+            tokio::time::sleep(CONFIGURATION_PERIOD).await;
+        }
+    }
+}

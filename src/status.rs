@@ -1,0 +1,83 @@
+//! The status API (docs/api.md) and the outcome metrics.
+//!
+//! ```text
+//! cache ─changes─▶ indexer thread ─▶ ServiceIndex ─▶ server thread, /metrics
+//! ```
+
+pub(crate) mod guard;
+mod index;
+mod indexer;
+pub(crate) mod inputs;
+pub(crate) mod list;
+pub(crate) mod metrics;
+pub(crate) mod response;
+mod routes;
+mod state;
+pub(crate) mod summary;
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::TcpListener;
+use tokio::sync::oneshot;
+
+pub use self::indexer::Indexer;
+pub use self::routes::router;
+pub use self::state::StatusState;
+use crate::server::connection::Timeouts;
+use crate::server::{Limits, Server, drain};
+use crate::telemetry::Metrics;
+
+pub(crate) const DEFAULT_ADDRESS: SocketAddr =
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8081);
+
+const LIMITS: Limits = Limits {
+    timeouts: Timeouts {
+        first_request: Duration::from_secs(10),
+        request: Duration::from_secs(30),
+        idle: Duration::from_mins(2),
+        age: Duration::from_mins(5),
+    },
+    connections: 32,
+};
+
+/// Keeps the index current, on a new thread.
+pub(crate) async fn run_indexer(state: Arc<StatusState>) {
+    on_thread("status-indexer", move || Indexer::new(state).run()).await;
+}
+
+/// Serves the API on a new thread, until the process exits.
+pub(crate) async fn run_server(state: Arc<StatusState>, listener: TcpListener, metrics: Metrics) {
+    let serve = async move {
+        let server = Server {
+            name: "status",
+            // Move the listener to this thread's runtime.
+            listener: TcpListener::from_std(listener.into_std()?)?,
+            tls: None,
+            clients: None,
+            router: router(state),
+            limits: LIMITS,
+            drain: drain::channel().1,
+            metrics,
+        };
+        server.run().await;
+        Ok(())
+    };
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    on_thread("status-server", move || {
+        runtime.enable_all().build()?.block_on(serve)
+    })
+    .await;
+}
+
+/// Completes when the thread ends. Unlike `spawn_blocking`, it does not delay the runtime's shutdown.
+async fn on_thread(name: &str, work: impl FnOnce() -> io::Result<()> + Send + 'static) {
+    let (sender, ended) = oneshot::channel();
+    let thread = std::thread::Builder::new().name(name.to_owned());
+    let spawned = thread.spawn(move || sender.send(work()));
+    if let (Err(error), _) | (_, Ok(Err(error))) = (spawned, ended.await) {
+        tracing::error!(name, %error, "a thread failed");
+    }
+}

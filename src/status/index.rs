@@ -1,0 +1,134 @@
+//! The rows of all Services at one time, and each Service's last decisions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use serde::Serialize;
+
+use super::inputs::ReportInputs;
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::decide::Verdict;
+use zonewise_core::report::{
+    Category, Depth, Keyword, QualityReport, Reporter, ServiceRow, Totals,
+};
+use zonewise_core::settings::Mode;
+
+const MAX_HISTORY: usize = 8;
+
+/// By `namespace/name`. Copies share their entries.
+pub(super) type IndexedServices = BTreeMap<Arc<str>, Arc<IndexedService>>;
+
+#[derive(Debug, Default)]
+pub(super) struct ServiceIndex {
+    /// 0 until every Service has a row.
+    pub generation: i64,
+    pub services: IndexedServices,
+    pub totals: Totals,
+    pub opted_in: usize,
+    pub pending_gains: usize,
+}
+
+impl ServiceIndex {
+    /// The next generation. It follows the clock, so that a restarted replica does not repeat a number.
+    pub(super) fn next(&self, services: IndexedServices) -> Self {
+        Self {
+            generation: Timestamp::now().as_millisecond().max(self.generation + 1),
+            totals: Totals::of(services.values().flat_map(|service| &service.rows)),
+            opted_in: services.values().filter(|it| it.is_opted_in).count(),
+            pending_gains: services.values().filter(|it| it.lacks_gain()).count(),
+            services,
+        }
+    }
+
+    pub(super) fn is_synced(&self) -> bool {
+        self.generation > 0
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct IndexedService {
+    pub rows: Box<[ServiceRow]>,
+    pub is_opted_in: bool,
+    /// Stays the same if only the reason changes.
+    pub without_hints_since: Option<Timestamp>,
+    /// Newest first.
+    pub history: Box<[PastDecision]>,
+}
+
+impl IndexedService {
+    /// The entry that replaces this one. `None` if the Service is gone.
+    pub(super) fn next(&self, inputs: &ReportInputs<'_>, name: &str, depth: Depth) -> Option<Self> {
+        let (rows, now) = (inputs.rows(name, depth), Timestamp::now());
+        let is_opted_in = Reporter::new(inputs.cluster, inputs.settings, depth).is_opted_in(name);
+        let is_without = is_opted_in
+            && rows
+                .iter()
+                .any(|row| lacks_hints(inputs.cluster, name, row));
+        let changed = rows
+            .iter()
+            .filter(|row| !self.rows.iter().any(|old| is_same_decision(old, row)));
+        let history = changed
+            .map(|row| PastDecision::new(row, now))
+            .chain(self.history.iter().cloned());
+        let history: Vec<_> = history.take(MAX_HISTORY).collect();
+        // Copy the vectors: shrinking them in place would fragment the heap.
+        (!rows.is_empty()).then(|| Self {
+            rows: rows.as_slice().into(),
+            is_opted_in,
+            without_hints_since: is_without.then(|| self.without_hints_since.unwrap_or(now)),
+            history: history.as_slice().into(),
+        })
+    }
+
+    pub(super) fn lacks_gain(&self) -> bool {
+        self.rows.iter().any(|row| row.gain.is_none())
+    }
+}
+
+/// Whether the decision strips the hints, or another problem leaves the stored slices without any.
+fn lacks_hints(cluster: &Cluster, name: &str, row: &ServiceRow) -> bool {
+    if !row.problem || row.mode != Mode::Active || row.ready_endpoints == 0 {
+        return false;
+    }
+    let state = cluster.service(name).unwrap_or_default();
+    let slices = state
+        .slices
+        .iter()
+        .filter(|slice| slice.address_type.as_str() == row.address_type);
+    let mut endpoints = slices.flat_map(|slice| slice.endpoints.iter());
+    row.category == Category::Stripped
+        || endpoints.all(|endpoint| endpoint.hints.zones().is_empty())
+}
+
+fn is_same_decision(a: &ServiceRow, b: &ServiceRow) -> bool {
+    (&a.address_type, a.decision, &a.reason, &a.heuristic)
+        == (&b.address_type, b.decision, &b.reason, &b.heuristic)
+}
+
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct PastDecision {
+    time: Time,
+    address_type: Keyword,
+    decision: Verdict,
+    reason: Option<Keyword>,
+    heuristic: Option<Keyword>,
+    ready_endpoints: usize,
+    after: QualityReport,
+}
+
+impl PastDecision {
+    fn new(row: &ServiceRow, now: Timestamp) -> Self {
+        Self {
+            time: Time(now),
+            address_type: row.address_type.clone(),
+            decision: row.decision,
+            reason: row.reason.clone(),
+            heuristic: row.heuristic.clone(),
+            ready_endpoints: row.ready_endpoints,
+            after: row.after,
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Updates the rows of changed Services, and then their gains, with a bounded share of one core.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use super::index::IndexedServices;
+use super::state::StatusState;
+use crate::webhook_configuration::scope::Scope;
+use zonewise_core::cluster::changes::Subscriber;
+use zonewise_core::report::Depth;
+
+/// How long one step spends on rows, and again on gains.
+const STEP_TIME: Duration = Duration::from_millis(40);
+
+/// The pause after a step is this many times as long as the step.
+const PAUSE_FACTOR: u32 = 3;
+
+/// Changes during a pause cause one update for each Service.
+const MIN_PAUSE: Duration = Duration::from_millis(200);
+
+/// The only writer of a [`StatusState`]'s rows.
+pub struct Indexer {
+    state: Arc<StatusState>,
+    services: IndexedServices,
+    /// The scopes that the rows reflect. `None` before the first step.
+    scopes: Option<Arc<Vec<Scope>>>,
+    /// Refilled only when empty, so that a Service with constant changes can't starve the others.
+    outdated: BTreeSet<Box<str>>,
+    /// Services whose gain is pending, oldest first.
+    gains: VecDeque<Box<str>>,
+}
+
+impl Indexer {
+    /// Blocks until the cache has synced.
+    pub fn new(state: Arc<StatusState>) -> Self {
+        while !state.cluster.all_synced() {
+            sleep(MIN_PAUSE);
+        }
+        let controller = state.controller.clone();
+        let wake = move || controller.changed.notify_one();
+        state.cluster.changes().subscribe(Subscriber::Status, wake);
+        Self {
+            state,
+            services: IndexedServices::new(),
+            scopes: None,
+            outdated: BTreeSet::new(),
+            gains: VecDeque::new(),
+        }
+    }
+
+    pub(super) fn run(mut self) -> ! {
+        loop {
+            let began = Instant::now();
+            let has_more = self.step();
+            sleep((began.elapsed() * PAUSE_FACTOR).max(MIN_PAUSE));
+            if !has_more {
+                futures::executor::block_on(self.state.controller.changed.notified());
+            }
+        }
+    }
+
+    /// Does some of the pending work and publishes the result. Returns whether work remains.
+    pub fn step(&mut self) -> bool {
+        self.update_rows();
+        if self.outdated.is_empty() || self.state.index.load().is_synced() {
+            self.update_gains();
+            self.publish();
+        }
+        !self.outdated.is_empty() || !self.gains.is_empty()
+    }
+
+    fn update_rows(&mut self) {
+        if self.outdated.is_empty() {
+            self.take_changes();
+        }
+        let began = Instant::now();
+        while began.elapsed() < STEP_TIME
+            && let Some(name) = self.outdated.pop_first()
+        {
+            let is_queued = self.lacks_gain(&name);
+            self.update(&name, Depth::Decisions);
+            if !is_queued && self.lacks_gain(&name) {
+                self.gains.push_back(name);
+            }
+        }
+    }
+
+    fn update_gains(&mut self) {
+        let began = Instant::now();
+        while began.elapsed() < STEP_TIME
+            && let Some(name) = self.gains.pop_front()
+        {
+            self.update(&name, Depth::Remedies);
+        }
+    }
+
+    fn take_changes(&mut self) {
+        let changes = self.state.cluster.changes().take(Subscriber::Status);
+        self.outdated.extend(changes.services.into_keys());
+        let before = self
+            .scopes
+            .replace(self.state.controller.scopes.load_full());
+        if changes.capacity || before != self.scopes {
+            self.outdated.extend(self.state.cluster.service_names());
+        }
+    }
+
+    fn lacks_gain(&self, name: &str) -> bool {
+        self.services.get(name).is_some_and(|it| it.lacks_gain())
+    }
+
+    fn update(&mut self, name: &str, depth: Depth) {
+        let before = self.services.get(name).cloned().unwrap_or_default();
+        match before.next(&self.state.inputs(), name, depth) {
+            Some(next) => self.services.insert(name.into(), Arc::new(next)),
+            None => self.services.remove(name),
+        };
+    }
+
+    fn publish(&self) {
+        let next = self.state.index.load().next(self.services.clone());
+        self.state.index.store(Arc::new(next));
+    }
+}
+
+#[cfg(test)]
+mod tests;

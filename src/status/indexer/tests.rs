@@ -1,0 +1,129 @@
+use axum::body::{Body, to_bytes};
+use axum::http::Request;
+use jiff::Timestamp;
+use serde_json::{Value, from_value, json};
+use tower::ServiceExt as _;
+
+use super::*;
+use crate::status::routes::router;
+use zonewise_core::cluster::files::Objects;
+use zonewise_core::cluster::store::{StoreRules, Writer};
+
+fn service(name: &str, mode: &str) -> Value {
+    let annotations = json!({"service.kubernetes.io/topology-mode": mode});
+    json!({"metadata": {"name": name, "namespace": "shop", "annotations": annotations},
+        "spec": {"clusterIP": "10.96.0.1", "ports": [{"port": 80}]}})
+}
+
+/// Two zones, and the opted-in Services `api` and `web` with one unhinted endpoint in each zone.
+fn start() -> (Writer, Indexer) {
+    let node = |zone| {
+        json!({"metadata": {"name": zone, "labels": {"topology.kubernetes.io/zone": zone}},
+            "status": {"allocatable": {"cpu": "4"}, "conditions": [{"type": "Ready", "status": "True"}]}})
+    };
+    let slice = |name| {
+        json!({"metadata": {"name": name, "namespace": "shop", "labels": {"kubernetes.io/service-name": name}},
+            "addressType": "IPv4", "ports": [{"port": 80}],
+            "endpoints": [{"addresses": ["10.0.0.1"], "zone": "a"}, {"addresses": ["10.0.0.2"], "zone": "b"}]})
+    };
+    let objects = Objects {
+        namespaces: Vec::new(),
+        nodes: ["a", "b"].map(node).into(),
+        services: ["api", "web"].map(|name| service(name, "Auto")).into(),
+        slices: ["api", "web"].map(slice).into(),
+    };
+    let writer = objects.load(StoreRules::default(), Timestamp::now());
+    let indexer = Indexer::new(StatusState::new(writer.cluster(), Arc::default()));
+    (writer, indexer)
+}
+
+impl Indexer {
+    fn settle(&mut self) -> IndexedServices {
+        while self.step() {}
+        self.services.clone()
+    }
+
+    async fn get(&self, path: &str) -> Value {
+        let request = Request::get(format!("/api/v1/{path}")).header("host", "localhost");
+        let Ok(response) = router(self.state.clone())
+            .oneshot(request.body(Body::empty()).unwrap())
+            .await;
+        serde_json::from_slice(&to_bytes(response.into_body(), usize::MAX).await.unwrap()).unwrap()
+    }
+}
+
+#[tokio::test]
+async fn a_gain_is_null_until_it_is_computed_or_requested() {
+    let (_, mut indexer) = start();
+    assert_eq!(indexer.get("summary").await["synced"], false);
+    let error = "the replica is still reading the cluster; try again in a few seconds";
+    assert_eq!(indexer.get("services").await["error"], error);
+    while indexer.services.len() < 2 {
+        indexer.update_rows();
+    }
+    indexer.publish();
+    let pending = indexer.get("services").await;
+    assert_eq!(pending["pendingGains"], 2);
+    assert_eq!(pending["services"][0].get("gain"), Some(&Value::Null));
+    let requested = indexer.get("services?detail=gains").await;
+    assert_eq!(requested["services"][0]["gain"]["inZoneShare"], 1.0);
+    indexer.settle();
+    let computed = indexer.get("services").await;
+    assert_eq!(computed["pendingGains"], 0);
+    assert_eq!(computed["services"][0], requested["services"][0]);
+}
+
+#[tokio::test]
+async fn only_changed_services_are_updated_and_history_is_bounded() {
+    let (mut writer, mut indexer) = start();
+    let before = indexer.settle();
+    for mode in ["Auto", "Disabled"].repeat(6) {
+        writer.apply_service(&from_value(service("web", mode)).unwrap());
+        assert!(Arc::ptr_eq(
+            &indexer.settle()["shop/api"],
+            &before["shop/api"]
+        ));
+    }
+    let web = indexer.get("services/shop/web").await;
+    let history = web["history"].as_array().unwrap().iter();
+    let decisions: Vec<_> = history.map(|past| past["decision"].clone()).collect();
+    assert_eq!(decisions, ["Strip", "Hints"].repeat(4));
+    assert_eq!(web.get("withoutHintsSince"), Some(&Value::Null));
+    writer.remove_service("shop/web");
+    writer.remove_slice("shop/web");
+    assert_eq!(indexer.settle().len(), 1);
+}
+
+#[test]
+fn the_time_without_hints_survives_a_change_of_reason() {
+    let (mut writer, mut indexer) = start();
+    let since = indexer.settle()["shop/web"].without_hints_since.unwrap();
+    writer.remove_node("b");
+    writer.update_capacity(Timestamp::now());
+    let web = &indexer.settle()["shop/web"];
+    assert_eq!(
+        web.rows[0].reason.as_deref(),
+        Some("NodesReadyInOneZoneOnly")
+    );
+    assert_eq!(web.without_hints_since, Some(since));
+}
+
+#[test]
+fn rows_follow_the_selectors_and_the_labels_of_a_namespace() {
+    use zonewise_core::report::Category::{Excluded, Hinted};
+    let (mut writer, mut indexer) = start();
+    let controller = indexer.state.controller.clone();
+    let mut category = |labels: Value| {
+        writer.apply_namespace(
+            &from_value(json!({"metadata": {"name": "shop", "labels": labels}})).unwrap(),
+        );
+        indexer.settle()["shop/web"].rows[0].category
+    };
+    assert_eq!(category(json!({})), Hinted);
+    let rule =
+        json!({"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*"]});
+    let scopes = json!([{"rules": [rule], "namespaceSelector": {"matchLabels": {"hints": "on"}}}]);
+    controller.scopes.store(from_value(scopes).unwrap());
+    assert_eq!(category(json!({})), Excluded);
+    assert_eq!(category(json!({"hints": "on"})), Hinted);
+}

@@ -1,0 +1,51 @@
+//! Reports on one Service with the webhook's selectors applied, and survives a panic.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use crate::webhook_configuration::scope::{self, Scope};
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::report::{Depth, Reporter, ServiceReport, ServiceRow};
+use zonewise_core::settings::Settings;
+
+pub(crate) struct ReportInputs<'a> {
+    pub cluster: &'a Cluster,
+    pub settings: &'a Settings,
+    /// Empty if unknown.
+    pub scopes: Arc<Vec<Scope>>,
+}
+
+impl ReportInputs<'_> {
+    /// Empty if the Service `namespace/name` is unknown.
+    pub(crate) fn rows(&self, service: &str, depth: Depth) -> Vec<ServiceRow> {
+        let rows = self.report(service, depth, |reporter| reporter.rows(service));
+        rows.unwrap_or_else(|| vec![ServiceRow::panicked(service, self.settings.mode)])
+    }
+
+    /// `None` after a panic.
+    pub(super) fn records(&self, service: &str) -> Option<Vec<ServiceReport>> {
+        self.report(service, Depth::TradeOffs, |reporter| {
+            reporter.records(service)
+        })
+    }
+
+    fn report<T>(
+        &self,
+        service: &str,
+        depth: Depth,
+        build: impl FnOnce(Reporter<'_>) -> Vec<T>,
+    ) -> Option<Vec<T>> {
+        let Some(state) = self.cluster.service(service) else {
+            return Some(Vec::new());
+        };
+        let excluded = scope::excluded(&self.scopes, self.cluster, service, &state.slices);
+        let report = || {
+            self.settings.inject_panic(service);
+            build(Reporter {
+                excludes: &|_, slice| excluded.contains(&*slice.name),
+                ..Reporter::new(self.cluster, self.settings, depth)
+            })
+        };
+        catch_unwind(AssertUnwindSafe(report)).ok()
+    }
+}

@@ -1,0 +1,141 @@
+//! The planned outcome as metrics, from the same rows as the API.
+
+use std::fmt;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::registry::Registry;
+
+use super::index::{IndexedService, ServiceIndex};
+use super::state::StatusState;
+use crate::admin::{gauge, gauges, number};
+use zonewise_core::report::QualityReport;
+
+/// A figure that is exported for the cluster and for each Service.
+struct OutcomeMetric {
+    cluster_name: &'static str,
+    service_name: &'static str,
+    help: &'static str,
+    read: fn(QualityReport) -> Option<f64>,
+}
+
+const METRICS: [OutcomeMetric; 2] = [
+    OutcomeMetric {
+        cluster_name: "zonewise_planned_in_zone_ratio",
+        service_name: "zonewise_service_planned_in_zone_ratio",
+        help: "Planned share of traffic that stays in its zone",
+        read: |quality| quality.in_zone_share,
+    },
+    OutcomeMetric {
+        cluster_name: "zonewise_planned_overload_ratio",
+        service_name: "zonewise_service_planned_overload_ratio",
+        help: "Planned load of the busiest endpoint above its Service's average",
+        read: |quality| quality.worst_overload,
+    },
+];
+
+impl OutcomeMetric {
+    /// The known values, by the label `hints`.
+    fn values(
+        &self,
+        now: QualityReport,
+        after: QualityReport,
+    ) -> impl Iterator<Item = (&'static str, f64)> {
+        let both = [("stored", now), ("decided", after)].into_iter();
+        both.filter_map(|(hints, quality)| Some((hints, (self.read)(quality)?)))
+    }
+
+    fn encode_services(
+        &self,
+        encoder: &mut DescriptorEncoder<'_>,
+        services: &[&Arc<IndexedService>],
+    ) -> fmt::Result {
+        let mut family =
+            encoder.encode_descriptor(self.service_name, self.help, None, MetricType::Gauge)?;
+        for row in services.iter().flat_map(|service| &service.rows) {
+            for (hints, value) in self.values(row.now, row.after) {
+                // Prometheus Operator sets the labels `namespace` and `service` to zonewise's own.
+                let labels = [
+                    ("service_namespace", &*row.namespace),
+                    ("service_name", &row.name),
+                    ("address_type", &row.address_type),
+                    ("hints", hints),
+                ];
+                ConstGauge::new(value).encode(family.encode_family(&labels)?)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// At most `max_services` Services get their own series.
+pub(crate) fn register(registry: &mut Registry, state: Arc<StatusState>, max_services: usize) {
+    registry.register_collector(Box::new(OutcomeCollector {
+        state,
+        max_services,
+    }));
+}
+
+#[derive(Debug)]
+struct OutcomeCollector {
+    state: Arc<StatusState>,
+    max_services: usize,
+}
+
+impl Collector for OutcomeCollector {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let index = self.state.index.load_full();
+        for metric in &METRICS {
+            let values = metric.values(index.totals.now, index.totals.after);
+            gauges(
+                &mut encoder,
+                (metric.cluster_name, metric.help),
+                "hints",
+                values,
+            )?;
+        }
+        encode_without_hints(&mut encoder, &index)?;
+        if self.max_services == 0 {
+            return Ok(());
+        }
+        let mut services: Vec<_> = index.services.values().collect();
+        services.sort_by_key(|service| !service.is_opted_in);
+        services.truncate(self.max_services);
+        for metric in &METRICS {
+            metric.encode_services(&mut encoder, &services)?;
+        }
+        let omitted = (
+            "zonewise_service_metrics_omitted",
+            "Services beyond the limit of --service-metrics",
+        );
+        gauge(
+            &mut encoder,
+            omitted,
+            number((index.services.len() - services.len()) as u64),
+        )
+    }
+}
+
+fn encode_without_hints(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -> fmt::Result {
+    let times = index
+        .services
+        .values()
+        .filter_map(|it| it.without_hints_since);
+    let count = (
+        "zonewise_services_without_hints",
+        "Opted-in Services in mode Active with ready endpoints but no hints",
+    );
+    gauge(encoder, count, number(times.clone().count() as u64))?;
+    let longest = (
+        "zonewise_longest_without_hints_seconds",
+        "The longest time that an opted-in Service has had no hints",
+    );
+    let time = times
+        .min()
+        .map(|since| Timestamp::now().duration_since(since));
+    gauge(encoder, longest, time.unwrap_or_default().as_secs_f64())
+}

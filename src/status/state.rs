@@ -1,0 +1,80 @@
+//! The state that the indexer, the server and the metrics share.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use axum::http::StatusCode;
+use tokio::sync::Mutex;
+
+use super::index::ServiceIndex;
+use super::inputs::ReportInputs;
+use super::response::{HttpError, JsonResult};
+use crate::controller::state::ControllerState;
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::report::ServiceReport;
+use zonewise_core::settings::Settings;
+
+/// How long a costly request waits for the earlier ones.
+const MAX_QUEUE_TIME: Duration = Duration::from_secs(10);
+
+/// Everything that a replica can report.
+#[derive(Debug)]
+pub struct StatusState {
+    pub(crate) cluster: Arc<Cluster>,
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) controller: Arc<ControllerState>,
+    pub(super) index: ArcSwap<ServiceIndex>,
+    computing: Arc<Mutex<()>>,
+}
+
+impl StatusState {
+    /// The state has no rows until an indexer updates it.
+    pub fn new(cluster: Arc<Cluster>, settings: Arc<Settings>) -> Arc<Self> {
+        Arc::new(Self {
+            cluster,
+            settings,
+            controller: Arc::default(),
+            index: ArcSwap::default(),
+            computing: Arc::default(),
+        })
+    }
+
+    pub(super) fn inputs(&self) -> ReportInputs<'_> {
+        ReportInputs {
+            cluster: &self.cluster,
+            settings: &self.settings,
+            scopes: self.controller.scopes.load_full(),
+        }
+    }
+
+    pub(super) fn synced_index(&self) -> Result<Arc<ServiceIndex>, HttpError> {
+        let index = Some(self.index.load_full()).filter(|index| index.is_synced());
+        index.ok_or_else(|| HttpError::unavailable("the replica is still reading the cluster"))
+    }
+
+    pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
+        self.inputs().records(service).ok_or_else(|| {
+            let message = format!(
+                "deciding for Service {service} panicked, which is a bug; see the replica's log"
+            );
+            HttpError(StatusCode::INTERNAL_SERVER_ERROR, message)
+        })
+    }
+
+    /// Runs costly work on another thread, one request at a time, so that the server keeps answering.
+    pub(super) async fn compute(
+        self: Arc<Self>,
+        work: impl FnOnce(&Self) -> JsonResult + Send + 'static,
+    ) -> JsonResult {
+        let lock = tokio::time::timeout(MAX_QUEUE_TIME, self.computing.clone().lock_owned()).await;
+        let lock =
+            lock.map_err(|_| HttpError::unavailable("the replica is busy with other requests"))?;
+        let task = tokio::task::spawn_blocking(move || {
+            // The work continues if the client disconnects, so it must own the lock.
+            let _lock = lock;
+            work(&self)
+        });
+        task.await.map_err(HttpError::internal)?
+    }
+}

@@ -1,0 +1,94 @@
+//! `/api/v1/summary`.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::state::StatusState;
+use crate::controller::lease::Leadership;
+use zonewise_core::VERSION;
+use zonewise_core::report::{CapacityReport, Keyword, Totals};
+use zonewise_core::settings::{Mode, Settings};
+
+const MAX_FAILING_SERVICES: usize = 100;
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ReplicaSummary {
+    generation: i64,
+    pub replica: ReplicaIdentity,
+    leader: Option<Arc<String>>,
+    controller: bool,
+    pub synced: bool,
+    pub mode: Mode,
+    pub settings: SettingsReport,
+    pub selectors_known: bool,
+    pub capacity: CapacityReport,
+    pub opted_in_services: usize,
+    totals: Totals,
+    pending_gains: usize,
+    pub failing_services: Vec<Arc<str>>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ReplicaIdentity {
+    name: String,
+    pub version: String,
+    pub leader: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SettingsReport {
+    overload_threshold: f64,
+    region_overload: f64,
+    keep_overload: f64,
+    keep_in_zone: f64,
+    traffic_distribution: Option<Keyword>,
+    default_mode: Option<Keyword>,
+    pub ignored_slice_managers: Vec<String>,
+    callers_across_namespaces: bool,
+    own_service: Option<String>,
+}
+
+impl ReplicaSummary {
+    pub(super) fn new(state: &StatusState) -> Self {
+        let (index, controller) = (state.index.load(), &state.controller);
+        let (leadership, failing) = (controller.leadership.get(), controller.failing.load());
+        Self {
+            generation: index.generation,
+            replica: ReplicaIdentity {
+                name: state.settings.replica.clone(),
+                version: VERSION.to_owned(),
+                leader: leadership.is_some_and(Leadership::is_leader),
+            },
+            leader: leadership.and_then(Leadership::holder),
+            controller: leadership.is_some(),
+            synced: index.is_synced(),
+            mode: state.settings.mode,
+            settings: SettingsReport::new(&state.settings),
+            selectors_known: !controller.scopes.load().is_empty(),
+            capacity: CapacityReport::new(&state.cluster.capacity()),
+            opted_in_services: index.opted_in,
+            totals: index.totals.clone(),
+            pending_gains: index.pending_gains,
+            failing_services: failing.keys().take(MAX_FAILING_SERVICES).cloned().collect(),
+        }
+    }
+}
+
+impl SettingsReport {
+    fn new(settings: &Settings) -> Self {
+        Self {
+            overload_threshold: settings.threshold.as_fraction(),
+            region_overload: settings.region_overload.0.as_fraction(),
+            keep_overload: settings.keep.overload,
+            keep_in_zone: settings.keep.in_zone,
+            traffic_distribution: settings.traffic_distribution.map(|it| it.as_str().into()),
+            default_mode: settings.default_mode.map(|it| it.as_str().into()),
+            ignored_slice_managers: settings.ignored_slice_managers.clone(),
+            callers_across_namespaces: !settings.callers_in_namespace_only,
+            own_service: settings.own_service.clone(),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! `explain --live` and `check`, as a user who may only port-forward.
+
+use std::path::Path;
+
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::{Api, Patch, PatchParams};
+use serde_json::{Value, json};
+
+use super::command::{CommandOutput, check_as, run};
+use crate::support::endpoint::spread;
+use crate::support::env::{ENV_LABEL, TestEnv};
+use crate::support::namespace::TestNamespace;
+use crate::support::objects::{no_selector, service};
+use crate::support::wait::eventually;
+
+const LIVE: &str = "--live --zonewise-namespace=live";
+
+async fn explain(kubeconfig: &Path, source: &str, arguments: &str) -> CommandOutput {
+    let mut all = vec![
+        "explain",
+        "-nlive",
+        "--kubeconfig",
+        kubeconfig.to_str().unwrap(),
+    ];
+    all.extend(source.split(' ').chain(arguments.split_whitespace()));
+    run(&all).await
+}
+
+async fn assert_same(env: &TestEnv, viewer: &Path, arguments: &str, code: i32, part: &str) {
+    eventually(
+        &format!("explain {arguments} is the same with --live"),
+        async || {
+            let live = explain(viewer, LIVE, arguments).await;
+            let own = explain(env.kubeconfig(), "--overload-threshold=0.3", arguments).await;
+            let [live_text, own_text] = [&live, &own].map(|it| format!("{}{}", it.out, it.err));
+            let is_same =
+                live_text == own_text && live.code == Some(code) && live_text.contains(part);
+            is_same
+                .then_some(())
+                .ok_or_else(|| format!("{:?}\n{live_text}\n{own_text}", live.code))
+        },
+    )
+    .await;
+}
+
+pub async fn a_viewer_gets_the_answers_of_a_replica() {
+    let env = TestEnv::shared().await;
+    let ns = TestNamespace::begin(&env, "live").await;
+    ns.auto_by_hand("web").await;
+    ns.auto_by_hand("few").await;
+    let labels = json!({"metadata": {"labels": {"team": "a"}}});
+    ns.create(&service("blog", &[no_selector(), labels])).await;
+    for (name, zones) in [("web", [2, 2, 2]), ("few", [1, 1, 0]), ("blog", [1, 1, 1])] {
+        ns.write(name, name, &spread("10.9.0", zones)).await;
+    }
+    let replica = env
+        .another_replica("live")
+        .with("--controller", "false")
+        .with("--webhook-configuration", env.name)
+        .with("--overload-threshold", "0.3");
+    replica.start().await;
+    ns.replica_pod("z", replica.status_port).await;
+    let viewer = ns.viewer().await;
+    for (arguments, code, part) in [
+        ("--sort=name", 0, "3 Services: 1 hinted, 1 stripped"),
+        ("web few", 0, "threshold 30%"),
+        ("--gains", 0, "svc/blog"),
+        ("-owide -lteam=a,!tier", 0, "1 Service: 1 not opted in"),
+        ("--problems --fail-on=strip", 1, "matches live/few"),
+        ("blogg", 2, "did you mean blog?"),
+    ] {
+        assert_same(&env, &viewer, arguments, code, part).await;
+    }
+    assert_eq!(explain(&viewer, "-A", "").await.code, Some(2));
+
+    let report = check_as(&viewer, &["-nlive"]).await;
+    report.assert("replicas", "ok", "pod z answers");
+    report.assert("nodes", "ok", "3 zones");
+    assert!(report.message("services").contains("without hints"));
+    let report = check_as(&viewer, &["-ndefault"]).await;
+    report.assert("replicas", "ok", "not asked");
+    report.assert("nodes", "warning", "not checked");
+
+    let unlabel = Patch::Merge(json!({"metadata": {"labels": {ENV_LABEL: null}}}));
+    let namespaces = Api::<Namespace>::all(env.client.clone());
+    namespaces
+        .patch("live", &PatchParams::default(), &unlabel)
+        .await
+        .unwrap();
+    eventually("the namespaceSelector excludes the Service", async || {
+        let output = explain(&viewer, LIVE, "web -ojson").await;
+        let report: Value = serde_json::from_str(&output.out).map_err(|_| output.err)?;
+        (report["services"][0]["category"] == "Excluded")
+            .then_some(())
+            .ok_or(output.out)
+    })
+    .await;
+}
