@@ -208,10 +208,10 @@ impl ClusterState {
         if let Some(unreadable) = self.unreadable() {
             return unreadable;
         }
-        let names = self.names(is_managed);
+        let names = self.names(|row| is_managed(row) && row.ready_endpoints > 0);
         if names.is_empty() {
             return ok(
-                "no Service is opted in and in mode Active, so an installation changes no hints",
+                "no Service with ready endpoints is opted in and in mode Active, so an installation changes no hints",
             );
         }
         let (count, names) = (
