@@ -32,6 +32,7 @@ tests![run_test:
 ];
 
 tests![live::a_viewer_gets_the_answers_of_a_replica()];
+tests![live::a_viewer_gets_all_pages()];
 tests![versions::version_queries_the_ready_replicas()];
 
 fn run_test(_: &str, test: for<'a> fn(&'a TestEnv) -> LocalBoxFuture<'a, ()>) {

@@ -96,3 +96,41 @@ pub async fn a_viewer_gets_the_answers_of_a_replica() {
     })
     .await;
 }
+
+/// A page of rows ends at its limit. A page of full records ends earlier, and exceeds the buffers of a port-forward.
+pub async fn a_viewer_gets_all_pages() {
+    let env = TestEnv::shared().await;
+    let ns = TestNamespace::begin(&env, "pages").await;
+    let namespace = [json!({"metadata": {"namespace": "live"}})];
+    let services: Vec<_> = (0..1001)
+        .map(|i| service(&format!("web-{i}"), &namespace))
+        .collect();
+    let file = env.dir().join("pages.json");
+    std::fs::write(
+        &file,
+        json!({"apiVersion": "v1", "kind": "List", "items": services}).to_string(),
+    )
+    .unwrap();
+    let files = format!("examples/cluster.yaml,{}", file.display());
+    let replica = env
+        .another_replica("pages")
+        .without("--kubeconfig")
+        .with("--from-files", &files);
+    replica.start().await;
+    ns.replica_pod("z", replica.status_port).await;
+    let viewer = ns.viewer().await;
+    for format in ["-otable", "-owide"] {
+        let output = eventually("the replica answers", async || {
+            let output = explain(&viewer, "--live --zonewise-namespace=pages", format).await;
+            if output.code == Some(0) {
+                Ok(output)
+            } else {
+                Err(output.err)
+            }
+        })
+        .await;
+        assert_eq!(output.out.matches("live/web-").count(), 1001);
+        assert!(output.out.contains("1001 Services"));
+        assert!(output.err.contains("has not read the webhook's selectors"));
+    }
+}
