@@ -419,6 +419,17 @@ ports:
   # -- Container port for metrics and probes (HTTP).
   # @section -- Network
   metrics: 8080
+  # -- Container port of the status API, at least 1024. It listens only on 127.0.0.1.
+  # @section -- Network
+  status: 8081
+
+statusApi:
+  # -- Serve the read-only status API, which the command line reads through a port-forward (docs/api.md).
+  # @section -- Network
+  enabled: true
+  # -- Also serve it with `hostNetwork`. Every process on the node's network can then read it (docs/security.md).
+  # @section -- Network
+  onHostNetwork: false
 
 service:
   # -- Port of the Service for the webhook.
@@ -483,6 +494,11 @@ rbac:
   # of every pod in the namespace (docs/security.md).
   # @section -- Permissions
   viewerRole: false
+
+# -- Export the planned outcome of each of at most this many Services, opted-in Services first. Each address type of a
+# Service adds four series per replica.
+# @section -- Monitoring
+serviceMetrics: 0
 
 serviceMonitor:
   # -- Create a ServiceMonitor. Needs the Prometheus operator.

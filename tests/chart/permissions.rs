@@ -178,7 +178,7 @@ fn disabled_features_have_no_permissions() {
     let owner = "apps/deployments/zonewise: get";
     let read = configurations("get");
     let gone = [
-        patch, events, &leads[0], &leads[1], &leads[2], owner, &read[0], &read[1],
+        patch, events, &leads[0], &leads[1], &leads[2], owner, &read[1],
     ];
     assert_eq!(
         leading

@@ -172,6 +172,11 @@ fn a_webhook_that_fails_closed(helm: &Helm) {
 fn ports_that_clash(helm: &Helm) {
     refused(
         helm,
+        &at("ports.metrics", json!(8081)),
+        "ports.status is 8081, as is ports.webhook or ports.metrics",
+    );
+    refused(
+        helm,
         &at("ports.metrics", json!(8443)),
         "ports.webhook and ports.metrics are both 8443: use different ports.",
     );

@@ -304,6 +304,26 @@ fn rollouts_surge_by_default_except_with_host_network() {
 }
 
 #[test]
+fn the_status_api_is_on_loopback_and_off_on_the_host_network() {
+    let port = |objects: &Objects| {
+        objects.the("Deployment")["spec"]["template"]["spec"]["containers"][0]["ports"][2].clone()
+    };
+    let objects = rendered(&json!({"ports": {"status": 9081}}));
+    assert_eq!(objects.flag("--status-api"), Some("true"));
+    assert_eq!(
+        objects.flag("--status-bind-address"),
+        Some("127.0.0.1:9081")
+    );
+    assert_eq!(
+        port(&objects),
+        json!({"name": "status", "containerPort": 9081, "protocol": "TCP"})
+    );
+    let on_host = rendered(&json!({"hostNetwork": true}));
+    assert_eq!(on_host.flag("--status-api"), Some("false"));
+    assert_eq!(port(&on_host), Value::Null);
+}
+
+#[test]
 fn ports_agree_across_objects() {
     let values = merged(
         &everything(),

@@ -377,3 +377,35 @@ tests:
               summary: '1% of responses take 409.6ms or more.'
               description: 'A response usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or slices are enormous.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiseslow'
+
+  - name: a Service has no hints for 80 minutes, while one replica restarts
+    interval: 1m
+    input_series:
+      - {series: 'zonewise_longest_without_hints_seconds{namespace="zonewise",job="zonewise",pod="a"}', values: '0+60x80 0x20'}
+      - {series: 'zonewise_longest_without_hints_seconds{namespace="zonewise",job="zonewise",pod="b"}', values: '0+60x50 0+60x29 0x20'}
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: ZonewiseServiceWithoutHints
+      - eval_time: 59m
+        alertname: ZonewiseServiceWithoutHints
+      - eval_time: 70m
+        alertname: ZonewiseServiceWithoutHints
+        exp_alerts:
+          - exp_labels:
+              namespace: 'zonewise'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'An opted-in Service has had no hints for 1h 10m 0s.'
+              description: 'Its traffic crosses zones. zonewise explain -A --live --problems shows the Service and the reason.'
+              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/alerts.md#zonewiseservicewithouthints'
+      - eval_time: 85m
+        alertname: ZonewiseServiceWithoutHints
+
+  - name: two Services have no hints for 40 minutes each, one after the other
+    interval: 1m
+    input_series:
+      - {series: 'zonewise_longest_without_hints_seconds{namespace="zonewise",job="zonewise",pod="a"}', values: '0+60x40 0+60x40'}
+      - {series: 'zonewise_services_without_hints{namespace="zonewise",job="zonewise",pod="a"}', values: '1x81'}
+    alert_rule_test:
+      - eval_time: 80m
+        alertname: ZonewiseServiceWithoutHints

@@ -274,6 +274,13 @@ fn network() -> Vec<Switch> {
         switch("listenAddress", json!("0.0.0.0")),
         switch("ports.webhook", json!(443)),
         switch("ports.metrics", json!(10250)),
+        switch("ports.status", json!(9081)),
+        switch("statusApi.enabled", json!(false)),
+        switch("serviceMetrics", json!(500)),
+        given(
+            switch("statusApi.onHostNetwork", json!(true)),
+            &json!({"hostNetwork": true}),
+        ),
         switch("service.port", json!(8443)),
         switch("service.metricsPort", json!(9090)),
         switch("service.ipFamilyPolicy", json!("PreferDualStack")),

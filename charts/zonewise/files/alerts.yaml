@@ -128,6 +128,14 @@
     description: >-
       The leader resubmitted them, but they did not change or the write failed. Another webhook or controller undoes the
       hints, or the API server does not call zonewise for them.
+- alert: ZonewiseServiceWithoutHints
+  expr: max by (namespace) (zonewise_longest_without_hints_seconds{SELECTOR}) > 3600
+  for: 1m
+  labels: {severity: warning}
+  annotations:
+    summary: An opted-in Service has had no hints for {{ $value | humanizeDuration }}.
+    description: >-
+      Its traffic crosses zones. zonewise explain -A --live --problems shows the Service and the reason.
 - alert: ZonewiseShedsLoad
   expr: >-
     sum by (namespace, pod, limit) (increase(zonewise_rejected_requests_total{SELECTOR}[10m])

@@ -236,6 +236,10 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 {{- if and .Values.helmTest.enabled $permitted (include "zonewise.isOn" .) }}true{{ end -}}
 {{- end -}}
 
+{{- define "zonewise.servesStatus" -}}
+{{- if and .Values.statusApi.enabled (or .Values.statusApi.onHostNetwork (not .Values.hostNetwork)) }}true{{ end -}}
+{{- end -}}
+
 {{- define "zonewise.args" -}}
 {{- $fullname := include "zonewise.fullname" . -}}
 {{- $namespace := include "zonewise.namespace" . -}}
@@ -249,8 +253,8 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 - --lease-namespace={{ $namespace }}
 - --lease-name={{ $fullname }}
 - --owner-deployment={{ $fullname }}
-- --webhook-configuration={{ include "zonewise.clusterScopedName" . }}
 {{- end }}
+- --webhook-configuration={{ include "zonewise.clusterScopedName" . }}
 {{- if include "zonewise.isSelfManaged" . }}
 - --certificate-secret={{ include "zonewise.certificateSecret" . }}
 - --certificate-names={{ include "zonewise.dnsName" . }}
@@ -270,7 +274,9 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 {{- end }}
 - --webhook-bind-address={{ .Values.listenAddress }}:{{ int64 .Values.ports.webhook }}
 - --metrics-bind-address={{ .Values.listenAddress }}:{{ int64 .Values.ports.metrics }}
-- --status-bind-address=127.0.0.1:8081
+- --status-api={{ include "zonewise.servesStatus" . | default "false" }}
+- --status-bind-address=127.0.0.1:{{ int64 .Values.ports.status }}
+- --service-metrics={{ int64 .Values.serviceMetrics }}
 - --shutdown-delay-duration={{ int64 .Values.shutdownDelaySeconds }}s
 - {{ printf "--log-level=%s" .Values.log.level | quote }}
 - --log-format={{ .Values.log.format }}

@@ -57,6 +57,9 @@ webhook.failurePolicy is {{ .Values.webhook.failurePolicy }}: it must be Ignore,
 {{- if eq (int .webhook) (int .metrics) }}
 ports.webhook and ports.metrics are both {{ .webhook }}: use different ports.
 {{- end }}
+{{- if and (include "zonewise.servesStatus" $) (has (int .status) (list (int .webhook) (int .metrics))) }}
+ports.status is {{ .status }}, as is ports.webhook or ports.metrics: use different ports.
+{{- end }}
 {{- if and $.Values.hostNetwork (lt (int (min .webhook .metrics)) 1024) }}
 ports.webhook or ports.metrics is below 1024 with hostNetwork: only root may open it on a node; set both to 1024 or higher.
 {{- end }}
@@ -178,7 +181,7 @@ The remedy for a reserved flag.
 */}}
 {{- define "zonewise.flagRemedy" -}}
 {{- $flag := trimPrefix "--" . -}}
-{{- $values := dict "validation" "validation.mode" "controller" "controller.enabled" "callers-settle" "callersSettleSeconds" "certificate-lifetime" "certificates.selfManaged.certificateLifetime" "ca-lifetime" "certificates.selfManaged.caLifetime" "certificate-secret" "certificates.mode" "tls-cert-file" "certificates.mode and certificates.provided" "tls-private-key-file" "certificates.mode and certificates.provided" "certificate-names" "fullnameOverride" "client-ca-file" "clientAuthentication.caConfigMap" "client-subject-names" "clientAuthentication.subjectNames" "webhook-bind-address" "listenAddress and ports.webhook" "metrics-bind-address" "listenAddress and ports.metrics" "shutdown-delay-duration" "shutdownDelaySeconds" "log-level" "log.level" "log-format" "log.format" "honor-traffic-distribution" "trafficDistribution" "default-heuristic" "trafficDistribution" -}}
+{{- $values := dict "validation" "validation.mode" "controller" "controller.enabled" "callers-settle" "callersSettleSeconds" "certificate-lifetime" "certificates.selfManaged.certificateLifetime" "ca-lifetime" "certificates.selfManaged.caLifetime" "certificate-secret" "certificates.mode" "tls-cert-file" "certificates.mode and certificates.provided" "tls-private-key-file" "certificates.mode and certificates.provided" "certificate-names" "fullnameOverride" "client-ca-file" "clientAuthentication.caConfigMap" "client-subject-names" "clientAuthentication.subjectNames" "webhook-bind-address" "listenAddress and ports.webhook" "metrics-bind-address" "listenAddress and ports.metrics" "status-api" "statusApi.enabled" "status-bind-address" "ports.status" "service-metrics" "serviceMetrics" "shutdown-delay-duration" "shutdownDelaySeconds" "log-level" "log.level" "log-format" "log.format" "honor-traffic-distribution" "trafficDistribution" "default-heuristic" "trafficDistribution" -}}
 {{- range list "mode" "traffic-distribution" "default-mode" "overload-threshold" "region-label" "region-overload" "node-grace" "freeze-not-ready" "excluded-node-labels" "ignored-slice-managers" "capacity" "capacity-node-selector" "node-info-tolerance" "callers-across-namespaces" -}}
 {{- $_ := set $values . (camelcase . | untitle) -}}
 {{- end -}}

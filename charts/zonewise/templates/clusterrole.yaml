@@ -24,12 +24,12 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]
-  # Detect changes and verify the CA bundle. With self-managed certificates, also set the bundle.
+  {{- end }}
+  # Read the selectors and verify the CA bundle. With self-managed certificates, also set the bundle.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [{{ include "zonewise.clusterScopedName" . | quote }}]
     verbs: [get{{ if include "zonewise.isSelfManaged" . }}, patch{{ end }}]
-  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -93,6 +93,11 @@ spec:
             - name: metrics
               containerPort: {{ int64 .Values.ports.metrics }}
               protocol: TCP
+            {{- if include "zonewise.servesStatus" . }}
+            - name: status
+              containerPort: {{ int64 .Values.ports.status }}
+              protocol: TCP
+            {{- end }}
           startupProbe:
             httpGet:
               path: /healthz
