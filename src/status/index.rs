@@ -1,6 +1,5 @@
 //! The rows of all Services at one time, and each Service's last decisions.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -17,14 +16,12 @@ use zonewise_core::settings::Mode;
 
 const MAX_HISTORY: usize = 8;
 
-/// By `namespace/name`. Copies share their entries.
-pub(super) type IndexedServices = BTreeMap<Arc<str>, Arc<IndexedService>>;
-
 #[derive(Debug, Default)]
 pub(super) struct ServiceIndex {
     /// 0 until every Service has a row.
     pub generation: i64,
-    pub services: IndexedServices,
+    /// Sorted by name. Generations share the entries that did not change.
+    pub services: Vec<Arc<IndexedService>>,
     pub totals: Totals,
     pub opted_in: usize,
     pub pending_gains: usize,
@@ -32,14 +29,19 @@ pub(super) struct ServiceIndex {
 
 impl ServiceIndex {
     /// The next generation. It follows the clock, so that a restarted replica does not repeat a number.
-    pub(super) fn next(&self, services: IndexedServices) -> Self {
+    pub(super) fn next(&self, services: Vec<Arc<IndexedService>>) -> Self {
         Self {
             generation: Timestamp::now().as_millisecond().max(self.generation + 1),
-            totals: Totals::of(services.values().flat_map(|service| &service.rows)),
-            opted_in: services.values().filter(|it| it.is_opted_in).count(),
-            pending_gains: services.values().filter(|it| it.lacks_gain()).count(),
+            totals: Totals::of(services.iter().flat_map(|service| &service.rows)),
+            opted_in: services.iter().filter(|it| it.is_opted_in).count(),
+            pending_gains: services.iter().filter(|it| it.lacks_gain()).count(),
             services,
         }
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&Arc<IndexedService>> {
+        let position = self.services.binary_search_by_key(&name, |it| &it.name);
+        Some(&self.services[position.ok()?])
     }
 
     pub(super) fn is_synced(&self) -> bool {
@@ -49,6 +51,8 @@ impl ServiceIndex {
 
 #[derive(Debug, Default)]
 pub(super) struct IndexedService {
+    /// `namespace/name`.
+    pub name: Arc<str>,
     pub rows: Box<[ServiceRow]>,
     pub is_opted_in: bool,
     /// Stays the same if only the reason changes.
@@ -59,7 +63,12 @@ pub(super) struct IndexedService {
 
 impl IndexedService {
     /// The entry that replaces this one. `None` if the Service is gone.
-    pub(super) fn next(&self, inputs: &ReportInputs<'_>, name: &str, depth: Depth) -> Option<Self> {
+    pub(super) fn next(
+        &self,
+        inputs: &ReportInputs<'_>,
+        name: &Arc<str>,
+        depth: Depth,
+    ) -> Option<Self> {
         let (rows, now) = (inputs.rows(name, depth), Timestamp::now());
         let is_opted_in = Reporter::new(inputs.cluster, inputs.settings, depth).is_opted_in(name);
         let is_without = is_opted_in
@@ -75,6 +84,7 @@ impl IndexedService {
         let history: Vec<_> = history.take(MAX_HISTORY).collect();
         // Copy the vectors: shrinking them in place would fragment the heap.
         (!rows.is_empty()).then(|| Self {
+            name: name.clone(),
             rows: rows.as_slice().into(),
             is_opted_in,
             without_hints_since: is_without.then(|| self.without_hints_since.unwrap_or(now)),

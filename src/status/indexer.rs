@@ -1,11 +1,11 @@
 //! Updates the rows of changed Services, and then their gains, with a bounded share of one core.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::index::IndexedServices;
+use super::index::IndexedService;
 use super::state::StatusState;
 use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::changes::Subscriber;
@@ -20,6 +20,8 @@ const PAUSE_FACTOR: u32 = 3;
 /// Changes during a pause cause one update for each Service.
 const MIN_PAUSE: Duration = Duration::from_millis(200);
 
+type IndexedServices = BTreeMap<Arc<str>, Arc<IndexedService>>;
+
 /// The only writer of a [`StatusState`]'s rows.
 pub struct Indexer {
     state: Arc<StatusState>,
@@ -27,9 +29,9 @@ pub struct Indexer {
     /// The scopes that the rows reflect. `None` before the first step.
     scopes: Option<Arc<Vec<Scope>>>,
     /// Refilled only when empty, so that a Service with constant changes can't starve the others.
-    outdated: BTreeSet<Box<str>>,
+    outdated: Vec<Box<str>>,
     /// Services whose gain is pending, oldest first.
-    gains: VecDeque<Box<str>>,
+    gains: VecDeque<Arc<str>>,
 }
 
 impl Indexer {
@@ -45,7 +47,7 @@ impl Indexer {
             state,
             services: IndexedServices::new(),
             scopes: None,
-            outdated: BTreeSet::new(),
+            outdated: Vec::new(),
             gains: VecDeque::new(),
         }
     }
@@ -77,8 +79,13 @@ impl Indexer {
         }
         let began = Instant::now();
         while began.elapsed() < STEP_TIME
-            && let Some(name) = self.outdated.pop_first()
+            && let Some(name) = self.outdated.pop()
         {
+            // Share one copy of the name between the map, the entry and the queue.
+            let name = self
+                .services
+                .get(&*name)
+                .map_or_else(|| name.into(), |it| it.name.clone());
             let is_queued = self.lacks_gain(&name);
             self.update(&name, Depth::Decisions);
             if !is_queued && self.lacks_gain(&name) {
@@ -98,12 +105,14 @@ impl Indexer {
 
     fn take_changes(&mut self) {
         let changes = self.state.cluster.changes().take(Subscriber::Status);
-        self.outdated.extend(changes.services.into_keys());
+        self.outdated = changes.services.into_keys().collect();
         let before = self
             .scopes
             .replace(self.state.controller.scopes.load_full());
         if changes.capacity || before != self.scopes {
             self.outdated.extend(self.state.cluster.service_names());
+            self.outdated.sort_unstable();
+            self.outdated.dedup();
         }
     }
 
@@ -111,16 +120,20 @@ impl Indexer {
         self.services.get(name).is_some_and(|it| it.lacks_gain())
     }
 
-    fn update(&mut self, name: &str, depth: Depth) {
+    fn update(&mut self, name: &Arc<str>, depth: Depth) {
         let before = self.services.get(name).cloned().unwrap_or_default();
         match before.next(&self.state.inputs(), name, depth) {
-            Some(next) => self.services.insert(name.into(), Arc::new(next)),
+            Some(next) => self.services.insert(name.clone(), Arc::new(next)),
             None => self.services.remove(name),
         };
     }
 
     fn publish(&self) {
-        let next = self.state.index.load().next(self.services.clone());
+        let next = self
+            .state
+            .index
+            .load()
+            .next(self.services.values().cloned().collect());
         self.state.index.store(Arc::new(next));
     }
 }

@@ -68,18 +68,23 @@ impl ListQuery {
         let selected = index
             .services
             .iter()
-            .filter(|(name, _)| filter.selects(&state.cluster, name));
-        let rows = selected.flat_map(|(_, service)| &service.rows);
+            .filter(|it| filter.selects(&state.cluster, &it.name));
+        let rows = selected.flat_map(|service| &service.rows);
         let mut rows: Vec<&ServiceRow> = rows.filter(|row| filter.keeps(row)).collect();
         rows.sort_by(|a, b| self.sort.compare(a, b));
         if self.reverse {
             rows.reverse();
         }
+        let is_all = rows.len() == index.services.iter().map(|it| it.rows.len()).sum::<usize>();
         let mut page = ServicePage {
             generation: index.generation,
             pending_gains: index.pending_gains,
             total: rows.len(),
-            totals: Totals::of(rows.iter().copied()),
+            totals: if is_all {
+                index.totals.clone()
+            } else {
+                Totals::of(rows.iter().copied())
+            },
             next: None,
             services: Vec::new(),
         };

@@ -102,7 +102,7 @@ impl Collector for OutcomeCollector {
         if self.max_services == 0 {
             return Ok(());
         }
-        let mut services: Vec<_> = index.services.values().collect();
+        let mut services: Vec<_> = index.services.iter().collect();
         services.sort_by_key(|service| !service.is_opted_in);
         services.truncate(self.max_services);
         for metric in &METRICS {
@@ -123,7 +123,7 @@ impl Collector for OutcomeCollector {
 fn encode_without_hints(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -> fmt::Result {
     let times = index
         .services
-        .values()
+        .iter()
         .filter_map(|it| it.without_hints_since);
     let count = (
         "zonewise_services_without_hints",

@@ -82,7 +82,7 @@ fn describe(state: &StatusState, name: &str) -> JsonResult {
             format!("there is no Service {name}"),
         ));
     }
-    let indexed = index.services.get(name).cloned().unwrap_or_default();
+    let indexed = index.get(name).cloned().unwrap_or_default();
     let failing = state.controller.failing.load();
     Ok(json(ServiceDetail {
         generation: index.generation,
