@@ -253,15 +253,15 @@ podDisruptionBudget:
   # @section -- Pods
   minAvailable: ""
 
-# -- CPU and memory. The memory request follows a measurement: 62 MiB with 5,000 nodes and 10,000 Services of 10
-# endpoints each. That is 14 MiB plus about 500 bytes per endpoint. Webhook calls in flight can add 64 MiB
-# (`--max-in-flight-bytes`), and parsing a large one up to 8 MiB. Set the limit to at least 90 MiB + 1,000 bytes per
-# endpoint: 256Mi covers 170,000 endpoints. There is no CPU limit, because throttling delays responses.
+# -- CPU and memory. The memory request covers 5,000 nodes and 10,000 Services of 10 endpoints each: 14 MiB, 500 bytes
+# per endpoint and 1,000 bytes per Service. Webhook calls in flight can add 64 MiB (`--max-in-flight-bytes`), and parsing
+# a large one up to 8 MiB. Set the limit to at least 90 MiB + 1,000 bytes per endpoint + 2,000 bytes per Service: 256Mi
+# covers 14,000 Services of 10 endpoints. There is no CPU limit, because throttling delays responses.
 # @section -- Pods
 resources:
   requests:
     cpu: 50m
-    memory: 64Mi
+    memory: 80Mi
   limits:
     memory: 256Mi
 
