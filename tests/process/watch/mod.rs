@@ -643,10 +643,25 @@ async fn a_heartbeat_changes_nothing_but_the_time_of_the_last_event() {
     let seen = || {
         let mut metrics = zonewise.metrics().samples;
         // These metrics change with time and with each scrape.
-        let moving = ["process_", "open_connections", "last_event"];
+        let moving = [
+            "process_",
+            "open_connections",
+            "last_event",
+            "longest_without",
+        ];
         metrics.retain(|sample| !moving.iter().any(|part| sample.name.contains(part)));
         (metrics, zonewise.raw_log())
     };
+    eventually("the outcome metrics appear", async || {
+        let has_outcome = seen()
+            .0
+            .iter()
+            .any(|it| it.name == "zonewise_planned_in_zone_ratio");
+        has_outcome
+            .then_some(())
+            .ok_or_else(|| "not yet".to_owned())
+    })
+    .await;
     let heard = zonewise.last_event(Nodes);
     let before = seen();
     pause(1_100).await;
