@@ -28,7 +28,7 @@ pub const FORBIDDEN: [&str; 3] = [
 /// `check` reads this only if Cilium's DaemonSet exists.
 pub const NO_CILIUM: [&str; 1] = ["/configmaps/cilium-config: get"];
 
-/// Runs the `helm test` command from README.md. Returns the ServiceAccount's permissions, because helm deletes them
+/// Runs the `helm test` command from docs/installation.md. Returns the ServiceAccount's permissions, because helm deletes them
 /// afterwards.
 pub async fn passes(env: &InstallEnv) -> Account {
     let test = command("helm -n zonewise test ");

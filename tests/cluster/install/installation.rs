@@ -14,18 +14,14 @@ use crate::support::env::say;
 use crate::support::http;
 use crate::support::wait::eventually;
 
-/// The command in README.md with this prefix.
+/// The command in docs/installation.md with this prefix.
 pub fn command(begins: &str) -> String {
-    let readme = text_of("README.md");
-    let (_, section) = readme
-        .split_once("## Install it")
-        .expect("README.md says how to install it");
-    let section = section.replace("\\\n", " ");
-    let found = section.lines().find(|line| line.starts_with(begins));
+    let page = text_of("docs/installation.md").replace("\\\n", " ");
+    let found = page.lines().find(|line| line.starts_with(begins));
     found.expect("it has the command").to_owned()
 }
 
-/// Installs as in README.md, starts the Deployment's replicas, and waits for hints.
+/// Installs as in docs/installation.md, starts the Deployment's replicas, and waits for hints.
 pub async fn installs(env: &mut InstallEnv) {
     let install = command("helm install ");
     let words: Vec<&str> = install.split_whitespace().skip(1).collect();

@@ -422,7 +422,8 @@ fn the_example_works_with_explain_and_demo() {
 #[test]
 fn the_readme_shows_what_the_demo_prints() {
     let readme = std::fs::read_to_string(repository("README.md")).unwrap();
-    let sample = readme.split("```").nth(1).expect("a block of output");
+    let sample = readme.split("```").find_map(|it| it.strip_prefix("text"));
+    let sample = sample.expect("a block of output");
     let played = run(&["demo", "--once"]);
     let mut rest = assert_success(&played);
     let parts: Vec<_> = sample.split("…").map(str::trim).collect();
