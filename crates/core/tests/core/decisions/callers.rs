@@ -339,7 +339,7 @@ fn a_request_cannot_jump_to_a_time_that_no_value_supersedes() {
         let mut env = called_by("front");
         env.add(weighted(cached));
         admitted(&env, &weighted(sent), &weighted(cached))["metadata"]["annotations"][WEIGHTS]
-            .take(Subscriber::Controller)
+            .take()
     };
     assert_eq!(stored(OLD, "6325-04-08T15:04:31Z c=5"), OLD);
     let next = "5000-01-01T00:00:01Z a=1";
@@ -351,7 +351,7 @@ fn weights_are_not_added_beyond_the_size_limit_of_annotations() {
     let stored = |bytes: usize| {
         let sent = with(slice("abc"), "k", &"v".repeat(bytes - 1));
         admitted(&called_by("front"), &sent, &weighted(OLD))["metadata"]["annotations"][WEIGHTS]
-            .take(Subscriber::Controller)
+            .take()
     };
     let free = 262_144 - WEIGHTS.len() - OLD.len();
     assert_eq!((stored(free), stored(free + 1)), (json!(OLD), Value::Null));
