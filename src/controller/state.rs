@@ -56,7 +56,7 @@ impl ControllerState {
             match calls::configuration(&client, &configuration).await {
                 Ok(read) => self.set_scopes(read.scopes),
                 Err(error) => {
-                    tracing::debug!(configuration, %error, "reading the webhook's selectors failed")
+                    tracing::debug!(configuration, %error, "reading the webhook's selectors failed");
                 }
             }
             tokio::time::sleep(CONFIGURATION_PERIOD).await;

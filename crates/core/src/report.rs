@@ -163,8 +163,10 @@ impl<'a> Reporter<'a> {
         let names = self.cluster.service_names();
         let all = names.iter().map(|name| &**name).chain([""]);
         let selected = all.filter(|name| filter.selects(self.cluster, name));
-        let built = selected.flat_map(|name| build(self, name));
-        let mut services: Vec<S> = built.filter(|service| filter.keeps(row(service))).collect();
+        let entries = selected.flat_map(|name| build(self, name));
+        let mut services: Vec<S> = entries
+            .filter(|service| filter.keeps(row(service)))
+            .collect();
         services.sort_by(|a, b| sort.compare(row(a), row(b)));
         let measured = self.cluster.capacity();
         let mut capacity = CapacityReport::new(&measured);
