@@ -6,6 +6,7 @@ mod check;
 mod completions;
 mod connect;
 mod controller;
+mod dashboard;
 mod decisions;
 mod demo;
 mod explain;
@@ -61,6 +62,7 @@ enum Command {
     Serve(Box<serve::ServeArgs>),
     Demo(demo::DemoArgs),
     Explain(explain::ExplainArgs),
+    Dashboard(dashboard::DashboardArgs),
     Check(check::CheckArgs),
     Strip(strip::StripArgs),
     #[command(hide = true)]
@@ -162,6 +164,7 @@ pub fn main() -> ExitCode {
         Command::Serve(args) => serve::run(*args),
         Command::Demo(args) => demo::run(&args),
         Command::Explain(args) => explain::run(&args),
+        Command::Dashboard(args) => dashboard::run(&args),
         Command::Check(args) => check::run(&args),
         Command::Strip(args) => strip::run(&args),
         Command::Cleanup(args) => strip::cleanup::run(&args),

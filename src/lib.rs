@@ -24,6 +24,7 @@ mod file_watch;
 #[expect(dead_code, reason = "some properties generate their own cases")]
 #[path = "../tests/support/for_all.rs"]
 mod for_all;
+mod page;
 mod server;
 mod simulate;
 pub mod status;

@@ -27,7 +27,7 @@ pub use self::indexer::Indexer;
 pub use self::routes::router;
 pub use self::state::StatusState;
 use crate::server::connection::Timeouts;
-use crate::server::{Limits, Server, drain};
+use crate::server::{Limits, Server, bind, drain};
 use crate::telemetry::Metrics;
 
 pub(crate) const DEFAULT_ADDRESS: SocketAddr =
@@ -42,6 +42,14 @@ const LIMITS: Limits = Limits {
     },
     connections: 32,
 };
+
+/// Listens on 127.0.0.1. Without a port, prefers the default one, so that links to the page stay valid.
+pub(crate) fn bind_loopback(port: Option<u16>) -> io::Result<TcpListener> {
+    match port {
+        Some(port) => bind((Ipv4Addr::LOCALHOST, port).into()),
+        None => bind(DEFAULT_ADDRESS).or_else(|_| bind_loopback(Some(0))),
+    }
+}
 
 /// Keeps the index current, on a new thread.
 pub(crate) async fn run_indexer(state: Arc<StatusState>) {

@@ -43,7 +43,8 @@ use zonewise_core::words::{self, with_causes};
 /// Run a demo without a cluster
 ///
 /// Starts the webhook server on loopback with an in-memory certificate and a sample cluster. Sends it each
-/// EndpointSlice as an API server would, applies the patches, and shows each decision and its reason.
+/// EndpointSlice as an API server would, applies the patches, and shows each decision and its reason. Then serves the
+/// status page until Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise demo
@@ -83,13 +84,10 @@ fn read(files: &[PathBuf]) -> Result<Objects, Failure> {
 
 async fn run_demo(once: bool, objects: &Objects) -> Result<(), Failure> {
     let mut writer = objects.load(StoreRules::default(), Timestamp::now());
-    let settings = Settings {
-        replica: "demo".to_owned(),
-        ..Settings::default()
-    };
+    let settings = Settings::default();
     let slices = &objects.slices;
     let report = Report::new(&writer.cluster(), &settings, objects, &Filter::default());
-    let demo = DemoServer::start(&writer, settings)?;
+    let demo = DemoServer::start(objects, &writer, settings)?;
     let patched = submit_all(&report, slices, &demo, &mut writer).await?;
     show(&report, &demo).or_else(super::ignore_closed_pipe)?;
     if !once {
@@ -190,7 +188,7 @@ struct DemoServer {
 }
 
 impl DemoServer {
-    fn start(writer: &Writer, settings: Settings) -> Result<Self, Failure> {
+    fn start(objects: &Objects, writer: &Writer, settings: Settings) -> Result<Self, Failure> {
         let names = ["localhost".to_owned(), Ipv4Addr::LOCALHOST.to_string()];
         let bundle = certs::generate(&names, time::Duration::DAY).map_err(Failure::usage)?;
         let mut registry = Registry::default();
@@ -213,7 +211,7 @@ impl DemoServer {
         let webhook = start("webhook", Some(Arc::new(tls)), routes::webhook(app.clone()))?;
         Ok(Self {
             webhook,
-            status: start_status(&app, &mut registry).map_err(Failure::usage)?,
+            status: start_status(objects, &app, &mut registry).map_err(Failure::usage)?,
             metrics: start("metrics", None, admin::routes(app, Arc::new(registry)))?,
             client: client_with_ca(&bundle.ca, webhook)?,
             ca: bundle.ca,
@@ -272,15 +270,16 @@ Try it by hand; the pipeline decodes the base64 patch:
     'https://localhost:{}/mutate?timeout=1s' |
     jq -r '.response.patch // empty' | base64 -d | jq -c '.[]'
   curl http://{}/metrics
-  curl http://{}/api/v1/services
+  curl http://{status}/api/v1/services
 
+Status page: http://{status}/
 Press Ctrl-C to exit.
 ",
             dir.join("ca.crt").display(),
             dir.join("review.json").display(),
             self.webhook.port(),
             self.metrics,
-            self.status
+            status = self.status
         )
     }
 }
@@ -319,12 +318,22 @@ fn start_server(
     Ok(address)
 }
 
-/// Starts the status server on its default port, or on a free port if that one is taken.
-fn start_status(app: &App, registry: &mut Registry) -> std::io::Result<SocketAddr> {
-    let listener =
-        bind(status::DEFAULT_ADDRESS).or_else(|_| bind((Ipv4Addr::LOCALHOST, 0).into()))?;
+/// Serves the status page. It shows the objects without the patches, in mode Observe, so that its figures match the
+/// printed ones.
+fn start_status(
+    objects: &Objects,
+    app: &App,
+    registry: &mut Registry,
+) -> std::io::Result<SocketAddr> {
+    let listener = status::bind_loopback(None)?;
     let address = listener.local_addr()?;
-    let state = StatusState::new(app.cluster.clone(), app.settings.clone());
+    let settings = Settings {
+        replica: "demo".to_owned(),
+        mode: Mode::Observe,
+        ..Settings::default()
+    };
+    let unpatched = objects.load(StoreRules::default(), Timestamp::now());
+    let state = StatusState::new(unpatched.cluster(), Arc::new(settings));
     status::metrics::register(registry, state.clone(), 0);
     tokio::spawn(status::run_indexer(state.clone()));
     tokio::spawn(status::run_server(state, listener, app.metrics.clone()));

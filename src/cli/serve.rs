@@ -235,7 +235,7 @@ async fn serve(args: ServeArgs) -> Result<(), Failure> {
     admin::register(&mut registry, app.cluster.clone(), &watches);
     let current = certificate.current.clone();
     let (control, drain) = drain::channel();
-    let status = start_status(&args.status, &app, &mut registry, &mut tasks)?;
+    let (status, status_address) = start_status(&args.status, &app, &mut registry, &mut tasks)?;
     start_controller(
         &args,
         connection,
@@ -248,7 +248,7 @@ async fn serve(args: ServeArgs) -> Result<(), Failure> {
 
     let readiness = app.readiness.clone();
     let servers = Servers::bind(&args, app, current, clients.clone(), registry, &drain)?;
-    servers.log_start(args.decisions.settings().mode)?;
+    servers.log_start(status_address, args.decisions.settings().mode)?;
     servers.start(&mut tasks);
     if let Some(clients) = clients {
         tasks.spawn("the client CA reloader", clients.reload());
@@ -294,20 +294,22 @@ fn start_status(
     app: &App,
     registry: &mut Registry,
     tasks: &mut Tasks,
-) -> Result<Arc<StatusState>, Failure> {
+) -> Result<(Arc<StatusState>, Option<SocketAddr>), Failure> {
     let state = StatusState::new(app.cluster.clone(), app.settings.clone());
     status::metrics::register(registry, state.clone(), args.service_metrics.into());
     tasks.spawn("the status indexer", status::run_indexer(state.clone()));
+    let mut address = None;
     if args.status_api {
         let listener = bind(args.status_bind_address).map_err(|error| {
             Failure::usage(format!(
                 "{error}; change --status-bind-address, or pass --status-api false"
             ))
         })?;
+        address = listener.local_addr().ok();
         let server = status::run_server(state.clone(), listener, app.metrics.clone());
         tasks.spawn("the status server", server);
     }
-    Ok(state)
+    Ok((state, address))
 }
 
 /// Starts the certificate task. Also starts the controller if it is enabled and there is a cluster.
@@ -413,11 +415,12 @@ impl Servers {
         })
     }
 
-    fn log_start(&self, mode: Mode) -> Result<(), Failure> {
+    fn log_start(&self, status: Option<SocketAddr>, mode: Mode) -> Result<(), Failure> {
         tracing::info!(
             version = VERSION,
             webhook = %local_address(&self.webhook)?,
             metrics = %local_address(&self.metrics)?,
+            status = status.map(tracing::field::display),
             ?mode,
             "serving"
         );

@@ -19,6 +19,7 @@ use super::state::StatusState;
 use super::summary::ReplicaSummary;
 use crate::controller::state::FailingSlice;
 use crate::docs::doc_url;
+use crate::page;
 use zonewise_core::report::{CapacityReport, ServiceReport};
 
 type SharedStatus = State<Arc<StatusState>>;
@@ -26,7 +27,7 @@ type SharedStatus = State<Arc<StatusState>>;
 /// All routes, behind the Host check.
 pub fn router(state: Arc<StatusState>) -> Router {
     const NO_PATH: &str = concat!("there is no such path; see ", doc_url!("api.md"));
-    let router = Router::new()
+    let router = page::routes()
         .route("/api/v1/summary", get(summary))
         .route("/api/v1/services", get(services))
         .route("/api/v1/services/{namespace}/{name}", get(service))

@@ -4,6 +4,7 @@
 
 mod checks;
 mod command;
+mod dashboard;
 mod live;
 mod strips;
 mod versions;
@@ -33,6 +34,7 @@ tests![run_test:
 
 tests![live::a_viewer_gets_the_answers_of_a_replica()];
 tests![live::a_viewer_gets_all_pages()];
+tests![dashboard::dashboard_follows_the_leader()];
 tests![versions::version_queries_the_ready_replicas()];
 
 fn run_test(_: &str, test: for<'a> fn(&'a TestEnv) -> LocalBoxFuture<'a, ()>) {

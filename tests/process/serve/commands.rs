@@ -810,6 +810,7 @@ fn the_help_of_each_command_has_examples() {
         &["explain", "--help"],
         &["demo", "--help"],
         &["certs", "generate", "--help"],
+        &["dashboard", "--help"],
         &["completions", "--help"],
     ] {
         let output = run(command);

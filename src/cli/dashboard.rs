@@ -1,0 +1,119 @@
+//! `zonewise dashboard`.
+
+use std::io::{self, Write as _};
+use std::sync::Arc;
+
+use arc_swap::ArcSwapOption;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::{Response, StatusCode, Uri, header};
+use axum::response::IntoResponse;
+use axum::routing::get;
+use serde::Deserialize;
+
+use super::connect::ClusterArgs;
+use super::replicas::{ReplicaArgs, ReplicaPod};
+use super::{Failure, Signals};
+use crate::status::response::HttpError;
+use crate::status::summary::ReplicaIdentity;
+use crate::{page, status};
+
+/// Open the status page of an installation in the browser
+///
+/// Serves the page on 127.0.0.1 until Ctrl-C, and reads its data from the leader through a port-forward. Switches to
+/// another replica if that one stops or loses the lead. To see the page without a cluster, run `zonewise demo`.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  zonewise dashboard
+  zonewise dashboard --zonewise-namespace platform --no-open --port 9000
+
+Exit status:
+  0  stopped by Ctrl-C
+  2  no replica answers, the port is in use, or the arguments are wrong")]
+pub(super) struct DashboardArgs {
+    /// Only print the address; do not open the browser
+    #[arg(long)]
+    no_open: bool,
+    /// Local port; 0 picks a free one [default: 8081 if it is free]
+    #[arg(long)]
+    port: Option<u16>,
+    #[command(flatten)]
+    replicas: ReplicaArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+pub(super) fn run(args: &DashboardArgs) -> Result<(), Failure> {
+    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
+    runtime.block_on(serve(args))
+}
+
+async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
+    let listener = status::bind_loopback(args.port)
+        .map_err(|error| Failure::usage(format!("{error}; pass another --port")))?;
+    let url = format!("http://{}/", listener.local_addr().map_err(Failure::usage)?);
+    let upstream = Upstream {
+        client: args.cluster.connect().await?.client,
+        replicas: args.replicas.clone(),
+        pod: ArcSwapOption::empty(),
+    };
+    upstream.select_pod().await?;
+    let router = page::routes().route("/api/v1/{*path}", get(forward));
+    let router = status::guard::protect(router.with_state(Arc::new(upstream)));
+    let mut signals = Signals::new().map_err(Failure::usage)?;
+    tokio::spawn(axum::serve(listener, router).into_future());
+    writeln!(io::stdout(), "{url}").or_else(super::ignore_closed_pipe)?;
+    if !args.no_open && open::that_detached(&url).is_err() {
+        anstream::eprintln!("Can't start a browser. Open this address yourself.");
+    }
+    anstream::eprintln!("Press Ctrl-C to exit.");
+    signals.next().await;
+    Ok(())
+}
+
+/// Drops the pod's headers, so that a pod can't run a script in the user's browser.
+async fn forward(
+    State(upstream): State<Arc<Upstream>>,
+    uri: Uri,
+) -> Result<impl IntoResponse, HttpError> {
+    let response = upstream.get(&uri.to_string()).await;
+    let response =
+        response.map_err(|error| HttpError(StatusCode::BAD_GATEWAY, error.to_string()))?;
+    let json = [(header::CONTENT_TYPE, "application/json")];
+    Ok((response.status(), json, response.into_body()))
+}
+
+/// The replica that the page reads.
+struct Upstream {
+    client: kube::Client,
+    replicas: ReplicaArgs,
+    pod: ArcSwapOption<ReplicaPod>,
+}
+
+impl Upstream {
+    async fn get(&self, path: &str) -> Result<Response<Bytes>, Failure> {
+        if let Some(pod) = self.pod.load_full()
+            && let Ok(response) = pod.get(path).await
+            && !names_another_leader(response.body())
+        {
+            return Ok(response);
+        }
+        self.select_pod().await?.get(path).await
+    }
+
+    async fn select_pod(&self) -> Result<Arc<ReplicaPod>, Failure> {
+        let pod = self.replicas.leader(&self.client).await.map(Arc::new);
+        self.pod.store(pod.as_ref().ok().cloned());
+        pod
+    }
+}
+
+/// Only a summary names the leader. The page polls it.
+fn names_another_leader(body: &[u8]) -> bool {
+    #[derive(Deserialize)]
+    struct Roles {
+        replica: ReplicaIdentity,
+        leader: Option<String>,
+    }
+    serde_json::from_slice(body).is_ok_and(|it: Roles| it.leader.is_some() && !it.replica.leader)
+}

@@ -1,0 +1,72 @@
+// The state of the installation and of the nodes.
+
+import { h } from "./dom.js";
+import { bar, card, ceiling, count, notice, number, share } from "./parts.js";
+
+const MAX_NAMES = 20;
+
+const MODES = {
+  Observe: "zonewise decides, but writes no hints. The figures “as decided” show what mode Active would give.",
+  Off: "zonewise leaves EndpointSlices unchanged.",
+};
+
+const EXCLUSIONS = {
+  ControlPlane: "In the control plane",
+  NotSelected: "Not selected by --capacity-node-selector",
+  NotReady: "Not ready",
+  Settling: "New, still without zone or CPU",
+};
+
+function shortList(names) {
+  const more = names.length - MAX_NAMES;
+  return names.slice(0, MAX_NAMES).join(", ") + (more > 0 ? `, +${number(more)} more` : "");
+}
+
+export function header({ summary, error }) {
+  const fact = (label, value) => h("li", `${label} `, h("b", value));
+  return h("header.between",
+    h("a.brand", { href: "#/" },
+      h("img", { src: "icon.svg", alt: "", width: 28, height: 28 }), "zonewise ", h("small", summary?.replica.version)),
+    summary && h("ul.inline.hint", { "aria-label": "Installation" },
+      fact("Mode", summary.mode),
+      fact("Ceiling", ceiling(summary.settings.overloadThreshold)),
+      summary.controller ? fact("Leader", summary.leader ?? "none") : fact("Controller", "off"),
+      summary.controller && !summary.replica.leader && fact("Read from", summary.replica.name),
+      summary.capacity.frozen && fact("Capacity", "frozen")),
+    error ? h("p.badge.bad", "Offline") : summary && h("p.badge.good", "Live"));
+}
+
+export function alerts({ error, updated }) {
+  const age = updated ? ` The figures are from ${updated.toLocaleTimeString()}.` : "";
+  return error && notice("Connection lost:", `${error}. The page keeps trying.${age}`);
+}
+
+export function clusterNotices({ mode, capacity, failingServices }) {
+  return [
+    MODES[mode] && notice(`Mode ${mode}.`, MODES[mode], "info"),
+    capacity.frozen && notice("Capacity is frozen.", "Many nodes are NotReady, so zonewise keeps the earlier capacity."),
+    !capacity.usable && notice("The nodes allow no hints.", capacity.message),
+    failingServices.length > 0 && notice("Rewriting fails.", `${shortList(failingServices)}. Run zonewise check.`),
+  ];
+}
+
+export function zones(capacity) {
+  const item = (zone) =>
+    h("li", { key: zone.name },
+      h("div.between",
+        h("span", h("b", zone.name), " ",
+          h("span.hint", zone.region && `${zone.region} · `, `${number(zone.milliCPU / 1000)} CPU · ${count(zone.nodes, "node")}`)),
+        h("b", share(zone.share))),
+      bar(zone.share));
+  return card("Zones", `By default, each zone is assumed to send traffic by its share of ${capacity.measure === "Cpu" ? "CPU" : "nodes"}.`,
+    capacity.zones.length > 0 ? h("ul.zones", capacity.zones.map(item)) : h("p", "No zone has capacity."),
+    leftOut([...capacity.insufficientNodes, ...capacity.ignoredNodes]),
+    capacity.notes.map((note) => h("p.hint", note)));
+}
+
+function leftOut(nodes) {
+  const why = (node) => (node.missing ? `Without ${node.missing.join(" and ")}` : (EXCLUSIONS[node.because] ?? node.because));
+  const item = ([reason, group]) => h("li", h("b", `${reason}: `), shortList(group.map((node) => node.name)));
+  return nodes.length > 0 &&
+    h("details", h("summary", `${count(nodes.length, "node")} left out`), h("ul.hint", [...Map.groupBy(nodes, why)].map(item)));
+}

@@ -1,0 +1,118 @@
+// Reads the address, polls the status API and draws a view. The API sorts, filters and decides; the page only formats.
+
+import { alerts, header } from "./cluster.js";
+import { h, render } from "./dom.js";
+import { overview } from "./overview.js";
+import { empty } from "./parts.js";
+import { serviceView } from "./service.js";
+
+const POLL_MS = 2000;
+const TYPING_MS = 150;
+const TIMEOUT_MS = 45_000;
+const TOAST_MS = 3000;
+
+/** The state that views read. The address is `#/PATH?PARAMS`, and the overview has an empty path. */
+const app = {
+  path: "",
+  params: {},
+  summary: null,
+  /** The last response for each of the views' requests, as `{ url, version, body }`. */
+  answers: {},
+  error: null,
+  updated: null,
+  toast: null,
+  /** Where the user left the overview. */
+  back: { hash: "#/", scroll: 0 },
+
+  href(changed) {
+    const query = String(new URLSearchParams(Object.entries({ ...app.params, ...changed }).filter(([, value]) => value)));
+    return `#/${app.path}${query && "?"}${query}`;
+  },
+  /** Changes parameters without a new history entry. */
+  replace(changed) {
+    history.replaceState(null, "", app.href(changed));
+    navigate(TYPING_MS);
+  },
+  announce(text) {
+    app.toast = text;
+    draw();
+    if (text) schedule("toast", TOAST_MS, () => app.announce(null));
+  },
+};
+
+const view = () => (app.path ? serviceView : overview);
+const timers = {};
+let polling = new AbortController();
+
+function schedule(name, delay, action) {
+  clearTimeout(timers[name]);
+  timers[name] = setTimeout(action, delay);
+}
+
+/** The view shows the error of a 400, 404 or 500. Any other failure means that the replica is unavailable. */
+async function get(url, signal) {
+  const options = { signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) };
+  const response = await fetch(`api/v1/${url}`, options).catch(() => {
+    throw new Error("zonewise does not answer; check that it still runs");
+  });
+  const body = await response.json();
+  if (response.ok || (url !== "summary" && [400, 404, 500].includes(response.status))) return { ...body, status: response.status };
+  throw new Error(body.error);
+}
+
+async function poll(signal) {
+  try {
+    const summary = await get("summary", signal);
+    const version = `${summary.replica.name} ${summary.generation}`;
+    const isStale = ([name, url]) => app.error || app.answers[name]?.url !== url || app.answers[name].version !== version;
+    const stale = Object.entries(summary.synced ? view().requests(app) : {}).filter(isStale);
+    const answers = await Promise.all(stale.map(async ([name, url]) => [name, { url, version, body: await get(url, signal) }]));
+    Object.assign(app.answers, Object.fromEntries(answers));
+    Object.assign(app, { summary, error: null, updated: new Date() });
+  } catch (error) {
+    if (signal.aborted) return;
+    app.error = error.message;
+  }
+  if (!document.hidden) pollIn(POLL_MS);
+  draw();
+}
+
+function pollIn(delay) {
+  polling.abort();
+  polling = new AbortController();
+  schedule("poll", delay, () => poll(polling.signal));
+}
+
+function content() {
+  if (app.summary?.synced) return view().draw(app);
+  const waiting = empty("The replica has not synced yet", "It is reading the cluster. This page updates when it is done.");
+  return [h("h1", { tabindex: -1 }, "Status"), app.summary ? waiting : empty("Loading…")];
+}
+
+function draw() {
+  render(document.body, [
+    header(app),
+    h("div.alerts", { role: "alert" }, alerts(app)),
+    h("main", { key: `/${app.path}` }, content()),
+    h("div.toast", { role: "status" }, app.toast && h("p", app.toast)),
+  ]);
+  document.title = `${document.querySelector("h1").textContent} · zonewise`;
+}
+
+function navigate(delay) {
+  const previous = app.path;
+  if (!previous) app.back = { hash: app.href(), scroll: scrollY };
+  const [, path = "", query] = location.hash.match(/^#\/(services\/[^/?]+\/[^/?]+)?(?:\?(.*))?$/) ?? [];
+  Object.assign(app, { path, params: Object.fromEntries(new URLSearchParams(query)) });
+  draw();
+  pollIn(delay);
+  if (path === previous) return;
+  const origin = !path && [...document.links].find((link) => link.hash.split("?")[0] === `#/${previous}`);
+  (origin || document.querySelector("h1")).focus({ preventScroll: true });
+  scrollTo(0, path ? 0 : app.back.scroll);
+}
+
+history.scrollRestoration = "manual";
+addEventListener("hashchange", () => navigate(0));
+document.addEventListener("visibilitychange", () => pollIn(0));
+navigate(0);

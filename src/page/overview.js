@@ -1,0 +1,146 @@
+// The totals, the list of Services, and the Services that would gain most.
+
+import { clusterNotices, zones } from "./cluster.js";
+import { h } from "./dom.js";
+import {
+  badge, bar, busiest, card, count, decidedChanges, effect, empty, figure, number, serviceName, servicePath, share,
+} from "./parts.js";
+
+const PAGE_SIZE = 50;
+const TOP_GAINS = 4;
+
+/** The API's sort orders: the label, and whether the first row has the highest value. */
+const SORTS = {
+  problems: ["Problems first"],
+  name: ["By name"],
+  "in-zone": ["By in-zone share"],
+  busiest: ["By busiest endpoint", true],
+  endpoints: ["By ready endpoints", true],
+  gain: ["By gain", true],
+};
+
+const COLUMNS = [
+  ["Service", "name"], ["Decision", "problems"], ["Ready", "endpoints"], ["In zone", "in-zone"], ["Busiest", "busiest"], ["Why"],
+];
+
+const LEGEND = "Stripped: opted in, but gets no hints. Kept: no decision is possible, so the stored hints stay. " +
+  "Busiest: the highest load above the average. An arrow means now → as decided.";
+
+export const overview = {
+  // The parameters in the page's address are the API's.
+  requests: ({ params }) => ({
+    list: `services?${new URLSearchParams({ ...params, limit: PAGE_SIZE })}`,
+    gains: `services?gains=true&sort=gain&limit=${TOP_GAINS}`,
+  }),
+  draw: (app) => [
+    h("div.between",
+      h("h1", { tabindex: -1 }, "Traffic that stays in its zone"),
+      h("p.hint", "All figures are planned. zonewise measures no traffic.")),
+    clusterNotices(app.summary),
+    totals(app.summary),
+    h("div.overview", list(app), h("div.pair", gains(app), zones(app.summary.capacity))),
+  ],
+};
+
+const pending = (services) => `Still planning ${count(services, "Service")}…`;
+
+function totals({ totals: { now, after, withOverlap }, pendingGains }) {
+  const total = (label, meaning, { inZoneShare, worstOverload }, missing) =>
+    figure([label, h("span.muted", ` ${meaning}`)], share(inZoneShare), bar(inZoneShare),
+      inZoneShare == null ? missing || "No traffic to plan" : `Busiest endpoint: ${busiest(worstOverload)}`);
+  return h("dl.figures.totals",
+    total("Now", "with the stored hints", now),
+    total("As decided", "by zonewise", after),
+    total("Possible", "if all use Overlap", withOverlap, pendingGains > 0 && pending(pendingGains)));
+}
+
+function list(app) {
+  const { services, categories } = app.summary.totals;
+  return h("section.card", { id: "list" },
+    h("div.between",
+      h("h2", count(services, "Service")),
+      h("ul.inline", Object.entries(categories).map(([category, total]) => h("li", badge(category, `${number(total)} `))))),
+    controls(app),
+    results(app, app.answers.list?.body));
+}
+
+function controls(app) {
+  const { problems, gains: onlyGains, search = "", sort = "problems" } = app.params;
+  const reset = { problems: null, gains: null, sort: null, reverse: null, offset: null };
+  const tab = (label, isCurrent, changed) => h("a", { href: app.href({ ...reset, ...changed }), "aria-current": Boolean(isCurrent) }, label);
+  const onchange = ({ target }) => app.replace({ sort: target.value, reverse: null, offset: null });
+  const oninput = ({ target }) => app.replace({ search: target.value, offset: null });
+  return h("div.inline.controls",
+    h("nav.tabs", { "aria-label": "Filters" },
+      tab("All", !problems && !onlyGains),
+      tab(`Problems (${number(app.summary.totals.problems)})`, problems, { problems: true }),
+      tab("Would gain", onlyGains, { gains: true, sort: "gain" })),
+    h("input", { type: "search", value: search, oninput, placeholder: "Search", "aria-label": "Search by namespace or name" }),
+    h("select", { value: sort, onchange, "aria-label": "Order" },
+      Object.entries(SORTS).map(([value, [label]]) => h("option", { value }, label))));
+}
+
+function results(app, page) {
+  const showAll = h("a", { href: "#/" }, "Show all Services");
+  if (!page) return empty("Loading…");
+  if (page.error) return empty(page.error, showAll);
+  if (app.summary.totals.services === 0) return empty("No Services yet", "New Services appear here.");
+  const table = h("table.rows.services", { "aria-label": "Services" },
+    h("thead", h("tr", COLUMNS.map((column) => heading(app, column)))),
+    h("tbody", page.services.map(row)));
+  return [page.services.length > 0 ? table : empty("No Service matches", showAll), pager(app, page), h("p.hint", LEGEND)];
+}
+
+function heading(app, [label, sort]) {
+  const isCurrent = sort === (app.params.sort ?? "problems");
+  const direction = isCurrent && (!SORTS[sort][1] === !app.params.reverse ? "ascending" : "descending");
+  const href = app.href({ sort, reverse: isCurrent && !app.params.reverse, offset: null });
+  return h("th", { scope: "col", "aria-sort": direction }, sort ? h("a", { href }, label) : label);
+}
+
+const rowHref = (service) => `#/${servicePath(service)}${service.addressType === "IPv4" ? "" : `?type=${service.addressType}`}`;
+
+function link(service) {
+  const type = service.addressType !== "IPv4" && h("small", ` ${service.addressType}`);
+  return h("a.name", { href: rowHref(service) }, serviceName(service), type);
+}
+
+function row(service) {
+  const [inZone, load] = decidedChanges(service);
+  return h("tr", { key: rowHref(service), "data-category": service.category, "data-problem": service.problem },
+    h("th", { scope: "row" }, link(service)),
+    h("td.decision", badge(service.category), h("small", service.requested)),
+    h("td", { "data-label": "Ready" }, number(service.readyEndpoints)),
+    h("td", { "data-label": "In zone" }, bar((service.changes ? service.after : service.now).inZoneShare), inZone),
+    h("td", { "data-label": "Busiest" }, load),
+    h("td.why", service.why));
+}
+
+function pager(app, { total, services }) {
+  const offset = Number(new URLSearchParams(app.answers.list.url.split("?")[1]).get("offset"));
+  const step = (label, target, isPossible) => {
+    const onclick = () => {
+      location.hash = app.href({ offset: target });
+      document.getElementById("list").scrollIntoView();
+    };
+    return h("button", { onclick: isPossible ? onclick : null, "aria-disabled": !isPossible }, label);
+  };
+  const range = services.length > 0 ? `Rows ${number(offset + 1)}–${number(offset + services.length)} of ${number(total)}` : "No rows";
+  return h("div.between.pager",
+    h("p.hint", { role: "status" }, range),
+    total > PAGE_SIZE && h("div.inline.controls",
+      step("Previous", Math.max(offset - PAGE_SIZE, 0), offset > 0),
+      step("Next", offset + PAGE_SIZE, offset + PAGE_SIZE < total)));
+}
+
+function gains({ answers, summary: { pendingGains } }) {
+  const { services = [], total } = answers.gains?.body ?? {};
+  const item = (service) =>
+    h("li", { key: rowHref(service) },
+      h("div.between", link(service), h("span.hint", count(service.readyEndpoints, "endpoint"))),
+      effect(service.now, service.gain));
+  return card("Would gain most", "If they opt in to Overlap.",
+    services.length > 0 && h("ol.items.gains", services.map(item)),
+    pendingGains > 0 ? h("p.muted", pending(pendingGains)) : total === 0 && h("p", "No Service would gain from opting in."),
+    total > TOP_GAINS && h("a", { href: "#/?gains=true&sort=gain" }, `Show all ${number(total)}`));
+}

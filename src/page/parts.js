@@ -1,0 +1,80 @@
+// Formats and small components that the views share.
+
+import { h } from "./dom.js";
+
+// Rounds as `zonewise explain` does.
+const PERCENT = new Intl.NumberFormat("en", { style: "percent", roundingMode: "halfEven" });
+
+export const share = (fraction) => (fraction == null ? "–" : PERCENT.format(Math.abs(fraction).toFixed(9)));
+export const number = (value) => value.toLocaleString("en");
+export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
+export const portList = (ports) => ports.map((port) => port || "(unnamed)").join(", ");
+
+/** A threshold is a setting, so it keeps its decimals. */
+export const ceiling = (threshold) => `+${number(threshold * 100)}%`;
+
+export function busiest(overload) {
+  if (overload == null) return "–";
+  return share(overload) === "0%" ? "even" : `+${share(overload)}`;
+}
+
+/** The in-zone share and the busiest endpoint, each with an arrow if it changes. */
+export function changes(from, to) {
+  const change = (old, next) =>
+    old === next ? old : [h("span.muted", old, h("span", { role: "img", "aria-label": "to" }, " → ")), next];
+  return [
+    change(share(from.inZoneShare), share(to.inZoneShare)),
+    change(busiest(from.worstOverload), busiest(to.worstOverload)),
+  ];
+}
+
+export const decidedChanges = (row) => changes(row.now, row.changes ? row.after : row.now);
+
+export function effect(from, to = from) {
+  const [inZone, load] = changes(from, to);
+  return h("p.effect", h("span", "In zone ", h("b", inZone)), " ", h("span", "Busiest ", h("b", load)));
+}
+
+const CATEGORIES = {
+  Stripped: ["Stripped", "bad"],
+  Kept: ["Kept", "warn"],
+  Excluded: ["Excluded", "warn"],
+  Hinted: ["Hinted", "good"],
+  LeftToKubernetes: ["Left to Kubernetes"],
+  NotOptedIn: ["Not opted in"],
+  Idle: ["No ready endpoints"],
+  Ineligible: ["Not eligible"],
+};
+
+export function badge(category, prefix) {
+  const [label, tone = "quiet"] = CATEGORIES[category] ?? [category];
+  return h(`span.badge.${tone}`, prefix, label);
+}
+
+/** Repeats a figure that is also shown as text. */
+export const bar = (fraction) => h("span.bar", { style: `--value: ${fraction ?? 0}` });
+
+export const figure = (label, value, ...details) => h("div", h("dt", label), h("dd.value", value), h("dd", details));
+export const notice = (title, text, tone = "warning") => h(`p.notice.${tone}`, h("b", title), " ", text);
+export const empty = (title, text) => h("div.empty", h("p", h("b", title)), text && h("p.muted", text));
+
+export function card(title, subtitle, ...body) {
+  return h("section.card", h("div", h("h2", title), subtitle && h("p.hint", subtitle)), body);
+}
+
+export const serviceName = (row) => [h("bdi.namespace", row.namespace, "/"), h("wbr"), h("bdi", row.name)];
+export const servicePath = (row) => `services/${encodeURIComponent(row.namespace)}/${encodeURIComponent(row.name)}`;
+
+export function command(text, app) {
+  const copy = async ({ currentTarget }) => {
+    try {
+      await navigator.clipboard.writeText(text);
+      app.announce("Copied the command.");
+    } catch {
+      getSelection().selectAllChildren(currentTarget.previousSibling);
+      app.announce("The browser refused to copy. The command is selected instead.");
+    }
+  };
+  const words = text.split(" ").map((word, index) => [index > 0 && " ", h("span", word)]);
+  return h("div.command", h("code", words), h("button", { onclick: copy, "aria-label": `Copy ${text}` }, "Copy"));
+}

@@ -1,0 +1,91 @@
+// The view of one Service.
+
+import { remedies, tradeOff } from "./advice.js";
+import { h } from "./dom.js";
+import { badge, card, ceiling, count, decidedChanges, effect, empty, figure, notice, number, serviceName } from "./parts.js";
+import { traffic } from "./traffic.js";
+
+const WEIGHTS = {
+  Capacity: "their capacity",
+  ZoneWeights: "zonewise.dev/zone-weights",
+  Callers: "the callers' endpoints",
+  Stored: "the callers' stored weights",
+};
+
+const CALLER_PROBLEMS = {
+  OtherNamespace: "Excluded by --callers-across-namespaces=false",
+  NotFound: "This Service does not exist",
+  NoReadyEndpoints: "No ready endpoints",
+};
+
+export const serviceView = {
+  requests: ({ path }) => ({ service: path }),
+  draw(app) {
+    const answer = app.answers.service?.url === app.path ? app.answers.service.body : {};
+    const records = answer.services ?? [];
+    const service = records.find((record) => record.addressType === app.params.type) ?? records[0];
+    const tab = (record) =>
+      h("a", { href: app.href({ type: record.addressType, threshold: null }), "aria-current": record === service }, record.addressType);
+    return [
+      h("p", h("a", { href: app.back.hash }, "← Services")),
+      h("div.inline",
+        h("h1", { tabindex: -1 }, service ? serviceName(service) : app.path.replace("services/", "")),
+        service && badge(service.category),
+        records.length > 1 && h("nav.tabs", { "aria-label": "Address types" }, records.map(tab))),
+      h("div", { role: "status" }, service ? h("p.lead", service.cause) : absent(answer)),
+      service && details(service, answer, app),
+    ];
+  },
+};
+
+function absent({ status, error }) {
+  if (!status) return empty("Loading…");
+  if (status === 404) return empty("This Service does not exist", "It may have been deleted. It appears here if it is created again.");
+  return empty(error);
+}
+
+const time = (text) => h("time", { datetime: text }, new Date(text).toLocaleString([], { dateStyle: "medium", timeStyle: "medium" }));
+
+function details(service, answer, app) {
+  const failing = ({ name, tries, parked }) =>
+    notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries have stopped" : ""}. Run zonewise check.`);
+  return [
+    service.drifted && notice("Drifted.", "The stored slices differ from this decision."),
+    service.mode === "Observe" && service.changes && notice("Mode Observe.", "zonewise does not apply this decision.", "info"),
+    answer.failingSlices.map(failing),
+    service.notes.map((note) => notice("Note:", note, "info")),
+    figures(service),
+    h("div.pair", remedies(service, app), tradeOff(service, app)),
+    traffic(service),
+    h("div.pair", callers(service.weights), lastDecisions(service, answer)),
+  ];
+}
+
+function figures(service) {
+  const [inZone, load] = decidedChanges(service);
+  const when = service.changes ? "now → as decided" : "now and as decided";
+  return h("dl.figures",
+    figure("In zone", inZone, `Planned, ${when}${service.portsDiffer ? ", on the worst port" : ""}`),
+    figure("Busiest endpoint", load, `Planned; the ceiling is ${ceiling(service.threshold)}`),
+    figure("Ready endpoints", number(service.readyEndpoints), `${service.addressType}, in ${count(service.slices.length, "slice")}`),
+    figure("Opt-in", service.requested ?? "None", service.optIn && `By ${service.optIn}`));
+}
+
+function callers(weights) {
+  const item = ({ name, factor, problem, zones }) =>
+    h("li",
+      h("div.between", h("b", name), h("span.hint", `factor ${factor}`)),
+      h("p.muted", CALLER_PROBLEMS[problem] ?? Object.entries(zones).map(([zone, ready]) => `${ready} in ${zone}`).join(", ")));
+  const list = weights.callers.length > 0 && h("ul.items", weights.callers.map(item));
+  return (list || weights.source !== "Capacity") && card("Source of traffic", `The zones' shares follow ${WEIGHTS[weights.source]}.`, list);
+}
+
+function lastDecisions(service, { history, withoutHintsSince }) {
+  const item = (entry) =>
+    h("li", { key: entry.time },
+      h("div.between", h("span", h("b", entry.decision), " ", entry.reason), effect(entry.after)),
+      h("p.hint", time(entry.time), entry.heuristic && ` · ${entry.heuristic}`, ` · ${count(entry.readyEndpoints, "ready endpoint")}`));
+  const since = withoutHintsSince && [" Without hints since ", time(withoutHintsSince), "."];
+  return card("Last decisions", ["Changes since this replica started.", since],
+    h("ol.items.history", history.filter((entry) => entry.addressType === service.addressType).map(item)));
+}

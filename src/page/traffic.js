@@ -1,0 +1,70 @@
+// Where kube-proxy sends the traffic of a Service, and the load of its endpoints.
+
+import { h } from "./dom.js";
+import { bar, card, count, effect, portList, share } from "./parts.js";
+
+/** With more zones, a matrix needs the full width. */
+const FEW_ZONES = 5;
+
+/** One card for each port group now, and one as decided if that differs. */
+export function traffic(service) {
+  return service.portGroups.map(({ ports, now, after }, index) => {
+    const states = service.changes ? [["now", now], ["as decided", after]] : [["now and as decided", now]];
+    const suffix = service.portsDiffer ? `, port ${portList(ports)}` : "";
+    const limit = 1 + service.threshold;
+    const scale = 1.08 * Math.max(limit, ...[...now.loads, ...after.loads].map((group) => group.load));
+    const layout = after.matrix.length > FEW_ZONES ? "div.stack" : "div.pair";
+    const state = ([name, routing]) => {
+      const title = `Planned traffic ${name}${suffix}`;
+      const charts = h(layout, matrix(routing.matrix, title), loads(routing.loads, limit, scale));
+      return routing.matrix.length > 0 && h("section.card", h("div.between", h("h2", title), effect(routing)), charts);
+    };
+    return [h(layout, states.map(state)), regions(service.ports[index] ?? service, suffix)];
+  });
+}
+
+function matrix(flows, title) {
+  const hasElsewhere = flows.some((flow) => flow.elsewhere > 0);
+  const targets = [...flows.map((flow) => flow.from), ...(hasElsewhere ? ["other or no zone"] : [])];
+  const cell = (fraction, isLocal) =>
+    h(isLocal ? "td.local" : "td", { style: `--value: ${fraction}`, "data-unused": fraction === 0 }, share(fraction));
+  const row = (flow, from) =>
+    h("tr",
+      h("th", { scope: "row" }, flow.from, h("small", `sends ${share(flow.share)}`)),
+      targets.map((_, to) => cell(flow.to[to] ?? flow.elsewhere, from === to)));
+  return h("div",
+    h("h3", "From zone to zone"),
+    h("p.hint", "How kube-proxy spreads each zone's traffic. Outlined cells stay in zone."),
+    h("div.scroll", { tabindex: 0, role: "group", "aria-label": title },
+      h("table.matrix",
+        h("thead", h("tr", ["from ↓ to →", ...targets].map((name) => h("th", { scope: "col" }, name)))),
+        h("tbody", flows.map(row)))));
+}
+
+function loads(groups, limit, scale) {
+  const item = ({ zone, hints, load, count: endpoints }) => {
+    const isOver = load - limit > 1e-9;
+    return h(isOver ? "li.over" : "li",
+      h("b", share(load), isOver && ", over the ceiling:"),
+      ` ${count(endpoints, "endpoint")} in ${zone ?? "another or no zone"} `,
+      h("span.hint", hints.length > 0 ? `hinted for ${hints.join(", ")}` : "without hints"),
+      bar(load / scale));
+  };
+  return h("div",
+    h("h3", "Load of each endpoint"),
+    h("p.hint", `The average is 100%. The mark is the ceiling of ${share(limit)}.`),
+    h("ul.loads", { style: `--ceiling: ${limit / scale}` }, groups.map(item)));
+}
+
+function regions({ regions: all, inRegionShare }, suffix) {
+  if (!all) return null;
+  const row = (region) =>
+    h("tr",
+      h("th", { scope: "row" }, region.name),
+      [share(region.share), region.endpoints, share(region.averageLoad)].map((text) => h("td", text)));
+  const subtitle = `As decided, ${share(inRegionShare)} of the planned traffic stays in its region.`;
+  return card(`Regions${suffix}`, `${subtitle} With hints, the ceiling applies to each region's own average.`,
+    h("table.rows",
+      h("thead", h("tr", ["Region", "Sends", "Ready", "Load with hints"].map((name) => h("th", { scope: "col" }, name)))),
+      h("tbody", all.map(row))));
+}
