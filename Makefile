@@ -27,6 +27,8 @@ CHART_TOOLS := $(HELM) $(HELM_3) $(HELM_DOCS) $(PROMTOOL) $(CHART_CRDS)
 CHART_ENV := ZONEWISE_HELM=$(abspath $(HELM)) ZONEWISE_HELM_3=$(abspath $(HELM_3)) ZONEWISE_HELM_DOCS=$(abspath $(HELM_DOCS)) \
 	ZONEWISE_PROMTOOL=$(abspath $(PROMTOOL)) ZONEWISE_CRDS=$(abspath $(CHART_CRDS))
 CLUSTER_ENV := ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) $(CHART_ENV)
+PAGE_MODULES := tests/page/node_modules/.package-lock.json
+PAGE_NODE := ZONEWISE_TEST_BINARY=$(TARGET)/debug/zonewise node
 PANIC_TEST := serve::answers::a_panic_in_a_decision_affects_only_its_request
 FULL_SIZE := certificates::rotations_under_load certificates::files_swapped_under_load \
 	controller::nodes_join_one_zone controller::a_rollout_is_left_alone
@@ -58,7 +60,7 @@ go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) $(call fast_go,inst
 # The steps of `make test`, each also a target.
 TEST_STEPS := test-library test-docs test-process test-chart
 
-.PHONY: help demo test $(TEST_STEPS) test-cluster ci full-size controlplane chart-tools chart-readme quantities lint docs bench simulate-bench replica-table memory-bench image clean
+.PHONY: help demo test $(TEST_STEPS) test-page page-tools screenshot test-cluster ci full-size controlplane chart-tools chart-readme quantities lint docs bench simulate-bench replica-table memory-bench image clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -91,6 +93,22 @@ test-chart:
 	@if [ -x $(HELM) ]; then $(CHART_ENV) cargo test --workspace --test chart --no-fail-fast; \
 		else echo 'SKIPPED: helm is not built; `make chart-tools` builds it'; fi
 
+test-page: page-tools ## Test the status page in a browser (needs Node.js, Chromium and chromedriver)
+	$(call step,the status page in Chromium)
+	@$(PAGE_NODE) --test --test-reporter spec tests/page/page.test.js
+
+screenshot: page-tools ## Write docs/dashboard.png and docs/three-zones.svg
+	@$(PAGE_NODE) tests/page/pictures.js
+
+# `cargo build` selects other features than the tests do, and would compile dependencies again.
+page-tools: $(PAGE_MODULES)
+	@command -v chromedriver >/dev/null || { echo 'Install Chromium and its driver; on Debian: apt-get install chromium chromium-driver'; exit 1; }
+	@cargo test --quiet --workspace --no-run --test process
+
+$(PAGE_MODULES): tests/page/package-lock.json
+	@command -v npm >/dev/null || { echo 'Install Node.js 20.11 or newer, with npm'; exit 1; }
+	@cd tests/page && npm ci
+
 test-cluster: $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
@@ -106,6 +124,7 @@ ci: $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs ## Run all checks that a
 	@$(MAKE) --no-print-directory test CASES=$(CASES)
 	$(call step,the chart with helm 3 and promtool and helm-docs)
 	@$(CHART_ENV) cargo test --workspace --test chart -- --ignored
+	@$(MAKE) --no-print-directory test-page
 	$(call step,on the control plane)
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- --include-ignored $(TEST_THREADS)
 
@@ -189,4 +208,4 @@ image: ## Build the container image with docker, podman or buildah (see docs/ima
 
 clean: ## Remove build output and cached tools
 	@cargo clean
-	@rm -rf $(CACHE)
+	@rm -rf $(CACHE) tests/page/node_modules

@@ -1,0 +1,260 @@
+// Tests the status page of the real binary in Chromium.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, afterEach, test } from "node:test";
+import axe from "axe-core";
+import { Key } from "selenium-webdriver";
+import { ROOT, demo, emulate, eventually, run, serve, startBrowser } from "./harness.js";
+import { OVERLAP, node, nodes, service, slice } from "./objects.js";
+import { threeZones } from "./three-zones.js";
+
+const browser = startBrowser();
+const sample = await demo();
+after(() => Promise.all([browser.quit(), sample.stop()]));
+
+const NAMES = ".services tbody th";
+const inPage = (script, ...args) => browser.executeScript(script, ...args);
+const texts = (css) => inPage((css) => [...document.querySelectorAll(css)].map((it) => it.innerText.replace(/\s+/g, " ").trim()), css);
+const press = (...keys) => browser.actions().sendKeys(...keys).perform();
+const click = (text) => eventually(() => browser.findElement({ xpath: `(//a|//button|//summary)[.="${text}"]` }).click());
+const focused = () => inPage(() => document.activeElement.ariaLabel ?? document.activeElement.textContent);
+const logs = async () => (await browser.manage().logs().get("browser")).map((entry) => entry.message);
+
+/** Waits until the elements have exactly these texts, or until their joined text matches a pattern. */
+function shows(css, expected) {
+  const check = (actual) => (Array.isArray(expected) ? assert.deepEqual(actual, expected) : assert.match(actual.join("\n"), expected));
+  return eventually(async () => check(await texts(css)));
+}
+
+async function open(server, address = "") {
+  await browser.get("about:blank");
+  await emulate(browser);
+  await browser.get(`${server.url}#/${address}`);
+}
+
+async function tabTo(label) {
+  for (let presses = 0; !(await focused()).startsWith(label); presses++) {
+    assert.ok(presses < 30, `Tab does not reach ${label}`);
+    await press(Key.TAB);
+  }
+}
+
+async function fits(width, scheme) {
+  await emulate(browser, { width, scheme });
+  const overflowing = await inPage(() =>
+    [...document.querySelectorAll("html, .card")].filter((it) => it.scrollWidth > it.clientWidth).map((it) => it.innerText.slice(0, 40)));
+  assert.deepEqual(overflowing, [], `at ${width} px`);
+}
+
+/** Accepts no finding of any impact. */
+async function audit() {
+  await inPage(axe.source);
+  for (const [width, scheme] of [[360, "dark"], [1280, "light"]]) {
+    await fits(width, scheme);
+    const found = await inPage(async () => (await window.axe.run({ preload: false, resultTypes: ["violations"] })).violations);
+    assert.deepEqual(found.map(({ id, nodes: [first] }) => `${id}: ${first.html} ${first.failureSummary}`), [], scheme);
+  }
+}
+
+// The log has every exception, policy violation and failed request. Some tests make API requests fail.
+afterEach(async () => {
+  assert.deepEqual((await logs()).filter((line) => !/^http:\/\/127\.0\.0\.1:\d+\/api\/v1\/\S+ - Failed to load/.test(line)), []);
+});
+
+test("the demo shows the totals, problems first, the zones and who would gain", async () => {
+  await open(sample);
+  const [, ...totals] = run(["explain", "-A", "-f", "examples/cluster.yaml"]).match(/(\d+%) now, (\d+%) as decided, (\d+%) if/);
+  await shows(".totals .value", totals);
+  await shows(".services tbody tr:nth-child(2)", ["shop/checkout Stripped Auto 5 35% even needs 2 pods, or Overlap (65%)"]);
+  await shows(".gains li", /^shop\/blog 6 endpoints In zone 33% → 62% Busiest even → \+12%$/m);
+  await shows(".zones li:first-child", ["zone-a 16 CPU · 2 nodes 50%"]);
+  await click("5 nodes left out");
+  await shows("details li", /^Not ready: worker-c3$/m);
+  await audit();
+});
+
+test("every Service of the demo has a complete view", async () => {
+  await open(sample);
+  await shows(NAMES, /checkout/);
+  for (const link of await inPage((css) => [...document.querySelectorAll(css)].map((it) => it.href), `${NAMES} a`)) {
+    await browser.get(link);
+    await shows("main:has(.history li) h1", [link.match(/shop\/\w+/)[0]]);
+    assert.doesNotMatch((await texts("main"))[0], /undefined|null|NaN|\[object/);
+    await fits(360);
+  }
+});
+
+test("the keyboard reaches a Service, tries a ceiling, copies its command and goes back", async () => {
+  await open(sample);
+  await shows(NAMES, /checkout/);
+  await tabTo("Search");
+  await press("check");
+  await shows(NAMES, ["shop/checkout"]);
+  await tabTo("shop/checkout");
+  await press(Key.ENTER);
+  await shows(".lead", /the zones need at least 7/);
+  await shows("h1:focus", ["shop/checkout"]);
+  await shows(".remedies h3", ["Add 2 ready endpoints", "Raise the ceiling to +25%", "Switch to Overlap"]);
+  await tabTo("Ceiling");
+  await press(Key.ARROW_RIGHT);
+  await shows(".result", ["Ceiling +25% In zone 35% → 100% Busiest even → +25%"]);
+  await press(Key.TAB, Key.ENTER);
+  await shows(".toast", ["Copied the command."]);
+  await browser.setPermission("clipboard-read", "granted");
+  const command = "kubectl annotate --overwrite -n shop svc/checkout zonewise.dev/overload-threshold=0.25";
+  assert.equal(await inPage(() => navigator.clipboard.readText()), command);
+  await audit();
+  await browser.navigate().back();
+  await shows(NAMES, ["shop/checkout"]);
+  await shows("a:focus", ["shop/checkout"]);
+});
+
+test("a link selects an address type or a ceiling, and a wrong link says what is wrong", async () => {
+  await open(sample, "services/shop/web?type=IPv6");
+  await shows("[aria-current]", ["IPv6"]);
+  await shows(".matrix tbody tr:first-child", ["zone-a sends 50% 33% 33% 33%", "zone-a sends 50% 67% 17% 17%"]);
+  await click("IPv4");
+  await shows(".figures", /IPv4/);
+  await open(sample, "services/shop/checkout?threshold=0.25");
+  await shows(".result h3", ["Ceiling +25%"]);
+  await open(sample, "?sort=size");
+  await shows(".empty", /size/);
+  await click("Show all Services");
+  await shows(NAMES, /checkout/);
+});
+
+test("the page loads only its own files, and the policy blocks markup and other hosts", async () => {
+  await open(sample);
+  await shows(NAMES, /checkout/);
+  const origins = await inPage(() => performance.getEntriesByType("resource").map((entry) => new URL(entry.name).host));
+  assert.deepEqual([...new Set(origins)], [sample.address]);
+  assert.deepEqual(await logs(), []);
+  await assert.rejects(inPage(() => (document.body.innerHTML = "<b>")), /TrustedHTML/);
+  await assert.rejects(inPage((url) => fetch(url, { mode: "no-cors" }), sample.url.replace("127.0.0.1", "localhost")));
+  assert.match((await logs()).join(), /connect-src/);
+});
+
+test("2,000 Services are paged, sorted and filtered, and going back restores the position", async (t) => {
+  const many = Array.from({ length: 1999 }, (_, index) => service(`s${1000 + index}`, [1, 1, index === 700 ? 9 : 1]));
+  await open(await serve(t, [...nodes(), ...many.flat(), ...service("tiny", [1, 1, 0], { mode: "Auto" })]));
+  await shows(".pager", /^Rows 1–50 of 2,000/);
+  await shows(NAMES, /^shop\/tiny\nshop\/s1000\n/);
+  await click("Next");
+  await shows(NAMES, /^shop\/s1049(\n.*){49}$/);
+  const position = await inPage(() => {
+    scrollTo(0, 1500);
+    document.querySelector("a[href$=s1085]").click();
+    return scrollY;
+  });
+  await shows(".lead", ["Not opted in."]);
+  await click("← Services");
+  await shows("a:focus", ["shop/s1085"]);
+  assert.deepEqual([position, await inPage(() => scrollY)], [1500, 1500]);
+  await click("Ready");
+  await shows(NAMES, /^shop\/s1700\n/);
+  await click("Ready");
+  await shows(NAMES, /^shop\/tiny\n/);
+  await shows("[aria-sort=ascending]", ["Ready"]);
+  await click("Problems (1)");
+  await shows(NAMES, ["shop/tiny"]);
+  await click("Would gain");
+  await shows(NAMES, /^shop\/s\d+\n/);
+});
+
+test("a Service changes while it is shown, and keeps focus, scroll, selection and slider", async (t) => {
+  const cluster = (mode) => [...nodes(), ...service("web", [2, 2, 1], { mode })];
+  const replica = await serve(t, cluster("Auto"));
+  await open(replica, "services/shop/web");
+  await shows("h1 + .badge", ["Stripped"]);
+  await browser.findElement({ css: "[type=range]" }).sendKeys(Key.END);
+  await inPage(() => {
+    getSelection().selectAllChildren(document.querySelector("h1"));
+    scrollTo(0, 50);
+  });
+  replica.write(cluster(OVERLAP));
+  await shows(".figures .value", ["33% → 73%", "even → +17%", "5", "Overlap"]);
+  await shows(".history li", /^Hints .*\nStrip /);
+  await shows(".result h3", ["Ceiling +67%"]);
+  assert.deepEqual([await focused(), ...(await inPage(() => [scrollY, String(getSelection())]))], ["Ceiling", 50, "shop/web"]);
+  replica.write(nodes());
+  await shows(".empty", /This Service does not exist/);
+  await click("← Services");
+  await shows(".empty", /No Services yet/);
+});
+
+test("the list survives a restart, and a row that moves keeps the focus", async (t) => {
+  const cluster = (mode) => [...nodes(), ...service("a", [1, 1, 1]), ...service("b", [1, 0, 0], { mode })];
+  const replica = await serve(t, cluster());
+  await open(replica);
+  await shows(NAMES, ["shop/a", "shop/b"]);
+  await inPage(() => document.querySelector(".services a[href$='/b']").focus());
+  await replica.stop();
+  await shows("[role=alert]", /^Connection lost.*The figures are from/);
+  await serve(t, cluster("Auto"), { address: replica.address, mode: "Observe" });
+  await shows(NAMES, ["shop/b", "shop/a"]);
+  await shows(".notice b", ["Mode Observe."]);
+  assert.equal(await focused(), "shop/b");
+});
+
+test("hostile names are text, and the longest names fit", async (t) => {
+  const [markup, name] = ["<img src=x onerror=alert(1)>", "w".repeat(63)];
+  const zones = [markup, "__proto__", name];
+  const cluster = [...nodes(zones), node(name, name.repeat(4), "False"), ...service(name, [2, 2, 1], { zones, mode: "Auto" })];
+  const replica = await serve(t, [...cluster, ...service("constructor", [1], { zones, mode: markup })]);
+  await open(replica);
+  await shows(".zones span > b", zones);
+  await click("1 node left out");
+  await fits(1280);
+  await fits(360);
+  await click(`shop/${name}`);
+  await shows(".matrix thead th + th", zones);
+  await fits(360);
+  await open(replica, "services/shop/constructor");
+  await shows(".lead", /<img src=x onerror=alert\(1\)>/);
+  await open(replica, `?sort=${markup}`);
+  await shows(".empty", /<img src=x onerror=alert\(1\)>/);
+  await open(replica, `services/shop/${markup}%`);
+  await shows(".empty", /does not exist/);
+});
+
+test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
+  const options = { zones: [..."abcdefghijkl"].map((letter) => `eu-central-1${letter}`), sameZone: true, mode: OVERLAP };
+  const web = [...service("web", [1, ...Array(11).fill(2)], options), slice("web", Array(12).fill(1), { ...options, port: 90 })];
+  await open(await serve(t, [...nodes(options.zones), ...web]), "services/shop/web");
+  const titles = ["now, port p80", "as decided, port p80", "now, port p90", "as decided, port p90"];
+  await shows(".card:has(.matrix) h2", titles.map((title) => `Planned traffic ${title}`));
+  await shows(".over", ["192%, over the ceiling: 1 endpoint in eu-central-1a hinted for eu-central-1a"]);
+  await fits(1280);
+  await fits(360);
+});
+
+test("regions and callers", async (t) => {
+  const server = await demo("-f", "examples/callers-and-regions.yaml");
+  t.after(server.stop);
+  await open(server, "services/shop/api");
+  await shows(".rows tbody th", ["eu-1", "on-prem"]);
+  await shows(".items li", /^shop\/frontend factor 1 1 in dc-1, 3 in eu-1a, 1 in eu-1b$/m);
+  await audit();
+});
+
+test("brief states: not synced, gains pending, frozen, and a replica that does not lead", async () => {
+  const answerWith = (changed) =>
+    inPage((changed) => {
+      window.realFetch ??= fetch;
+      window.fetch = async (url) => Response.json({ ...(await (await window.realFetch(url)).json()), ...changed });
+      document.dispatchEvent(new Event("visibilitychange"));
+    }, changed);
+  const { capacity, totals } = await (await fetch(`${sample.url}api/v1/summary`)).json();
+  await open(sample);
+  await answerWith({ synced: false, controller: true, leader: "other" });
+  await shows(".empty", /has not synced yet/);
+  await shows("header", /Leader other Read from \S/);
+  await answerWith({ pendingGains: 7, totals: { ...totals, withOverlap: {} }, capacity: { ...capacity, frozen: true } });
+  await shows(".totals > :last-child dd", ["–", "Still planning 7 Services…"]);
+  await shows(".notice b", ["Mode Observe.", "Capacity is frozen."]);
+});
+
+test("the picture of three zones has the figures of explain", () => {
+  assert.equal(fs.readFileSync(`${ROOT}/docs/three-zones.svg`, "utf8"), threeZones(), "run `make screenshot`");
+});
