@@ -6,7 +6,6 @@ use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 
-use super::evaluation::SliceWrite;
 use super::removal::{self, Removal, StoredSlice};
 use super::work_queue::{SliceName, WriteOutcome};
 use crate::api::{ApiError, call, objects};
@@ -15,6 +14,7 @@ use crate::webhook_configuration::{self, Kind};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::decide::Decision;
+use zonewise_core::decide::drift::SliceWrite;
 use zonewise_core::settings::FIELD_MANAGER;
 
 /// How often to read the webhook configuration.

@@ -20,7 +20,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::calls::WebhookScopes;
-use super::evaluation::{ServiceEvaluation, SliceWrite};
+use super::evaluation::ServiceEvaluation;
 use super::events::Events;
 use super::lease::Leadership;
 use super::metrics::ControllerMetrics;
@@ -32,6 +32,7 @@ use crate::telemetry::Labels;
 use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity};
+use zonewise_core::decide::drift::SliceWrite;
 use zonewise_core::decide::settling::Settling;
 use zonewise_core::settings::Settings;
 

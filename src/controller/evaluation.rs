@@ -10,9 +10,9 @@ use zonewise_core::cluster::slices::Slices;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::callers::CallerCounts;
+use zonewise_core::decide::drift::SliceWrite;
 use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::weights::WeightsAction;
-use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, removal, summary};
+use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, summary};
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::{Mode, Settings};
 
@@ -41,18 +41,6 @@ pub struct DriftedSlice {
     /// evidence, because the webhook may have stripped it on purpose.
     pub(crate) was_bypassed: bool,
     pub(crate) write: SliceWrite,
-}
-
-/// How to reconcile a drifted slice.
-#[derive(Debug, Clone)]
-pub enum SliceWrite {
-    /// Send an empty patch, so that the API server calls the webhook. Patching the hints directly would make zonewise
-    /// the field manager of `endpoints`.
-    Resubmit,
-    /// A merge patch sets or removes `zonewise.dev/weights`. It also resubmits the slice.
-    Weights(Option<StoredWeights>),
-    /// A patch removes the hints, because the webhook ignores Services that are not opted in.
-    Remove(Decision),
 }
 
 /// The decision for the slices of one address type.
@@ -111,11 +99,7 @@ fn evaluate_slices(
     leftovers: &HashSet<Box<str>>,
 ) -> ServiceEvaluation {
     let slices = || state.slices.iter().map(|slice| &**slice);
-    let has_hint = |slice: &&SliceRecord| {
-        let mut endpoints = slice.endpoints.iter();
-        endpoints.any(|endpoint| !endpoint.hints.zones().is_empty())
-    };
-    let hinted = address_types(slices().filter(has_hint));
+    let hinted = address_types(slices().filter(|slice| slice.has_zone_hints()));
     let mut evaluation = ServiceEvaluation::default();
     for slice in slices() {
         let decision = decide(
@@ -129,13 +113,10 @@ fn evaluate_slices(
         if let Some(Reason::IgnoredManager { .. }) = decision.reason {
             continue;
         }
-        let record = state.service.as_deref();
-        let strip = removal::strip_stale(record, &decision, slice, leftovers.contains(&slice.name));
-        let is_in_sync = strip.is_none() && !decision.differs(slice);
-        let write = match (strip, WeightsAction::for_drift(snapshot, &decision, slice)) {
-            (Some(strip), _) => Some(SliceWrite::Remove(strip)),
-            (None, WeightsAction::Set(weights)) => Some(SliceWrite::Weights(weights.cloned())),
-            (None, _) => (!is_in_sync).then_some(SliceWrite::Resubmit),
+        let write = SliceWrite::needed(snapshot, &decision, slice, leftovers.contains(&slice.name));
+        let is_in_sync = match &write {
+            Some(SliceWrite::Weights(_)) => !decision.differs(slice),
+            write => write.is_none(),
         };
         if let Some(callers) = decision.callers() {
             let count = || CallerCounts::take(snapshot, service, callers, settings);
@@ -214,11 +195,8 @@ impl ServiceEvaluation {
 
     /// Whether any slice of this address type has a hint.
     pub(crate) fn has_hints(&self, address_type: AddressType) -> bool {
-        let slices = self
-            .slices()
-            .filter(|slice| slice.address_type == address_type);
-        let mut endpoints = slices.flat_map(|slice| &slice.endpoints);
-        endpoints.any(|endpoint| !endpoint.hints.zones().is_empty())
+        self.slices()
+            .any(|slice| slice.address_type == address_type && slice.has_zone_hints())
     }
 
     /// Whether the mode allows writes.

@@ -103,13 +103,9 @@ fn lacks_hints(cluster: &Cluster, name: &str, row: &ServiceRow) -> bool {
         return false;
     }
     let state = cluster.service(name).unwrap_or_default();
-    let slices = state
-        .slices
-        .iter()
-        .filter(|slice| slice.address_type.as_str() == row.address_type);
-    let mut endpoints = slices.flat_map(|slice| slice.endpoints.iter());
+    let mut hinted = state.slices.iter().filter(|slice| slice.has_zone_hints());
     row.category == Category::Stripped
-        || endpoints.all(|endpoint| endpoint.hints.zones().is_empty())
+        || !hinted.any(|slice| slice.address_type.as_str() == row.address_type)
 }
 
 fn is_same_decision(a: &ServiceRow, b: &ServiceRow) -> bool {

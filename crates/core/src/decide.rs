@@ -5,6 +5,7 @@
 
 pub mod callers;
 mod decision;
+pub mod drift;
 pub mod endpoint_set;
 mod hints;
 mod kept;

@@ -22,8 +22,11 @@
 //! | siblings: planning around the hints of other slices | `decide/hints.rs` |
 //! | evaluation: load, in-zone share and the guarantee | [`planner::evaluation`] |
 //! | Kept: hints stay if no decision is possible | `decide/kept.rs` |
+//! | drift: which stored slices need a write | [`decide::drift`] |
 //! | removal: which hints to remove after an opt-in ends, or for `zonewise strip` | [`decide::removal`] |
 //! | remedies: changes that would give a Service hints | [`decide::remedy`] |
+//! | gain: which Services would benefit from opting in | `report/advice.rs` |
+//! | problems: how lists and totals classify a Service | `report/row.rs` |
 //! | patch: a decision as a JSON patch | [`mod@patch`] |
 //! | trigger time: a write that changes nothing is not stored | [`webhook::trigger_time`] |
 //!

@@ -9,10 +9,11 @@ use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
 
 use super::DriftController;
-use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, SliceWrite, evaluate};
+use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
 use crate::telemetry::Labels;
 use crate::webhook_configuration::scope;
 use zonewise_core::decide::Verdict;
+use zonewise_core::decide::drift::SliceWrite;
 
 /// How long evaluations run before they yield to other tasks.
 const YIELD_AFTER: Duration = Duration::from_millis(10);

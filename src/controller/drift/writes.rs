@@ -9,11 +9,11 @@ use tokio::time::Instant;
 use super::{DriftController, MAX_TASKS, TaskResult};
 use crate::api::ApiError;
 use crate::controller::calls::{self, CONFIGURATION_PERIOD, WebhookScopes};
-use crate::controller::evaluation::SliceWrite;
 use crate::controller::work_queue::{SliceName, WriteOutcome};
 use crate::webhook_configuration::scope;
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::store::MeasuredCapacity;
+use zonewise_core::decide::drift::SliceWrite;
 
 impl DriftController {
     pub(super) fn may_write(&self) -> bool {

@@ -268,6 +268,11 @@ impl SliceRecord {
         }
     }
 
+    /// Whether any endpoint, ready or not, is hinted for a zone.
+    pub fn has_zone_hints(&self) -> bool {
+        self.endpoints.iter().any(|it| !it.hints.zones().is_empty())
+    }
+
     /// The nodes that the endpoint at `index` is hinted for.
     pub fn hinted_nodes(&self, index: usize) -> impl Iterator<Item = NameHash> {
         let all = self.node_hints.as_deref().unwrap_or_default();

@@ -23,7 +23,7 @@ pub fn strip_stale(
     };
     let distribution = service.and_then(|service| service.traffic_distribution);
     let is_stale = match reason {
-        Reason::NotOptedIn => left_behind && slice.endpoints.iter().any(is_hinted),
+        Reason::NotOptedIn => left_behind && slice.has_zone_hints(),
         Reason::LeftToKubernetes | Reason::OptedOut => {
             distribution == Some(TrafficDistribution::SameZone)
                 && slice.manager == Manager::EndpointSliceController
@@ -32,10 +32,6 @@ pub fn strip_stale(
         _ => false,
     };
     is_stale.then(|| Decision::bare(reason.clone()))
-}
-
-fn is_hinted(endpoint: &EndpointRecord) -> bool {
-    !endpoint.hints.zones().is_empty()
 }
 
 /// The EndpointSlice controller hints an endpoint only for its own zone (k8s.io/endpointslice/trafficdist).

@@ -2,7 +2,6 @@
 
 use super::Snapshot;
 use super::decision::{Decision, Verdict};
-use crate::cluster::slice::SliceRecord;
 use crate::cluster::weights::StoredWeights;
 use crate::planner::reason::Reason;
 
@@ -32,20 +31,5 @@ impl<'a> WeightsAction<'a> {
             }
             _ => Self::Set(None),
         }
-    }
-
-    /// Like [`Self::of`], but returns `Leave` if `stored` already has the right annotation or the verdict is `Kept`.
-    pub fn for_drift(
-        snapshot: &'a Snapshot<'_>,
-        decision: &Decision,
-        stored: &SliceRecord,
-    ) -> Self {
-        let action = Self::of(snapshot, decision);
-        if action == WeightsAction::Set(stored.weights.as_ref())
-            || decision.verdict() == Verdict::Kept
-        {
-            return Self::Leave;
-        }
-        action
     }
 }

@@ -5,10 +5,9 @@ use std::sync::Arc;
 use super::Reporter;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, EndpointRecord, SliceRecord};
-use crate::decide::removal::strip_stale;
+use crate::decide::drift::SliceWrite;
 use crate::decide::stored::StoredHints;
 use crate::decide::trial::MAX_ROUNDS;
-use crate::decide::weights::WeightsAction;
 use crate::decide::{Action, Decision, Snapshot, Verdict, decide, is_ignored};
 use crate::planner::allocation::Threshold;
 use crate::planner::reason::Reason;
@@ -98,13 +97,13 @@ impl<'a> DryRun<'a> {
             self.is_excluded |= !is_ignored(slice, self.settings);
             return decision;
         }
+        let write = SliceWrite::needed(current, &decision, slice, false);
+        self.needs_write |= write.is_some();
         let mut applied = decision.clone();
-        if strip_stale(self.record(), &decision, slice, false).is_some() {
+        if let Some(SliceWrite::Remove(_)) = write {
             applied.action = kubernetes_hints(current, slice);
         }
         let differs = applied.differs(slice);
-        self.needs_write |=
-            differs || WeightsAction::for_drift(current, &decision, slice) != WeightsAction::Leave;
         if differs || applied.verdict() == Verdict::Kept {
             self.after[index] = Arc::new(applied.apply(slice));
             // Decisions also read the slices of other address types.

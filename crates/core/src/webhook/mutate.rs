@@ -84,11 +84,10 @@ const REPLACED: &str =
 /// Whether a person created a slice with hints, or changed hints but nothing else in a slice's endpoints. Always false
 /// if validation is off.
 fn is_manual_edit(request: &Request<'_>, sent: &SliceRecord, settings: &Settings) -> bool {
-    let is_hinted = || sent.endpoints.iter().any(|e| !e.hints.zones().is_empty());
     settings.validation != Validation::Off
         && request.user.is_person()
         && match request.operation() {
-            Operation::Create => is_hinted(),
+            Operation::Create => sent.has_zone_hints(),
             _ => request.object.changes_only_hints_of(&request.old_object),
         }
 }
