@@ -32,7 +32,7 @@ pub use self::list::{Filter, Sort, Totals};
 pub use self::regions::{RegionReport, RegionalReport};
 pub use self::routing::{EndpointLoad, PortGroupReport, RoutingReport, ZoneFlow};
 pub use self::row::{Category, ServiceRow};
-use self::service::Assessment;
+use self::service::ServiceAnalysis;
 pub use self::service::ServiceReport;
 pub use self::slices::{EndpointReport, SliceReport, slice_name};
 pub use self::source::SourceObjects;
@@ -118,13 +118,13 @@ impl<'a> Reporter<'a> {
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
     pub fn rows(&self, service: &str) -> Vec<ServiceRow> {
         let depth = self.depth.min(Depth::Remedies);
-        self.by_address_type(service, |run| Assessment::new(run, depth).row)
+        self.by_address_type(service, |run| ServiceAnalysis::new(run, depth).row)
     }
 
     /// Like [`Self::rows`], with full records.
     pub fn records(&self, service: &str) -> Vec<ServiceReport> {
         self.by_address_type(service, |run| {
-            let mut report = Assessment::new(run, self.depth).into_report(run);
+            let mut report = ServiceAnalysis::new(run, self.depth).into_report(run);
             if let Some(source) = self.source {
                 source.complete(&mut report, run, self.cluster);
             }

@@ -66,7 +66,7 @@ pub struct ServiceReport {
 }
 
 /// What a row and a full record share.
-pub(super) struct Assessment {
+pub(super) struct ServiceAnalysis {
     pub row: ServiceRow,
     now: ServiceFigures,
     after: ServiceFigures,
@@ -74,7 +74,7 @@ pub(super) struct Assessment {
     trade_offs: Vec<TradeOffReport>,
 }
 
-impl Assessment {
+impl ServiceAnalysis {
     pub fn new(run: &DryRun<'_>, depth: Depth) -> Self {
         let (now, after) = (ServiceFigures::now(run), ServiceFigures::after(run));
         let has_advice = depth >= Depth::Remedies;
