@@ -97,6 +97,11 @@ impl Failure {
     }
 }
 
+fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
+    runtime.block_on(work)
+}
+
 /// A reader such as `head` may close the pipe early.
 fn ignore_closed_pipe(error: std::io::Error) -> Result<(), Failure> {
     if error.kind() == std::io::ErrorKind::BrokenPipe {

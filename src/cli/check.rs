@@ -91,8 +91,7 @@ pub(super) struct CheckArgs {
 }
 
 pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
-    let checks = runtime.block_on(check(args))?;
+    let checks = super::block_on(check(args))?;
     let failed: Vec<String> = failures(&checks).collect();
     let report = CheckReport::new(checks);
     let printed = match args.output {

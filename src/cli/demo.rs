@@ -67,8 +67,7 @@ const SAMPLE: &str = include_str!("../../examples/cluster.yaml");
 
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     let objects = read(&args.files)?;
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
-    runtime.block_on(run_demo(args.once, &objects))
+    super::block_on(run_demo(args.once, &objects))
 }
 
 fn read(files: &[PathBuf]) -> Result<Objects, Failure> {
@@ -175,7 +174,7 @@ fn show(report: &Report, demo: &DemoServer) -> std::io::Result<()> {
         words::count(slices, "slice"),
         demo.webhook.port()
     );
-    render::paragraph(&mut out, anstyle::Style::new(), ("", ""), &text)
+    render::wrapped(&mut out, render::PLAIN, &text)
 }
 
 struct DemoServer {

@@ -129,12 +129,11 @@ impl ExplainArgs {
 }
 
 pub(super) fn run(args: &ExplainArgs) -> Result<(), Failure> {
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
     if args.live {
-        return runtime.block_on(explain_live(args));
+        return super::block_on(explain_live(args));
     }
     let (objects, default_namespace) = if args.files.is_empty() {
-        runtime.block_on(list(args))?
+        super::block_on(list(args))?
     } else {
         (Objects::read(&args.files).map_err(Failure::usage)?, None)
     };
@@ -240,7 +239,7 @@ fn print_list(
         }
         Mode::Off => "The mode is Off: zonewise leaves every slice alone.",
     };
-    render::paragraph(out, render::YELLOW, ("", ""), note)
+    render::wrapped(out, render::YELLOW, note)
 }
 
 fn print_full(report: &Report, output: ExplainOutput, if_empty: &str) -> io::Result<()> {

@@ -9,6 +9,7 @@ use super::Failure;
 use super::replicas::{ReplicaArgs, ReplicaPod};
 use crate::status::list::{Detail, MAX_LIMIT, ServicePage};
 use crate::status::summary::ReplicaSummary;
+use zonewise_core::cluster::selector::Selector;
 use zonewise_core::report::Filter;
 use zonewise_core::words;
 
@@ -39,17 +40,13 @@ impl LiveReplica {
         filter: &Filter,
         detail: Detail,
     ) -> Result<Vec<S>, Failure> {
+        let selector = filter.selector.as_ref().map_or("", Selector::as_str);
         let path = format!(
             "/api/v1/services?sort=name&limit={MAX_LIMIT}&detail={detail}&problems={}&namespace={}&names={}&labelSelector={}",
             filter.problems,
             encode(filter.namespace.as_deref().unwrap_or_default()),
             encode(&filter.names.join(",")),
-            encode(
-                filter
-                    .selector
-                    .as_ref()
-                    .map_or("", |selector| selector.as_str())
-            ),
+            encode(selector),
         );
         let (mut services, mut next) = (Vec::new(), Some(String::new()));
         while let Some(after) = next {

@@ -118,12 +118,7 @@ pub(super) fn totals(out: &mut impl Write, totals: &Totals) -> io::Result<()> {
     };
     let services = words::count(totals.services, "Service");
     writeln!(out)?;
-    paragraph(
-        out,
-        BOLD,
-        ("", ""),
-        &format!("{services}: {counts}{drifted}"),
-    )?;
+    wrapped(out, BOLD, &format!("{services}: {counts}{drifted}"))?;
     let figures = [
         (totals.now, "now"),
         (totals.after, "as decided"),
@@ -138,16 +133,10 @@ pub(super) fn totals(out: &mut impl Write, totals: &Totals) -> io::Result<()> {
     if shares.is_empty() {
         return Ok(());
     }
-    paragraph(
-        out,
-        BOLD,
-        ("", ""),
-        &format!("In zone {}", shares.join(", ")),
-    )?;
-    paragraph(
+    wrapped(out, BOLD, &format!("In zone {}", shares.join(", ")))?;
+    wrapped(
         out,
         DIM,
-        ("", ""),
         "Planned figures, weighted by ready endpoints; no traffic is measured.",
     )
 }
@@ -191,6 +180,11 @@ fn command(out: &mut impl Write, indent: &str, command: &str, width: usize) -> i
     };
     let text = lines.join(&format!(" \\\n{indent}{INDENT}"));
     writeln!(out, "{indent}{CYAN}{text}{CYAN:#}")
+}
+
+/// A [`paragraph`] without indentation.
+pub(super) fn wrapped(out: &mut impl Write, style: Style, text: &str) -> io::Result<()> {
+    paragraph(out, style, ("", ""), text)
 }
 
 /// Prints wrapped text. The first line has the prefix `first`, all others the prefix `rest`.

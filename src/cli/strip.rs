@@ -87,8 +87,7 @@ pub(super) fn run(args: &StripArgs) -> Result<(), Failure> {
              stripped",
         ));
     }
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
-    runtime.block_on(strip(args))
+    super::block_on(strip(args))
 }
 
 fn can_prompt() -> bool {

@@ -64,8 +64,7 @@ pub(super) fn run(args: &VersionArgs) -> Result<(), Failure> {
     let queried = if args.client {
         Ok(())
     } else {
-        let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
-        runtime.block_on(report.query(args))
+        super::block_on(report.query(args))
     };
     let printed = match args.output {
         Output::Table => report.table(&mut anstream::stdout().lock()),

@@ -49,7 +49,7 @@ impl HttpError {
     pub(super) fn internal(error: impl Display) -> Self {
         Self(
             StatusCode::INTERNAL_SERVER_ERROR,
-            format!("{error}; this is a bug"),
+            format!("{error}; this is a bug, see the replica's log"),
         )
     }
 }

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use axum::http::StatusCode;
 use tokio::sync::Mutex;
 
 use super::index::ServiceIndex;
@@ -54,12 +53,8 @@ impl StatusState {
     }
 
     pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
-        self.inputs().records(service).ok_or_else(|| {
-            let message = format!(
-                "deciding for Service {service} panicked, which is a bug; see the replica's log"
-            );
-            HttpError(StatusCode::INTERNAL_SERVER_ERROR, message)
-        })
+        let panicked = || HttpError::internal(format!("deciding for Service {service} panicked"));
+        self.inputs().records(service).ok_or_else(panicked)
     }
 
     /// Runs costly work on another thread, one request at a time, so that the server keeps answering.

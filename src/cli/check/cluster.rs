@@ -180,8 +180,9 @@ impl ClusterState {
             return warning(message, "wait until two zones have Ready nodes");
         }
         let zones = capacity.zones.iter().map(|zone| {
+            let share = words::share(Some(zone.share));
             let nodes = words::count(zone.nodes as usize, "node");
-            format!("{} ({nodes}, {:.0}%)", zone.name, zone.share * 100.0)
+            format!("{} ({nodes}, {share})", zone.name)
         });
         let zones: Vec<String> = zones.collect();
         let count = words::count(zones.len(), "zone");
@@ -214,12 +215,9 @@ impl ClusterState {
                 "no Service with ready endpoints is opted in and in mode Active, so an installation changes no hints",
             );
         }
-        let (count, names) = (
-            words::count(names.len(), "Service"),
-            words::short_list(&names),
-        );
+        let services = count_and_list(&names);
         warning(
-            format!("an installation takes over the hints of {count}: {names}"),
+            format!("an installation takes over the hints of {services}"),
             "preview the changes with zonewise explain -A, or install with mode: Observe first",
         )
     }
@@ -230,10 +228,8 @@ impl ClusterState {
         if let Some(unreadable) = self.unreadable() {
             return both(unreadable);
         }
-        let (active, mode) = (
-            self.having(|row| row.mode == Mode::Active).count(),
-            self.mode,
-        );
+        let active = self.having(|row| row.mode == Mode::Active).count();
+        let mode = self.mode;
         if active == 0 && mode != Mode::Active {
             return both(ok(format!(
                 "not checked: no Service gets hints with --mode {mode:?}"
@@ -289,16 +285,17 @@ impl ClusterState {
         if services.is_empty() {
             return ok("no slice has drifted");
         }
-        let (count, names) = (
-            words::count(services.len(), "Service"),
-            words::short_list(&services),
-        );
         warning(
-            format!("outdated hints in {count}: {names}"),
+            format!("outdated hints in {}", count_and_list(&services)),
             "run the check again in a minute: the leader corrects them. If they remain, see the lease and probe checks. \
              If no replica was asked, pass the same flags as to zonewise serve",
         )
     }
+}
+
+fn count_and_list(services: &[String]) -> String {
+    let count = words::count(services.len(), "Service");
+    format!("{count}: {}", words::short_list(services))
 }
 
 fn is_managed(row: &ServiceRow) -> bool {

@@ -6,7 +6,7 @@ use anstyle::Style;
 
 use super::{
     BOLD, DIM, GAP, INDENT, PLAIN, YELLOW, command, decision_style, figures, length, node_problems,
-    paragraph, service_name, terminal_width, totals,
+    service_name, terminal_width, totals, wrapped,
 };
 use zonewise_core::decide::Verdict;
 use zonewise_core::report::{Report, ServiceRow};
@@ -30,7 +30,7 @@ pub(in crate::cli) fn list(out: &mut impl Write, report: &Report<ServiceRow>) ->
     )?;
     totals(out, &report.totals)?;
     if report.opted_in_services == 0 {
-        paragraph(out, YELLOW, ("", ""), NONE_OPTED_IN)?;
+        wrapped(out, YELLOW, NONE_OPTED_IN)?;
     }
     node_problems(out, &report.capacity, "")
 }
@@ -63,7 +63,7 @@ pub(in crate::cli) fn rows(
         return Ok(());
     }
     let text = format!("A wider terminal also shows {}.", hidden.join(" and "));
-    paragraph(out, DIM, ("", ""), &text)
+    wrapped(out, DIM, &text)
 }
 
 fn cells(row: &ServiceRow) -> Cells {

@@ -24,16 +24,9 @@ pub(in crate::cli) fn service(
 ) -> io::Result<()> {
     let row = &service.row;
     let is_cluster_wide = row.reason.is_some() && row.reason == capacity.reason;
-    let reason = row.reason.as_deref().unwrap_or_default();
-    heading(
-        out,
-        row,
-        if is_cluster_wide {
-            "(nodes allow no hints)"
-        } else {
-            reason
-        },
-    )?;
+    let reason = is_cluster_wide.then_some("(nodes allow no hints)");
+    let reason = reason.or(row.reason.as_deref()).unwrap_or_default();
+    heading(out, row, reason)?;
     answer(out, service)?;
     if !is_cluster_wide {
         let style = if row.category <= Category::Hinted {

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::{StripArgs, print, strip};
 use crate::api::{ApiError, call};
-use crate::cli::{Failure, Signals, values};
+use crate::cli::{Failure, Signals, block_on, values};
 use crate::telemetry::HumanDuration;
 
 /// An API server still calls a webhook for a moment after its configuration is deleted, so the first attempt can fail.
@@ -46,8 +46,7 @@ pub(in crate::cli) fn run(args: &CleanupArgs) -> Result<(), Failure> {
             "cleanup has no prompt and no dry run: pass --yes without --dry-run, or use zonewise strip",
         ));
     }
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
-    match runtime.block_on(until_deadline(args)) {
+    match block_on(until_deadline(args)) {
         Ok(()) => print("cleanup succeeded"),
         Err(why) => print(&format!(
             "cleanup failed: {why}\nHints may remain: run zonewise strip -A after the uninstall"
@@ -76,7 +75,7 @@ async fn with_retries(args: &CleanupArgs) -> Result<(), Failure> {
     attempt(args).await
 }
 
-/// Runs every step, even after one fails: hints stay away once either the configuration or the replicas are gone.
+/// Runs every step, even after one fails: hints do not come back once either the configuration or the replicas are gone.
 async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
     let client = args.strip.cluster.connect().await?.client;
     let mut results = Vec::new();
@@ -89,10 +88,8 @@ async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
         let deleted = call(configurations.delete(name, &DeleteParams::default())).await;
         results.push(log_step(&format!("delete {kind} {name}"), deleted));
     }
-    let (deployments, name) = (
-        Api::<Deployment>::default_namespaced(client),
-        &args.deployment,
-    );
+    let deployments = Api::<Deployment>::default_namespaced(client);
+    let name = &args.deployment;
     let zero = Patch::Merge(json!({"spec": {"replicas": 0}}));
     let scaled = call(deployments.patch_scale(name, &PatchParams::default(), &zero)).await;
     results.push(log_step(&format!("scale Deployment {name} to 0"), scaled));
@@ -100,7 +97,7 @@ async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
     results.into_iter().collect()
 }
 
-/// A missing object is no failure: mode Off has no webhook configurations.
+/// A missing object is not a failure: mode Off has no webhook configurations.
 fn log_step<T>(step: &str, result: Result<T, ApiError>) -> Result<(), Failure> {
     match result.err() {
         None | Some(ApiError::NotFound(_)) => print(&format!("{step}: done")),
