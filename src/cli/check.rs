@@ -118,15 +118,14 @@ async fn check(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
             zonewise_namespace: namespace.to_owned(),
             zonewise_selector: args.zonewise_selector.clone(),
         };
-        let finding;
-        (answered, finding) = match ClusterState::ask(client, &replicas).await {
-            Ok((state, finding)) => (Some(state), finding),
-            Err(why) => (
-                None,
-                ok(format!(
-                    "not asked, so nodes, services and drift follow this command's flags: {why}"
-                )),
-            ),
+        let finding = match ClusterState::query(client, &replicas).await {
+            Ok((state, finding)) => {
+                answered = Some(state);
+                finding
+            }
+            Err(why) => ok(format!(
+                "no replica answers, so the next three checks use this command's flags: {why}"
+            )),
         };
         checks.push(("replicas", finding));
     }

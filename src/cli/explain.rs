@@ -58,7 +58,7 @@ pub(super) struct ExplainArgs {
     /// standard input. May be repeated
     #[arg(short, long = "file", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Ask a running replica through a port-forward. It answers with its own settings and selectors, so decision flags
+    /// Query a running replica through a port-forward. It answers with its own settings and selectors, so decision flags
     /// do not apply
     #[arg(long, conflicts_with = "files")]
     live: bool,

@@ -1,4 +1,4 @@
-//! The report that `explain`, `demo` and the status JSON show: the decision for each Service, and its reason.
+//! The report that `explain`, `demo` and the status API show: the decision for each Service, and its reason.
 //!
 //! A [`Reporter`] reads the cache. For each Service and address type, it builds a small [`ServiceRow`] or a full
 //! [`ServiceReport`]. The JSON keys are stable: keys may be added, but not renamed.

@@ -44,14 +44,14 @@ pub(super) struct ClusterState {
 
 impl ClusterState {
     /// Reads the decisions of a replica. The finding names the replica, or its problems.
-    pub(super) async fn ask(
+    pub(super) async fn query(
         client: &Client,
         replicas: &ReplicaArgs,
     ) -> Result<(Self, Finding), Failure> {
         let replica = LiveReplica::find(replicas, client).await?;
         let (pod, mode) = (&replica.pod.name, replica.summary.mode);
         let answers = ok(format!(
-            "pod {pod} answers for nodes, services and drift, with its own settings (mode {mode:?})"
+            "pod {pod} answers, so the next three checks use its settings (mode {mode:?})"
         ));
         let warnings = replica
             .warnings()
@@ -288,7 +288,7 @@ impl ClusterState {
         warning(
             format!("outdated hints in {}", count_and_list(&services)),
             "run the check again in a minute: the leader corrects them. If they remain, see the lease and probe checks. \
-             If no replica was asked, pass the same flags as to zonewise serve",
+             If no replica answers, pass the same flags as to zonewise serve",
         )
     }
 }

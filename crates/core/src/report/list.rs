@@ -94,8 +94,7 @@ impl Sort {
     }
 }
 
-/// The sums of a list. In-zone shares are averages in which each row weighs by its ready endpoints. Overloads are
-/// maxima.
+/// The sums of a list. In-zone shares are averages, weighted by ready endpoints. Overloads are maxima.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Totals {
