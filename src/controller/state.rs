@@ -1,27 +1,15 @@
 //! The controller's state, as the status API shows it.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use kube::Client;
-use serde::Serialize;
 use tokio::sync::Notify;
 
 use super::calls::{self, CONFIGURATION_PERIOD};
 use super::lease::Leadership;
+use super::work_queue::FailingSlices;
 use crate::webhook_configuration::scope::Scope;
-
-/// A slice that still drifts after repeated writes.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub(crate) struct FailingSlice {
-    pub name: Box<str>,
-    pub tries: u32,
-    pub parked: bool,
-}
-
-/// Sorted slices by the `namespace/name` of their Service.
-pub(crate) type FailingSlices = BTreeMap<Arc<str>, Vec<FailingSlice>>;
 
 #[derive(Debug, Default)]
 pub(crate) struct ControllerState {

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::Serialize;
 use tokio::time::Instant;
 
-use super::state::{FailingSlice, FailingSlices};
 use zonewise_core::cluster::changes::ServiceChange;
 use zonewise_core::cluster::name_hash::NameHash;
 
@@ -40,6 +40,17 @@ const WATCH_WAIT: Duration = Duration::from_secs(5);
 
 /// The Service's `namespace/name` and the slice's name.
 pub(crate) type SliceName = (Arc<str>, Box<str>);
+
+/// A slice that still drifts after repeated writes.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(crate) struct FailingSlice {
+    pub name: Box<str>,
+    pub tries: u32,
+    pub parked: bool,
+}
+
+/// Sorted slices by the `namespace/name` of their Service.
+pub(crate) type FailingSlices = BTreeMap<Arc<str>, Vec<FailingSlice>>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WriteOutcome {

@@ -17,7 +17,7 @@ use super::list::ListQuery;
 use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
 use super::summary::ReplicaSummary;
-use crate::controller::state::FailingSlice;
+use crate::controller::work_queue::FailingSlice;
 use crate::docs::doc_url;
 use crate::page;
 use zonewise_core::report::{CapacityReport, ServiceReport};
