@@ -21,7 +21,7 @@ use crate::{page, status};
 /// Open the status page of an installation in the browser
 ///
 /// Serves the page on 127.0.0.1 until Ctrl-C, and reads its data from the leader through a port-forward. Switches to
-/// another replica if that one stops or loses the lead. To see the page without a cluster, run `zonewise demo`.
+/// another replica if that one stops or loses the Lease. To see the page without a cluster, run `zonewise demo`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise dashboard
@@ -44,8 +44,7 @@ pub(super) struct DashboardArgs {
 }
 
 pub(super) fn run(args: &DashboardArgs) -> Result<(), Failure> {
-    let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
-    runtime.block_on(serve(args))
+    super::block_on(serve(args))
 }
 
 async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
