@@ -131,9 +131,19 @@ fn notes_suggest_check_if_there_is_no_helm_test() {
 }
 
 #[test]
+fn notes_suggest_dashboard_if_the_status_api_is_on() {
+    let render = |values: Value| notes(&Helm::four(), &values);
+    let command = "\n  zonewise dashboard --zonewise-namespace=zonewise";
+    assert!(render(json!({})).contains(&format!("{command}\n")));
+    let renamed = format!("{command} --zonewise-selector=app.kubernetes.io/name=edge\n");
+    assert!(render(json!({"nameOverride": "edge"})).contains(&renamed));
+    assert!(!render(json!({"statusApi": {"enabled": false}})).contains(command));
+}
+
+#[test]
 fn notes_say_that_nothing_is_opted_in_and_how_to_see_what_would_gain() {
     let render = |values: Value| notes(&Helm::four(), &values);
-    let nothing = "No value opts Services in";
+    let nothing = "No Service is opted in by default";
     let by_default = render(json!({}));
     let (_, gain) = by_default
         .split_once(nothing)
