@@ -36,15 +36,15 @@ async fn replica(
     tokio::spawn(axum::serve(listener, axum::Router::new().fallback(summary)).into_future());
 }
 
-/// Repeats a request until the response, with its head, contains `part`.
-async fn answers(port: u16, host: &str, path: &str, part: &str) -> String {
+/// Repeats a request until the response, with its head, contains `expected`.
+async fn answers(port: u16, host: &str, path: &str, expected: &str) -> String {
     let request = format!("GET {path} HTTP/1.0\r\nHost: {host}\r\n\r\n");
-    eventually(part, async || {
+    eventually(expected, async || {
         let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut text = String::new();
         stream.read_to_string(&mut text).await.unwrap();
-        if text.contains(part) {
+        if text.contains(expected) {
             Ok(text)
         } else {
             Err(text)
