@@ -37,7 +37,7 @@ TEST_THREADS := --test-threads 8
 # Scales the number of cases in random tests.
 ifeq ($(origin CASES),undefined)
 CASES = 0.25
-test-cluster ci: CASES = 1
+ci: CASES = 1
 endif
 GO_MODULES := tests/controlplane tests/quantities benches/peers
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
@@ -60,14 +60,14 @@ go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) $(call fast_go,inst
 # The steps of `make test`, each also a target.
 TEST_STEPS := test-library test-docs test-process test-chart
 
-.PHONY: help demo test $(TEST_STEPS) test-page page-tools screenshot test-cluster ci full-size controlplane chart-tools chart-readme quantities lint docs bench simulate-bench replica-table memory-bench image clean
+.PHONY: help demo test test-core $(TEST_STEPS) test-page page-tools screenshot test-cluster ci full-size controlplane chart-tools chart-readme quantities lint docs bench simulate-bench replica-table memory-bench image clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@printf '\n%s\n' 'Variables, as in `make demo ARGS=--once`:'
 	@printf '  %-18s %s\n' ARGS 'arguments of `zonewise demo` or `simulate`; `make demo ARGS=--help` lists them' \
 		CARGO_TARGET_DIR 'where cargo builds (target)' \
-		CASES 'share of the random cases that tests try (0.25; 1 in test-cluster and ci)'
+		CASES 'share of the random cases that tests try (0.25; 1 in ci)'
 
 demo: ## Run the demo, without a cluster (ARGS=--once exits when done)
 	@cargo run -- demo $(ARGS)
@@ -75,6 +75,13 @@ demo: ## Run the demo, without a cluster (ARGS=--once exits when done)
 test: ## Run the tests that need no control plane
 	@failed=; for step in $(TEST_STEPS); do $(MAKE) --no-print-directory $$step || failed+=" $$step"; done; \
 		[ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
+
+# The unit tests compile the crate a second time. Optimizing that copy would take longer than running them.
+test-core: ## Test only the rules (crates/core), without building the server's dependencies
+	$(call step,the core (CASES=$(CASES)))
+	@cargo test -p zonewise-core --lib --config profile.dev.package.zonewise-core.opt-level=0
+	@CASES=$(CASES) cargo test -p zonewise-core --test core
+	@cargo test -p zonewise-core --doc
 
 test-library:
 	$(call step,the library (CASES=$(CASES)))
