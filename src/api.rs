@@ -20,8 +20,8 @@ pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Objects per page of a list.
-pub(crate) const PAGE_SIZE: u32 = 500;
+/// Objects per page of a list. Pages are small because the allocator keeps the memory that parsing them takes.
+pub(crate) const PAGE_SIZE: u32 = 100;
 
 /// Why a call to the API server failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -69,6 +69,8 @@ pub(crate) struct WorkQueue {
     delays: Delays,
     services: HashMap<Arc<str>, ServiceEntry>,
     schedule: BTreeSet<(Instant, Arc<str>)>,
+    /// The Services of a resync that have no entry. Entries are large, so [`Self::next_due`] creates one at a time.
+    resyncing: BTreeMap<Arc<str>, Instant>,
     /// Each Service's next slice to write, keyed by queue position.
     ready: BTreeMap<u64, SliceName>,
     /// After a capacity change: the time of the resync, and the time of the first change.
@@ -123,6 +125,7 @@ impl WorkQueue {
             delays,
             services: HashMap::new(),
             schedule: BTreeSet::new(),
+            resyncing: BTreeMap::new(),
             ready: BTreeMap::new(),
             resync_at: None,
         }
@@ -170,17 +173,20 @@ impl WorkQueue {
     /// Resets the retry counters of these Services and schedules their evaluation. Quiet periods still apply.
     pub(crate) fn resync(&mut self, names: impl IntoIterator<Item = Arc<str>>, now: Instant) {
         for name in names {
-            let service = self.services.entry(name.clone()).or_default();
-            service.reset_retries();
-            self.schedule_by(&name, now);
+            if let Some(service) = self.services.get_mut(&name) {
+                service.reset_retries();
+                self.schedule_by(&name, now);
+            } else {
+                self.resyncing.insert(name, now);
+            }
         }
     }
 
     /// Takes the next due Service, with the slices that had foreign writes since its last evaluation.
     pub(crate) fn next_due(&mut self, now: Instant) -> Option<(Arc<str>, HashSet<Box<str>>)> {
-        let (at, _) = self.schedule.first()?;
-        if *at > now {
-            return None;
+        while self.schedule.first().is_none_or(|(at, _)| *at > now) {
+            let (name, at) = self.resyncing.pop_first()?;
+            self.schedule_by(&name, at);
         }
         let (_, name) = self.schedule.pop_first()?;
         let service = self.services.get_mut(&name)?;
@@ -305,7 +311,8 @@ impl WorkQueue {
     pub(crate) fn wakes_at(&self) -> Option<Instant> {
         let due = self.schedule.first().map(|(at, _)| *at);
         let resync = self.resync_at.map(|(at, _)| at);
-        due.into_iter().chain(resync).min()
+        let resyncing = self.resyncing.values().next().copied();
+        due.into_iter().chain(resync).chain(resyncing).min()
     }
 
     /// Whether slices are queued to be written.

@@ -24,9 +24,10 @@ const MAX_INLINE_ENDPOINTS: usize = 1000;
 impl DriftController {
     pub(super) fn resync(&mut self, now: Instant) {
         self.next_resync = now + self.deps.settings.resync_period;
-        let names = self.deps.cluster.service_names();
-        let mut names: HashSet<Arc<str>> = names.into_iter().map(Arc::from).collect();
-        names.extend(self.decisions.keys().chain(self.uids.keys()).cloned());
+        // Known names come first, so that all maps share one copy of each name.
+        let known = self.decisions.keys().chain(self.uids.keys()).cloned();
+        let cached = self.deps.cluster.service_names().into_iter().map(Arc::from);
+        let names = known.chain(cached);
         self.term.queue.resync(names, now);
         if self.term.number.is_none() {
             self.deps.events.forget_old();

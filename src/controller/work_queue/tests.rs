@@ -499,3 +499,17 @@ fn a_slice_fixed_by_a_siblings_write_leaves_the_queue() {
     test.drain();
     test.assert_empty();
 }
+
+#[test]
+fn a_resync_holds_one_entry_at_a_time() {
+    let (mut queue, now) = (WorkQueue::new(DELAYS), Instant::now());
+    let names = ["shop/api", "shop/web"].map(name);
+    queue.resync(names.clone(), now);
+    for name in names {
+        assert_eq!(queue.wakes_at(), Some(now));
+        assert_eq!(queue.next_due(now), Some((name.clone(), HashSet::new())));
+        assert_eq!(queue.services.len(), 1);
+        queue.record_drift(&name, &[], now);
+    }
+    assert_eq!(queue.wakes_at(), None);
+}

@@ -62,7 +62,7 @@ async fn wait_for_requests(api: &ApiServer, resource: Resource, verb: Verb, coun
 #[tokio::test]
 async fn lists_come_in_pages_and_readiness_waits_for_the_last_page_of_all_three() {
     let api = usual();
-    for i in 0..600 {
+    for i in 0..120 {
         api.put(Services, service(&format!("other-{i}")));
         let name = format!("other-{i}");
         api.put(
@@ -101,9 +101,9 @@ async fn lists_come_in_pages_and_readiness_waits_for_the_last_page_of_all_three(
                 )
             })
             .collect();
-        assert_eq!(pages, [("500", true), ("500", false)], "{resource:?}");
+        assert_eq!(pages, [("100", true), ("100", false)], "{resource:?}");
         assert!(
-            lists[1].parameter("continue").ends_with("-500"),
+            lists[1].parameter("continue").ends_with("-100"),
             "{:?}",
             lists[1]
         );
@@ -121,7 +121,7 @@ async fn five_thousand_nodes_are_loaded() {
     zonewise.is_ready().await;
     zonewise.wait_for_nodes("Counted", 5000).await;
     assert_eq!(zonewise.shares(), "a 100, b 0, c 0");
-    assert_eq!(api.requests(Nodes, Verb::List).len(), 10);
+    assert_eq!(api.requests(Nodes, Verb::List).len(), 50);
     assert_eq!(zonewise.errors(Nodes), 0);
 }
 

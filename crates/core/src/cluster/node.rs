@@ -75,7 +75,7 @@ pub struct NodeRecord {
     new_until: Option<Timestamp>,
     /// When the node stopped being Ready. `None` if it is Ready or there is no evidence that it ever was.
     pub ready_until: Option<Timestamp>,
-    loss: Option<PendingLoss>,
+    loss: Option<Box<PendingLoss>>,
 }
 
 /// When a node loses its zone, region or CPU, zonewise keeps using the old value for a grace period. This struct holds
@@ -160,12 +160,12 @@ impl NodeRecord {
         } else {
             before.node.cpu.clone()
         };
-        self.loss = Some(PendingLoss {
+        self.loss = Some(Box::new(PendingLoss {
             until,
             zone: std::mem::replace(&mut self.node.zone, zone),
             region: std::mem::replace(&mut self.node.region, region),
             cpu: std::mem::replace(&mut self.node.cpu, cpu),
-        });
+        }));
     }
 
     /// Whether the node has ever been Ready. Assumed true for an initialized node whose initial grace period is over.
