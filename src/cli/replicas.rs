@@ -198,6 +198,8 @@ async fn exchange(stream: DuplexStream, path: &str) -> Result<Response<Bytes>, B
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
     let request = Request::get(path).header(header::HOST, "localhost");
+    // A kubelet may keep its connection to the pod after the port-forward ends, and a replica accepts only a few.
+    let request = request.header(header::CONNECTION, "close");
     let request = request.body(Empty::<Bytes>::new())?;
     let (head, body) = sender.send_request(request).await?.into_parts();
     let body = Limited::new(body, MAX_BODY_BYTES).collect().await?;

@@ -58,6 +58,13 @@ pub async fn version_queries_the_ready_replicas() {
          Note:       pod a does not answer on port 9081: "
     );
     prints(&viewer, "table", &rows).await;
+    eventually("the port-forwards leave no connection open", async || {
+        let (_, text) = http::get(follower.metrics_port, "/metrics")?;
+        text.contains("zonewise_open_connections{server=\"status\"} 0\n")
+            .then_some(())
+            .ok_or(text)
+    })
+    .await;
     eventually("the summary names the leader", async || {
         let (_, text) = http::get(env.replica.status_port, "/api/v1/summary")?;
         let summary: Value = serde_json::from_str(&text).unwrap();
