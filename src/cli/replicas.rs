@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
@@ -55,10 +56,20 @@ pub(super) struct ReplicaArgs {
 }
 
 impl ReplicaArgs {
-    /// The leader, or another replica that answers if no leader does.
+    /// The leader, or another replica that answers if no leader does. A follower that hangs causes no delay.
     pub(super) async fn leader(&self, client: &Client) -> Result<ReplicaPod, Failure> {
-        let (pod, identity) = self.identify(client).await?.swap_remove(0);
-        identity.map(|_| pod)
+        let query = |pod: ReplicaPod| async move { (pod.identity().await, pod) };
+        let pods = self.ready(client).await?.into_iter();
+        let mut answers: FuturesUnordered<_> = pods.map(query).collect();
+        let mut others = Vec::new();
+        while let Some((identity, pod)) = answers.next().await {
+            match identity {
+                Ok(identity) if identity.leader => return Ok(pod),
+                other => others.push(other.map(|_| pod)),
+            }
+        }
+        others.sort_by_key(Result::is_err);
+        others.swap_remove(0)
     }
 
     /// Queries all ready replicas. Returns at least one: the leader first, and replicas that do not answer last.
