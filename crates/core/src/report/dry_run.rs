@@ -6,10 +6,12 @@ use super::Reporter;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, EndpointRecord, SliceRecord};
 use crate::decide::drift::SliceWrite;
+use crate::decide::policy::PlanParams;
 use crate::decide::stored::StoredHints;
-use crate::decide::trial::MAX_ROUNDS;
+use crate::decide::trial::{MAX_ROUNDS, Trial};
 use crate::decide::{Action, Decision, Snapshot, Verdict, decide, is_ignored};
 use crate::planner::allocation::Threshold;
+use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
 
@@ -23,6 +25,9 @@ pub(super) struct DryRun<'a> {
     /// The decision reported for the Service: the first of the last round with the lowest [`rank`]. A Service without
     /// slices is treated as one empty slice.
     pub overall: Decision,
+    /// The weights and the threshold of all figures. Without an opt-in, they are those that an opt-in would use, so that
+    /// a gain compares the same traffic.
+    pub params: Option<PlanParams>,
     /// The stored slices, sorted by name.
     pub before: Vec<Arc<SliceRecord>>,
     /// The slices once they stop changing.
@@ -53,6 +58,7 @@ impl<'a> DryRun<'a> {
             address_type,
             applied: vec![unchanged.clone(); before.len()],
             overall: unchanged,
+            params: None,
             after: before.clone(),
             before,
             needs_write: false,
@@ -70,6 +76,10 @@ impl<'a> DryRun<'a> {
                 break;
             }
         }
+        run.params = run.overall.params.clone().or_else(|| {
+            let trial = Trial::new(snapshot, service, &[], run.settings)?;
+            trial.with_heuristic(Heuristic::Overlap).params()
+        });
         run
     }
 
@@ -128,8 +138,15 @@ impl<'a> DryRun<'a> {
         self.snapshot.service()?.service.as_deref()
     }
 
+    pub fn weights(&self) -> Vec<u64> {
+        match &self.params {
+            Some(params) => params.zones(self.snapshot.capacity()).weights.into_owned(),
+            None => self.overall.weights(),
+        }
+    }
+
     pub fn threshold(&self) -> Threshold {
-        let params = self.overall.params.as_ref();
+        let params = self.params.as_ref();
         params.map_or(self.settings.threshold, |params| params.threshold)
     }
 

@@ -117,7 +117,7 @@ impl ServiceFigures {
 
     fn new<'a>(run: &DryRun<'_>, slices: impl Iterator<Item = &'a Arc<SliceRecord>>) -> Self {
         let records: Vec<&SliceRecord> = slices.map(|slice| &**slice).collect();
-        let weights = run.overall.weights();
+        let weights = run.weights();
         let set = EndpointSet::gather_stored(&records, run.snapshot);
         Self {
             capacity: run.snapshot.capacity().clone(),

@@ -112,7 +112,7 @@ impl ServiceAnalysis {
             .map(|slice| SliceReport::cached(slice, &after.capacity));
         ServiceReport {
             threshold: run.threshold().as_fraction(),
-            weights: WeightsReport::new(run.snapshot, run.service, &run.overall, run.settings),
+            weights: WeightsReport::new(run),
             message,
             cause,
             ports_differ: after.ports_differ(),

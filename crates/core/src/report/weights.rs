@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::dry_run::DryRun;
 use crate::decide::callers::{CallerCounts, CallerProblem};
-use crate::decide::{Decision, Snapshot};
 use crate::planner::counts::ratio;
-use crate::settings::Settings;
 use crate::words;
 
 /// Where a Service's zone weights come from.
@@ -56,16 +55,11 @@ pub struct CallerReport {
 }
 
 impl WeightsReport {
-    pub(super) fn new(
-        snapshot: &Snapshot<'_>,
-        service: &str,
-        decision: &Decision,
-        settings: &Settings,
-    ) -> Self {
-        let count = |callers| CallerCounts::take(snapshot, service, callers, settings);
-        let counts = decision.callers().map(count);
+    pub(super) fn new(run: &DryRun<'_>) -> Self {
+        let params = run.params.as_ref();
+        let count = |callers| CallerCounts::take(run.snapshot, run.service, callers, run.settings);
+        let counts = params.and_then(|it| it.callers.as_ref()).map(count);
         let stored = counts.as_ref().and_then(|counts| counts.stored.as_ref());
-        let params = decision.params.as_ref();
         let weights = params.and_then(|params| params.zone_weights.as_ref());
         Self {
             source: match (weights, &counts, stored) {

@@ -148,6 +148,25 @@ fn totals_weigh_by_ready_endpoints_and_wait_for_every_gain() {
 }
 
 #[test]
+fn an_opt_in_changes_neither_the_figures_now_nor_the_ceiling() {
+    for (key, value) in [
+        ("zonewise.dev/zone-weights", "zone-a=1,zone-b=1,zone-c=8"),
+        ("zonewise.dev/callers", "cart"),
+        ("zonewise.dev/overload-threshold", "0.6"),
+    ] {
+        let mut objects = example();
+        let checkout = service(&mut objects, "checkout");
+        checkout["metadata"]["annotations"] = json!({key: value});
+        let before = record(&objects, "checkout");
+        let command = before.row.opt_in_command().unwrap();
+        let after = record(&pasted(command, objects), "checkout");
+        let [before, after] =
+            [before, after].map(|it| json!([it.row.now, it.threshold, it.weights]));
+        assert_eq!(before, after, "{key}");
+    }
+}
+
+#[test]
 fn an_excluded_slice_does_not_change() {
     let (cluster, settings) = (load(&example()), Settings::default());
     let reporter = Reporter {
