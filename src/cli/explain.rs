@@ -66,6 +66,7 @@ pub(super) struct ExplainArgs {
     replicas: ReplicaArgs,
     /// Exit with status 1 if a listed Service meets one of these conditions
     #[arg(long, value_enum, value_delimiter = ',', value_name = "CONDITION,...")]
+    #[arg(conflicts_with = "gains")]
     fail_on: Vec<FailOn>,
     /// Output format
     #[arg(short, long, value_enum, default_value_t)]
@@ -201,7 +202,10 @@ fn fail_on<'a>(
 ) -> Result<(), Failure> {
     let failing = rows.filter(|row| {
         conditions.iter().any(|condition| match condition {
-            FailOn::Strip => row.category == Category::Stripped,
+            FailOn::Strip => {
+                matches!(row.category, Category::Stripped | Category::Excluded)
+                    && row.ready_endpoints > 0
+            }
             FailOn::Kept => row.category == Category::Kept,
             FailOn::Drift => row.drifted,
         })

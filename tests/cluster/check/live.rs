@@ -95,6 +95,8 @@ pub async fn a_viewer_gets_the_answers_of_a_replica() {
             .ok_or(output.out)
     })
     .await;
+    let excluded = explain(&viewer, LIVE, "web --fail-on=strip").await;
+    assert_eq!(excluded.code, Some(1), "{excluded:?}");
 }
 
 /// A page of rows ends at its limit. A page of full records ends earlier, and exceeds the buffers of a port-forward.

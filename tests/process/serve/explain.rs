@@ -111,6 +111,8 @@ fn fail_on_exits_with_1_after_the_output() {
         assert_eq!(stderr(&output), error.unwrap_or_default());
         assert!(stdout(&output).contains("shop"));
     }
+    let only_gains = explain("", "--gains --fail-on strip");
+    assert_failure(&only_gains, 2, &["cannot be used with"]);
 }
 
 #[test]
