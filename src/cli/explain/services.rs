@@ -58,7 +58,8 @@ impl ServiceArgs {
 
     /// Accepts `web`, `shop/web`, and kubectl's `service/web`.
     fn qualify(&self, argument: &str, default: Option<&str>) -> Result<String, Failure> {
-        const KINDS: [&str; 3] = ["svc", "service", "services"];
+        // `services` is a common name for a namespace.
+        const KINDS: [&str; 2] = ["svc", "service"];
         let (prefix, name) = split(argument);
         let prefix = prefix.filter(|prefix| !KINDS.contains(prefix));
         if let (Some(prefix), Some(namespace)) = (prefix, &self.namespace)

@@ -92,6 +92,12 @@ fn flags_select_and_order_services() {
 }
 
 #[test]
+fn a_namespace_may_be_named_services() {
+    let input = example() + "---\nkind: Service\nmetadata: {name: web, namespace: services}\n";
+    assert_eq!(listed(&input, "services/web shop/api"), "api");
+}
+
+#[test]
 fn fail_on_exits_with_1_after_the_output() {
     for (arguments, failing) in [
         ("kept", Some("shop/orders")),
