@@ -33,6 +33,17 @@ impl ClusterArgs {
         })
     }
 
+    /// Warns that a pasted kubectl command may change another cluster.
+    pub(super) fn warn_about_commands(&self) {
+        let flags = match (&self.kubeconfig, &self.context) {
+            (None, None) => return,
+            (Some(_), None) => "--kubeconfig",
+            (None, Some(_)) => "--context",
+            (Some(_), Some(_)) => "--kubeconfig and --context",
+        };
+        anstream::eprintln!("warning: add the same {flags} to any kubectl command that you paste");
+    }
+
     async fn configuration(&self) -> Result<Config, Failure> {
         let options = KubeConfigOptions {
             context: self.context.clone(),
@@ -114,7 +125,7 @@ impl ApiConnection {
             ),
             ApiError::Forbidden(_) => format!(
                 "{server} refuses to list {plural}: {error}; explain needs permission to list nodes, namespaces, services and \
-                 endpointslices.discovery.k8s.io in the whole cluster"
+                 endpointslices.discovery.k8s.io in the whole cluster; without it, use --live"
             ),
             error => format!("{server} refuses to list {plural}: {error}"),
         })

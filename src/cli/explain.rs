@@ -113,11 +113,18 @@ impl ExplainArgs {
         mode: Mode,
     ) -> Result<(), Failure> {
         print_list(report, filter.gains, if_empty, mode).or_else(super::ignore_closed_pipe)?;
+        if filter.gains && !report.services.is_empty() {
+            self.cluster.warn_about_commands();
+        }
         fail_on(&self.fail_on, report.services.iter())
     }
 
     fn show_full(&self, report: &Report, if_empty: &str) -> Result<(), Failure> {
         print_full(report, self.output, if_empty).or_else(super::ignore_closed_pipe)?;
+        let is_text = matches!(self.output, ExplainOutput::Table | ExplainOutput::Wide);
+        if is_text && report.services.iter().any(|it| !it.remedies.is_empty()) {
+            self.cluster.warn_about_commands();
+        }
         fail_on(&self.fail_on, report.services.iter().map(|it| &it.row))
     }
 

@@ -65,13 +65,16 @@ pub async fn a_viewer_gets_the_answers_of_a_replica() {
         ("--sort=name", 0, "3 Services: 1 hinted, 1 stripped"),
         ("web few", 0, "threshold 30%"),
         ("--gains", 0, "svc/blog"),
+        ("blog", 0, "add the same --kubeconfig"),
         ("-owide -lteam=a,!tier", 0, "1 Service: 1 not opted in"),
         ("--problems --fail-on=strip", 1, "matches live/few"),
         ("blogg", 2, "did you mean blog?"),
     ] {
         assert_same(&env, &viewer, arguments, code, part).await;
     }
-    assert_eq!(explain(&viewer, "-A", "").await.code, Some(2));
+    let refused = explain(&viewer, "-A", "").await;
+    assert_eq!(refused.code, Some(2));
+    assert!(refused.err.contains("use --live"), "{refused:?}");
 
     let report = check_as(&viewer, &["-nlive"]).await;
     report.assert("replicas", "ok", "pod z answers");
