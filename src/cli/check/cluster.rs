@@ -255,6 +255,13 @@ impl ClusterState {
                 "{number} without hints, see zonewise explain: {names}"
             ));
         }
+        let invalid = self.names(|row| row.category == Category::Kept && row.opt_in.is_none());
+        if !invalid.is_empty() {
+            let names = words::short_list(&invalid);
+            parts.push(format!(
+                "no decision is possible, see zonewise explain: {names}"
+            ));
+        }
         if inactive > 0 {
             parts.push(format!("{inactive} more opted in, but not in mode Active"));
         }
@@ -430,6 +437,14 @@ mod tests {
         assert!(check(&[web, api], &[good, few]).starts_with(
             "2 of 2 Services opted in; 1 without hints, see zonewise explain: shop/api (InsufficientNumberOfEndpoints)"
         ));
+    }
+
+    #[test]
+    fn an_invalid_opt_in_is_reported() {
+        assert_eq!(
+            check(&[service("web", "zonewise.dev/Overlp")], &[]),
+            "0 of 1 Service opted in; no decision is possible, see zonewise explain: shop/web"
+        );
     }
 
     #[test]
