@@ -25,11 +25,12 @@ use crate::{page, status};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise dashboard
-  zonewise dashboard --zonewise-namespace platform --no-open --port 9000
+  zonewise dashboard -n platform --no-open --port 9000
 
 Exit status:
   0  stopped by Ctrl-C
   2  no replica answers, the port is in use, or the arguments are wrong")]
+#[command(mut_arg("zonewise_namespace", |arg| arg.short('n').alias("namespace")))]
 pub(super) struct DashboardArgs {
     /// Only print the address; do not open the browser
     #[arg(long)]

@@ -96,7 +96,7 @@ enum FailOn {
     Strip,
     /// No decision is possible, so it keeps its hints
     Kept,
-    /// Its stored slices differ from the decision
+    /// Its stored slices differ from the decision, and its mode is Active
     Drift,
 }
 

@@ -57,13 +57,7 @@ pub async fn dashboard_follows_the_leader() {
     let env = TestEnv::shared().await;
     let ns = TestNamespace::begin(&env, "dashboard").await;
     let viewer = format!("--kubeconfig={}", ns.viewer().await.display());
-    let arguments = [
-        "dashboard",
-        "--no-open",
-        "--port=0",
-        "--zonewise-namespace=dashboard",
-        &viewer,
-    ];
+    let arguments = ["dashboard", "--no-open", "--port=0", "-ndashboard", &viewer];
     assert_eq!(run(&arguments).await.code, Some(2));
 
     let leader = watch::Sender::new("b");
