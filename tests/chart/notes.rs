@@ -131,13 +131,15 @@ fn notes_suggest_check_if_there_is_no_helm_test() {
 }
 
 #[test]
-fn notes_suggest_dashboard_if_the_status_api_is_on() {
+fn notes_suggest_live_and_dashboard_if_the_status_api_is_on() {
     let render = |values: Value| notes(&Helm::four(), &values);
-    let command = "\n  zonewise dashboard --zonewise-namespace=zonewise";
-    assert!(render(json!({})).contains(&format!("{command}\n")));
-    let renamed = format!("{command} --zonewise-selector=app.kubernetes.io/name=edge\n");
-    assert!(render(json!({"nameOverride": "edge"})).contains(&renamed));
-    assert!(!render(json!({"statusApi": {"enabled": false}})).contains(command));
+    for command in ["explain -A --live", "dashboard"] {
+        let command = format!("\n  zonewise {command} --zonewise-namespace=zonewise");
+        assert!(render(json!({})).contains(&format!("{command}\n")));
+        let renamed = format!("{command} --zonewise-selector=app.kubernetes.io/name=edge\n");
+        assert!(render(json!({"nameOverride": "edge"})).contains(&renamed));
+        assert!(!render(json!({"statusApi": {"enabled": false}})).contains(&command));
+    }
 }
 
 #[test]
