@@ -75,6 +75,11 @@ pub async fn a_viewer_gets_the_answers_of_a_replica() {
     let refused = explain(&viewer, "-A", "").await;
     assert_eq!(refused.code, Some(2));
     assert!(refused.err.contains("use --live"), "{refused:?}");
+    // Together, these commands open more connections than the replica allows at once.
+    for _ in 0..10 {
+        let output = explain(&viewer, LIVE, "web").await;
+        assert_eq!(output.code, Some(0), "{output:?}");
+    }
 
     let report = check_as(&viewer, &["-nlive"]).await;
     report.assert("replicas", "ok", "pod z answers");
