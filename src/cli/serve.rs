@@ -86,9 +86,10 @@ struct StatusArgs {
     /// Serve the read-only status API, which `explain --live` and `check` read
     #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
     status_api: bool,
-    /// Address of the status API (plain HTTP). It has no authentication, so keep it on loopback
-    #[arg(long, default_value_t = status::DEFAULT_ADDRESS, value_name = "ADDRESS")]
-    status_bind_address: SocketAddr,
+    /// Address of the status API (plain HTTP). It has no authentication, so keep it on loopback. The default is
+    /// 127.0.0.1:8081, or a free port if 8081 is in use
+    #[arg(long, value_name = "ADDRESS")]
+    status_bind_address: Option<SocketAddr>,
     /// Export metrics for each of at most this many Services, opted-in Services first; 500 without a value
     #[arg(long, default_value = "0", num_args = 0..=1, default_missing_value = "500", value_parser = clap::value_parser!(u16).range(..=10_000), value_name = "NUMBER")]
     service_metrics: u16,
@@ -300,12 +301,20 @@ fn start_status(
     tasks.spawn("the status indexer", status::run_indexer(state.clone()));
     let mut address = None;
     if args.status_api {
-        let listener = bind(args.status_bind_address).map_err(|error| {
+        let listener = args
+            .status_bind_address
+            .map_or_else(|| status::bind_loopback(None), bind);
+        let listener = listener.map_err(|error| {
             Failure::usage(format!(
                 "{error}; change --status-bind-address, or pass --status-api false"
             ))
         })?;
         address = listener.local_addr().ok();
+        if args.status_bind_address.is_none() && address != Some(status::DEFAULT_ADDRESS) {
+            tracing::warn!(
+                "the default status port is in use, using a free port; set --status-bind-address to choose one"
+            );
+        }
         let server = status::run_server(state.clone(), listener, app.metrics.clone());
         tasks.spawn("the status server", server);
     }

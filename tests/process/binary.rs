@@ -166,6 +166,12 @@ impl Setup {
         self
     }
 
+    /// Leaves a flag at its default.
+    pub fn without_flag(mut self, name: &str) -> Self {
+        self.flags.retain(|(other, _)| other != name);
+        self
+    }
+
     /// Sets an environment variable.
     pub fn variable(mut self, name: &str, value: &str) -> Self {
         self.environment.push((name.into(), value.into()));

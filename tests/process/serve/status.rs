@@ -29,6 +29,18 @@ fn get(serve: &Serve, path: &str) -> Value {
 }
 
 #[test]
+fn a_status_port_in_use_is_an_error_only_if_it_was_requested() {
+    const FLAG: &str = "--status-bind-address";
+    // At most one of them gets the default port.
+    let both = [(); 2].map(|()| Setup::new().without_flag(FLAG).start());
+    let logs = both.each_ref().map(Serve::log_text).concat();
+    assert!(logs.contains("the default status port is in use"), "{logs}");
+    let (code, log) = Setup::new().flag(FLAG, both[0].metrics.to_string()).fail();
+    assert_eq!(code, Some(2));
+    assert!(log.contains("change --status-bind-address"), "{log}");
+}
+
+#[test]
 fn the_api_agrees_with_explain_and_follows_changes() {
     let serve = start(Setup::new().flag("--overload-threshold", "0.3"));
     let file = serve.path("cluster.yaml");
