@@ -102,7 +102,8 @@ function draw() {
 function navigate(delay) {
   const previous = app.path;
   if (!previous) app.back = { hash: app.href(), scroll: scrollY };
-  const [, path = "", query] = location.hash.match(/^#\/(services\/[^/?]+\/[^/?]+)?(?:\?(.*))?$/) ?? [];
+  // The namespace `..` would lead to another path of the API.
+  const [, path = "", query] = location.hash.match(/^#\/(services\/(?!\.|%2[eE])[^/?]+\/[^/?]+)?(?:\?(.*))?$/) ?? [];
   Object.assign(app, { path, params: Object.fromEntries(new URLSearchParams(query)) });
   draw();
   pollIn(delay);

@@ -118,6 +118,8 @@ test("a link selects an address type or a ceiling, and a wrong link says what is
   await shows(".figures", /IPv4/);
   await open(sample, "services/shop/checkout?threshold=0.25");
   await shows(".result h3", ["Ceiling +25%"]);
+  await open(sample, "services/../services");
+  await shows(NAMES, /checkout/);
   await open(sample, "?sort=size");
   await shows(".empty", /size/);
   await click("Show all Services");
