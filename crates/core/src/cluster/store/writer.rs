@@ -167,8 +167,11 @@ impl Writer {
         record.carry_over(self.nodes.get(&name), &self.rules.nodes, now);
         self.cluster.note_zone(&record.node);
         let kept = record.clone();
-        if self.nodes.insert(&name, record).as_ref() != Some(&kept) {
-            self.capacity_is_stale = true;
+        let before = self.nodes.insert(&name, record);
+        self.capacity_is_stale |= before.as_ref() != Some(&kept);
+        // Endpoints without a zone move with their node, even if it adds no capacity.
+        if before.is_some_and(|before| before.node.zone != kept.node.zone) {
+            self.cluster.changes.note_capacity();
         }
     }
 
