@@ -265,22 +265,37 @@ fn gets_hints_with(trial: &Trial<'_>, more: &[u32]) -> bool {
 /// The result of planning at one threshold.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct TradeOff {
-    /// The lowest threshold that gives this result, rounded up to a full percent.
+    /// A threshold that gives this result, usually the lowest full percent.
     pub threshold: Threshold,
     /// The resulting overload and in-zone share.
     pub quality: Quality,
 }
 
 impl TradeOff {
-    /// Uses the actual overload, rounded up, as the threshold: 12.3% gives 13%. The result is at most `planned_at`.
+    /// The point of a Service that has `quality` at `threshold`. It names a lower threshold if that changes nothing.
     #[must_use]
-    pub fn of(quality: Quality, planned_at: Threshold) -> Self {
+    pub fn current(trial: &Trial<'_>, quality: Quality, threshold: Threshold) -> Self {
+        let lowest = Self::of(quality, threshold);
+        if lowest.threshold == threshold || lowest.verify(trial) == Some(lowest) {
+            return lowest;
+        }
+        Self { threshold, quality }
+    }
+
+    /// Uses the actual overload, rounded up, as the threshold: 12.3% gives 13%. The result is at most `planned_at`.
+    fn of(quality: Quality, planned_at: Threshold) -> Self {
         let lowest = Threshold::at_least(quality.worst_overload - ROUNDING);
         let threshold = lowest.map_or(planned_at, |lowest| {
             let percent = lowest.millionths().div_ceil(PERCENT);
             Threshold::from_millionths(percent * PERCENT).min(planned_at)
         });
         Self { threshold, quality }
+    }
+
+    /// What setting this threshold gives. Stored hints and slice boundaries can change the result of a search.
+    fn verify(self, trial: &Trial<'_>) -> Option<Self> {
+        let quality = trial.with_threshold(self.threshold).quality()?;
+        Some(Self { quality, ..self })
     }
 
     /// Whether `self` has at least the in-zone share of `other`, at the same or a lower threshold.
@@ -316,6 +331,7 @@ pub fn trade_offs(
     let mut known = ShareCurve::default();
     known.insert(start, current);
     let mut points = Vec::new();
+    let is_new = |point: &TradeOff| current.is_none_or(|current| !current.dominates(point));
     for _ in 0..MAX_PLANS {
         let Some(percent) = outward.find(|percent| known.may_gain(*percent)) else {
             break;
@@ -324,9 +340,9 @@ pub fn trade_offs(
         let quality = joined.with_threshold(threshold).quality();
         let point = quality.map(|quality| TradeOff::of(quality, threshold));
         known.insert(percent, point);
-        points
-            .extend(point.filter(|point| current.is_none_or(|current| !current.dominates(point))));
+        points.extend(point.filter(is_new).and_then(|point| point.verify(trial)));
     }
+    points.retain(is_new);
     points.sort_by(|one, other| {
         let by_share = other.quality.in_zone.total_cmp(&one.quality.in_zone);
         one.threshold.cmp(&other.threshold).then(by_share)

@@ -73,7 +73,7 @@ pub struct EndpointsBehind {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TradeOffReport {
-    /// The lowest threshold that gives this result, rounded up to a full percent.
+    /// A threshold that gives this result, usually the lowest full percent.
     pub threshold: f64,
     /// The fraction of traffic that stays in its zone.
     pub in_zone_share: f64,
@@ -154,7 +154,7 @@ impl<'a> Adviser<'a> {
             None => self
                 .after
                 .quality()
-                .map(|quality| TradeOff::of(quality, threshold)),
+                .map(|quality| TradeOff::current(&self.trial, quality, threshold)),
             Some(reason) if may_have_remedy(reason) => None,
             Some(_) => return Vec::new(),
         };

@@ -32,8 +32,8 @@ pub(super) struct DryRun<'a> {
     pub before: Vec<Arc<SliceRecord>>,
     /// The slices once they stop changing.
     pub after: Vec<Arc<SliceRecord>>,
-    /// For each slice, the decision that turns `before` into `after`.
-    pub applied: Vec<Decision>,
+    /// For each slice, the decision that turns `before` into `after`. `None` if Kubernetes writes the hints.
+    pub applied: Vec<Option<Decision>>,
     /// Whether the controller would write a slice in mode `Active`.
     pub needs_write: bool,
     /// Whether the webhook's selectors exclude a slice.
@@ -56,7 +56,7 @@ impl<'a> DryRun<'a> {
             settings: reporter.settings,
             service,
             address_type,
-            applied: vec![unchanged.clone(); before.len()],
+            applied: vec![Some(unchanged.clone()); before.len()],
             overall: unchanged,
             params: None,
             after: before.clone(),
@@ -78,7 +78,11 @@ impl<'a> DryRun<'a> {
         }
         run.params = run.overall.params.clone().or_else(|| {
             let trial = Trial::new(snapshot, service, &[], run.settings)?;
-            trial.with_heuristic(Heuristic::Overlap).params()
+            let trial = trial.with_heuristic(Heuristic::Overlap);
+            // An invalid threshold does not affect the weights.
+            trial
+                .params()
+                .or_else(|| trial.with_threshold(run.settings.threshold).params())
         });
         run
     }
@@ -109,13 +113,14 @@ impl<'a> DryRun<'a> {
         }
         let write = SliceWrite::needed(current, &decision, slice, false);
         self.needs_write |= write.is_some();
-        let mut applied = decision.clone();
-        if let Some(SliceWrite::Remove(_)) = write {
-            applied.action = kubernetes_hints(current, slice);
-        }
-        let differs = applied.differs(slice);
-        if differs || applied.verdict() == Verdict::Kept {
-            self.after[index] = Arc::new(applied.apply(slice));
+        let is_stale = matches!(write, Some(SliceWrite::Remove(_)));
+        let differs = is_stale || decision.differs(slice);
+        if differs || decision.verdict() == Verdict::Kept {
+            self.after[index] = Arc::new(if is_stale {
+                with_kubernetes_hints(slice)
+            } else {
+                decision.apply(slice)
+            });
             // Decisions also read the slices of other address types.
             let all = self
                 .snapshot
@@ -127,8 +132,10 @@ impl<'a> DryRun<'a> {
                 .snapshot
                 .with_slices(others.chain(&self.after).cloned().collect());
         }
-        if differs || self.applied[index].verdict() == Verdict::Untouched {
-            self.applied[index] = applied;
+        if differs
+            || self.applied[index].as_ref().map(Decision::verdict) == Some(Verdict::Untouched)
+        {
+            self.applied[index] = (!is_stale).then(|| decision.clone());
         }
         decision
     }
@@ -158,15 +165,21 @@ impl<'a> DryRun<'a> {
     }
 }
 
-/// Once the controller removes stale hints, Kubernetes hints each ready endpoint for its own zone. An [`Action`] can
-/// name only zones with capacity, so other endpoints get no hint here.
-fn kubernetes_hints(snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Action {
-    let own_zone = |endpoint: &EndpointRecord| {
-        let zone = endpoint.zone.filter(|_| endpoint.ready);
-        let number = zone.and_then(|zone| snapshot.capacity().zone_number(zone));
-        number.into_iter().collect()
+/// Once the controller removes stale hints, Kubernetes hints each ready endpoint for its own zone.
+fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
+    let hinted = |endpoint: &EndpointRecord| EndpointRecord {
+        hints: endpoint
+            .zone
+            .into_iter()
+            .filter(|_| endpoint.ready)
+            .collect(),
+        ..endpoint.clone()
     };
-    Action::Hint(slice.endpoints.iter().map(own_zone).collect())
+    SliceRecord {
+        endpoints: slice.endpoints.iter().map(hinted).collect(),
+        node_hints: None,
+        ..slice.clone()
+    }
 }
 
 /// A slice that gets no hints matters most, and an ignored slice least.

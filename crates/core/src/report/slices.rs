@@ -1,7 +1,7 @@
 //! The slices of a Service after the decision.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::files::typed_slice;
 use crate::cluster::name_hash::NameHash;
@@ -65,13 +65,22 @@ impl SliceReport {
         }
     }
 
-    /// Applies `decision` to `slice`.
-    pub(super) fn patched(slice: &mut Value, decision: &Decision) -> Self {
-        let patch =
-            typed_slice(slice).and_then(|typed| patch(decision, &typed, None, None).finish());
-        let patch: json_patch::Patch = patch
-            .and_then(|bytes| serde_json::from_slice(&bytes).ok())
-            .unwrap_or_default();
+    /// Applies `decision` to `slice`, or else the hints that Kubernetes writes.
+    pub(super) fn patched(slice: &mut Value, decision: Option<&Decision>) -> Self {
+        let patch = typed_slice(slice).and_then(|typed| match decision {
+            Some(decision) => {
+                serde_json::from_slice(&patch(decision, &typed, None, None).finish()?).ok()
+            }
+            None => serde_json::from_value(
+                typed
+                    .endpoints()
+                    .enumerate()
+                    .filter_map(hint_own_zone)
+                    .collect(),
+            )
+            .ok(),
+        });
+        let patch: json_patch::Patch = patch.unwrap_or_default();
         if let Err(error) = json_patch::patch(slice, &patch) {
             tracing::error!(slice = slice_name(slice), %error, "applying the patch failed");
         }
@@ -82,6 +91,16 @@ impl SliceReport {
             patch: serde_json::to_value(&patch).unwrap_or_default(),
         }
     }
+}
+
+/// The patch operation, if one is needed. Unlike a [`Decision`], it can name a zone without capacity.
+fn hint_own_zone((index, endpoint): (usize, &Endpoint<Box<str>>)) -> Option<Value> {
+    let path = format!("/endpoints/{index}/hints");
+    let zone = endpoint.zone.text().filter(|_| endpoint.is_ready());
+    endpoint.zone_hints().ne(zone).then(|| match zone {
+        Some(zone) => json!({"op": "add", "path": path, "value": {"forZones": [{"name": zone}]}}),
+        None => json!({"op": "remove", "path": path}),
+    })
 }
 
 impl EndpointReport {

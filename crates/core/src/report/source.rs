@@ -71,7 +71,7 @@ impl<'a> SourceObjects<'a> {
             };
             if let Some(&index) = self.slices.get(&key) {
                 let mut stored = self.objects.slices[index].clone();
-                *slice = SliceReport::patched(&mut stored, decision);
+                *slice = SliceReport::patched(&mut stored, decision.as_ref());
                 report.input_indexes.push(index);
                 report.stored.push(stored);
             }

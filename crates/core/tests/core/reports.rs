@@ -4,6 +4,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::cluster::files::{Objects, expand};
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
@@ -249,4 +250,80 @@ fn commands_work_with_the_old_annotation_and_a_hostile_name() {
     let results = commands
         .map(|command| share(record(&pasted(command, objects.clone()), name).in_zone_share));
     assert_eq!(results.collect::<Vec<_>>(), ["100%", "65%", "100%"]);
+}
+
+/// Zones a, b and c with 8, 4 and 3 CPUs, and the Service `web`. Each endpoint has a zone and one letter for each hint.
+fn small(annotations: &Value, endpoints: &[(&str, &str)]) -> Objects {
+    let node = |(zone, cpu)| {
+        json!({"metadata": {"name": zone, "labels": {"topology.kubernetes.io/zone": zone}},
+            "status": {"allocatable": {"cpu": cpu}, "conditions": [{"type": "Ready", "status": "True"}]}})
+    };
+    let endpoints = endpoints.iter().zip(1..).map(|((zone, hints), number)| {
+        let hints: Value = hints.chars().map(|zone| json!({"name": zone})).collect();
+        json!({"addresses": [format!("10.0.0.{number}")], "zone": zone, "hints": {"forZones": hints}})
+    });
+    let web = json!({"metadata": {"name": "web", "namespace": "shop", "annotations": annotations},
+        "spec": {"clusterIP": "10.96.0.1", "trafficDistribution": "PreferSameZone"}});
+    let labels = json!({"kubernetes.io/service-name": "web",
+        "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"});
+    let slice = json!({"metadata": {"name": "web-1", "namespace": "shop", "labels": labels},
+        "addressType": "IPv4", "ports": [{"port": 80}], "endpoints": endpoints.collect::<Value>()});
+    Objects {
+        namespaces: Vec::new(),
+        nodes: [("a", "8"), ("b", "4"), ("c", "3")].map(node).into(),
+        services: vec![web],
+        slices: vec![slice],
+    }
+}
+
+#[test]
+fn each_trade_off_holds_with_the_stored_hints() {
+    let overlap = json!({"service.kubernetes.io/topology-mode": "zonewise.dev/Overlap"});
+    // A fresh plan at 0.1 gives 63%, which is too little to replace these hints at 60%.
+    let objects = small(&overlap, &[("a", "ac"), ("b", "bc"), ("c", "c")]);
+    let points = record(&objects, "web").trade_offs;
+    assert!(points.len() > 1, "{points:?}");
+    for point in points {
+        let applied = record(&pasted(&point.command, objects.clone()), "web");
+        assert_near(point.in_zone_share, applied.in_zone_share.unwrap());
+        assert_near(point.worst_overload, applied.worst_overload.unwrap());
+    }
+}
+
+#[test]
+fn kubernetes_also_hints_a_zone_without_capacity() {
+    let mut objects = small(&json!({}), &[("a", "b"), ("d", "a")]);
+    let mut report = Report::new(
+        &load(&objects),
+        &Settings::default(),
+        &objects,
+        &Filter::default(),
+    );
+    let web = report.services.remove(0);
+    assert_near(web.in_zone_share.unwrap(), 8.0 / 15.0);
+    objects.slices = web.stored;
+    assert_eq!(record(&objects, "web").row.now, web.row.after);
+}
+
+#[test]
+fn an_invalid_threshold_keeps_the_weights() {
+    let annotations =
+        json!({"zonewise.dev/zone-weights": "a=1,b=1,c=8", "zonewise.dev/overload-threshold": "x"});
+    let web = record(&small(&annotations, &[("c", "c")]), "web");
+    assert_near(web.row.now.in_zone_share.unwrap(), 0.8);
+}
+
+#[test]
+fn a_new_zone_of_an_uncounted_node_is_a_change() {
+    let mut objects = small(&json!({}), &[]);
+    objects.nodes[0]["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = "".into();
+    let mut writer = objects.load(StoreRules::default(), now());
+    let cluster = writer.cluster();
+    cluster.changes().subscribe(Subscriber::Status, || ());
+    let changed = ["a", "b"].map(|zone| {
+        objects.nodes[0]["metadata"]["labels"]["topology.kubernetes.io/zone"] = zone.into();
+        objects.apply(&mut writer, now());
+        cluster.changes().take(Subscriber::Status).capacity
+    });
+    assert_eq!(changed, [false, true]);
 }
