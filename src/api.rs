@@ -1,5 +1,5 @@
-//! Calls to the API server: timeouts, a common error type, and kube's `Api` for the core crate's wire types (structs
-//! that mirror Kubernetes' JSON).
+//! Calls to the API server, with timeouts and a common error type. Also lets kube's `Api` use the core crate's wire
+//! types, which mirror Kubernetes' JSON.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -14,13 +14,13 @@ use crate::telemetry::HumanDuration;
 use zonewise_core::cluster::wire::{Metadata, Wire};
 use zonewise_core::words::{for_log, with_causes};
 
-/// The timeout for reading or writing one object. The timeout and the renew deadline (10 s) add up to less than the
-/// lease duration (15 s), so a former leader's writes end before the next leader starts.
+/// The timeout for reading or writing one object. A leader's last write must end before its Lease expires: the renew
+/// deadline (10 s) plus this timeout must stay below 15 s.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Objects per page of a list. Pages are small because the allocator keeps the memory that parsing them takes.
+/// Objects per page of a list. Pages are small because the allocator does not release memory after parsing.
 pub(crate) const PAGE_SIZE: u32 = 100;
 
 /// Why a call to the API server failed.
@@ -76,7 +76,7 @@ impl ApiError {
         Self::Transport(format!("no answer within {}", HumanDuration(limit)))
     }
 
-    /// The message, plus a remedy if one is known: grant the permission that the call `needs`, or check the network.
+    /// The error message, with a remedy if one is known. `needs` names the permission that the call requires.
     #[must_use]
     pub(crate) fn with_remedy(&self, needs: &str) -> String {
         match self {

@@ -136,8 +136,10 @@ fn with_variable(arg: clap::Arg) -> clap::Arg {
     }
 }
 
-/// The command line. Each flag of `serve` has an environment variable. Commands that must agree with a replica read its
-/// decision variables. They read no others, so the environment can't select a cluster or confirm a write.
+/// Builds the command line. Each flag of `serve` has an environment variable.
+///
+/// `explain`, `check`, `strip` and `cleanup` read the variables of the decision flags, so that they agree with `serve`.
+/// Their other flags have none, so a stray variable can't select a cluster or confirm a write.
 fn command() -> clap::Command {
     let decisions = decisions::DecisionArgs::augment_args(clap::Command::new("decisions"));
     Cli::command().mut_subcommands(|command| {
@@ -197,7 +199,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Ctrl-C, and SIGTERM or on Windows Ctrl-Break.
+/// The stop signals: Ctrl-C and SIGTERM. Windows uses Ctrl-Break instead of SIGTERM.
 struct Signals {
     terminate: Terminate,
     interrupt: Interrupt,

@@ -4,7 +4,7 @@ use axum::Router;
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 use axum::routing::get;
 
-/// Allows only the page's own files and API. Without a trusted type, no script can turn text into markup.
+/// Allows only the page's own files and API. `trusted-types 'none'` stops scripts from turning text into markup.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
                       require-trusted-types-for 'script'; trusted-types 'none'";
@@ -26,7 +26,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/traffic.js", SCRIPT, include_str!("page/traffic.js")),
 ];
 
-/// The caller adds `/api/v1`.
+/// Serves the page's files. The caller must add the routes under `/api/v1`.
 pub(crate) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
     let mut router = Router::new();
     for &(path, kind, text) in FILES {

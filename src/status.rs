@@ -43,7 +43,7 @@ const LIMITS: Limits = Limits {
     connections: 32,
 };
 
-/// Listens on 127.0.0.1. Without a port, prefers the default one, so that links to the page stay valid.
+/// Listens on 127.0.0.1. If `port` is `None`, tries the default port first, so that links to the page stay valid.
 pub(crate) fn bind_loopback(port: Option<u16>) -> io::Result<TcpListener> {
     match port {
         Some(port) => bind((Ipv4Addr::LOCALHOST, port).into()),
@@ -80,7 +80,7 @@ pub(crate) async fn run_server(state: Arc<StatusState>, listener: TcpListener, m
     .await;
 }
 
-/// Completes when the thread ends. Unlike `spawn_blocking`, it does not delay the runtime's shutdown.
+/// Runs `work` on a new thread and waits for it. `spawn_blocking` would delay the runtime's shutdown.
 async fn on_thread(name: &str, work: impl FnOnce() -> io::Result<()> + Send + 'static) {
     let (sender, ended) = oneshot::channel();
     let thread = std::thread::Builder::new().name(name.to_owned());

@@ -125,9 +125,8 @@ impl ConfigurationName {
         call(api(client, self.kind).get(&self.name)).await
     }
 
-    /// Sets the CA bundle of each webhook that calls zonewise, by server-side apply. The patch includes the uid and
-    /// resourceVersion of `read`, so a concurrent change causes a conflict and a deleted configuration is not
-    /// recreated.
+    /// Sets the CA bundle of zonewise's webhooks by server-side apply. The patch carries the uid and resourceVersion of
+    /// `read`, so it fails if the configuration has since changed or been deleted.
     pub(crate) async fn set_ca_bundle(
         &self,
         client: &Client,
@@ -235,8 +234,8 @@ impl WebhookConfiguration {
         cas
     }
 
-    /// Whether any webhook relies on the CAs of the API server's host. Such a webhook has a URL and no bundle. Webhooks
-    /// behind a Service do not count, because no public CA signs a Service's name.
+    /// Whether any webhook has a URL but no bundle, and so relies on the API server's system CAs. A webhook behind a
+    /// Service can't use them: no public CA signs a Service's name.
     pub(crate) fn uses_host_cas(&self) -> bool {
         self.own_webhooks().any(|webhook| {
             webhook.ca_bundle().is_empty() && webhook.client_config.service.is_none()

@@ -1,5 +1,5 @@
-//! Verifies that the peer signed the handshake with its certificate's key. These functions serve verifiers that accept
-//! any certificate during the handshake and validate it later.
+//! Verifies that the peer signed the handshake with its certificate's key. Callers validate the certificate itself
+//! after the handshake.
 
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};

@@ -151,7 +151,8 @@ async fn check(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     Ok(checks)
 }
 
-/// The checks that can fail. `--wait` repeats only these: the others only warn, and list the whole cluster.
+/// The checks that can fail, which `--wait` repeats. The other checks run once, because they list the whole cluster and
+/// can only warn.
 struct Essentials {
     checks: Vec<NamedFinding>,
     version: Option<Version>,

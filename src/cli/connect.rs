@@ -33,7 +33,7 @@ impl ClusterArgs {
         })
     }
 
-    /// Warns that a pasted kubectl command may change another cluster.
+    /// Warns that the printed kubectl commands lack `--kubeconfig` and `--context`, so they may hit another cluster.
     pub(super) fn warn_about_commands(&self) {
         let flags = match (&self.kubeconfig, &self.context) {
             (None, None) => return,

@@ -108,7 +108,7 @@ impl Upstream {
     }
 }
 
-/// Only a summary names the leader. The page polls it.
+/// Whether the response says that another replica leads. Only the summary, which the page polls, names the leader.
 fn names_another_leader(body: &[u8]) -> bool {
     #[derive(Deserialize)]
     struct Roles {

@@ -150,7 +150,7 @@ async fn settle(
     Ok(slices)
 }
 
-/// Prints the zones, the list, and the long form of the first stripped and the first hinted Service.
+/// Prints the zones and the list. Then shows two Services in detail: one stripped, one hinted.
 fn show(report: &Report, demo: &DemoServer) -> std::io::Result<()> {
     let mut out = anstream::stdout().lock();
     let services = || report.services.iter();
@@ -317,8 +317,7 @@ fn start_server(
     Ok(address)
 }
 
-/// Serves the status page. It shows the objects without the patches, in mode Observe, so that its figures match the
-/// printed ones.
+/// Serves the status page. To match the printed report, the page shows the unpatched objects in mode Observe.
 fn start_status(
     objects: &Objects,
     app: &App,

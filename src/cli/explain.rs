@@ -268,7 +268,7 @@ fn print_full(report: &Report, output: ExplainOutput, if_empty: &str) -> io::Res
     }
 }
 
-/// Shows the zones only if they allow no hints, which can be why the list is empty.
+/// Prints `message`. Also prints the zones if they allow no hints, because that may explain the empty list.
 fn print_empty<S>(out: &mut impl Write, report: &Report<S>, message: &str) -> io::Result<()> {
     anstream::eprintln!("{}", words::printable(message));
     if report.capacity.usable {

@@ -13,7 +13,7 @@ use zonewise_core::cluster::selector::Selector;
 use zonewise_core::report::Filter;
 use zonewise_core::words;
 
-/// A replica is ready a few seconds before it has a row for every Service.
+/// How long to wait for a new replica to evaluate every Service. Its pod is Ready a few seconds before that.
 const MAX_SYNC_WAIT: Duration = Duration::from_secs(30);
 
 pub(super) struct LiveReplica {
@@ -34,7 +34,8 @@ impl LiveReplica {
         }
     }
 
-    /// Reads all pages, sorted by name. Ignores `filter.gains`, because the replica would skip pending gains.
+    /// Reads all pages, sorted by name. The caller must apply `filter.gains`: the replica would omit Services whose
+    /// gain it has not computed yet.
     pub(super) async fn services<S: DeserializeOwned>(
         &self,
         filter: &Filter,
@@ -60,7 +61,7 @@ impl LiveReplica {
         Ok(services)
     }
 
-    /// Problems that no row shows, each with advice.
+    /// The replica's own problems, each with advice.
     pub(super) fn warnings(&self) -> Vec<(String, &'static str)> {
         let (pod, failing) = (&self.pod.name, &self.summary.failing_services);
         let mut warnings = Vec::new();

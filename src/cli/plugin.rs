@@ -27,7 +27,7 @@ fn rewrite(command: Command, subcommands: &[String]) -> Command {
     command.mut_subcommands(|command| rewrite(command, subcommands))
 }
 
-/// Puts `kubectl` before each `zonewise SUBCOMMAND`, unless it runs in a pod, after `--`.
+/// Turns `zonewise check` into `kubectl zonewise check`. Skips commands after `--`, because they run in a pod.
 fn with_kubectl(text: &str, subcommands: &[String]) -> String {
     let mut result = text.to_owned();
     for (at, name) in text.rmatch_indices("zonewise ") {

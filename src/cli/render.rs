@@ -157,7 +157,7 @@ fn decision_style(row: &ServiceRow) -> Style {
     }
 }
 
-/// Formats the in-zone share and the busiest endpoint. A figure gets an arrow if a change of hints changes it.
+/// Formats the in-zone share and the busiest endpoint's load: `33%`, or `33% → 83%` if new hints change the figure.
 fn figures(now: QualityReport, after: QualityReport, changes: bool) -> [String; 2] {
     let in_zone = [now, after].map(|quality| words::share(quality.in_zone_share));
     let busiest = [now, after].map(|quality| words::busiest(quality.worst_overload));
@@ -246,7 +246,7 @@ impl Columns {
     const MIN_NAME: usize = 8;
     const MIN_BAR: usize = 4;
 
-    /// `others` is the total width of the other columns and their gaps, without the gap before the bar.
+    /// `others` is the width of all other columns and their gaps. It excludes the gap before the bar.
     fn new<'a>(names: impl Iterator<Item = &'a str>, others: usize) -> Self {
         let free = width()
             .saturating_sub(INDENT.len() + others)

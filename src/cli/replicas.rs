@@ -56,7 +56,7 @@ pub(super) struct ReplicaArgs {
 }
 
 impl ReplicaArgs {
-    /// The leader, or another replica that answers if no leader does. A follower that hangs causes no delay.
+    /// Returns the leader as soon as it answers. If no leader answers, returns another replica that did.
     pub(super) async fn leader(&self, client: &Client) -> Result<ReplicaPod, Failure> {
         let query = |pod: ReplicaPod| async move { (pod.identity().await, pod) };
         let pods = self.ready(client).await?.into_iter();
@@ -209,7 +209,7 @@ async fn exchange(stream: DuplexStream, path: &str) -> Result<Response<Bytes>, B
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
     let request = Request::get(path).header(header::HOST, "localhost");
-    // A kubelet may keep its connection to the pod after the port-forward ends, and a replica accepts only a few.
+    // A replica accepts few connections, and the kubelet may leave this one open after the port-forward ends.
     let request = request.header(header::CONNECTION, "close");
     let request = request.body(Empty::<Bytes>::new())?;
     let (head, body) = sender.send_request(request).await?.into_parts();

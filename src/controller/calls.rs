@@ -20,7 +20,7 @@ use zonewise_core::settings::FIELD_MANAGER;
 /// How often to read the webhook configuration.
 pub(super) const CONFIGURATION_PERIOD: Duration = Duration::from_secs(10);
 
-/// Writes a slice. `version` is the hash of the resourceVersion that the slice had when it was evaluated.
+/// Writes a slice. `version` is the hash of the slice's resourceVersion at evaluation time.
 pub(super) async fn write(
     client: &Client,
     (service, slice): &SliceName,
@@ -89,8 +89,7 @@ async fn remove_hints(
     }
 }
 
-/// The scopes (rules and selectors) in one version of the webhook configuration. Empty if the configuration does not
-/// exist.
+/// The rules and selectors of the webhook configuration. Empty if the configuration does not exist.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct WebhookScopes {
     version: Option<String>,

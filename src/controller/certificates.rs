@@ -6,11 +6,11 @@
 //!
 //! - [`plan`](mod@plan) decides which certificates to issue. Updates of the Secret carry its resourceVersion, so if
 //!   two leaders race, only one write succeeds. The other leader reads the Secret again.
-//! - A replica keeps its certificate if the Secret is missing or corrupt. It switches only if the new certificate is
-//!   trusted, or if the current certificate is distrusted or about to expire.
+//! - A replica switches to a new certificate once that certificate is trusted. It switches sooner if its current one is
+//!   distrusted or about to expire. A missing or corrupt Secret causes no switch.
 //! - The last signing CA stays in the bundle if the Secret is restored from a backup or replaced ([`state`]).
-//! - The bundle is written by server-side apply with a uid and a resourceVersion, so the write never creates a
-//!   configuration. If another tool keeps reverting the bundle, the leader backs off ([`state`]).
+//! - The leader only updates configurations: its patch carries a uid and a resourceVersion, so it can't create one. If
+//!   another tool keeps reverting the bundle, the leader backs off ([`state`]).
 //!
 //! Permissions, besides those for the [lease](super::lease): `create` on Secrets in zonewise's namespace, `get` and
 //! `update` on this Secret, and `get` and `patch` on the named webhook configurations. With certificates from files,
@@ -73,8 +73,8 @@ const MIN_PAUSE: Duration = Duration::from_millis(100);
 /// After this many reverts in a row, the leader warns that another tool manages the bundle.
 const WARN_AFTER_REVERTS: u32 = 3;
 
-/// How long a new leader waits before it removes unknown CAs from a bundle. During this time, the former leader may
-/// still write a certificate to the Secret, and a replica may serve it. Adding a CA is never delayed.
+/// How long a new leader leaves unknown CAs in a bundle. Replicas may need such a CA, because the former leader may
+/// still write a certificate to the Secret. Adding a CA is never delayed.
 const CA_REMOVAL_DELAY: Duration = Duration::from_secs(30);
 
 /// The maximum time between reconciliations until the process is ready.
@@ -101,7 +101,7 @@ struct CertificateController {
     /// The earliest time to rewrite a CA bundle that another tool reverted.
     next_write: Option<Instant>,
     has_been_trusted: bool,
-    /// The number of this replica's current term as leader, and when this controller first saw that term.
+    /// The current term as leader: its number, and when this controller first saw it.
     term: Option<(u64, Instant)>,
     log: ChangeLog,
 }
@@ -146,10 +146,9 @@ impl CertificateController {
         }
     }
 
-    /// Returns whether a write succeeded or hit a conflict. In both cases, the next reconciliation is due at once.
+    /// Returns whether to reconcile again at once: true after a write or a conflict.
     async fn reconcile(&mut self) -> bool {
-        // Read the configurations before the Secret. If another leader has added a CA to a configuration, the Secret
-        // then has that CA too.
+        // Read the Secret last, so that it includes any CA that another leader just added to a configuration.
         self.cache.refresh(&self.deps.client).await;
         let secret = self.deps.secret.get(&self.deps.client).await;
         self.log_read_errors(&secret);
@@ -238,7 +237,7 @@ impl CertificateController {
         let cache = &self.cache;
         self.last_good
             .record(contents, now.time, |ca| cache.may_trust_ca(ca));
-        // During an API server outage, check against the last known configurations, to detect an expired certificate.
+        // Use the last known configurations, so that expiry is detected even while the API server is down.
         let trust = match self.deps.current.get() {
             Some(serving) => check(self.cache.known(), serving.chain(), Issuer::Own, now.time),
             None => Trust::Distrusted(format!("Secret {} {problem}", self.deps.secret)),

@@ -89,7 +89,7 @@ struct DriftController {
     opted_in: HashSet<Arc<str>>,
     /// Slices that still have hints from a withdrawn opt-in, by Service. These hints are removed once.
     leftovers: HashMap<Arc<str>, HashSet<Box<str>>>,
-    /// The capacity when the controller last checked whether to post Node Events.
+    /// The last capacity that was checked for Node Events.
     capacity: Option<Arc<MeasuredCapacity>>,
     next_resync: Instant,
     log: ChangeLog,
@@ -99,19 +99,16 @@ struct DriftController {
 /// State that is reset when leadership changes, because another leader may have acted meanwhile.
 struct Term {
     number: Option<u64>,
-    /// The start of the term, as monotonic time and as wall-clock time. Later times derive from the monotonic clock,
-    /// which does not jump.
+    /// The start of the term. Later wall-clock times are computed from the `Instant`, so they never jump.
     began: (Instant, Timestamp),
-    /// For each Service with `zonewise.dev/callers`, tracks how long the callers' endpoint counts have been stable.
-    /// Empty unless this replica leads.
+    /// How long the callers' endpoint counts have been stable, by Service. Only the leader tracks this.
     settling: HashMap<Arc<str>, Settling>,
     queue: WorkQueue,
     /// The last evaluation of each Service with slices to write.
     evaluations: HashMap<Arc<str>, ServiceEvaluation>,
     tasks: JoinSet<TaskResult>,
     next_write: Instant,
-    /// `None` until the first read of the webhook configuration succeeds or fails. No slice is written until then,
-    /// because the webhook's scope (its rules and selectors) is unknown.
+    /// The webhook's rules and selectors. `None` until the first read succeeds or fails; slice writes wait for that.
     configuration: Option<WebhookScopes>,
     next_configuration: Instant,
 }

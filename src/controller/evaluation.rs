@@ -1,5 +1,4 @@
-//! Evaluates one Service: makes a fresh decision for each slice and finds the slices that drifted (differ from that
-//! decision).
+//! Evaluates one Service to find its drifted slices: those that differ from a fresh decision.
 
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -36,9 +35,8 @@ pub struct ServiceEvaluation {
 #[derive(Debug, Clone)]
 pub struct DriftedSlice {
     pub(crate) name: Box<str>,
-    /// Whether the slice should have hints, but the Service has no hints at all for this address type. Right after a
-    /// write, this means that the API server did not call the webhook. A single slice without hints is not enough
-    /// evidence, because the webhook may have stripped it on purpose.
+    /// Whether the slice's last write seems to have bypassed the webhook: it needs hints, but no slice of its address
+    /// type has any. One slice without hints proves nothing, because the webhook may have stripped it.
     pub(crate) was_bypassed: bool,
     pub(crate) write: SliceWrite,
 }

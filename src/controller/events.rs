@@ -4,9 +4,11 @@
 //! `TopologyAwareHintsDisabled` when it loses hints, or when the reason for having none changes. A Node gets a Warning
 //! `InsufficientNodeInfo` when it prevents measuring capacity. Node Events are posted first.
 //!
-//! Every replica records changes; the state at startup is not a change. Only the leader posts Events. A new leader also
-//! posts the changes of the last minute. An Event's name is derived from the object, its state and a ten-minute window,
-//! so the API server rejects duplicates (409). A state that recurs within one window therefore gets only one Event.
+//! Every replica records the changes after its startup, but only the leader posts Events. A new leader also posts the
+//! changes of the last minute.
+//!
+//! An object gets at most one Event per state in each ten-minute window. Duplicates have the same name, so the API
+//! server rejects them (409).
 //!
 //! Required permissions, in every namespace:
 //!
@@ -86,8 +88,8 @@ pub enum EventState {
 }
 
 impl EventState {
-    /// The state after a decision. Returns `None` if the previous state should stay, because the condition is transient
-    /// or no decision was possible (`Kept`).
+    /// The state after a decision. `None` keeps the previous state: the condition is transient, or no decision was
+    /// possible (`Kept`).
     #[must_use]
     pub fn of(verdict: Verdict, reason: Option<&Reason>) -> Option<Self> {
         match (verdict, reason) {

@@ -162,7 +162,7 @@ pub struct Elector {
     client: Client,
     term: watch::Sender<LeaseTerm>,
     holder: Arc<ArcSwapOption<String>>,
-    /// The last observed spec, and when it was first observed.
+    /// The Lease's current spec, and when this replica first saw it.
     observed: Option<(LeaseSpec, Instant)>,
     log: ChangeLog,
 }

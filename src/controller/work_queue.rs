@@ -49,7 +49,7 @@ pub(crate) struct FailingSlice {
     pub parked: bool,
 }
 
-/// Sorted slices by the `namespace/name` of their Service.
+/// The failing slices of each Service (`namespace/name`), sorted by name.
 pub(crate) type FailingSlices = BTreeMap<Arc<str>, Vec<FailingSlice>>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,11 +69,12 @@ pub(crate) struct WorkQueue {
     delays: Delays,
     services: HashMap<Arc<str>, ServiceEntry>,
     schedule: BTreeSet<(Instant, Arc<str>)>,
-    /// The Services of a resync that have no entry. Entries are large, so [`Self::next_due`] creates one at a time.
+    /// Services that await a resync and are not in `services` yet. [`Self::next_due`] adds them one at a time, to save
+    /// memory.
     resyncing: BTreeMap<Arc<str>, Instant>,
     /// Each Service's next slice to write, keyed by queue position.
     ready: BTreeMap<u64, SliceName>,
-    /// After a capacity change: the time of the resync, and the time of the first change.
+    /// When the pending resync is due, and when the capacity first changed.
     resync_at: Option<(Instant, Instant)>,
 }
 
@@ -391,8 +392,7 @@ impl ServiceEntry {
             return false;
         };
         if let Some((stored, _)) = own.awaited {
-            // Stop waiting for the watch even if the version differs. A different version is a foreign write from just
-            // before or after this replica's write.
+            // Any version ends the wait. If it differs, another client wrote just before or after this replica.
             self.own = None;
             return Some(stored) == version;
         }

@@ -3,7 +3,7 @@
 import { h } from "./dom.js";
 import { busiest, card, ceiling, command, count, effect, portList, share } from "./parts.js";
 
-/** With more points, only the selected one has labels. */
+/** A chart with more points than this labels only the selected one. */
 const FEW_POINTS = 7;
 
 export function remedies(service, app) {
@@ -29,7 +29,7 @@ function placement(remedy) {
 
 export function tradeOff(service, app) {
   if (!service.tradeOffs) return null;
-  // The decision is a point even if it sets no hints.
+  // Always plot the current decision, even if it sets no hints.
   const decided = { ...service.after, threshold: service.threshold };
   const points = [decided, ...service.tradeOffs.filter((point) => !point.current)];
   points.sort((a, b) => a.threshold - b.threshold);

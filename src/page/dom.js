@@ -34,7 +34,7 @@ export function render(parent, children) {
 
 const isInUse = (node) => node.isConnected && [document.activeElement, getSelection().anchorNode].some((it) => node.contains(it));
 
-/** Skipped children keep their position, so a notice that appears does not change the identity of its siblings. */
+/** Skipped children still take up an index, so that showing a notice does not recreate its siblings. */
 function flatten(children, path) {
   return children.flatMap((child, index) => {
     if (Array.isArray(child)) return flatten(child, `${path}${index}.`);
@@ -50,7 +50,7 @@ function create({ selector }) {
   return element;
 }
 
-/** A needless write would disturb an open menu or an input method. */
+/** Skips an unchanged value, because writing it would disturb an open menu or an input method. */
 function setValue(control, value) {
   if (control.value !== value) control.value = value;
 }

@@ -1,4 +1,4 @@
-// Reads the address, polls the status API and draws a view. The API sorts, filters and decides; the page only formats.
+// Reads the URL, polls the status API and draws a view. The API sorts, filters and decides; the page only formats.
 
 import { alerts, header } from "./cluster.js";
 import { h, render } from "./dom.js";
@@ -49,7 +49,7 @@ function schedule(name, delay, action) {
   timers[name] = setTimeout(action, delay);
 }
 
-/** The view shows the error of a 400, 404 or 500. Any other failure means that the replica is unavailable. */
+/** On status 400, 404 or 500, the view shows the API's error. Any other failure means the replica is unavailable. */
 async function get(url, signal) {
   const options = { signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) };
   const response = await fetch(`api/v1/${url}`, options).catch(() => {

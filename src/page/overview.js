@@ -27,7 +27,7 @@ const LEGEND = "Stripped: opted in, but gets no hints. Kept: no decision is poss
   "Busiest: the highest load above the average. An arrow means now → as decided.";
 
 export const overview = {
-  // The parameters in the page's address are the API's.
+  // Pass the page's URL parameters on to the API.
   requests: ({ params }) => ({
     list: `services?${new URLSearchParams({ ...params, limit: PAGE_SIZE })}`,
     gains: `services?gains=true&sort=gain&limit=${TOP_GAINS}`,

@@ -1,4 +1,4 @@
-// Formats and small components that the views share.
+// Formatters and small components that the views share.
 
 import { h } from "./dom.js";
 
@@ -51,7 +51,7 @@ export function badge(category, prefix) {
   return h(`span.badge.${tone}`, prefix, label);
 }
 
-/** Repeats a figure that is also shown as text. */
+/** A decorative bar. Always show its value as text too. */
 export const bar = (fraction) => h("span.bar", { style: `--value: ${fraction ?? 0}` });
 
 export const figure = (label, value, ...details) => h("div", h("dt", label), h("dd.value", value), h("dd", details));

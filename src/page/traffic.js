@@ -6,7 +6,7 @@ import { bar, card, count, effect, portList, share } from "./parts.js";
 /** With more zones, a matrix needs the full width. */
 const FEW_ZONES = 5;
 
-/** One card for each port group now, and one as decided if that differs. */
+/** Shows each port group's current traffic, and its decided traffic if that differs. */
 export function traffic(service) {
   return service.portGroups.map(({ ports, now, after }, index) => {
     const states = service.changes ? [["now", now], ["as decided", after]] : [["now and as decided", now]];

@@ -19,9 +19,8 @@ pub(super) struct OverBudget;
 
 /// The budget that all requests share.
 ///
-/// The budget excludes the working memory for processing a request. At most one small request per CPU and one large
-/// request per two CPUs run at once. Each request uses up to about 20 MiB plus 2.5 times its body size, until it
-/// reserves memory for its response.
+/// Working memory is extra: up to about 20 MiB plus 2.5 times the body size, while a request is processed. At most one
+/// small request per CPU and one large request per two CPUs are processed at once.
 #[derive(Debug, Clone)]
 pub(super) struct MemoryBudget {
     all: Arc<Semaphore>,

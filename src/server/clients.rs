@@ -134,7 +134,7 @@ impl ClientCertVerifier for ClientCa {
         false
     }
 
-    /// Empty, so that clients send any certificate they have: the CA may be reloaded at any time.
+    /// Names no CA, because the CA may be reloaded at any time. Clients then send any certificate they have.
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }

@@ -30,7 +30,7 @@ use super::drain::{Drain, Phase};
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Timeouts {
-    /// Applies twice: from accept to the end of the handshake, and from there to the first request.
+    /// Limits the TLS handshake and, separately, the wait for the first request.
     pub first_request: Duration,
     /// From the first byte of a request to the last byte of its response.
     pub request: Duration,

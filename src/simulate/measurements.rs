@@ -118,8 +118,8 @@ impl MeasuredState {
     }
 }
 
-/// Builds the regions from each zone's region label. The regions in the cluster cache can be outdated: while many nodes
-/// are NotReady, the cache keeps counting zones that have failed.
+/// Builds the regions from each zone's label. The cluster cache can't provide them: it still counts failed zones while
+/// many nodes are NotReady.
 fn regions(labels: &[&str]) -> Option<Regions> {
     let names: BTreeSet<&str> = labels.iter().copied().collect();
     let indices: BTreeMap<&str, u16> = names.iter().copied().zip(0..).collect();

@@ -128,8 +128,7 @@ impl Simulator {
             .now
             .checked_add(EVENT_INTERVAL)
             .expect("no trace is that long");
-        // The `--callers-settle` period can end between two events. The real leader then wakes up and stores the
-        // weights.
+        // Store the weights that settled since the previous event, as the real leader would.
         let mut drift = self.settle(&mut on_write);
         self.topology.apply(event)?;
         self.sync_nodes(event);

@@ -1,4 +1,4 @@
-//! Protects a read-only server on loopback from the web pages in a user's browser.
+//! Stops other websites from reading the local status server through the user's browser.
 
 use std::net::IpAddr;
 
@@ -11,7 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 
 use super::response::HttpError;
 
-/// A handler may set its own value.
+/// Default response headers. A handler can override them.
 const HEADERS: [(&str, &str); 5] = [
     ("cache-control", "no-store"),
     (
@@ -48,7 +48,7 @@ async fn guard(request: Request, next: Next) -> Response {
     response
 }
 
-/// A hostile site can point its own DNS name at 127.0.0.1 (DNS rebinding). Its requests then carry that name.
+/// Allows only `localhost` and IP addresses. A hostile site could point its own name at 127.0.0.1 (DNS rebinding).
 fn is_allowed(host: &HeaderValue) -> bool {
     Authority::try_from(host.as_bytes()).is_ok_and(|authority| {
         let host = authority.host().trim_matches(['[', ']']);

@@ -1,4 +1,4 @@
-//! The rows of all Services at one time, and each Service's last decisions.
+//! A snapshot of every Service's rows and recent decisions.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub(super) struct ServiceIndex {
 }
 
 impl ServiceIndex {
-    /// The next generation. It follows the clock, so that a restarted replica does not repeat a number.
+    /// Builds the next index. Its generation is a timestamp, so that a restarted replica does not repeat one.
     pub(super) fn next(&self, services: Vec<Arc<IndexedService>>) -> Self {
         Self {
             generation: Timestamp::now().as_millisecond().max(self.generation + 1),
@@ -55,7 +55,7 @@ pub(super) struct IndexedService {
     pub name: Arc<str>,
     pub rows: Box<[ServiceRow]>,
     pub is_opted_in: bool,
-    /// Stays the same if only the reason changes.
+    /// A change of reason does not reset this time.
     pub without_hints_since: Option<Timestamp>,
     /// Newest first.
     pub history: Box<[PastDecision]>,
@@ -97,7 +97,7 @@ impl IndexedService {
     }
 }
 
-/// Whether the decision strips the hints, or another problem leaves the stored slices without any.
+/// True for a stripped Service. With any other problem, true only if its slices have no hints.
 fn lacks_hints(cluster: &Cluster, name: &str, row: &ServiceRow) -> bool {
     if !row.problem || row.mode != Mode::Active || row.ready_endpoints == 0 {
         return false;

@@ -1,4 +1,4 @@
-//! Updates the rows of changed Services, and then their gains, with a bounded share of one core.
+//! Keeps the index current: updates the rows of changed Services, then their gains. Pauses limit its CPU use.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::report::Depth;
 
-/// How long one step spends on rows, and again on gains.
+/// Each step may spend this long on rows, and as long again on gains.
 const STEP_TIME: Duration = Duration::from_millis(40);
 
-/// The pause after a step is this many times as long as the step.
+/// The ratio of pause to work: a step of 80 ms is followed by a pause of 240 ms.
 const PAUSE_FACTOR: u32 = 3;
 
-/// Changes during a pause cause one update for each Service.
+/// The shortest pause. A Service that changes several times during a pause is updated once.
 const MIN_PAUSE: Duration = Duration::from_millis(200);
 
 type IndexedServices = BTreeMap<Arc<str>, Arc<IndexedService>>;
@@ -26,9 +26,9 @@ type IndexedServices = BTreeMap<Arc<str>, Arc<IndexedService>>;
 pub struct Indexer {
     state: Arc<StatusState>,
     services: IndexedServices,
-    /// The scopes that the rows reflect. `None` before the first step.
+    /// The webhook selectors that the rows are based on. `None` before the first step.
     scopes: Option<Arc<Vec<Scope>>>,
-    /// Refilled only when empty, so that a Service with constant changes can't starve the others.
+    /// The Services to update. Refilled only when empty, so that a busy Service can't starve the others.
     outdated: Vec<Box<str>>,
     /// Services whose gain is pending, oldest first.
     gains: VecDeque<Arc<str>>,

@@ -1,4 +1,4 @@
-//! Reports on one Service with the webhook's selectors applied, and survives a panic.
+//! Builds the report for one Service. Applies the webhook's selectors and catches panics.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use zonewise_core::settings::Settings;
 pub(crate) struct ReportInputs<'a> {
     pub cluster: &'a Cluster,
     pub settings: &'a Settings,
-    /// Empty if unknown.
+    /// The webhook's selectors; empty if they are unknown.
     pub scopes: Arc<Vec<Scope>>,
 }
 

@@ -13,7 +13,7 @@ use zonewise_core::report::{Depth, Filter, ServiceRow, Sort, Totals};
 const DEFAULT_LIMIT: usize = 100;
 pub(crate) const MAX_LIMIT: usize = 1000;
 
-/// A page that needs planning ends with the entry that exceeds one of these.
+/// With `detail=gains` or `detail=full`, a page ends early once it exceeds either limit.
 const MAX_PAGE_TIME: Duration = Duration::from_secs(2);
 const MAX_PAGE_BYTES: usize = 1 << 20;
 
@@ -24,7 +24,7 @@ pub(crate) enum Detail {
     /// The indexed rows.
     #[default]
     Rows,
-    /// Rows without a pending gain.
+    /// The rows, with any missing gain computed on demand.
     Gains,
     /// Full records.
     Full,

@@ -1,4 +1,4 @@
-//! The planned outcome as metrics, from the same rows as the API.
+//! Exports the planned in-zone share and overload as metrics. They come from the same rows as the API.
 
 use std::fmt;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ const METRICS: [OutcomeMetric; 2] = [
 ];
 
 impl OutcomeMetric {
-    /// The known values, by the label `hints`.
+    /// Each known value with its `hints` label: `stored` or `decided`.
     fn values(
         &self,
         now: QualityReport,
@@ -58,7 +58,7 @@ impl OutcomeMetric {
             encoder.encode_descriptor(self.service_name, self.help, None, MetricType::Gauge)?;
         for row in services.iter().flat_map(|service| &service.rows) {
             for (hints, value) in self.values(row.now, row.after) {
-                // Prometheus Operator sets the labels `namespace` and `service` to zonewise's own.
+                // Avoid the labels `namespace` and `service`: Prometheus Operator uses them for zonewise itself.
                 let labels = [
                     ("service_namespace", &*row.namespace),
                     ("service_name", &row.name),

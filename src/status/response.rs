@@ -27,7 +27,7 @@ pub(super) fn json(body: impl Serialize) -> Response {
     ([(header::CONTENT_TYPE, "application/json")], body).into_response()
 }
 
-/// A status, and a sentence for the key `error`.
+/// An HTTP status, and the message for the response's `error` field.
 #[derive(Debug)]
 pub(crate) struct HttpError(pub StatusCode, pub String);
 

@@ -47,7 +47,7 @@ use crate::settings::Settings;
 /// The version of the JSON schema.
 pub const SCHEMA_VERSION: u32 = 1;
 
-/// A fixed name, such as a reason. It is text, so that a client can read the names of a newer version.
+/// A name such as `NotOptedIn`. It is a string, so that an old client can read names that a newer server adds.
 pub type Keyword = Cow<'static, str>;
 
 /// The zone capacity and the decision for each Service. `S` is [`ServiceReport`] or [`ServiceRow`].
@@ -67,7 +67,7 @@ pub struct Report<S = ServiceReport> {
 }
 
 impl Report {
-    /// Reports on a `cluster` that was loaded from `objects`: sorted by name, with remedies but without trade-offs.
+    /// Builds a report with remedies but no trade-offs, sorted by name. `cluster` must be loaded from `objects`.
     pub fn new(cluster: &Cluster, settings: &Settings, objects: &Objects, filter: &Filter) -> Self {
         let reporter = Reporter {
             source: Some(&SourceObjects::new(objects)),
@@ -80,9 +80,9 @@ impl Report {
 /// How much a [`Reporter`] computes. Each level includes the earlier ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Depth {
-    /// The decision, now and after. A Service in sync takes one decision per slice.
+    /// The decision and its effect on traffic. Costs one decision per slice if the hints are up to date.
     Decisions,
-    /// Remedies and `gain`, which plan a Service many times.
+    /// Remedies and the gain from Overlap. Computing them plans a Service many times.
     Remedies,
     /// The results at other thresholds. Only full records have them.
     TradeOffs,
@@ -97,7 +97,7 @@ pub struct Reporter<'a> {
     pub settings: &'a Settings,
     /// How much to compute.
     pub depth: Depth,
-    /// The objects that `cluster` was loaded from. They change no figure.
+    /// The objects that `cluster` was loaded from. They add details such as patches and notes.
     pub source: Option<&'a SourceObjects<'a>>,
     /// Whether the webhook's selectors exclude a slice of the Service `namespace/name`. Such a slice does not change.
     pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,

@@ -11,7 +11,7 @@ pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{plural}")
 }
 
-/// Converts a fraction to percent. Drops the last bits, which JSON may change, so that 0.625 always rounds the same way.
+/// Converts a fraction to percent. Rounds off tiny errors from JSON parsing, so that 0.625 always prints the same.
 pub fn in_percent(fraction: f64) -> f64 {
     (fraction * 1e9).round() / 1e7
 }

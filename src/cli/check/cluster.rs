@@ -1,5 +1,4 @@
-//! Checks of the cluster's state: zones and CPU of nodes, opted-in Services, and drifted slices (slices with outdated
-//! hints).
+//! Checks the nodes' zones and CPU, the opted-in Services, and drift (outdated hints).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,7 +27,7 @@ use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceRow}
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
 
-/// The decisions of a replica or of this command, and the errors of any lists that failed.
+/// The decisions for all Services, read from a replica or computed locally. Also holds any list errors.
 pub(super) struct ClusterState {
     capacity: CapacityReport,
     /// The rows of one Service are adjacent.
@@ -125,7 +124,7 @@ impl ClusterState {
         }
     }
 
-    /// The rows of each Service that has a matching row.
+    /// Groups the rows by Service, and keeps the groups in which any row matches.
     fn having(&self, matches: impl Fn(&ServiceRow) -> bool) -> impl Iterator<Item = &[ServiceRow]> {
         let services = self
             .rows
@@ -309,7 +308,7 @@ fn is_managed(row: &ServiceRow) -> bool {
     row.mode == Mode::Active && row.opt_in.is_some()
 }
 
-/// Returns the reason for each address type that gets no hints, or one reason if it applies to all.
+/// Why the Service gets no hints. Names the address types if their reasons differ.
 fn no_hints_reason(rows: &[ServiceRow]) -> Option<String> {
     let refused = rows.iter().filter(|row| row.decision != Verdict::Hints);
     let first = &refused.clone().next()?.reason;

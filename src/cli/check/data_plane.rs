@@ -95,7 +95,7 @@ async fn by_daemon_sets(client: &Client, agents: &[Agent], ignored_managers: &[S
         .fold(finding, Finding::and)
 }
 
-/// Checks the data plane that serves ClusterIPs for pods in place of kube-proxy, even if kube-proxy also runs.
+/// Checks kube-proxy's replacement, such as Cilium. It serves ClusterIPs for pods even if kube-proxy also runs.
 async fn replacement(client: &Client, agents: &[Agent], has_kube_proxy: bool) -> Option<Finding> {
     let named = |name: &str| agents.iter().find(|it| it.name == name);
     let unknown = |message: &str| {
@@ -142,7 +142,7 @@ fn antrea(agent: &Agent) -> Finding {
     warning(format!("{served} {behavior}"), advice)
 }
 
-/// Returns `None` without eBPF, where Calico leaves Services to kube-proxy.
+/// Returns `None` if eBPF is off, because Calico then leaves Services to kube-proxy.
 async fn calico(client: &Client, agent: &Agent) -> Option<Finding> {
     let served = "Calico with eBPF serves ClusterIPs and";
     let version = agent.version();

@@ -86,8 +86,8 @@ impl TlsCheck {
         }
     }
 
-    /// If zonewise answered the probe (a test write through the API server), a failure becomes a warning. A warning is
-    /// still needed, because the probe may have reused an existing connection.
+    /// Downgrades a failure to a warning if zonewise answered the probe (a dry-run write). The answer does not prove
+    /// that the certificate is trusted: the API server may have reused a connection.
     pub(super) fn finding(&self, was_answered: bool) -> Finding {
         match self {
             Self::Checked(finding) if was_answered && finding.status == Status::Failure => {

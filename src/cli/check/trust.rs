@@ -10,8 +10,7 @@ use crate::certs::{CertificateError, Validity, trust};
 use crate::webhook_configuration::Webhook;
 use zonewise_core::words;
 
-/// How long before expiry the check warns. For a short-lived certificate, the warning waits until renewal is due: the
-/// last third of the lifetime.
+/// How long before expiry the check warns. Capped at a third of the certificate's lifetime, when renewal is due.
 const EXPIRY_WARNING: time::Duration = time::Duration::days(14);
 
 pub(super) fn expires_soon(valid: Validity, now: OffsetDateTime) -> bool {

@@ -48,8 +48,8 @@ pub(super) fn api_server(git_version: &str, server: impl fmt::Display) -> Findin
     }
 }
 
-/// Checks whether the API server and kube-proxy support hints for Services without a topology-mode annotation.
-/// `without_annotation` is the number of such Services that are opted in.
+/// Checks whether the API server and kube-proxy support hints without a topology-mode annotation. `without_annotation`
+/// counts the opted-in Services that lack it.
 pub(super) fn skew(
     server: Option<Version>,
     kubelets: &BTreeSet<Version>,

@@ -7,8 +7,8 @@ use crate::status::list::Detail;
 use crate::status::summary::ReplicaSummary;
 use zonewise_core::report::{Filter, Report, SCHEMA_VERSION, ServiceRow, Sort, Totals};
 
-/// The Services that exist among the requested names or in the requested namespace. If one is missing, reads all
-/// Services to suggest another name.
+/// Returns the names of the requested Services. If a name or namespace is not found, reads all Services to suggest an
+/// alternative.
 pub(super) async fn known_names(
     replica: &LiveReplica,
     args: &ServiceArgs,

@@ -35,7 +35,7 @@ pub(in crate::cli) fn list(out: &mut impl Write, report: &Report<ServiceRow>) ->
     node_problems(out, &report.capacity, "")
 }
 
-/// Prints the table. Hides OPT-IN, and then BUSIEST, if WHY would otherwise be too narrow.
+/// Prints the table. To leave space for the WHY column, it hides OPT-IN first and BUSIEST second.
 pub(in crate::cli) fn rows(
     out: &mut impl Write,
     rows: &[ServiceRow],
@@ -142,7 +142,7 @@ fn fitted(lines: &[Cells], width: usize) -> Vec<usize> {
     widths
 }
 
-/// A name that does not fit gets its own line, because the next command needs all of it. Other cells are cut.
+/// Cuts each cell to its width. A long name gets its own line instead, so that users can copy it.
 fn line(out: &mut impl Write, cells: &Cells, widths: &[usize]) -> io::Result<()> {
     let mut padding = 0;
     for (column, ((style, text), &width)) in cells.iter().zip(widths).enumerate() {
@@ -158,7 +158,7 @@ fn line(out: &mut impl Write, cells: &Cells, widths: &[usize]) -> io::Result<()>
     writeln!(out)
 }
 
-/// Prefers the last clause, because it has the advice.
+/// Shortens `text` to `width`. If it is too long, keeps only its last clause, which has the advice.
 fn cut(text: &str, width: usize) -> String {
     let last = text.rsplit_once("; ").filter(|_| length(text) > width);
     words::truncate(last.map_or(text, |(_, last)| last), width)

@@ -16,7 +16,7 @@ use zonewise_core::report::{
 use zonewise_core::settings::Mode;
 use zonewise_core::words::{self, busiest, in_percent, share};
 
-/// Prints the long form. It omits a reason that `capacity` gives for the whole cluster.
+/// Prints the long form. Omits a cluster-wide reason, which is printed with the nodes.
 pub(in crate::cli) fn service(
     out: &mut impl Write,
     service: &ServiceReport,
@@ -96,7 +96,7 @@ fn port_groups(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> 
     Ok(())
 }
 
-/// Prints the zones and regions of a port group, unless the Service neither has nor requests hints.
+/// Prints the zones and regions of a port group, if the Service has or requests hints.
 fn tables(
     out: &mut impl Write,
     row: &ServiceRow,

@@ -75,7 +75,8 @@ async fn with_retries(args: &CleanupArgs) -> Result<(), Failure> {
     attempt(args).await
 }
 
-/// Runs every step, even after one fails: hints do not come back once either the configuration or the replicas are gone.
+/// Runs every step, even after a failure. Deleting the configuration or stopping the replicas is enough to keep the
+/// hints from returning.
 async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
     let client = args.strip.cluster.connect().await?.client;
     let mut results = Vec::new();

@@ -87,7 +87,7 @@ impl ServerCertificate {
         })
     }
 
-    /// Whether the certificate is valid now, has the configured names, is signed by `ca` and does not outlive `ca`.
+    /// Whether the certificate is valid now for the configured names. It must be signed by `ca` and not outlive it.
     #[must_use]
     pub fn is_usable(&self, ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> bool {
         self.leaf.validity.contains(now)

@@ -75,8 +75,8 @@ pub(crate) fn plan(
     CertificatePlan { ca, server }
 }
 
-/// Whether API servers accept certificates from `ca`. A CA that zonewise did not create may have name constraints. If
-/// the current certificate does not prove that `ca` works, this function signs a test certificate.
+/// Whether API servers accept certificates from `ca`. A user's own CA may have name constraints, so this function
+/// verifies a real certificate: the current one, or else a test certificate.
 fn may_sign(ca: &Ca, contents: &Contents, rules: &CertificateRules, now: OffsetDateTime) -> bool {
     let server = contents.server.as_ref();
     ca.is_valid(now)

@@ -35,9 +35,10 @@ impl CertificateRules {
     /// `names` are DNS names or IP addresses.
     ///
     /// # Errors
-    /// [`BadLifetimes`] unless [`MIN_LIFETIME`] ≤ `lifetime` ≤ `ca_lifetime` / 2 and `ca_lifetime` ≤
-    /// [`MAX_CA_LIFETIME`]. A replaced CA stays trusted for two thirds of `ca_lifetime`. The certificates that it
-    /// signed must expire within that time.
+    /// [`BadLifetimes`] if `lifetime` is below [`MIN_LIFETIME`] or `ca_lifetime` is above [`MAX_CA_LIFETIME`].
+    ///
+    /// Also if `lifetime` exceeds half of `ca_lifetime`. A certificate must expire while its CA is trusted, and a
+    /// replaced CA stays trusted for only two thirds of `ca_lifetime`.
     pub fn new(
         names: Vec<String>,
         lifetime: Duration,

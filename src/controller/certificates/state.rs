@@ -77,8 +77,8 @@ impl ConfigurationCache {
 
 // === How long CAs have been trusted ===
 
-/// Records when this replica first saw each CA's public key in all webhook configurations. The time resets if a
-/// configuration loses the CA. Uses the monotonic clock.
+/// When each CA, identified by its public key, was first seen in all webhook configurations. The time resets if a
+/// configuration loses the CA.
 #[derive(Debug, Default)]
 pub(crate) struct TrustTimes(Vec<(Vec<u8>, Instant)>);
 
@@ -102,8 +102,8 @@ impl TrustTimes {
 
 // === The last good bundle ===
 
-/// The last good CA bundle. If the Secret is restored from a backup or replaced, it may lack the CA of the certificate
-/// that replicas still serve. This copy keeps that CA trusted.
+/// A copy of the Secret's CA bundle. It keeps the serving certificate trusted if the Secret loses that certificate's
+/// CA, for example in a restore from a backup.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LastGoodBundle {
     signing: Option<Certificate>,
@@ -111,8 +111,8 @@ pub(crate) struct LastGoodBundle {
 }
 
 impl LastGoodBundle {
-    /// Remembers the Secret's bundle. Does nothing if the last signing CA is missing from the Secret but is still
-    /// trusted by a webhook configuration.
+    /// Copies the Secret's bundle. If the Secret has lost the last signing CA, the old copy stays for as long as a
+    /// webhook configuration trusts that CA.
     pub(crate) fn record(
         &mut self,
         contents: &Contents,
@@ -129,8 +129,8 @@ impl LastGoodBundle {
         }
     }
 
-    /// Whether `bundle` lacks the last signing CA although that CA has not expired. A rotation does not cause this: the
-    /// previous CA stays in the bundle much longer than a replica needs to see the new one.
+    /// Whether `bundle` lacks the last signing CA, unless that CA expired. Rotation does not cause this: replicas see
+    /// the new CA long before the old one is removed.
     #[must_use]
     pub(crate) fn is_missing_in(&self, bundle: &[Certificate], now: OffsetDateTime) -> bool {
         let signing = self.signing.as_ref();

@@ -76,9 +76,10 @@ impl DriftController {
             .unwrap_or_else(|error| resume_unwind(error.into_panic()))
     }
 
-    /// Whether the opt-in was withdrawn since the last evaluation. If so, marks the slices' hints for removal. zonewise
-    /// must remove them itself, because a change to a Namespace or a zonewise flag does not make the EndpointSlice
-    /// controller rewrite its slices.
+    /// Whether the Service lost its opt-in since the last evaluation. If so, marks its hints for removal.
+    ///
+    /// An opt-in can come from a Namespace or a zonewise flag. The EndpointSlice controller watches neither, so it
+    /// would leave the hints in place.
     fn loses_opt_in(&mut self, name: &Arc<str>, evaluation: &ServiceEvaluation) -> bool {
         if evaluation.is_opted_in() {
             self.opted_in.insert(name.clone());
@@ -124,10 +125,11 @@ impl DriftController {
             let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
             self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
-        // Capacity is frozen while too many nodes are NotReady. Resubmit drifted slices even then: their hints may have
-        // been planned between the first node failures and the freeze. There is one exception during a freeze. If
-        // another client just wrote a slice of this Service, write only `zonewise.dev/weights`. The webhook can't
-        // create that annotation itself.
+        // Capacity freezes when too many nodes are NotReady. Drifted slices are still resubmitted, because their hints
+        // may have been planned while the first nodes were failing.
+        //
+        // Exception during a freeze: if another client just wrote one of the Service's slices, write only
+        // `zonewise.dev/weights`. The webhook can't create that annotation.
         if !evaluation.is_active() {
             evaluation.drifted.clear();
         } else if is_frozen && !written.is_empty() {

@@ -9,8 +9,7 @@ use super::DriftController;
 use crate::controller::evaluation::ServiceEvaluation;
 
 impl DriftController {
-    /// If new counts have settled, adds the slice writes for the new weights to `evaluation`. Returns the time at which
-    /// the next pending count settles.
+    /// Adds writes of new weights to `evaluation` once the counts have settled. Returns when to check again.
     pub(super) fn settle(
         &mut self,
         name: &Arc<str>,

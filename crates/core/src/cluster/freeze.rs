@@ -10,8 +10,7 @@ use super::node::NodeRecord;
 use crate::planner::capacity::{Assessment, Capacity, CapacityRules, Measure, assess};
 use crate::planner::counts::ratio;
 
-/// Nodes that failed up to this long before a freeze are held too. In an outage, Kubernetes takes up to a minute to
-/// mark all failed nodes as NotReady. Two freezes that are less than this far apart count as one.
+/// How far a freeze reaches back. In an outage, Kubernetes takes up to a minute to mark all failed nodes as NotReady.
 const WINDOW: SignedDuration = SignedDuration::from_mins(2);
 
 /// The current or most recent freeze.
@@ -84,9 +83,8 @@ fn start_or_resume(before: Option<Freeze>, since: Timestamp, now: Timestamp) -> 
     }
 }
 
-/// The time at which the fraction of NotReady nodes rose above `limit`, possibly before this process started. `None` if
-/// the fraction is within the limit. The fraction omits NotReady nodes without capacity, and new nodes that were never
-/// Ready.
+/// When the fraction of NotReady nodes rose above `limit`, possibly before this process started. `None` if it is within
+/// the limit. A NotReady node counts only if it has capacity and was once Ready.
 fn start_time<'a>(
     nodes: impl Iterator<Item = &'a NodeRecord>,
     measure: Measure,

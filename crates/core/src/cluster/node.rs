@@ -35,7 +35,7 @@ pub struct NodeRules {
     pub capacity: CapacityRules,
     /// How long a new node may lack a zone or CPU before it blocks hints.
     pub grace: Duration,
-    /// How long a node keeps its previous zone, region or CPU after losing it. Tools often remove a label and restore it.
+    /// How long a node's missing zone, region or CPU keeps its old value. Tools often remove a label and restore it.
     pub loss_grace: Duration,
 }
 
@@ -78,8 +78,7 @@ pub struct NodeRecord {
     loss: Option<Box<PendingLoss>>,
 }
 
-/// When a node loses its zone, region or CPU, zonewise keeps using the old value for a grace period. This struct holds
-/// the node's actual values, which take effect at `until`.
+/// The actual values of a node that lost its zone, region or CPU. They replace the old values after a grace period.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct PendingLoss {
     until: Timestamp,
@@ -122,8 +121,7 @@ impl NodeRecord {
         record
     }
 
-    /// Updates `settling`: whether the node is still new or uninitialized. Also applies a pending loss if its grace
-    /// period is over.
+    /// Ends the grace periods that are over: the node stops being new, or its pending loss takes effect.
     pub fn expire_grace(&mut self, now: Timestamp) {
         self.node.settling = self.uninitialized || self.new_until.is_some_and(|until| now < until);
         if let Some(loss) = self.loss.take_if(|loss| loss.until <= now) {

@@ -69,8 +69,7 @@ pub struct MeasuredCapacity {
     hashes: Box<[NameHash]>,
     /// Zone numbers, sorted by name hash.
     by_hash: Box<[(NameHash, u16)]>,
-    /// The region of each Node, including Nodes that do not count toward capacity. Omits Nodes whose region is unknown.
-    /// Empty if the cluster is one region.
+    /// The region of every Node that has one, even an ignored Node. Empty if the cluster is one region.
     node_regions: HashMap<NameHash, u16>,
 }
 
@@ -114,8 +113,7 @@ impl MeasuredCapacity {
         self.capacity.regions.as_ref()
     }
 
-    /// The region of an endpoint, looked up by its `zone` number or, without one, by its `node`. `None` if the region
-    /// is unknown or the cluster has only one region.
+    /// The region of an endpoint's `zone`, or else of its `node`. `None` if it is unknown or the cluster is one region.
     pub fn region_of(&self, zone: Option<u16>, node: Option<NameHash>) -> Option<u16> {
         let regions = self.regions()?;
         match zone {
@@ -148,7 +146,7 @@ pub struct ServiceState {
     pub slices: Slices,
     /// The last logged decision for each address type, encoded by `webhook::decision_log`.
     pub last_logged: Arc<[AtomicU64; 3]>,
-    /// Caches the ready endpoints by location. Computed on first use, for the Services that this Service calls.
+    /// The ready endpoints by location, computed on first use. Needed only if this Service is a caller.
     pub(crate) spread: OnceLock<CallerSpread>,
 }
 

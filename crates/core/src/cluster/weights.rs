@@ -1,5 +1,4 @@
-//! The zone weights of a Service that names its callers (the Services that send it traffic). The leader stores the
-//! weights on the Service's slices.
+//! The zone weights that the leader derives from `zonewise.dev/callers` and stores on a Service's slices.
 
 use std::sync::Arc;
 
@@ -21,8 +20,7 @@ pub(crate) const MAX_TOTAL: u64 = 200_000_000_000_000;
 /// slice.
 const MAX_BYTES: usize = 8 << 10;
 
-/// Times from this second on (in the year 6325) are malformed. Without a limit, a value with the latest possible time
-/// could never be replaced.
+/// Valid times end here, in the year 6325. A value with the latest possible time could never be replaced.
 const MAX_SECOND: i64 = 1 << 37;
 
 /// A valid value of [`WEIGHTS`]. The time has a fixed format, so comparing values as text orders them by time, then by
@@ -47,7 +45,7 @@ impl StoredWeights {
         Self::parse(slice.metadata()?.annotation(WEIGHTS)?)
     }
 
-    /// Timestamps `weights` with `now`, or with one second after `previous` if that is later.
+    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`.
     pub(crate) fn after(
         previous: Option<&Self>,
         now: Timestamp,
@@ -60,9 +58,8 @@ impl StoredWeights {
         Self::parse(format!("{time} {weights}").trim_end())
     }
 
-    /// Whether a request may store this value, given the `newest` value so far. Any timestamp up to `MAX_SECOND / 2` is
-    /// allowed. A later one may be at most a minute after `newest`. Without this rule, a client could store the highest
-    /// valid timestamp, and the leader could never write a newer one.
+    /// Stops a client from storing the last valid time, which the leader could never replace. A time beyond `MAX_SECOND
+    /// / 2` is allowed only up to a minute after `newest`.
     pub(crate) fn may_follow(&self, newest: Option<&Self>) -> bool {
         let next = newest
             .and_then(Self::second)

@@ -7,8 +7,7 @@ use serde::Deserialize;
 
 use super::loose::{Field, Loose, Pairs, RawQuantity, Shape, WireText};
 
-/// Defines a struct for the API server's JSON. `= "path"` after a field is the path to report if the field holds a
-/// malformed value. Fields without a path are never reported.
+/// Defines a struct for the API server's JSON. A malformed field is reported by its `= "path"`, if it has one.
 macro_rules! wire {
     ($($(#[$doc:meta])* $name:ident $(<$t:ident>)? {
         $($(#[$attribute:meta])* $field:ident: $type:ty $(= $path:literal)?,)*

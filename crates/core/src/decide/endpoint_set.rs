@@ -143,10 +143,10 @@ pub struct EndpointSet<'a> {
 impl<'a> EndpointSet<'a> {
     /// Merges the slices that have a usable port. The first slice is the request's.
     ///
-    /// One address can give several members: to kube-proxy, 10.0.0.1:80 and 10.0.0.1:8080 are different endpoints (see
-    /// [`ports::variants`]). The entry with the best `rank` represents the member, and the zone breaks a tie. A ready
-    /// entry in the request's slice needs a hint, so it belongs to a member. The exception is an entry that kube-proxy
-    /// ignores in favor of a duplicate in the same slice.
+    /// To kube-proxy, 10.0.0.1:80 and 10.0.0.1:8080 are different endpoints, so they are two members (see
+    /// [`ports::variants`]). The entry with the best `rank` represents a member; the zone breaks a tie.
+    ///
+    /// Each ready entry in the request needs a hint, so it joins a member, unless a duplicate in its slice hides it.
     pub fn gather(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         Self::merged(slices, Some(0), snapshot)
     }
@@ -240,8 +240,8 @@ impl<'a> EndpointSet<'a> {
         }
     }
 
-    /// Chooses hints for the request's hidden entries, which kube-proxy ignores in favor of a duplicate in the same
-    /// slice. If that duplicate is ready, the hidden entry shares its hint.
+    /// Chooses hints for the request's hidden entries. An entry is hidden if kube-proxy uses a duplicate from the same
+    /// slice instead. If that duplicate is ready, both get the same hint.
     fn assign_hidden(&mut self, hidden: &[SliceEntry<'_>]) {
         for entry in hidden.iter().filter(|e| e.in_request && e.record.ready) {
             let key_of = |member: &Member<'_>| self.entries[member.entries.start].key();
@@ -316,8 +316,7 @@ impl<'a> EndpointSet<'a> {
         used.or_else(|| all.iter().find(counts)).unwrap_or(&all[0])
     }
 
-    /// `ports` gives each slice an ID for its set of ports. Returns the ID of the slice that holds the member's best
-    /// entry. The lowest ID wins a tie.
+    /// The port set ID of the member's best entry. `ports` holds each slice's ID. The lowest ID wins a tie.
     ///
     /// The result does not depend on which slice is in the request.
     pub fn port_set_of(&self, member: usize, ports: &[usize]) -> usize {
@@ -407,8 +406,7 @@ fn take_hidden<'a>(entries: &mut Vec<SliceEntry<'a>>) -> Vec<SliceEntry<'a>> {
     entries.extract_if(.., is_hidden).collect()
 }
 
-/// Fills `numbers` with `(port number ID, is ready)` for one address. `entries` is sorted best
-/// first.
+/// Fills `numbers` with `(port number ID, is ready)` for one address. `entries` is sorted best first.
 fn find_numbers(
     entries: &[SliceEntry<'_>],
     group: &PortGroup<'_>,

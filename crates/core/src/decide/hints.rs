@@ -255,9 +255,9 @@ impl<'a> PlanInput<'a> {
         served.is_some_and(|all| self.accepts(&self.evaluation(all.iter().copied()), heuristic))
     }
 
-    /// An endpoint can be ready in one slice and unready in another. If kube-proxy picks the unready entry, the
-    /// endpoint is *absent*: it gets no traffic. This function checks that the other endpoints then stay under the
-    /// ceiling, once `hints` are written to all slices.
+    /// Checks that the ceiling holds even if an endpoint is *absent*. Assumes that all slices have `hints`.
+    ///
+    /// An endpoint is absent if kube-proxy picks its unready duplicate from another slice. It then gets no traffic.
     fn check_absent(&self, hints: &[ZoneSet]) -> Result<(), Reason> {
         if !self.set.has_duplicates() {
             return Ok(());
@@ -282,9 +282,8 @@ impl<'a> PlanInput<'a> {
     /// Whether the ceiling holds on one port, whichever duplicates kube-proxy picks. `serves` returns `None` for an
     /// endpoint without a hint. One such endpoint makes kube-proxy ignore all hints.
     ///
-    /// Endpoints with an unready duplicate may be absent (get no traffic). The check covers three cases: all, exactly
-    /// one, or none of them are present. An absent endpoint serves no zone, but still counts when the average load is
-    /// computed. This lowers the average and the ceiling, so the check errs on the safe side.
+    /// Endpoints with an unready duplicate may be absent. The check runs with all of them, with each one alone, and
+    /// with none. To be safe, absent endpoints still count toward the average, which lowers the ceiling.
     fn holds_on_port<'g>(
         &self,
         backends: &[Backend<'g>],
@@ -350,11 +349,9 @@ impl<'a> PlanInput<'a> {
         zones.filter_map(|zone| self.zones.number(*zone)).collect()
     }
 
-    /// Fills in missing hints. An endpoint that is also in a sibling normally takes its hint from there. If that hint
-    /// names a zone without capacity, the plan leaves the endpoint without a hint.
+    /// Fills in missing hints. A hint is missing if a sibling hints the same endpoint for a zone without capacity.
     ///
-    /// Such an endpoint is hinted for a zone that other endpoints already serve, so that it does not receive all of a
-    /// zone's traffic.
+    /// The endpoint joins a zone that others already serve, so that it does not receive all of that zone's traffic.
     fn complete(&self, mut hints: Vec<ZoneSet>) -> Vec<ZoneSet> {
         let is_missing =
             |member: &Member<'_>, zones: &ZoneSet| member.needs_hint && zones.is_empty();

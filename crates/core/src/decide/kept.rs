@@ -1,9 +1,7 @@
-//! Chooses hints for the `Kept` verdict, which means that no decision is possible (for example, before the caches
-//! sync).
+//! Chooses hints when no decision is possible (`Kept`), for example before the caches sync.
 //!
-//! The *stored* slice is the request's old object, and the *sent* slice is its new object. The stored hints are used if
-//! they cover every ready endpoint. The sent hints are the second choice. If both are incomplete, the slice gets no
-//! hints.
+//! The hints must cover every ready endpoint. They come from the *stored* slice (the request's old object), or else
+//! from the *sent* slice (its new object). If both are incomplete, the slice gets no hints.
 
 use std::collections::HashMap;
 

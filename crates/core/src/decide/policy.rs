@@ -32,9 +32,8 @@ pub struct Policy {
     pub mode: Mode,
     /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
     pub is_reserved: bool,
-    /// The setting that opts the Service in. It is also `Some` if the annotation names an unknown `zonewise.dev/`
-    /// heuristic, because such a Service keeps its existing hints.
-    /// `None` if zonewise never hints the Service.
+    /// The setting that opts the Service in; `None` if zonewise never hints the Service. An unknown `zonewise.dev/`
+    /// heuristic counts as an opt-in, because the Service keeps its hints.
     pub source: Option<OptInSource>,
     pub(super) params: Result<PlanParams, NoPlan>,
 }
@@ -67,8 +66,7 @@ impl Policy {
             is_reserved,
             source: source.filter(|_| service.hints_unused.is_none() && !is_reserved),
             params: match mode {
-                // The Namespace's `zonewise.dev/mode` is invalid. It may be a misspelt `Off` or `Observe`, so keep the
-                // hints.
+                // An invalid `zonewise.dev/mode` may be a misspelt `Off` or `Observe`, so keep the hints.
                 Err(invalid) if !keeps_hints => {
                     Err(invalid_annotation(name, Owner::Namespace, invalid))
                 }
@@ -139,8 +137,7 @@ pub struct PlanParams {
     pub heuristic: Heuristic,
     /// The overload threshold.
     pub threshold: Threshold,
-    /// Weights that are used instead of capacity. They come from the annotation `zone-weights` or `callers`. The
-    /// `Owner` says whether that annotation is on the Service or on its Namespace.
+    /// Weights that replace capacity, from the `Owner`'s annotation `zone-weights` or `callers`.
     pub zone_weights: Option<(Owner, Arc<ZoneWeights>)>,
     /// The callers, unless the Service's own `zone-weights` override them.
     pub callers: Option<Callers>,

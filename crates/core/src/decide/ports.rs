@@ -135,12 +135,12 @@ pub fn port_set_ids(slices: &[&SliceRecord]) -> Vec<usize> {
     slices.iter().map(number).collect()
 }
 
-/// Gives each slice a variant ID. Endpoints with the same address are merged only if their slices have the same ID. For
-/// example, a slice with `http: 80` and a slice with `http: 8080` normally get different IDs. The result is empty if
-/// all slices have the same ports and numbers.
+/// Gives each slice a variant ID. Endpoints with the same address merge only within a variant.
 ///
-/// Slices that share a port and its number always get the same ID. kube-proxy merges their duplicates on that port, so
-/// the duplicates need the same hint. If A shares a port with B, and B shares another with C, all three get one ID.
+/// Two slices with `http: 80` get the same ID, because kube-proxy merges their duplicates. A slice with `http: 8080`
+/// normally gets another ID. If A shares a port and number with B, and B with C, all three get one ID.
+///
+/// The result is empty if all slices have the same ports and numbers.
 pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
     if total(slices) > MAX_PORTS || are_identical(slices) {
         return Vec::new();

@@ -83,8 +83,7 @@ pub fn overlap(trial: &Trial<'_>) -> Option<Remedy> {
     Some(Remedy::Overlap(quality))
 }
 
-/// Finds the lowest threshold that raises the `in_zone` share by 10 percentage points. Raises the threshold in steps of
-/// one point, by at most 10 points.
+/// Finds the lowest threshold that adds 10 percentage points to `in_zone`. If the threshold is 20%, tries 21% to 30%.
 #[must_use]
 pub fn higher_threshold(trial: &Trial<'_>, in_zone: f64) -> Option<Remedy> {
     let joined = trial.joined();
@@ -171,8 +170,8 @@ impl RemedySearch<'_> {
         let fewer = anywhere
             .as_ref()
             .map_or(max, |more| more.iter().sum::<u32>() - 1);
-        // A zone without endpoints spreads its traffic over all endpoints. The first endpoint added there would receive
-        // all of that traffic, so also try leaving such zones empty.
+        // Also try leaving empty zones empty. Their traffic is spread over all endpoints, but a first endpoint there
+        // would receive all of it.
         let occupied = self.weights.iter().zip(&own);
         let occupied: Vec<u64> = occupied
             .map(|(&weight, &own)| if own > 0 { weight } else { 0 })

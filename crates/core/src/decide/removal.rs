@@ -6,12 +6,12 @@ use crate::cluster::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::slice::{EndpointRecord, HintSet, Manager, SliceRecord};
 use crate::planner::reason::Reason;
 
-/// Converts an `Untouched` decision (leave the slice as it is) to `Strip` (remove its hints) if the slice still has
-/// hints from an earlier opt-in.
+/// Turns an `Untouched` decision into `Strip` if the slice has stale hints from an earlier opt-in.
 ///
-/// - If Kubernetes now hints the Service, a hint is stale if it names a zone other than the endpoint's own. Kubernetes
-///   would keep that hint until the next change. Removing it makes Kubernetes write new hints at once.
-/// - If the Service no longer opts in, its remaining hints are stale. `left_behind` marks such a slice.
+/// If the Service no longer opts in (`left_behind`), all hints are stale.
+///
+/// If Kubernetes now hints the Service, a hint for another zone is stale. Kubernetes would keep that hint until the
+/// next change. Removing it makes Kubernetes write new hints at once.
 pub fn strip_stale(
     service: Option<&ServiceRecord>,
     decision: &Decision,

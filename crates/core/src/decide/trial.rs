@@ -30,8 +30,8 @@ pub struct Trial<'a> {
     settings: &'a Settings,
     service: ServiceRecord,
     slices: Vec<SliceRecord>,
-    /// A port set is a group of slices with the same ports and port numbers. This holds the index of each set's first
-    /// slice, which receives the added endpoints.
+    /// The index of each port set's first slice, which receives the added endpoints. A port set is a group of slices
+    /// with the same ports and port numbers.
     port_sets: Vec<usize>,
     /// The number of added endpoints.
     added: u32,

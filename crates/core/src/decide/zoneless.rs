@@ -9,9 +9,10 @@ use crate::planner::reason::Reason;
 use crate::planner::zoneless::{Cause, Zoneless};
 use crate::words::MAX_LISTED;
 
-/// Auto and PreferZone fail if any ready endpoint lacks a zone, as Kubernetes does. In a single region, Overlap fails
-/// only if no ready endpoint has a zone. With several regions, every heuristic needs the region of each ready endpoint.
-/// Overlap then needs no zones.
+/// Checks that the heuristic can locate the ready endpoints.
+///
+/// Auto and PreferZone need the zone of every endpoint, as Kubernetes does. Overlap needs only one endpoint with a
+/// zone. With several regions, all heuristics need the region of every endpoint, and Overlap needs no zones.
 ///
 /// # Errors
 /// [`Reason::NoZoneSpecified`] or [`Reason::NoBetterThanNone`].

@@ -1,9 +1,8 @@
 //! The Auto heuristic, on endpoint counts: each endpoint starts in its own zone, then as few as possible move.
 //!
-//! The redistribution follows Kubernetes' topology cache (k8s.io/endpointslice/topologycache), but breaks ties by zone
-//! name instead of map order. zonewise adds two steps. Before redistributing, it assigns the endpoints of zones without
-//! capacity. Afterwards, it brings every zone to its minimum: the number of endpoints that the zone needs to stay under
-//! the load ceiling.
+//! First, endpoints in zones without capacity go to the zones that need them most. Next, endpoints move as in
+//! Kubernetes' topology cache (k8s.io/endpointslice/topologycache), but zone names break ties. Finally, each zone gets
+//! its minimum: enough endpoints to stay under the load ceiling. Kubernetes has only the second step.
 
 use super::allocation::{Needs, arg_max};
 

@@ -14,9 +14,8 @@ use super::zone_set::ZoneSet;
 
 /// Evaluates the hints of all endpoints behind one port of a Service.
 ///
-/// Every endpoint is assumed to have hints. An empty `ZoneSet` means that the hints name only zones without counted
-/// capacity. A zone that appears in no hint uses all endpoints. If an endpoint has no hint at all, kube-proxy ignores
-/// all hints. To model that case, pass an empty set for every endpoint.
+/// A zone that appears in no hint uses all endpoints. An empty `ZoneSet` still counts as a hint, for a zone without
+/// capacity. If an endpoint has no hint at all, pass empty sets for all endpoints: kube-proxy then ignores all hints.
 #[derive(Debug)]
 pub struct Evaluation<'a> {
     weights: &'a [u64],

@@ -142,7 +142,7 @@ impl RoutedEndpoint {
 /// [`TrafficMode::PreferSameNode`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Traffic {
-    /// kube-proxy's mode, by zone. If node hints name nodes of a zone, this is the mode on those nodes.
+    /// kube-proxy's mode, by zone. In a zone with node hints, this is the mode on the hinted nodes.
     pub modes: Vec<TrafficMode>,
     /// The mode on all other nodes, by zone.
     pub modes_elsewhere: Vec<TrafficMode>,

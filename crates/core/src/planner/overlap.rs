@@ -45,8 +45,8 @@ pub struct OverlapEndpoint {
     pub origin: Origin,
     /// Its current hints. An endpoint is new if it has no hints and is not fixed.
     pub hints: ZoneSet,
-    /// Whether its hints can't change because it is in another slice. If so, empty `hints` mean that it is hinted only
-    /// for zones without counted capacity.
+    /// True if it is in another slice. Its hints then can't change. They are empty if they name only zones without
+    /// capacity.
     pub fixed: bool,
     /// Identifies its slice.
     pub slice: u32,

@@ -5,8 +5,7 @@ use super::allocation::neediest_zone;
 use super::auto::Origin;
 use super::zone_set::ZoneSet;
 
-/// Hints each endpoint for its own zone. Takes each endpoint's own zone (`Origin`) and its current single-zone hint, if
-/// any.
+/// Hints each endpoint for its own zone. Takes each endpoint's origin and current hint.
 ///
 /// An endpoint whose zone has no weight keeps its hint. If it has no hint, it serves the zone with the fewest endpoints
 /// relative to its weight.

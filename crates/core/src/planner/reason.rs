@@ -388,8 +388,8 @@ impl Reason {
         }
     }
 
-    /// Attributes the reason to a region. A region is planned for its local traffic only, with an adjusted threshold.
-    /// The message must show the overload for all traffic and the `configured` threshold, so this converts both.
+    /// Attributes the reason to a region. A region's plan covers only its local traffic, but the message describes all
+    /// traffic. So this rescales the overload and restores the `configured` threshold.
     pub(crate) fn in_region(mut self, load: &RegionLoad, configured: Threshold) -> Self {
         match &mut self {
             Self::Shortfall(shortfall) => shortfall.threshold = configured,

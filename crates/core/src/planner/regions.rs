@@ -1,8 +1,7 @@
 //! The region of each zone, and the load of each region when traffic stays in its region.
 //!
-//! Suppose that a region sends a share `s` of the traffic. It has `n` of the `N` ready endpoints. Regions without a
-//! ready endpoint send a share `u`. kube-proxy spreads `u` over all endpoints, so the region's endpoints carry
-//! `s + u·n/N` together. The ceiling is `1 + threshold` times their average.
+//! A region's endpoints carry its own traffic. They also share the traffic of regions without a ready endpoint, which
+//! kube-proxy spreads over all endpoints. A region's ceiling is `1 + threshold` times its average load.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -127,11 +126,10 @@ impl RegionLoad {
         self.share() * ratio(self.total_endpoints.into(), self.endpoints.into())
     }
 
-    /// Converts `threshold`, which applies to all traffic that the region receives, to a threshold for its local
-    /// traffic.
+    /// Converts `threshold` from all of the region's traffic to its local traffic. If half of the traffic is local,
+    /// 20 % becomes 40 %.
     ///
-    /// Traffic from other regions is spread evenly and needs no headroom, so local traffic can use all of the headroom.
-    /// For example, if half of the traffic is local, a threshold of 20 % becomes 40 %.
+    /// Local traffic can use all of the headroom, because traffic from other regions is spread evenly.
     pub fn local_threshold(&self, threshold: Threshold) -> Threshold {
         let (local, remote) = self.traffic();
         if local == 0 || remote == 0 {

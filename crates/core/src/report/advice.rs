@@ -91,14 +91,14 @@ pub struct Gain {
     /// Unknown if Overlap would set no hints.
     #[serde(flatten)]
     pub overlap: QualityReport,
-    /// The rise of the in-zone share over the decision, times the number of ready endpoints.
+    /// The added in-zone share times the ready endpoints. With 10 endpoints, a rise from 40% to 90% scores 5.
     pub score: f64,
-    /// The shell command that opts in. Set only if the Service is not opted in, and Overlap would keep more traffic in
-    /// its zone or bring the busiest endpoint under the ceiling.
+    /// The shell command that opts the Service in. `None` if it is already opted in or would not gain. To gain, it must
+    /// keep more traffic in its zone, or its busiest endpoint must drop under the ceiling.
     pub command: Option<String>,
 }
 
-/// A smaller rise of the in-zone share is no reason to opt in.
+/// The smallest rise of the in-zone share that justifies an opt-in.
 const MIN_RISE: f64 = 0.01;
 
 pub(super) struct Adviser<'a> {
@@ -147,7 +147,7 @@ impl<'a> Adviser<'a> {
         })
     }
 
-    /// Empty unless the Service gets hints, or might get them at another threshold.
+    /// The result at each threshold. Empty if no threshold could give the Service hints.
     pub fn trade_offs(&self) -> Vec<TradeOffReport> {
         let threshold = self.run.threshold();
         let current = match &self.run.overall.reason {

@@ -22,11 +22,11 @@ pub(super) struct DryRun<'a> {
     /// `namespace/name`; empty for slices without a Service.
     pub service: &'a str,
     pub address_type: AddressType,
-    /// The decision reported for the Service: the first of the last round with the lowest [`rank`]. A Service without
-    /// slices is treated as one empty slice.
+    /// The decision to report for the Service, picked from the last round by [`rank`]. A Service without slices counts
+    /// as one empty slice.
     pub overall: Decision,
-    /// The weights and the threshold of all figures. Without an opt-in, they are those that an opt-in would use, so that
-    /// a gain compares the same traffic.
+    /// The weights and the threshold for all figures. They are set even without an opt-in, so that the figures before
+    /// and after opting in are comparable.
     pub params: Option<PlanParams>,
     /// The stored slices, sorted by name.
     pub before: Vec<Arc<SliceRecord>>,
@@ -182,7 +182,7 @@ fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
     }
 }
 
-/// A slice that gets no hints matters most, and an ignored slice least.
+/// The lowest rank represents the Service: slices without hints come first, and ignored slices last.
 fn rank(decision: &Decision) -> u8 {
     match (decision.verdict(), &decision.reason) {
         (_, Some(Reason::IgnoredManager { .. })) => 2,

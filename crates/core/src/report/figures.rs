@@ -68,13 +68,13 @@ pub struct ZoneReport {
     pub share: f64,
     /// The number of ready endpoints located in the zone.
     pub endpoints: usize,
-    /// The region's ready endpoints times the zone's share of the region's traffic, such as 10 × 0.25 = 2.5.
+    /// The zone's fair share of its region's ready endpoints. With 10 endpoints, a quarter of the traffic gives 2.5.
     pub desired: f64,
     /// The fewest endpoints that can serve the zone and stay under the ceiling.
     pub minimum: u32,
     /// The number of endpoints hinted for the zone after the decision.
     pub hinted: usize,
-    /// The busiest endpoint's load above the average, among the endpoints that serve the zone.
+    /// How far the busiest endpoint that serves the zone is above the average load.
     pub overload: Option<f64>,
     /// How kube-proxy routes in the zone: `PreferSameZone`, `Cluster`, or `PreferSameNode` on nodes with node hints.
     pub kube_proxy: Keyword,

@@ -62,9 +62,9 @@ pub enum Sort {
     Problems,
     /// By namespace, name and address type.
     Name,
-    /// The lowest in-zone share now comes first.
+    /// Lowest current in-zone share first.
     InZone,
-    /// The highest load now comes first.
+    /// Highest current load first.
     Busiest,
     /// The most ready endpoints come first.
     Endpoints,
@@ -98,9 +98,9 @@ impl Sort {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Totals {
-    /// A dual-stack Service counts once, here and in the other counts.
+    /// The number of Services. All counts treat a dual-stack Service as one.
     pub services: usize,
-    /// Services by the most urgent category of their rows. Empty categories are absent.
+    /// The number of Services in each non-empty category. A dual-stack Service counts in its more urgent one.
     pub categories: BTreeMap<Category, usize>,
     /// Services with a problem.
     pub problems: usize,
@@ -115,7 +115,7 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// Takes rows in any order.
+    /// Adds up the rows, in any order.
     pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Self {
         let mut services = HashMap::new();
         for row in rows.clone().filter(|row| !row.name.is_empty()) {

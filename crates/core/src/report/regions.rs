@@ -27,7 +27,7 @@ pub struct RegionReport {
     pub share: f64,
     /// The number of ready endpoints in the region.
     pub endpoints: u32,
-    /// Their average load if traffic stays in its region, as a multiple of the cluster's average.
+    /// The region's average load divided by the cluster's, assuming that traffic stays in its region.
     pub average_load: Option<f64>,
 }
 

@@ -21,8 +21,8 @@ pub struct PortGroupReport {
     pub after: RoutingReport,
 }
 
-/// The traffic under one set of hints. It is empty without ready endpoints, with node hints, and if kube-proxy never
-/// uses hints for the Service.
+/// The traffic under one set of hints. Empty if no endpoint is ready, node hints apply, or kube-proxy never uses hints
+/// for the Service.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct RoutingReport {
     /// The busiest endpoint and the in-zone share.
@@ -54,7 +54,8 @@ pub struct EndpointLoad {
     pub zone: Option<Arc<str>>,
     /// The hinted zones that have capacity.
     pub hints: Vec<Arc<str>>,
-    /// A multiple of the average load: the region's average if hints keep regions apart. The ceiling is `1 + threshold`.
+    /// Each endpoint's load, where 1 is the average and `1 + threshold` is the ceiling. If hints keep regions apart,
+    /// each region has its own average.
     pub load: f64,
     /// The number of such endpoints.
     pub count: usize,

@@ -39,11 +39,11 @@ pub struct ServiceRow {
     pub ready_endpoints: usize,
     /// With the stored hints. Includes ignored slices, because kube-proxy reads them.
     pub now: QualityReport,
-    /// With the decided hints, also in mode `Observe`.
+    /// With the decided hints, even if mode `Observe` does not write them.
     pub after: QualityReport,
     /// Whether the decided hints differ from the stored hints.
     pub changes: bool,
-    /// Whether the controller has a slice to write. Only in mode `Active`.
+    /// Whether the controller needs to write a slice. Always false unless the mode is `Active`.
     pub drifted: bool,
     /// Whether the Service has drifted, or its category is `Stripped`, `Kept` or `Excluded`.
     pub problem: bool,
@@ -248,7 +248,7 @@ fn brief_remedy(remedy: &RemedyReport, category: Category) -> String {
     }
 }
 
-/// Rare reasons appear by name.
+/// The reason in a few words. A rare reason keeps its name.
 fn brief_reason(reason: &Reason) -> &'static str {
     match reason {
         Reason::InRegion { reason, .. } => brief_reason(reason),

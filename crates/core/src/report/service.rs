@@ -28,10 +28,10 @@ pub struct ServiceReport {
     pub weights: WeightsReport,
     /// The reason, or a summary of the hints, as text.
     pub message: String,
-    /// `message` without the loads and the advice that other fields have.
+    /// A shorter `message`. It omits loads and advice, because other fields have them.
     pub cause: String,
-    /// Whether ports have different endpoints. This happens if slices have different ports, or if only some of their
-    /// port numbers match. Like kube-proxy, the report then treats each port separately.
+    /// Whether ports have different endpoints, for example because one slice lacks a port. Like kube-proxy, the report
+    /// then treats each port separately.
     pub ports_differ: bool,
     /// The busiest endpoint's load above the average after the decision, on the worst port.
     pub worst_overload: Option<f64>,
@@ -53,7 +53,7 @@ pub struct ServiceReport {
     pub zones: Vec<ZoneReport>,
     /// One entry for each group of ports with the same endpoints; empty unless ports differ.
     pub ports: Vec<PortsReport>,
-    /// The traffic now and after: one entry for each of `ports`, or one for all ports.
+    /// The traffic before and after the decision, for each group of ports with the same endpoints.
     pub port_groups: Vec<PortGroupReport>,
     /// Sorted by name, which is also the decision order.
     pub slices: Vec<SliceReport>,
@@ -133,7 +133,7 @@ impl ServiceAnalysis {
         }
     }
 
-    /// Removes the advice that follows a message's last semicolon if the remedies repeat it.
+    /// Cuts a message of the form `cause; advice` down to its cause, if the remedies give the same advice.
     fn cause(&self, reason: &Reason) -> String {
         let message = reason.message();
         let is_repeated = matches!(

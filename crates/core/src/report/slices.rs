@@ -44,7 +44,7 @@ pub fn slice_name(slice: &Value) -> &str {
 }
 
 impl SliceReport {
-    /// The cache has only hashes of zone names, so it can't name a zone without capacity.
+    /// Reports a cached slice. A zone without capacity has no name here, because the cache keeps only its hash.
     pub(super) fn cached(slice: &SliceRecord, capacity: &MeasuredCapacity) -> Self {
         let name = |zone: &NameHash| match capacity.zone_number(*zone) {
             Some(number) => capacity.capacity.zones[usize::from(number)]

@@ -1,4 +1,4 @@
-//! Adds what the cache lacks to a report: patches, complete slices, slices without a Service, and some notes.
+//! Completes a report from the original objects. Adds patches, full slices, slices without a Service, and some notes.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::cluster::wire::{Service, Wire};
 /// The limit on misspelt annotations reported for one object.
 const MAX_MISSPELT: usize = 10;
 
-/// An index of the objects that a cache was loaded from. As in the cache, the last object with a name wins.
+/// An index of the objects that a cache was loaded from. If two have the same name, the last wins, as in the cache.
 #[derive(Debug)]
 pub struct SourceObjects<'a> {
     pub(super) objects: &'a Objects,
@@ -50,7 +50,7 @@ impl<'a> SourceObjects<'a> {
         }
     }
 
-    /// The slices that name no Service. They come from any namespace, so each is named `namespace/name`.
+    /// The slices without a Service. Each is renamed to `namespace/name`, because their namespaces can differ.
     pub(super) fn orphans(&self) -> Vec<Arc<SliceRecord>> {
         let orphans = self.slices.iter().filter_map(|((namespace, name), index)| {
             let wire = typed_slice(&self.objects.slices[*index])?;
@@ -86,7 +86,7 @@ impl<'a> SourceObjects<'a> {
     }
 }
 
-/// Returns an object's full name, and notes on its annotations that are misspelt or on the wrong kind of object.
+/// Returns an object's full name, and a note for each misspelt or misplaced annotation.
 fn misspelt<W: Wire>(object: &W, check: fn(&str) -> Option<String>) -> (String, Vec<String>) {
     let name = object.full_name();
     let sentences = own_keys(object.metadata()).filter_map(check);

@@ -44,7 +44,7 @@ pub struct CallerReport {
     pub name: String,
     /// The weight of each endpoint.
     pub factor: f64,
-    /// Why the caller has no endpoints to count, if it has none.
+    /// Set if the caller has no endpoints to count.
     pub problem: Option<CallerProblem>,
     /// Endpoints in zones with counted capacity.
     pub zones: BTreeMap<Arc<str>, u32>,

@@ -206,8 +206,8 @@ impl<'a> Reader<'a> {
         self.members(member)
     }
 
-    /// Skips `prefix` and reads the rest of an object. `prefix` runs from the opening brace to the end of a member. The
-    /// prefix is not validated, so [`Self::object`] must already have read the same text at the same depth.
+    /// Skips the start of an object, such as `{"a":1`, and reads the other members. `prefix` is not validated, so
+    /// [`Self::object`] must already have read it at the same depth.
     ///
     /// # Errors
     /// As [`Self::object`].

@@ -81,8 +81,7 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
 const REPLACED: &str =
     "zonewise manages the hints of this slice and overrides the hints that you sent";
 
-/// Whether a person created a slice with hints, or changed hints but nothing else in a slice's endpoints. Always false
-/// if validation is off.
+/// Whether a person set hints by hand: on a new slice, or on otherwise unchanged endpoints. False if validation is off.
 fn is_manual_edit(request: &Request<'_>, sent: &SliceRecord, settings: &Settings) -> bool {
     settings.validation != Validation::Off
         && request.user.is_person()

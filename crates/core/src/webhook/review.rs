@@ -253,8 +253,7 @@ impl<'a> Request<'a> {
         self.object.slice.get().filter(|_| is_slice)
     }
 
-    /// The raw JSON of the new and the stored object, if the request creates or updates a core/v1 object of this
-    /// `kind`.
+    /// The raw JSON of `object` and `oldObject`. `None` unless the request creates or updates this core/v1 `kind`.
     pub fn core_json(&self, kind: &str) -> Option<[&'a str; 2]> {
         self.writes("", kind).then_some(self.texts)
     }
@@ -295,8 +294,7 @@ impl<'a> Request<'a> {
         self.old_object.slice.get()
     }
 
-    /// `Some` if the write changes only hints, the `last-change-trigger-time` annotation, and bookkeeping such as the
-    /// timestamps in `managedFields`. See [`SentSlice::no_op`].
+    /// `Some` if the write changes only hints and bookkeeping, such as timestamps. See [`SentSlice::no_op`].
     pub fn no_op(&self) -> Option<NoOp<'a>> {
         self.object.no_op(&self.old_object)
     }

@@ -22,7 +22,7 @@ const MAX_HINTS: usize = 8;
 /// The limit for labels or annotations. Kubernetes does not limit their number, only the size of annotations (256 KiB).
 const MAX_PAIRS: usize = 10_000;
 
-/// How many JSON members of a slice, or of its metadata, are compared. Each normally has about six.
+/// The most JSON members to compare in a slice or its metadata. Each normally has about six.
 const MAX_MEMBERS: usize = 64;
 
 /// The `object` or `oldObject` of a request.
@@ -84,8 +84,7 @@ impl<'a> EndpointText<'a> {
         !self.before.is_empty()
     }
 
-    /// Whether the reader's next endpoint starts with this endpoint's JSON, not counting `hints`. Always false if this
-    /// endpoint has another member after `hints`.
+    /// Whether the next endpoint repeats this one's JSON up to `hints`. False if another member follows `hints` here.
     fn is_next(&self, reader: &Reader<'_>) -> bool {
         self.is_known() && self.after == "}" && reader.continues_with(self.before)
     }

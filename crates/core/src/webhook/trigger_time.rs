@@ -18,8 +18,7 @@ pub struct NoOp<'a> {
     pub managed_fields: Option<&'a str>,
 }
 
-/// Extends the patch to restore the stored trigger time, if `stored` already has the decided hints and the write is a
-/// [`NoOp`]. `no_op` is called only if all other conditions hold.
+/// Restores the stored trigger time if the patched write would change nothing else. `no_op` is the last check to run.
 pub fn restore<'a, T: WireText>(
     patch: &mut Patch,
     decision: &Decision,

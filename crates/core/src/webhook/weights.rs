@@ -1,5 +1,5 @@
-//! Patches a slice's `zonewise.dev/weights` annotation, which holds the zone weights derived from the Service's
-//! callers. The patch restores the annotation if a write drops it, and removes an annotation that no longer applies.
+//! Patches `zonewise.dev/weights`, the annotation with the zone weights from a Service's callers. Restores it if a
+//! write drops it, and removes it once it no longer applies.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -50,8 +50,8 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
 
 /// Puts the endpoints in their stored order, with new endpoints last. These operations must come last in the patch.
 ///
-/// If a slice has an annotation that the mirroring controller did not set, the controller rewrites the slice in every
-/// sync, with its endpoints in random order. Storing the new order could trigger another sync.
+/// The weights annotation makes the mirroring controller rewrite the slice in every sync, with shuffled endpoints.
+/// Storing the new order could trigger another sync.
 pub(super) fn restore_order(patch: &mut Patch, stored: &StoredHints) {
     let StoredHints::Of(stored) = stored else {
         return;
@@ -80,9 +80,10 @@ fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {
     slice.metadata()?.annotation(WEIGHTS)
 }
 
-/// Removes the managedFields entry that appears when zonewise's leader writes the weights. The API server sorts
-/// managedFields by time. If the entry stayed, the next write by Kubernetes' EndpointSlice controller would reorder the
-/// list. The API server would then store that write even if it changed nothing else.
+/// Removes zonewise's managedFields entry, which appears when the leader writes the weights.
+///
+/// The API server sorts the entries by time, so the EndpointSlice controller's next write would reorder them. That
+/// write would then be stored even if it changed nothing else.
 fn drop_own_manager(patch: &mut Patch, request: &Request<'_>) {
     #[derive(Deserialize)]
     struct ManagedFieldsEntry {

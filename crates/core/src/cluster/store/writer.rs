@@ -37,8 +37,7 @@ impl Default for StoreRules {
     }
 }
 
-/// Objects by name. Each full list starts a new epoch. When the list ends, any entry with an older epoch was not listed
-/// and can be removed.
+/// Objects by name. Each full list starts a new epoch, so the objects that it omits are left with an old epoch.
 #[derive(Debug)]
 struct EpochMap<V> {
     epoch: u32,
@@ -279,8 +278,7 @@ impl Writer {
             Some(metadata) if !metadata.labels.is_malformed() => {
                 slice::service_of(wire).map(Box::from)
             }
-            // The labels are unreadable. Keep the slice with its previous Service; otherwise that Service would be
-            // planned from an incomplete set of endpoints.
+            // The labels are malformed. Keep the previous Service, so that its plan still covers these endpoints.
             _ => self.slices.get(&name).cloned().flatten(),
         };
         let before = self.slices.insert(&name, service.clone()).flatten();

@@ -27,10 +27,11 @@ type MemberHints = Vec<Option<u16>>;
 /// 2. Plan all slices, and use only this slice's hints, if that is safe.
 /// 3. Give no hints. kube-proxy then uses all endpoints until the siblings are written.
 ///
-/// Option 2 is safe if the load ceiling holds after writing this slice alone. For example, it is safe while a sibling
-/// lacks hints, because kube-proxy then ignores all hints. If the slice has a ready endpoint, every option meets the
-/// ceiling on the slice's ports. A slice without ready endpoints can't turn hints off, so the siblings' hints stay in
-/// effect.
+/// Option 2 is safe if the load ceiling holds after writing this slice alone. For example, it holds while a sibling
+/// lacks hints, because kube-proxy then ignores all hints.
+///
+/// Every option meets the ceiling on the slice's ports, unless the slice has no ready endpoint. Such a slice can't turn
+/// off its siblings' hints.
 ///
 /// # Errors
 /// The reason why the slice gets no hints.
@@ -82,8 +83,8 @@ impl AutoSolver<'_> {
         Err(self.input.siblings_out_of_step())
     }
 
-    /// Checks that all endpoints together can meet the zone minima. `by_parts` checks only groups of slices that have
-    /// endpoints, so it can miss a shortfall.
+    /// Checks that the Service has enough endpoints for the zone minima. `by_parts` can miss a shortfall, because it
+    /// skips slices without endpoints.
     fn check_minima(&self) -> Result<(), Reason> {
         let shortfall_for = |endpoints: usize| {
             let endpoints = u32::try_from(endpoints).unwrap_or(u32::MAX);

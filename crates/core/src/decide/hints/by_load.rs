@@ -3,9 +3,8 @@
 //! Zones may share endpoints, and a zone may have no hinted endpoint. So these heuristics check the load of each
 //! endpoint, not the endpoint count of each zone.
 //!
-//! Siblings are the Service's other slices. A member is a ready endpoint, after merging duplicates. A duplicate is an
-//! endpoint that is listed more than once. Ports are uneven if they have different endpoints. Slices with the same
-//! ports form a part. A port is connected if shared ports or endpoints link its slices to the request's slice.
+//! The parent module defines siblings, members and duplicates. Ports are *uneven* if they have different endpoints.
+//! Slices with the same ports form a *part*.
 
 use std::collections::BTreeSet;
 
@@ -21,8 +20,8 @@ use crate::planner::prefer_zone;
 use crate::planner::reason::{Overload, Reason};
 use crate::planner::zone_set::ZoneSet;
 
-/// Plans with Overlap. Tries Auto's single-zone hints first. Uses multi-zone hints if Auto fails, if Auto's plan is no
-/// better than no hints, or if multi-zone hints keep more traffic in its zone.
+/// Plans with Overlap. Prefers Auto's single-zone hints, unless multi-zone hints keep more traffic in its zone. Auto's
+/// plan counts only if it is better than no hints.
 ///
 /// # Errors
 /// The reason why the slice gets no hints.
@@ -31,8 +30,8 @@ pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
     let is_large = input.origins.len() > overlap::MAX_ENDPOINTS;
     let auto = input.auto().and_then(|hints| {
         let endpoints = input.origins.iter().copied().zip(hints.iter().copied());
-        // A region needs hints to keep its traffic inside, even if they do not raise the in-zone share. Accept Auto's
-        // plan if the region is too large for Overlap's search.
+        // A region that is too large for Overlap's search takes Auto's plan, even if the in-zone share does not rise.
+        // The hints still keep traffic in the region.
         let gains =
             (is_large && input.is_one_region()) || overlap::gains(&input.zones.weights, endpoints);
         gains
@@ -114,8 +113,8 @@ impl PlanInput<'_> {
         let has_fixed = stored.iter().any(Option::is_some);
         let local = has_fixed.then(|| self.plan_overlap(&stored).ok()).flatten();
         let local = local.filter(|hints| self.can_write(hints));
-        // Accept any safe plan here. Two slices may store different hints for a duplicate. Each slice plans from its
-        // own copy, so the slices might never agree on a better plan.
+        // Accept any safe plan, because the slices might never agree on a better one. They can store different hints
+        // for a duplicate, and each slice plans from its own copy.
         if self.is_one_region()
             && self.set.has_duplicates()
             && let Some(hints) = local.clone().or_else(|| self.current_if_safe())
@@ -311,7 +310,7 @@ impl PlanInput<'_> {
         prefer_zone::hints(&self.zones.weights, endpoints)
     }
 
-    /// Finds an overload, assuming that all slices have `hints`. If ports are uneven, it checks each connected port.
+    /// Finds an overload, assuming that all slices have `hints`. If ports are uneven, it checks the `connected_ports`.
     fn excess(&self, hints: &[ZoneSet]) -> Option<Excess<'_>> {
         let mut behind = self.behind(self.connected_ports());
         behind.find_map(|(port, backends)| {

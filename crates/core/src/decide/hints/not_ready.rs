@@ -1,8 +1,9 @@
 //! Hints for endpoints that are not ready, including terminating endpoints.
 //!
-//! kube-proxy ignores these hints, but Cilium 1.19.1 and 1.20.1 also select backends that are still starting. If such a
-//! backend has no hint, Cilium ignores all hints of the Service. If it is the only backend hinted for a zone, that zone
-//! has no usable backend. So unready endpoints get hints too, but only for zones that a ready endpoint serves.
+//! An unready endpoint is hinted only for zones that a ready endpoint serves.
+//!
+//! kube-proxy ignores these hints, but Cilium 1.19.1 and 1.20.1 also select backends that are still starting. One such
+//! backend without a hint disables the Service's hints. A zone with only such backends has no usable backend.
 
 use super::{Coverage, PlanInput};
 use crate::cluster::slice::EndpointRecord;
@@ -57,9 +58,8 @@ impl PlanInput<'_> {
             };
             let others = (1..self.slices.len()).filter(has_port);
             let zones: Vec<ZoneSet> = others.flat_map(unready).collect();
-            // A port may have no ready endpoints. With several regions, skip that port: new hints can't make its
-            // routing worse. With one region, check it anyway. This slice then gets no hints until the Service's other
-            // slices are updated.
+            // With several regions, skip a port without ready endpoints: new hints can't make its routing worse. With
+            // one region, such a port can block this slice's hints until the other slices are updated.
             let is_idle = backends.is_empty() && self.zones.regions().is_some();
             if is_idle || zones.iter().all(ZoneSet::is_empty) {
                 return false;
@@ -102,8 +102,7 @@ impl PlanInput<'_> {
         served
     }
 
-    /// Counts the backends that serve each zone. Skips a backend if `counts` returns false for it, or if its address
-    /// appears several times with different hints.
+    /// Counts each zone's backends that pass `counts`. Skips a backend if its duplicates have different hints.
     fn serving<'g>(
         &self,
         backends: impl IntoIterator<Item = Backend<'g>>,

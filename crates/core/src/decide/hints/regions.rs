@@ -38,8 +38,8 @@ impl PlanInput<'_> {
         if is_in_step && !self.has_effect(&hints) {
             return Err(Reason::NoBetterThanNone { zoneless: None });
         }
-        // Check the whole cluster, because the per-region plans miss stored hints that cross regions. Passing `Overlap`
-        // selects the check by endpoint load, which suits a plan from any heuristic.
+        // The per-region plans miss stored hints that cross regions, so check the whole cluster. Overlap's check
+        // compares loads, so it works for every heuristic.
         if !is_in_step || !self.is_safe_now(&hints, Heuristic::Overlap) {
             return Err(self.siblings_out_of_step());
         }
@@ -47,7 +47,7 @@ impl PlanInput<'_> {
         Ok(hints)
     }
 
-    /// Duplicates of an endpoint share one hint. Checks that kube-proxy can only pick duplicates in one region.
+    /// Checks that an endpoint's usable duplicates are all in one region, because they share one hint.
     pub(super) fn check_duplicate_regions(&self, snapshot: &Snapshot<'_>) -> Result<(), Reason> {
         if !self.set.has_duplicates() {
             return Ok(());
@@ -129,8 +129,8 @@ impl PlanInput<'_> {
         })
     }
 
-    /// Whether kube-proxy routes any traffic differently with `hints` than without hints. Also true if the slice's
-    /// ports have no ready endpoint: such a slice carries no traffic and must not cause hints to be removed.
+    /// Whether `hints` change how kube-proxy routes traffic. Also true if the slice's ports have no ready endpoint,
+    /// because a slice without traffic must not cause hints to be removed.
     fn has_effect(&self, hints: &[ZoneSet]) -> bool {
         let ports = self.behind(self.connected_ports());
         let mut ports = ports
@@ -160,8 +160,9 @@ impl PlanInput<'_> {
         }
     }
 
-    /// Overlap's fallback when it plans one of several regions: each endpoint serves all zones of the region. Returns
-    /// `reason` instead in any other scope, or if the hints of other slices blocked the plan.
+    /// Overlap's fallback for a region without a plan: each endpoint serves all zones of the region.
+    ///
+    /// Returns `reason` if the cluster has only one region, or if the hints of other slices blocked the plan.
     pub(super) fn spread_evenly(&self, reason: Reason) -> Result<Vec<ZoneSet>, Reason> {
         if !self.is_one_region() || matches!(reason, Reason::SiblingsOutOfStep { .. }) {
             return Err(reason);

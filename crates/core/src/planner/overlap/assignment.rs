@@ -24,7 +24,7 @@ pub(super) struct Assignee {
 pub(super) fn assign(groups: &[Group], endpoints: &[Assignee]) -> Vec<ZoneMask> {
     let mut homes: Vec<&[Group]> = groups.chunk_by(|a, b| a.home == b.home).collect();
     let mut assignment = Assignment::new(groups, endpoints);
-    // Start with the zones whose endpoints all get foreign hints. Their slices get foreign hints in any case.
+    // If all endpoints of a zone get foreign hints, there is no choice of slices. Assign such zones first.
     homes.sort_by_key(|home| home.iter().any(|group| !group.is_foreign()));
     for home in homes {
         assignment.assign_zone(home);
@@ -107,9 +107,8 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    /// Sorts a zone's free endpoints in the order in which they should get foreign hints. Slices that already have
-    /// foreign hints come first. Ties go to the slice with more zones in `giving`, then to the slice with more free
-    /// endpoints in this zone.
+    /// Sorts a zone's free endpoints so that foreign hints end up in few slices. Slices that already have foreign hints
+    /// come first. Ties go to the slice with more zones in `giving`, then with more of these endpoints.
     fn foreign_first(&self, home: usize) -> Vec<usize> {
         let is_free = |endpoint: &Assignee| endpoint.free && endpoint.home == home;
         let mut indices: Vec<usize> = (0..self.endpoints.len())

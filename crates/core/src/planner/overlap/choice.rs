@@ -84,8 +84,8 @@ impl FixedCounts {
     }
 }
 
-/// Serves the zone with `own + foreign` free endpoints. Returns `None` if the zone stays below its minimum. Also
-/// returns `None` if no endpoint or every endpoint would name the zone; [`shared`] covers both cases.
+/// Serves the zone with `own + foreign` free endpoints. Returns `None` if that is too few, or if all endpoints would
+/// then serve the zone (see [`shared`]).
 pub(super) fn some(
     input: &Population,
     zone: usize,

@@ -85,8 +85,7 @@ impl Frontier {
     /// Advances `zone` to its next choice.
     fn step(&self, state: &Combination, zone: usize) -> Option<Combination> {
         let index = state.indices[zone];
-        // Skip symmetric combinations: a zone never advances past an earlier, interchangeable zone. For two such zones,
-        // the indices (1, 0) are tried, but (0, 1) are not.
+        // If two zones are interchangeable, the indices (1, 0) and (0, 1) are equivalent. Try only (1, 0).
         if self.peers[zone].is_some_and(|peer| state.indices[peer] <= index) {
             return None;
         }

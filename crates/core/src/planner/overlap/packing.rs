@@ -47,10 +47,9 @@ impl<'a> Packer<'a> {
 
     /// Rules out packings by a lower bound on the number of bins.
     ///
-    /// For any `k`, divide a bin into `k + 1` equal pieces. An item scores one point for each whole piece that it
-    /// covers. A bin is never quite full, so its items score at most `k` in total. For `k = 1`, this means that two
-    /// items larger than half a bin need two bins. (Dual feasible functions; Fekete and Schepers, New classes of fast
-    /// lower bounds for bin packing problems, 2001.)
+    /// For example, two items larger than half a bin need two bins. In general, an item scores one point for each full
+    /// `1 / (k + 1)` of a bin. A bin is never quite full, so it holds at most `k` points. (Dual feasible functions;
+    /// Fekete and Schepers, New classes of fast lower bounds for bin packing problems, 2001.)
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn could_fit(&self, choices: &Choices) -> bool {
         let zones = || choices[..self.input.zones].iter();

@@ -121,16 +121,16 @@ impl<'a> OverlapPlanner<'a> {
         }
     }
 
-    /// Plans hints for the free endpoints that have none, and keeps all existing hints. If that fails, it also lets
-    /// one free endpoint change its existing hints.
-    /// Returns `None` if no free endpoint has hints, or if the search finds no plan within `bounds`.
+    /// Hints the new endpoints and keeps all existing hints. If that fails, one free endpoint may change its hints.
+    ///
+    /// Returns `None` if no free endpoint has hints to keep, or if the search finds no plan within `bounds`.
     fn kept(&self, bounds: &Bounds, expansions_left: &mut u32) -> Option<ScoredHints> {
         let is_new = |index: usize| self.is_free(index) && self.hints[index].is_empty();
         let mut hinted = (0..self.endpoints.len())
             .filter(|&index| self.is_free(index) && !self.hints[index].is_empty())
             .peekable();
         hinted.peek()?;
-        // Count each attempt as one search step (expansion), so that the budget also limits the number of attempts.
+        // Each attempt costs a step, so that the budget also limits the number of attempts.
         let mut without = |one: Option<usize>| {
             *expansions_left = expansions_left.checked_sub(1)?;
             let may_change = |index| is_new(index) || Some(index) == one;
@@ -141,7 +141,7 @@ impl<'a> OverlapPlanner<'a> {
         if all.is_some() {
             return all;
         }
-        // 2. Keep all but one. Of endpoints with the same zone and hints, try only the first.
+        // 2. Keep all but one. Endpoints with the same zone and hints are interchangeable, so try only the first.
         let mut seen = BTreeSet::new();
         let different =
             hinted.filter(|&index| seen.insert((self.endpoints[index].origin, self.hints[index])));

@@ -52,8 +52,7 @@ impl Counts {
         Some(counts)
     }
 
-    /// Takes the borrowed endpoints from the spare ones: first from outside `zones`, then from the zone with the most
-    /// spares.
+    /// Lends spare endpoints to `zones`. Uses spares outside `zones` first, then the zone with the most spares.
     fn give(&mut self, zones: ZoneMask) -> Option<()> {
         let mut missing: u32 = self.foreign.iter().sum();
         if missing > self.spare.iter().sum() {

@@ -123,8 +123,8 @@ struct MovableGroup {
     indices: Vec<usize>,
 }
 
-/// The kinds of move, best first. `ToOwnZone` changes an existing hint, while `NewEndpoint` does not. `ToOwnZone` is
-/// still better over time, because a hint for the endpoint's own zone rarely has to change again.
+/// The kinds of move, best first. `ToOwnZone` beats `NewEndpoint` even though it changes an existing hint, because a
+/// same-zone hint rarely has to change again.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Move {
     ToOwnZone,

@@ -49,8 +49,8 @@ pub(super) fn faults(
     Ok(faults)
 }
 
-/// Reports missing or excluded callers. These faults only warn, because a caller may be created later. A Service that
-/// calls itself is not reported as missing, because a new Service is not cached yet.
+/// Warns about missing or excluded callers. It never denies a write, because a caller may be created later. It skips
+/// the Service itself, which may not be cached yet.
 fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = Fault> {
     let callers = counts.callers.names().zip(&counts.counts);
     callers.filter_map(move |(caller, count)| {
@@ -70,8 +70,8 @@ fn has_own_annotations(record: &ServiceRecord, metadata: Option<&Metadata<Box<st
         || own_keys(metadata).next().is_some()
 }
 
-/// Reports why the Service would get no new hints. If zonewise leaves its slices alone (`Untouched`), warns only if the
-/// Service has zonewise annotations (`opts_in`).
+/// Reports why the Service would get no new hints. An `Untouched` Service is reported only if it has zonewise
+/// annotations (`opts_in`).
 fn decision_fault(result: &ServiceDecision, opts_in: bool) -> Option<Fault> {
     let reason = result.decision.reason.as_ref()?;
     if !deserves_warning(reason, result.ready) {
@@ -108,7 +108,7 @@ fn message(reason: &Reason) -> String {
     message.trim_end_matches('.').to_owned()
 }
 
-/// Expected results need no warning: for example an opt-out, or too few endpoints in a Service that has none yet.
+/// False for expected results, such as an opt-out or a Service that has no endpoints yet.
 fn deserves_warning(reason: &Reason, ready: usize) -> bool {
     match reason {
         Reason::OptedOut | Reason::ModeOff | Reason::NoBetterThanNone { .. } => false,

@@ -29,8 +29,8 @@ pub(super) fn faults(
     if slice.address_type == AddressType::Other {
         return Err(SkipReason("UnsupportedAddressType"));
     }
-    // Deny only updates that change the endpoints' hints and no other endpoint field. A create may restore a backup,
-    // and a user who changes endpoints can't know which hints the new endpoints need.
+    // Deny only edits to the hints of otherwise unchanged endpoints. A create may restore a backup, and a user who
+    // changes endpoints can't know which hints they need.
     let is_new = request.operation() == Operation::Update
         && request.object.changes_only_hints_of(&request.old_object);
     let fault = |(reason, sentence)| Fault {
