@@ -267,7 +267,7 @@ fn brief_reason(reason: &Reason) -> &'static str {
         Reason::OtherHeuristic { .. } => "unknown topology-mode",
         Reason::InternalTrafficPolicyLocal => "traffic stays on its node",
         Reason::Headless => "no cluster IP",
-        Reason::ReservedService => "never changed",
+        Reason::ReservedService => "system Service, always left alone",
         Reason::ModeOff => "mode Off",
         Reason::InvalidAnnotation { .. } => "invalid annotation",
         Reason::UnreadableObject { .. } => "malformed object",
