@@ -7,6 +7,7 @@
 use std::cell::LazyCell;
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
+use std::ops::Deref;
 
 use super::Snapshot;
 use super::ports::{self, Links, PortGroup};
@@ -199,44 +200,64 @@ impl<'a> EndpointSet<'a> {
     fn merge(&mut self, slices: &[&SliceRecord], snapshot: &Snapshot<'_>) {
         // A Service with too many ports gets no plan anyway.
         let groups = LazyCell::new(|| ports::uneven(slices).unwrap_or_default());
+        let all = std::mem::take(&mut self.entries);
         let mut start = 0;
-        while let Some(first) = self.entries.get(start) {
-            let more = self.entries[start + 1..].iter();
-            let end = start + 1 + more.take_while(|e| e.key() == first.key()).count();
-            let entries = &self.entries[start..end];
-            self.has_duplicates |= entries.len() > 1;
-            let ours = entries.iter().find(|e| e.in_request && e.record.ready);
-            let runs_in_sibling =
-                |e: &&SliceEntry<'_>| e.record.ready && !e.record.terminating && !e.in_request;
-            let is_unhinted = |e: &&SliceEntry<'_>| e.record.hints.zones().is_empty();
-            let in_sibling = entries
-                .iter()
-                .filter(runs_in_sibling)
-                .min_by_key(is_unhinted);
-            let used = if first.record.ready {
-                Some(first)
-            } else if entries.iter().any(|e| e.record.ready) {
-                used_behind_some_port(entries, &groups).or(ours)
+        for entries in all.chunk_by(|a, b| a.key() == b.key()) {
+            if let [only] = entries {
+                self.merge_address(std::slice::from_ref(only), start, &groups, snapshot);
             } else {
-                None
-            };
-            if let Some(used) = used {
-                for entry in entries.iter().filter(|e| e.in_request && e.record.ready) {
-                    self.sources[entry.index] = HintSource::Member(self.members.len());
-                }
-                self.members.push(Member {
-                    record: used.record,
-                    zone: snapshot.zone_of(used.record),
-                    region: None,
-                    slice: used.slice,
-                    index: used.index,
-                    in_request: used.in_request,
-                    needs_hint: ours.is_some(),
-                    in_sibling: in_sibling.map(|entry| entry.record),
-                    entries: start..end,
-                });
+                self.has_duplicates = true;
+                self.merge_address(entries, start, &groups, snapshot);
             }
-            start = end;
+            start += entries.len();
+        }
+        self.entries = all;
+    }
+
+    /// Adds the member for one address, if it is ready. `start` is the index of its first entry.
+    #[expect(
+        clippy::inline_always,
+        reason = "removes the loops for an address without duplicates"
+    )]
+    #[inline(always)]
+    fn merge_address<'g>(
+        &mut self,
+        entries: &[SliceEntry<'a>],
+        start: usize,
+        groups: &impl Deref<Target = Vec<PortGroup<'g>>>,
+        snapshot: &Snapshot<'_>,
+    ) {
+        let first = &entries[0];
+        let ours = entries.iter().find(|e| e.in_request && e.record.ready);
+        let runs_in_sibling =
+            |e: &&SliceEntry<'_>| e.record.ready && !e.record.terminating && !e.in_request;
+        let is_unhinted = |e: &&SliceEntry<'_>| e.record.hints.zones().is_empty();
+        let in_sibling = entries
+            .iter()
+            .filter(runs_in_sibling)
+            .min_by_key(is_unhinted);
+        let used = if first.record.ready {
+            Some(first)
+        } else if entries.iter().any(|e| e.record.ready) {
+            used_behind_some_port(entries, groups).or(ours)
+        } else {
+            None
+        };
+        if let Some(used) = used {
+            for entry in entries.iter().filter(|e| e.in_request && e.record.ready) {
+                self.sources[entry.index] = HintSource::Member(self.members.len());
+            }
+            self.members.push(Member {
+                record: used.record,
+                zone: snapshot.zone_of(used.record),
+                region: None,
+                slice: used.slice,
+                index: used.index,
+                in_request: used.in_request,
+                needs_hint: ours.is_some(),
+                in_sibling: in_sibling.map(|entry| entry.record),
+                entries: start..start + entries.len(),
+            });
         }
     }
 

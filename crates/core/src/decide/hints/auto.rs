@@ -126,7 +126,7 @@ impl AutoSolver<'_> {
     /// load of such an endpoint.
     fn has_multi_zone_sibling(&self) -> bool {
         let members = self.input.set.members();
-        if !members.iter().any(is_multi_zone) {
+        if self.input.slices.len() == 1 || !members.iter().any(is_multi_zone) {
             return false;
         }
         let mut behind = self.input.behind(self.input.own_ports());
