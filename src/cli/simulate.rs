@@ -68,7 +68,7 @@ pub(super) struct SimulateArgs {
     #[arg(long, num_args = 1.., value_delimiter = ',', value_name = "FILE", conflicts_with_all = ["seed", "seeds", "events", "node_changes", "pods", "regions"])]
     trace: Vec<PathBuf>,
     /// Weigh zones by CPU, as without zonewise.dev/callers. The trace's callers still send the traffic and determine
-    /// the overload, but violations refer to the CPU weights
+    /// the overload, but violations assume that traffic follows CPU
     #[arg(long)]
     ignore_callers: bool,
     #[command(flatten)]

@@ -97,7 +97,8 @@ impl IndexedService {
     }
 }
 
-/// True for a stripped Service. With any other problem, true only if its slices have no hints.
+/// Whether a problem leaves the Service without hints: its category is `Stripped`, or no slice of the row's address
+/// type has hints. Only rows in mode `Active` with ready endpoints count.
 fn lacks_hints(cluster: &Cluster, name: &str, row: &ServiceRow) -> bool {
     if !row.problem || row.mode != Mode::Active || row.ready_endpoints == 0 {
         return false;

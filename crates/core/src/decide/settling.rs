@@ -79,7 +79,8 @@ impl Settling {
             return None;
         }
         if self.proposed <= self.stored || !holds(self.proposed.as_ref(), &weights) {
-            // The last proposal may be stored already, but not yet cached.
+            // The new timestamp must also be later than the last proposal's. That proposal may already be on the
+            // slices, even if the cache does not show it yet.
             self.proposed = StoredWeights::after(stored.max(self.proposed.as_ref()), now, &weights);
         }
         self.proposed.clone()

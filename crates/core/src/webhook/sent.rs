@@ -55,7 +55,7 @@ fn are_same(members: &[&str], others: &[&str]) -> bool {
     members.len() <= MAX_MEMBERS && members == others
 }
 
-/// An endpoint's JSON before and after its hints. Both are empty if the JSON can't be split.
+/// An endpoint's JSON, split around its `hints` member. Both parts are empty if the JSON can't be split.
 #[derive(Debug, Default, Clone, Copy)]
 struct EndpointText<'a> {
     before: &'a str,
@@ -84,7 +84,7 @@ impl<'a> EndpointText<'a> {
         !self.before.is_empty()
     }
 
-    /// Whether the next endpoint repeats this one's JSON up to `hints`. False if another member follows `hints` here.
+    /// Whether the reader's remaining input starts with `self.before`. Always false if `self.after` has a JSON member.
     fn is_next(&self, reader: &Reader<'_>) -> bool {
         self.is_known() && self.after == "}" && reader.continues_with(self.before)
     }

@@ -37,7 +37,8 @@ impl PlanInput<'_> {
         }
     }
 
-    /// Whether the new hints would leave a zone served only by unready endpoints in the Service's other slices.
+    /// Whether an unready endpoint in another slice is hinted for a zone that no ready endpoint would serve.
+    /// `members` holds the new hints of the ready endpoints.
     pub(super) fn leaves_zones_to_unready(&self, members: &[ZoneSet]) -> bool {
         let unready = |slice: usize| {
             let endpoints = self.slices[slice].endpoints.iter();
@@ -59,7 +60,8 @@ impl PlanInput<'_> {
             let others = (1..self.slices.len()).filter(has_port);
             let zones: Vec<ZoneSet> = others.flat_map(unready).collect();
             // With several regions, skip a port without ready endpoints: new hints can't make its routing worse. With
-            // one region, such a port can block this slice's hints until the other slices are updated.
+            // one region, the port is still checked. If its unready endpoints in other slices have hints, this slice
+            // gets none until those slices are updated.
             let is_idle = backends.is_empty() && self.zones.regions().is_some();
             if is_idle || zones.iter().all(ZoneSet::is_empty) {
                 return false;
@@ -102,7 +104,8 @@ impl PlanInput<'_> {
         served
     }
 
-    /// Counts each zone's backends that pass `counts`. Skips a backend if its duplicates have different hints.
+    /// The number of backends that serve each zone. Skips a backend if the filter `counts` rejects it, or if the slices
+    /// list it several times with different hints.
     fn serving<'g>(
         &self,
         backends: impl IntoIterator<Item = Backend<'g>>,
