@@ -25,8 +25,8 @@ use zonewise_core::words;
 ///
 /// Replays a trace of pod, node and zone changes through the webhook's decision logic. The trace is generated from a
 /// seed or read from a file. Shows how often hints change or turn on and off, the worst overload, threshold violations,
-/// and how much traffic stays in its zone and region. If a trace has caller pods, they send the traffic and weigh the
-/// zones. It needs no cluster.
+/// and how much traffic stays in its zone and region. If a trace has caller pods, they send the traffic and set the
+/// zone weights. It needs no cluster.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise simulate

@@ -363,8 +363,8 @@ impl Generator {
         }
     }
 
-    /// Picks two random nodes, weighted by CPU, and returns the one with fewer pods per CPU. A real scheduler does no
-    /// better, because it also places other workloads.
+    /// Picks two random nodes, weighted by CPU, and returns the one with fewer pods per CPU. The spread is uneven on
+    /// purpose: a real scheduler must also fit other workloads on the nodes.
     fn schedule(&mut self, avoided: Option<&str>) -> String {
         let load = |name: &str| {
             let pods = self.topology.pods().values();

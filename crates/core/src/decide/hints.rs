@@ -132,7 +132,7 @@ impl<'a> PlanInput<'a> {
         })
     }
 
-    fn is_one_region(&self) -> bool {
+    fn is_regional_plan(&self) -> bool {
         matches!(self.scope, PlanScope::OneRegion)
     }
 
@@ -187,7 +187,7 @@ impl<'a> PlanInput<'a> {
     ///
     /// A common port connects two slices, because one hint applies to all ports of a slice. A common non-terminating
     /// endpoint also connects them, because kube-proxy may take its hint from either slice.
-    fn connected_ports(&self) -> impl Iterator<Item = &PortGroup<'_>> {
+    fn ports_linked_to_request(&self) -> impl Iterator<Item = &PortGroup<'_>> {
         let mut links = self.set.links(self.slices.len(), &self.ports);
         for group in &self.ports {
             for slices in group.slices.windows(2) {
@@ -203,7 +203,7 @@ impl<'a> PlanInput<'a> {
     }
 
     /// The endpoints behind each of `ports`. If all ports have the same endpoints, yields one item with all endpoints.
-    fn behind<'g>(
+    fn backends_by_port<'g>(
         &'g self,
         ports: impl Iterator<Item = &'g PortGroup<'g>>,
     ) -> impl Iterator<Item = (Option<&'g PortGroup<'g>>, Vec<Backend<'g>>)> {
@@ -233,7 +233,7 @@ impl<'a> PlanInput<'a> {
     /// Whether it is safe to write `hints` to the request's slice before its siblings are updated. The ceiling must
     /// hold on each of this slice's ports, whichever duplicate kube-proxy picks.
     fn is_safe_now(&self, hints: &[ZoneSet], heuristic: Heuristic) -> bool {
-        let mut behind = self.behind(self.own_ports());
+        let mut behind = self.backends_by_port(self.own_ports());
         behind.all(|(_, backends)| {
             let serves = |backend| self.serves_now(backend, hints);
             self.holds_on_port(&backends, serves, heuristic)
@@ -262,7 +262,7 @@ impl<'a> PlanInput<'a> {
         if !self.set.has_duplicates() {
             return Ok(());
         }
-        for (_, backends) in self.behind(self.own_ports()) {
+        for (_, backends) in self.backends_by_port(self.own_ports()) {
             let may_be_absent = |backend: &&Backend<'_>| self.set.may_be_absent(**backend);
             let serves = |backend: Backend<'_>| Some(Coverage::Zones(hints[backend.member]));
             if let Some(absent) = backends.iter().find(may_be_absent)

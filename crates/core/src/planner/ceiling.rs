@@ -5,9 +5,9 @@ use super::counts::ROUNDING;
 
 /// The load limit for a Service's endpoints: `1 + threshold` times the average.
 ///
-/// An endpoint's load is the sum of `weight / total · endpoints / served_by` over the zones that it serves. `served_by`
-/// is the number of endpoints that serve the zone. The check uses floats, and falls back to [`sum_is_at_most`] if the
-/// load is within rounding error of the ceiling.
+/// A zone sends `weight / total` of the traffic, split evenly among the endpoints that serve it (`served_by`). An
+/// endpoint's load is the traffic that it receives from all zones, scaled so that the average is 1. The check uses
+/// floats, and falls back to [`sum_is_at_most`] if the load is within rounding error of the ceiling.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ceiling {
     total: u64,

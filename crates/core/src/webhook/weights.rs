@@ -50,8 +50,8 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
 
 /// Puts the endpoints in their stored order, with new endpoints last. These operations must come last in the patch.
 ///
-/// The weights annotation makes the mirroring controller rewrite the slice in every sync, with shuffled endpoints.
-/// Storing the new order could trigger another sync.
+/// Kubernetes' EndpointSlice mirroring controller tries to remove the weights annotation in every sync. Each of these
+/// writes also shuffles the endpoints. Storing the new order could trigger another sync.
 pub(super) fn restore_order(patch: &mut Patch, stored: &StoredHints) {
     let StoredHints::Of(stored) = stored else {
         return;

@@ -129,7 +129,7 @@ impl AutoSolver<'_> {
         if self.input.slices.len() == 1 || !members.iter().any(is_multi_zone) {
             return false;
         }
-        let mut behind = self.input.behind(self.input.own_ports());
+        let mut behind = self.input.backends_by_port(self.input.own_ports());
         behind.any(|(_, backends)| backends.iter().any(|b| is_multi_zone(&members[b.member])))
     }
 

@@ -32,8 +32,8 @@ pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
         let endpoints = input.origins.iter().copied().zip(hints.iter().copied());
         // A region that is too large for Overlap's search takes Auto's plan, even if the in-zone share does not rise.
         // The hints still keep traffic in the region.
-        let gains =
-            (is_large && input.is_one_region()) || overlap::gains(&input.zones.weights, endpoints);
+        let gains = (is_large && input.is_regional_plan())
+            || overlap::gains(&input.zones.weights, endpoints);
         gains
             .then_some(hints)
             .ok_or(Reason::NoBetterThanNone { zoneless: None })
@@ -115,7 +115,7 @@ impl PlanInput<'_> {
         let local = local.filter(|hints| self.can_write(hints));
         // Accept any safe plan, because the slices might never agree on a better one. They can store different hints
         // for a duplicate, and each slice plans from its own copy.
-        if self.is_one_region()
+        if self.is_regional_plan()
             && self.set.has_duplicates()
             && let Some(hints) = local.clone().or_else(|| self.current_if_safe())
         {
@@ -182,7 +182,7 @@ impl PlanInput<'_> {
             let members: BTreeSet<usize> = backends.map(|backend| backend.member).collect();
             members.into_iter().collect()
         };
-        let mut parts: Vec<Vec<usize>> = self.connected_ports().map(members).collect();
+        let mut parts: Vec<Vec<usize>> = self.ports_linked_to_request().map(members).collect();
         parts.sort_by_key(Vec::len);
         parts.push((0..self.origins.len()).collect());
         let mut hints = fixed.to_vec();
@@ -205,7 +205,7 @@ impl PlanInput<'_> {
         let stored = members.map(|member| self.stored(member).unwrap_or_default());
         let mut hints: Vec<ZoneSet> = stored.collect();
         let behind = self
-            .connected_ports()
+            .ports_linked_to_request()
             .flat_map(|group| self.set.behind(group));
         let behind_own: BTreeSet<usize> = behind.map(|backend| backend.member).collect();
         for part in self.parts().values() {
@@ -247,7 +247,7 @@ impl PlanInput<'_> {
         };
         let endpoints: Vec<OverlapEndpoint> = members.iter().map(endpoint).collect();
         let (threshold, keep) = (self.rules.threshold, self.rules.keep);
-        let plan = if self.is_one_region() {
+        let plan = if self.is_regional_plan() {
             overlap::plan_region
         } else {
             overlap::plan
@@ -310,9 +310,9 @@ impl PlanInput<'_> {
         prefer_zone::hints(&self.zones.weights, endpoints)
     }
 
-    /// Finds an overload, assuming that all slices have `hints`. If ports are uneven, it checks the `connected_ports`.
+    /// Finds an overload, assuming that all slices have `hints`. If ports are uneven, it checks the `ports_linked_to_request`.
     fn excess(&self, hints: &[ZoneSet]) -> Option<Excess<'_>> {
-        let mut behind = self.behind(self.connected_ports());
+        let mut behind = self.backends_by_port(self.ports_linked_to_request());
         behind.find_map(|(port, backends)| {
             let members = backends.iter().map(|backend| backend.member);
             let evaluation = self.evaluate(members, hints);

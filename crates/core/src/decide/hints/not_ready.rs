@@ -51,7 +51,7 @@ impl PlanInput<'_> {
         {
             return false;
         }
-        let mut behind = self.behind(self.own_ports());
+        let mut behind = self.backends_by_port(self.own_ports());
         behind.any(|(port, backends)| {
             let has_port = |slice: &usize| match port {
                 Some(port) => port.slices.contains(slice),

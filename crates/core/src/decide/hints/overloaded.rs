@@ -64,7 +64,7 @@ impl PlanInput<'_> {
         }
         let members = self.set.members().iter();
         let hints: Vec<ZoneSet> = members.map(|m| self.zone_set(&m.record.hints)).collect();
-        let mut behind = self.behind(self.own_ports());
+        let mut behind = self.backends_by_port(self.own_ports());
         behind.find_map(|(port, backends)| {
             let members = backends.iter().map(|backend| backend.member);
             let is_unhinted =

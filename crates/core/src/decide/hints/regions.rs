@@ -38,8 +38,8 @@ impl PlanInput<'_> {
         if is_in_step && !self.has_effect(&hints) {
             return Err(Reason::NoBetterThanNone { zoneless: None });
         }
-        // The per-region plans miss stored hints that cross regions, so check the whole cluster. Overlap's check
-        // compares loads, so it works for every heuristic.
+        // Another slice may still have hints that cross regions. Only a check of the whole cluster finds them. Pass
+        // `Overlap` whatever the Service's heuristic is: its check compares loads, so it can judge any hints.
         if !is_in_step || !self.is_safe_now(&hints, Heuristic::Overlap) {
             return Err(self.siblings_out_of_step());
         }
@@ -47,12 +47,16 @@ impl PlanInput<'_> {
         Ok(hints)
     }
 
-    /// Checks that an endpoint's usable duplicates are all in one region, because they share one hint.
+    /// Checks that an endpoint's duplicates are all in one region, because they share one hint. Only ready duplicates
+    /// that kube-proxy may pick count.
     pub(super) fn check_duplicate_regions(&self, snapshot: &Snapshot<'_>) -> Result<(), Reason> {
         if !self.set.has_duplicates() {
             return Ok(());
         }
-        for backend in self.behind(self.ports.iter()).flat_map(|(_, all)| all) {
+        for backend in self
+            .backends_by_port(self.ports.iter())
+            .flat_map(|(_, all)| all)
+        {
             let member = &self.set.members()[backend.member];
             for (_, entry) in self.set.usable_entries(backend) {
                 let zone = snapshot.zone_of(entry).counted();
@@ -73,7 +77,7 @@ impl PlanInput<'_> {
         ports: impl Iterator<Item = &'g PortGroup<'g>>,
     ) -> Vec<PortLoads<'g>> {
         let region = |backend: &Backend<'_>| self.set.members()[backend.member].region;
-        let loads = self.behind(ports).map(|(port, backends)| {
+        let loads = self.backends_by_port(ports).map(|(port, backends)| {
             let loads = regions.loads(&self.zones.weights, backends.iter().filter_map(region));
             (port.map(PortGroup::name), loads)
         });
@@ -82,7 +86,7 @@ impl PlanInput<'_> {
 
     fn check_region_limit(&self, regions: &Regions) -> Result<(), Reason> {
         let limit = self.rules.region_limit;
-        for (port, loads) in self.region_loads(regions, self.connected_ports()) {
+        for (port, loads) in self.region_loads(regions, self.ports_linked_to_request()) {
             if let Some(load) = loads.into_iter().find(|load| load.exceeds(limit)) {
                 let port = port.map(Into::into);
                 return Err(Reason::RegionOverloaded { load, port, limit });
@@ -129,10 +133,10 @@ impl PlanInput<'_> {
         })
     }
 
-    /// Whether `hints` change how kube-proxy routes traffic. Also true if the slice's ports have no ready endpoint,
-    /// because a slice without traffic must not cause hints to be removed.
+    /// Whether `hints` change how kube-proxy routes traffic. If not, the Service loses its hints. A slice without
+    /// traffic must not cause that, so this also returns true if the slice's ports have no ready endpoint.
     fn has_effect(&self, hints: &[ZoneSet]) -> bool {
-        let ports = self.behind(self.connected_ports());
+        let ports = self.backends_by_port(self.ports_linked_to_request());
         let mut ports = ports
             .filter(|(_, backends)| !backends.is_empty())
             .peekable();
@@ -164,7 +168,7 @@ impl PlanInput<'_> {
     ///
     /// Returns `reason` if the cluster has only one region, or if the hints of other slices blocked the plan.
     pub(super) fn spread_evenly(&self, reason: Reason) -> Result<Vec<ZoneSet>, Reason> {
-        if !self.is_one_region() || matches!(reason, Reason::SiblingsOutOfStep { .. }) {
+        if !self.is_regional_plan() || matches!(reason, Reason::SiblingsOutOfStep { .. }) {
             return Err(reason);
         }
         let zones = self.zones.with_weight().count();
@@ -176,10 +180,10 @@ impl PlanInput<'_> {
 
     /// Within a region, PreferZone needs an endpoint in every zone with weight.
     pub(super) fn check_empty_zones(&self) -> Result<(), Reason> {
-        if !self.is_one_region() {
+        if !self.is_regional_plan() {
             return Ok(());
         }
-        for (port, backends) in self.behind(self.connected_ports()) {
+        for (port, backends) in self.backends_by_port(self.ports_linked_to_request()) {
             let origins = backends.iter().map(|backend| self.origins[backend.member]);
             let is_empty = |zone: &u16| origins.clone().all(|origin| origin != Origin::Zone(*zone));
             if !backends.is_empty()
