@@ -10,7 +10,7 @@ use crate::support::endpoint::uneven;
 use crate::support::env::say;
 use crate::support::objects::{TOPOLOGY_MODE, mode, no_selector, service, slice, traffic};
 use crate::support::slices;
-use crate::support::wait::within;
+use crate::support::wait::{eventually, within};
 
 const SERVICES: [&str; 2] = ["near", "close"];
 
@@ -32,7 +32,11 @@ pub async fn hints_do_not_outlive_the_opt_in() {
         env.pods(name, [4, 4, 1], 2).await;
     }
     are_hinted(&env, [3, 3, 3]).await;
-    slices::assert_hinted(&env.slices("by-hand").await, [3, 3, 3]);
+    // If the slice reached the webhook before its Service did, the leader resubmits it.
+    eventually("the hand-written slice is hinted", async || {
+        slices::exactly([3, 3, 3])(&env.slices("by-hand").await)
+    })
+    .await;
 
     // As in a rolling update, the new replica starts before the old one stops.
     let new = env.replica("z-2").without("--traffic-distribution");
