@@ -7,6 +7,7 @@ mod api_server;
 #[path = "../chart/helm.rs"]
 #[allow(dead_code, reason = "the tests of the chart alone use the rest")]
 pub mod helm;
+mod install;
 mod releases;
 pub mod remains;
 mod scope;

@@ -29,7 +29,6 @@ mod chart;
 mod check;
 mod controller;
 mod events;
-mod install;
 mod kube_proxy;
 mod lease;
 mod support;

@@ -65,6 +65,8 @@ impl ControlPlane {
             .arg("up")
             .args(limits.arguments())
             .args(further)
+            // Fewer garbage collections leave more CPU to the tests.
+            .env("GOGC", "300")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
