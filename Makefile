@@ -89,14 +89,9 @@ test: ## Run the tests that need no control plane
 	@failed=; for step in $(TEST_STEPS); do $(MAKE) --no-print-directory $$step || failed+=" $$step"; done; \
 		[ -z "$$failed" ] || { echo "FAILED:$$failed"; exit 1; }
 
-# The unit tests compile the crate a second time. Optimizing that copy would take longer than running them. It
-# compiles while the other tests run.
 test-core: ## Test only the rules (crates/core), without building the server's dependencies
 	$(call step,the core (CASES=$(CASES)))
-	@cargo test -p zonewise-core --test core --no-run
-	@CASES=$(CASES) cargo test -p zonewise-core --test core >$(TARGET)/core.log 2>&1 & trap 'wait; cat $(TARGET)/core.log' EXIT; \
-		cargo test -p zonewise-core --doc; \
-		cargo test -p zonewise-core --lib --config profile.dev.package.zonewise-core.opt-level=0; wait $$!
+	@CASES=$(CASES) RUSTC_WORKSPACE_WRAPPER=$(abspath crates/core/tests/rustc-wrapper) cargo test -p zonewise-core --no-fail-fast
 
 test-library:
 	$(call step,the library (CASES=$(CASES)))
