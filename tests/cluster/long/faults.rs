@@ -111,7 +111,10 @@ fn selected() -> Vec<(&'static str, FaultScenario)> {
 }
 
 async fn start_plane() -> Arc<Plane> {
-    // Without this flag, open watches delay a graceful shutdown by a minute.
-    let flags = vec!["--shutdown-watch-termination-grace-period=2s".to_owned()];
+    let flags = vec![
+        // Otherwise open watches delay a graceful shutdown by a minute.
+        "--shutdown-watch-termination-grace-period=2s".to_owned(),
+        "--audit-log-path=".to_owned(),
+    ];
     Arc::new(Plane::start_with(ClientLimits::NoControllers, flags).await)
 }

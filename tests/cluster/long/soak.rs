@@ -105,7 +105,7 @@ async fn rest(replicas: &[Replica; 2]) {
 }
 
 /// The drifted slices that the replicas report.
-fn queued(replicas: &[Replica; 2]) -> f64 {
+pub fn queued(replicas: &[Replica; 2]) -> f64 {
     let count =
         |it| number(it, "zonewise_slices_drifted", &[]) + number(it, "zonewise_slices_parked", &[]);
     replicas.iter().map(count).sum()

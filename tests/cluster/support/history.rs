@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::Node;
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
-use kube::runtime::{WatchStreamExt as _, watcher};
+use kube::api::{WatchEvent, WatchParams};
 use kube::{Api, ResourceExt as _};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -19,8 +19,11 @@ use super::wait::PAUSE;
 /// An endpoint as [`Loads`] takes it.
 type Hinted = (Option<usize>, u32);
 
-/// The slices of a Service by name: when each was stored, and its ready endpoints.
-type StoredSlices<'h> = BTreeMap<&'h str, (Instant, &'h [Hinted])>;
+/// The ready endpoints of a Service, by slice name.
+type StoredSlices<'h> = BTreeMap<&'h str, &'h [Hinted]>;
+
+/// Earlier values, oldest first, each with the time when it was replaced.
+type Replaced<T> = Vec<(Instant, T)>;
 
 enum StoredChange {
     Capacity([u64; 3]),
@@ -35,9 +38,8 @@ enum StoredChange {
 #[derive(Debug)]
 pub struct ExcessVersion {
     pub service: String,
-    /// The time since another slice of the Service was stored, if it has one.
-    pub after_sibling: Option<Duration>,
-    pub fits_previous_capacity: bool,
+    /// The age of the newest siblings and capacity with which the version meets the ceiling; `None` if none exist.
+    pub lag: Option<Duration>,
 }
 
 #[derive(Debug, Default)]
@@ -57,19 +59,20 @@ pub struct CeilingReport {
 pub struct SliceHistory(Arc<Mutex<BTreeMap<u64, (Instant, StoredChange)>>>);
 
 impl SliceHistory {
-    /// Records watched versions until the handle is dropped. A watch skips versions if it must relist, so writers
+    /// Records watched versions until the handle is dropped. A watch skips versions while it reconnects, so writers
     /// should also [`Self::record`] their results.
     pub fn watch(&self, slices: Api<EndpointSlice>) -> AbortOnDropHandle<()> {
         let history = self.clone();
-        let mut events = watcher(slices, watcher::Config::default())
-            .applied_objects()
-            .boxed();
         AbortOnDropHandle::new(tokio::spawn(async move {
-            while let Some(event) = events.next().await {
-                match event {
-                    Ok(slice) => history.record(&slice),
-                    Err(_) => tokio::time::sleep(PAUSE).await,
+            loop {
+                let events = slices.watch(&WatchParams::default(), "0").await;
+                let mut events = futures::stream::iter(events).flatten().boxed();
+                while let Some(Ok(event)) = events.next().await {
+                    if let WatchEvent::Added(slice) | WatchEvent::Modified(slice) = event {
+                        history.record(&slice);
+                    }
                 }
+                tokio::time::sleep(PAUSE).await;
             }
         }))
     }
@@ -125,13 +128,13 @@ impl SliceHistory {
     pub fn evaluate(&self) -> CeilingReport {
         let changes = self.changes();
         let mut report = CeilingReport::default();
-        let (mut cpus, mut previous) = ([1; 3], [1; 3]);
-        let mut services = BTreeMap::<&str, StoredSlices>::new();
+        let (mut cpus, mut old_cpus) = ([1; 3], Replaced::new());
+        let mut services = BTreeMap::<&str, (StoredSlices, Replaced<StoredSlices>)>::new();
         for (time, change) in changes.values() {
             match change {
                 StoredChange::Capacity(next) => {
-                    previous = std::mem::replace(&mut cpus, *next);
-                    for (service, slices) in &services {
+                    old_cpus.push((*time, std::mem::replace(&mut cpus, *next)));
+                    for (service, (slices, _)) in &services {
                         report.track(service, fits(slices, cpus), *time);
                     }
                 }
@@ -140,17 +143,24 @@ impl SliceHistory {
                     name,
                     ready,
                 } => {
-                    let slices = services.entry(service).or_default();
-                    slices.remove(name.as_str());
-                    let sibling = slices.values().map(|(stored, _)| *stored).max();
-                    slices.insert(name, (*time, ready));
+                    let (slices, old_slices) = services.entry(service).or_default();
+                    old_slices.push((*time, slices.clone()));
+                    slices.insert(name, ready);
                     let fits_now = fits(slices, cpus);
                     report.versions += 1;
                     report.track(service, fits_now, *time);
+                    let lag_with = |(cpus_until, cpus): (Instant, [u64; 3])| {
+                        let (slices_until, _) = old_slices.iter().rfind(|(_, siblings)| {
+                            let mut cached = siblings.clone();
+                            cached.insert(name, ready);
+                            fits(&cached, cpus)
+                        })?;
+                        Some(time.duration_since(cpus_until.min(*slices_until)))
+                    };
+                    let capacities = old_cpus.iter().copied().chain([(*time, cpus)]);
                     report.excesses.extend((!fits_now).then(|| ExcessVersion {
                         service: service.clone(),
-                        after_sibling: sibling.map(|stored| time.duration_since(stored)),
-                        fits_previous_capacity: fits(slices, previous),
+                        lag: capacities.filter_map(lag_with).min(),
                     }));
                 }
             }
@@ -171,10 +181,6 @@ impl CeilingReport {
 
 /// kube-proxy ignores all hints if a ready endpoint has none.
 fn fits(slices: &StoredSlices, cpus: [u64; 3]) -> bool {
-    let ready: Vec<Hinted> = slices
-        .values()
-        .flat_map(|(_, ready)| *ready)
-        .copied()
-        .collect();
+    let ready: Vec<Hinted> = slices.values().flat_map(|ready| *ready).copied().collect();
     ready.iter().any(|(_, hints)| *hints == 0) || Loads::of(&cpus, &ready).meets(200_000)
 }

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use tokio::time::sleep;
 
 use super::gateway::{ApiFault, Gateway};
-use super::rig::{FAULT, FaultRow, Rig, has_siblings, reaches, readiness, require};
+use super::rig::{FAULT, FaultRow, Rig, fits_older_cache, reaches, readiness, require};
 use crate::certificates::env::CertEnv;
 use crate::support::metrics;
 use crate::support::objects::ZONES;
@@ -33,7 +33,7 @@ pub async fn etcd_restarted(env: &CertEnv) -> FaultRow {
 /// Restarts a component, and waits until the API server has been unready and is ready again.
 async fn restart<'e>(env: &'e CertEnv, component: &str, signal: Signal, down: Duration) -> Rig<'e> {
     let mut rig = Rig::start(env).await;
-    rig.is_stale = has_siblings;
+    rig.is_stale = fits_older_cache;
     let started = async || {
         metrics::sum(
             &env.plane.metrics().await,
@@ -70,7 +70,7 @@ async fn inject(env: &CertEnv, fault: ApiFault) -> (Rig<'_>, Gateway) {
     let gateway = Gateway::start(env).await;
     let replicas = ["a", "b"].map(|name| gateway.route(env.replica(name)));
     let mut rig = Rig::with(env, replicas, None).await;
-    rig.is_stale = has_siblings;
+    rig.is_stale = fits_older_cache;
     gateway.set(Some(fault));
     sleep(FAULT).await;
     (rig, gateway)

@@ -13,8 +13,7 @@ use crate::support::objects::ZONES;
 use crate::support::wait::eventually;
 
 pub async fn nodes_flapping(env: &CertEnv) -> FaultRow {
-    let mut rig = Rig::start(env).await;
-    rig.is_stale = |excess| excess.fits_previous_capacity;
+    let rig = Rig::start(env).await;
     // Only the leader can update this Service.
     env.service("idle").await;
     env.create(env.own(), slice("idle", 0, [6; 3])).await;
@@ -56,9 +55,7 @@ pub async fn write_burst(env: &CertEnv) -> FaultRow {
     const SERVICE: &str = "burst";
     const SLICES: usize = 8;
     const ROUNDS: usize = 2500;
-    let mut rig = Rig::start(env).await;
-    // The slices are written concurrently, so no cache can be current.
-    rig.is_stale = |excess| excess.service == SERVICE;
+    let rig = Rig::start(env).await;
     env.service(SERVICE).await;
     let (began, writer) = (Instant::now(), &rig.writer);
     let write = async |index| {

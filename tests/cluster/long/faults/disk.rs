@@ -13,7 +13,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::rig::{FAULT, FaultRow, Rig, has_siblings, reaches};
+use super::rig::{FAULT, FaultRow, Rig, fits_older_cache, reaches};
 use crate::certificates::env::CertEnv;
 use crate::support::program::folder;
 use crate::support::replica::{Certificates, Replica};
@@ -34,7 +34,7 @@ pub async fn disk_full(env: &CertEnv) -> FaultRow {
         Rig::with(env, replicas, Some(&certificates.ca())),
     )
     .await;
-    rig.is_stale = has_siblings;
+    rig.is_stale = fits_older_cache;
 
     // The log fills the disk while both files are being rewritten.
     let text = export(env).await;

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use tokio::time::sleep;
 
 use super::gateway::{ApiFault, Gateway};
-use super::rig::{FAULT, FaultRow, RECONNECT, Rig, has_siblings, reaches};
+use super::rig::{FAULT, FaultRow, RECONNECT, Rig, fits_older_cache, reaches};
 use crate::certificates::env::{CertEnv, number};
 use crate::certificates::repair::corrupt;
 use crate::support::replica::Replica;
@@ -90,7 +90,7 @@ pub async fn replica_black_holed(env: &CertEnv) -> FaultRow {
     .await;
     rig.may_fail_open = true;
     // The replica answers again before its watches catch up.
-    rig.is_stale = has_siblings;
+    rig.is_stale = fits_older_cache;
     gateway.set(Some(ApiFault::Silent));
     rig.proxy.black_hole(Some(&rig.replicas[0]));
     rig.leads(1).await;

@@ -18,6 +18,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::writes::{SPLIT, SliceWriter, slice};
 use crate::certificates::env::{CertEnv, number};
 use crate::certificates::load::calls_go_through;
+use crate::long::soak::queued;
 use crate::support::history::ExcessVersion;
 use crate::support::objects::{self, ZONES};
 use crate::support::proxy::Proxy;
@@ -32,7 +33,7 @@ pub const FAULT: Duration = Duration::from_secs(10);
 /// Longer than the age limit of connections, so that the API server connects again.
 pub const RECONNECT: Duration = Duration::from_secs(2);
 
-/// Two slices that are stored within this time may each be planned without the other's write.
+/// How far a healthy cache may lag at the moment when the API server stores a slice.
 const RACE: Duration = Duration::from_millis(250);
 
 /// Covers a fault, the backoff of a watch and a change of leader.
@@ -190,6 +191,7 @@ impl<'e> Rig<'e> {
         self.stop.cancel();
         std::mem::take(&mut self.stream).join_all().await;
         eventually("all slices have valid hints", async || {
+            require(queued(&self.replicas) < 0.5, "slices have drifted")?;
             self.has_valid_hints(|_| true).await
         })
         .await;
@@ -302,7 +304,7 @@ impl<'e> Rig<'e> {
         });
         let report = self.writer.history.evaluate();
         let (stale, above): (Vec<_>, Vec<_>) = report.excesses.into_iter().partition(|excess| {
-            (self.is_stale)(excess) || excess.after_sibling.is_some_and(|time| time < RACE)
+            (self.is_stale)(excess) || excess.lag.is_some_and(|lag| lag < RACE)
         });
         let mib = self.peak_kib.load(Ordering::Relaxed).div_ceil(1024);
         let panic = self
@@ -314,9 +316,7 @@ impl<'e> Rig<'e> {
             failed
                 .first()
                 .map(|write| format!("a write failed: {}", write.error)),
-            above
-                .first()
-                .map(|it| format!("{} exceeded the ceiling", it.service)),
+            above.first().map(|it| format!("above the ceiling: {it:?}")),
             (failed_open > 0.0 && !self.may_fail_open).then(|| self.failed_calls()),
             (failed_open < 0.0).then(|| "the API server's counter was reset".to_owned()),
             (report.longest > MAX_STALE).then(|| "stale hints were not repaired".to_owned()),
@@ -347,8 +347,8 @@ impl<'e> Rig<'e> {
 }
 
 /// For [`Rig::is_stale`], if a replica's cache of slices lags.
-pub fn has_siblings(excess: &ExcessVersion) -> bool {
-    excess.after_sibling.is_some()
+pub fn fits_older_cache(excess: &ExcessVersion) -> bool {
+    excess.lag.is_some_and(|lag| lag < MAX_STALE)
 }
 
 pub fn require(holds: bool, otherwise: &str) -> Result<(), String> {
