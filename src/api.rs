@@ -4,11 +4,12 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder};
 use kube::api::{ListParams, ObjectMeta};
 use kube::core::{DynamicResourceScope, Resource};
 use kube::{Api, Client};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::telemetry::HumanDuration;
 use zonewise_core::cluster::wire::{Metadata, Wire};
@@ -22,6 +23,29 @@ pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Objects per page of a list. Pages are small because the allocator does not release memory after parsing.
 pub(crate) const PAGE_SIZE: u32 = 100;
+
+/// The delays between retries, as in client-go's Reflector: they double from 0.8 s to 30 s, plus up to 100% jitter.
+/// They start over after two minutes without a retry.
+#[derive(Debug, Default)]
+pub(crate) struct Backoff(Option<(ExponentialBackoff, Instant)>);
+
+impl Backoff {
+    pub(crate) async fn wait(&mut self) {
+        let builder = ExponentialBuilder::new()
+            .with_min_delay(Duration::from_millis(800))
+            .with_max_delay(Duration::from_secs(30))
+            .with_jitter()
+            .without_max_times();
+        let recent = self
+            .0
+            .take()
+            .filter(|(_, last)| last.elapsed() < Duration::from_mins(2));
+        let mut delays = recent.map_or_else(|| builder.build(), |(delays, _)| delays);
+        let delay = delays.next().expect("the number of retries has no limit");
+        self.0 = Some((delays, Instant::now()));
+        sleep(delay).await;
+    }
+}
 
 /// Why a call to the API server failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

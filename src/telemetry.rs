@@ -12,10 +12,12 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{self, Registry};
 use tracing::field::Field;
-use tracing_subscriber::EnvFilter;
 use tracing_subscriber::field::MakeExt as _;
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::FormatFields;
 use tracing_subscriber::fmt::format::{self, Writer};
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum LogFormat {
@@ -26,14 +28,25 @@ pub(crate) enum LogFormat {
     Json,
 }
 
-/// `EnvFilter` treats an unknown word as a module name, so a mistyped level would silence all logs.
-fn check_levels(level: &str) -> Result<(), String> {
-    let words = level.split(',').map(str::trim);
-    let mut levels = words.filter(|word| !word.contains(['=', '[']));
-    match levels.find(|word| word.parse::<tracing::level_filters::LevelFilter>().is_err()) {
-        Some(word) => Err(format!("{word:?} is not a level")),
-        None => Ok(()),
+fn parse_filter(level: &str) -> Result<Targets, String> {
+    let words = level
+        .split(',')
+        .map(str::trim)
+        .filter(|word| !word.is_empty());
+    // `Targets` treats an unknown word as a module name, so a mistyped level would silence all logs.
+    let is_unknown = |word: &&str| !word.contains('=') && word.parse::<LevelFilter>().is_err();
+    if let Some(word) = words.clone().find(is_unknown) {
+        return Err(format!("{word:?} is not a level"));
     }
+    // kube logs each failed call with the full response body. zonewise logs these failures itself.
+    let words: Vec<_> = ["kube_client::client=off"]
+        .into_iter()
+        .chain(words)
+        .collect();
+    words
+        .join(",")
+        .parse::<Targets>()
+        .map_err(|error| error.to_string())
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -48,16 +61,12 @@ pub(crate) struct InvalidLogLevel {
 /// Sends logs to standard error, and panics to the logs.
 pub(crate) fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLogLevel> {
     use std::io::IsTerminal as _;
-    // kube logs each failed call with the full response body. zonewise logs these failures itself.
-    let filter = format!("kube_client::client=off,{level}");
-    let filter = check_levels(level)
-        .and_then(|()| EnvFilter::try_new(filter).map_err(|error| error.to_string()))
-        .map_err(|problem| InvalidLogLevel {
-            level: level.to_owned(),
-            problem,
-        })?;
+    let filter = parse_filter(level).map_err(|problem| InvalidLogLevel {
+        level: level.to_owned(),
+        problem,
+    })?;
     let builder = tracing_subscriber::fmt()
-        .with_env_filter(filter)
+        .with_max_level(LevelFilter::TRACE)
         // tracing would report a failed write with `eprintln!`, which panics if the disk is full or the pipe closed.
         .log_internal_errors(false)
         .with_writer(std::io::stderr);
@@ -65,8 +74,15 @@ pub(crate) fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLog
         LogFormat::Text => builder
             .with_ansi(std::io::stderr().is_terminal())
             .fmt_fields(one_line_fields())
+            .finish()
+            .with(filter)
             .init(),
-        LogFormat::Json => builder.json().flatten_event(true).init(),
+        LogFormat::Json => builder
+            .json()
+            .flatten_event(true)
+            .finish()
+            .with(filter)
+            .init(),
     }
     std::panic::set_hook(Box::new(|panic| {
         let location = panic

@@ -17,8 +17,6 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use jiff::Timestamp;
 use kube::api::{ListParams, WatchEvent, WatchParams};
-use kube::runtime::utils::Backoff as _;
-use kube::runtime::watcher::DefaultBackoff;
 use kube::{Api, Client};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -27,7 +25,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
-use crate::api::{ApiError, PAGE_SIZE, PAGE_TIMEOUT, WireObject, call_within};
+use crate::api::{ApiError, Backoff, PAGE_SIZE, PAGE_TIMEOUT, WireObject, call_within};
 use crate::telemetry::Labels;
 use zonewise_core::cluster::store::{Resource, Writer};
 use zonewise_core::cluster::wire::Wire;
@@ -93,7 +91,7 @@ where
     W: Wire + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
     async fn run(self) {
-        let mut backoff = DefaultBackoff::default();
+        let mut backoff = Backoff::default();
         // The version to watch from; `None` if a list is needed.
         let mut version = None;
         let mut failures_at_version = 0;
@@ -108,7 +106,7 @@ where
             let advanced = version != before;
             match result {
                 Ok(()) if advanced || started.elapsed() >= SHORT_WATCH => {
-                    backoff.reset();
+                    backoff = Backoff::default();
                     failures_at_version = 0;
                     continue;
                 }
@@ -124,7 +122,7 @@ where
                     }
                 }
             }
-            tokio::time::sleep(backoff.next().unwrap_or(MAX_BACKOFF)).await;
+            backoff.wait().await;
         }
     }
 
@@ -230,9 +228,6 @@ where
 
 /// After this many failures at one resourceVersion, relist: the version may be the cause.
 const MAX_FAILURES_AT_VERSION: u32 = 3;
-
-/// The fallback if the backoff iterator ends.
-const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
 fn advance(version: &mut String, next: Option<String>) {
     if let Some(next) = next.filter(|next| !next.is_empty()) {

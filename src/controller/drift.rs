@@ -31,6 +31,7 @@ use crate::change_log::ChangeLog;
 use crate::telemetry::Labels;
 use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::changes::Subscriber;
+use zonewise_core::cluster::interner::Interner;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity};
 use zonewise_core::decide::drift::SliceWrite;
 use zonewise_core::decide::settling::Settling;
@@ -81,11 +82,12 @@ pub(crate) async fn run(deps: DriftDeps) {
 struct DriftController {
     deps: DriftDeps,
     /// The labels under which `zonewise_services` counts each Service.
-    decisions: HashMap<Arc<str>, Vec<Labels<2>>>,
+    decisions: HashMap<Arc<str>, Arc<[Labels<2>]>>,
+    labels: Interner<[Labels<2>]>,
     /// Services that existed at startup and have no recorded state yet. Their first state causes no Event.
     initial: HashSet<Arc<str>>,
     /// The last known uid of each Service, to detect that it was deleted or recreated.
-    uids: HashMap<Arc<str>, Box<str>>,
+    uids: HashMap<Arc<str>, Arc<str>>,
     opted_in: HashSet<Arc<str>>,
     /// Slices that still have hints from a withdrawn opt-in, by Service. These hints are removed once.
     leftovers: HashMap<Arc<str>, HashSet<Box<str>>>,
@@ -151,7 +153,8 @@ impl DriftController {
         let names = deps.cluster.service_names();
         Self {
             decisions: HashMap::new(),
-            initial: names.into_iter().map(Arc::from).collect(),
+            labels: Interner::default(),
+            initial: names.into_iter().collect(),
             uids: HashMap::new(),
             opted_in: HashSet::new(),
             leftovers: HashMap::new(),
@@ -176,7 +179,7 @@ impl DriftController {
         for (name, change) in changed.services {
             self.term
                 .queue
-                .record_change(&Arc::from(name), &change, now);
+                .record_change(&self.deps.cluster.shared_name(&name), &change, now);
         }
         if changed.capacity {
             self.term.queue.record_capacity(now);

@@ -30,8 +30,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::api::events::v1::Event;
 use kube::api::PostParams;
-use kube::runtime::utils::Backoff as _;
-use kube::runtime::watcher::DefaultBackoff;
 use kube::{Api, Client};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
@@ -41,7 +39,7 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use self::journal::{Journal, Transition};
-use crate::api::{ApiError, call};
+use crate::api::{ApiError, Backoff, call};
 use crate::change_log::ChangeLog;
 use crate::telemetry::AddMetric as _;
 use zonewise_core::cluster::slice::AddressType;
@@ -56,8 +54,6 @@ pub const POST_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A new leader posts changes up to this age, because its predecessor may have missed them.
 const CATCH_UP: Duration = Duration::from_mins(1);
-
-const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
 /// The object that an Event refers to. Nodes sort before Services.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -194,8 +190,8 @@ impl Events {
         self.changed.notify_one();
     }
 
-    /// Forgets a Service that is gone, or that has another uid now.
-    pub fn forget_service(&self, namespace: &str, name: &str, uid: Option<&str>) {
+    /// Forgets a Service that was deleted or recreated. `uid` is its old uid.
+    pub fn forget_service(&self, namespace: &str, name: &str, uid: &str) {
         self.journal().forget_service(namespace, name, uid);
     }
 
@@ -212,7 +208,7 @@ impl Events {
 
     /// Posts pending Events forever. Poll this future only while the replica leads.
     pub async fn run(&self) -> Infallible {
-        let mut backoff = DefaultBackoff::default();
+        let mut backoff = Backoff::default();
         let mut log = ChangeLog::default();
         loop {
             let next = self.journal().next();
@@ -224,9 +220,9 @@ impl Events {
             self.journal()
                 .record_attempt(&transition, result != PostResult::FAILED);
             if result == PostResult::FAILED {
-                sleep(backoff.next().unwrap_or(MAX_BACKOFF)).await;
+                backoff.wait().await;
             } else {
-                backoff.reset();
+                backoff = Backoff::default();
                 sleep(self.pause).await;
             }
         }

@@ -105,8 +105,8 @@ fn grow(
     length: usize,
     memory: &mut Reservation,
 ) -> Result<(), PoolFull> {
-    /// The buffer grows fourfold up to this size, so that a typical body is moved at most once.
-    const FAST_GROWTH: usize = 64 * 1024;
+    /// The buffer grows fourfold up to this size, which covers a review of 1,000 endpoints.
+    const FAST_GROWTH: usize = 1 << 20;
     let needed = bytes.len() + chunk;
     if needed <= bytes.capacity() {
         return Ok(());

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use zonewise_core::cluster::loose::Loose;
+use zonewise_core::cluster::loose::{FirstItem, Loose};
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::cluster::wire;
@@ -39,8 +39,10 @@ impl SliceEndpoint {
             for_zones: Loose::Value(names.collect()),
             for_nodes: Loose::Absent,
         };
+        let mut addresses = FirstItem::default();
+        addresses.extend([text(&self.ip.to_string())]);
         wire::Endpoint {
-            addresses: Loose::Value(vec![text(&self.ip.to_string())]),
+            addresses: Loose::Value(addresses),
             target_ref: Loose::Value(wire::TargetRef {
                 uid: text(&self.pod),
             }),

@@ -29,7 +29,7 @@ pub struct Indexer {
     /// The webhook selectors that the rows are based on. `None` before the first step.
     scopes: Option<Arc<Vec<Scope>>>,
     /// The Services to update. Refilled only when empty, so that a busy Service can't starve the others.
-    outdated: Vec<Box<str>>,
+    outdated: Vec<Arc<str>>,
     /// Services whose gain is pending, oldest first.
     gains: VecDeque<Arc<str>>,
 }
@@ -81,11 +81,6 @@ impl Indexer {
         while began.elapsed() < STEP_TIME
             && let Some(name) = self.outdated.pop()
         {
-            // Share one copy of the name between the map, the entry and the queue.
-            let name = self
-                .services
-                .get(&*name)
-                .map_or_else(|| name.into(), |it| it.name.clone());
             let is_queued = self.lacks_gain(&name);
             self.update(&name, Depth::Decisions);
             if !is_queued && self.lacks_gain(&name) {
@@ -105,7 +100,10 @@ impl Indexer {
 
     fn take_changes(&mut self) {
         let changes = self.state.cluster.changes().take(Subscriber::Status);
-        self.outdated = changes.services.into_keys().collect();
+        let names = changes.services.keys();
+        self.outdated = names
+            .map(|name| self.state.cluster.shared_name(name))
+            .collect();
         let before = self
             .scopes
             .replace(self.state.controller.scopes.load_full());

@@ -15,6 +15,7 @@ pub mod callers;
 pub mod changes;
 pub mod files;
 pub mod freeze;
+pub mod interner;
 pub mod loose;
 pub mod name_hash;
 pub mod namespace;

@@ -1,7 +1,5 @@
 //! Converts a decision to a JSON patch (RFC 6902). The patch changes only the hints that differ.
 
-use std::io::Write as _;
-
 use crate::cluster::loose::{Loose, WireText};
 use crate::cluster::wire::{Endpoint, EndpointSlice, Hints};
 use crate::decide::{Action, Decision, EndpointHints};
@@ -147,8 +145,8 @@ impl Patch {
         self.text.extend_from_slice(json.as_bytes());
     }
 
-    fn string(&mut self, text: &str) {
-        serde_json::to_writer(&mut self.text, text).expect("writing to a Vec succeeds");
+    fn value(&mut self, value: &impl serde::Serialize) {
+        serde_json::to_writer(&mut self.text, value).expect("writing to a Vec succeeds");
     }
 
     fn begin(&mut self, op: &str) {
@@ -160,7 +158,9 @@ impl Patch {
 
     fn hints_operation(&mut self, op: &str, index: usize) {
         self.begin(op);
-        write!(self.text, "/endpoints/{index}/hints\"").expect("writing to a Vec succeeds");
+        self.write("/endpoints/");
+        self.value(&index);
+        self.write("/hints\"");
     }
 
     fn end(&mut self) {
@@ -207,7 +207,7 @@ impl Patch {
             } else {
                 r#",{"name":"#
             });
-            self.string(hint);
+            self.value(&hint);
             self.end();
         }
     }

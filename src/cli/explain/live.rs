@@ -1,5 +1,7 @@
 //! Builds the report of `explain --live` from a replica's answers.
 
+use std::sync::Arc;
+
 use super::services::ServiceArgs;
 use crate::cli::Failure;
 use crate::cli::live::LiveReplica;
@@ -13,7 +15,7 @@ pub(super) async fn known_names(
     replica: &LiveReplica,
     args: &ServiceArgs,
     filter: &Filter,
-) -> Result<Vec<Box<str>>, Failure> {
+) -> Result<Vec<Arc<str>>, Failure> {
     let requested = Filter {
         selector: None,
         problems: false,
@@ -27,7 +29,7 @@ pub(super) async fn known_names(
     Ok(known)
 }
 
-async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Box<str>>, Failure> {
+async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, Failure> {
     let rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
     let mut names: Vec<_> = rows.iter().map(|row| row.key().into()).collect();
     names.dedup();

@@ -1,5 +1,7 @@
 //! The arguments that select and order Services.
 
+use std::sync::Arc;
+
 use clap::builder::{BoolishValueParser, PossibleValuesParser, TypedValueParser as _};
 use strum::VariantNames as _;
 
@@ -77,7 +79,7 @@ impl ServiceArgs {
     }
 
     /// Fails if a name, or the namespace of `-n`, matches none of the `known` Services (`namespace/name`).
-    pub(super) fn check_exist(&self, filter: &Filter, known: &[Box<str>]) -> Result<(), Failure> {
+    pub(super) fn check_exist(&self, filter: &Filter, known: &[Arc<str>]) -> Result<(), Failure> {
         let names = filter.names.iter().map(|name| split(name));
         let names = names.map(|(namespace, name)| (namespace, Some(name)));
         let namespace = self.namespace.as_ref().and(filter.namespace.as_deref());
@@ -99,7 +101,7 @@ fn split(name: &str) -> (Option<&str>, &str) {
     (prefix, rest.unwrap_or(name))
 }
 
-fn exists(known: &[Box<str>], namespace: Option<&str>, name: Option<&str>) -> bool {
+fn exists(known: &[Arc<str>], namespace: Option<&str>, name: Option<&str>) -> bool {
     let mut known = known.iter().map(|service| split(service));
     known.any(|other| {
         (namespace.is_none() || namespace == other.0) && name.is_none_or(|name| name == other.1)
@@ -107,7 +109,7 @@ fn exists(known: &[Box<str>], namespace: Option<&str>, name: Option<&str>) -> bo
 }
 
 /// What to say in place of an empty list.
-pub(super) fn empty_message(filter: &Filter, known: &[Box<str>]) -> String {
+pub(super) fn empty_message(filter: &Filter, known: &[Arc<str>]) -> String {
     let namespace = filter.namespace.as_deref();
     let message = if !exists(known, namespace, None) {
         &no_match_message(known, namespace, None)
@@ -123,7 +125,7 @@ pub(super) fn empty_message(filter: &Filter, known: &[Box<str>]) -> String {
 }
 
 /// The message for a filter that matches no Service, with suggestions.
-fn no_match_message(known: &[Box<str>], namespace: Option<&str>, name: Option<&str>) -> String {
+fn no_match_message(known: &[Arc<str>], namespace: Option<&str>, name: Option<&str>) -> String {
     let name_suffix = name.map(|name| format!(" {name}")).unwrap_or_default();
     let scope = namespace.map_or_else(|| "any namespace".to_owned(), |n| format!("namespace {n}"));
     let known: Vec<(&str, &str)> = known.iter().filter_map(|s| s.split_once('/')).collect();

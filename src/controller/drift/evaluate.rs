@@ -18,16 +18,14 @@ use zonewise_core::decide::drift::SliceWrite;
 /// How long evaluations run before they yield to other tasks.
 const YIELD_AFTER: Duration = Duration::from_millis(10);
 
-/// Larger Services are evaluated on another thread, because the time is quadratic in the number of endpoints.
+/// Larger Services are evaluated on another thread, because their time can be quadratic (see `decide::census`).
 const MAX_INLINE_ENDPOINTS: usize = 1000;
 
 impl DriftController {
     pub(super) fn resync(&mut self, now: Instant) {
         self.next_resync = now + self.deps.settings.resync_period;
-        // Known names come first, so that all maps share one copy of each name.
         let known = self.decisions.keys().chain(self.uids.keys()).cloned();
-        let cached = self.deps.cluster.service_names().into_iter().map(Arc::from);
-        let names = known.chain(cached);
+        let names = known.chain(self.deps.cluster.service_names());
         self.term.queue.resync(names, now);
         if self.term.number.is_none() {
             self.deps.events.forget_old();
@@ -171,10 +169,11 @@ impl DriftController {
             );
         }
         self.term.queue.record_drift(name, &[], now);
-        self.count(name, vec![labels; panicked.address_types.len()]);
+        self.count(name, vec![labels; panicked.address_types.len()].into());
     }
 
-    fn count(&mut self, name: &Arc<str>, decisions: Vec<Labels<2>>) {
+    fn count(&mut self, name: &Arc<str>, mut decisions: Arc<[Labels<2>]>) {
+        self.labels.share(&mut decisions);
         let before = self.decisions.remove(name).unwrap_or_default();
         self.deps.metrics.move_services(&before, &decisions);
         if !decisions.is_empty() {

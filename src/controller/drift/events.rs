@@ -23,8 +23,10 @@ impl DriftController {
             Some(uid) => self.uids.insert(service.clone(), uid.clone()),
             None => self.uids.remove(service),
         };
-        if before.is_some() && before != uid {
-            events.forget_service(namespace, name, uid.as_deref());
+        if before != uid
+            && let Some(before) = before
+        {
+            events.forget_service(namespace, name, &before);
         }
         let states = evaluation.address_types.iter().map(|decided| {
             let decision = &decided.decision;
@@ -34,6 +36,7 @@ impl DriftController {
         let is_initial = self.initial.contains(service);
         if uid.is_none() || states.iter().all(Option::is_some) {
             self.initial.remove(service);
+            self.initial.shrink_to_fit();
         }
         let Some(uid) = uid else { return };
         for (decided, state) in evaluation.address_types.iter().zip(states) {
@@ -48,7 +51,7 @@ impl DriftController {
             let subject = Subject::Service {
                 namespace: namespace.into(),
                 name: name.into(),
-                uid: uid.clone(),
+                uid: (*uid).into(),
                 address_type: decided.address_type,
             };
             let message = || {

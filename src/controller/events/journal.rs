@@ -5,6 +5,8 @@ use std::collections::HashMap;
 use jiff::Timestamp;
 
 use super::{EventState, Subject};
+use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::cluster::slice::AddressType;
 
 /// About half an hour of Events at five per second. Further changes are dropped.
 const MAX_PENDING: usize = 10_000;
@@ -19,12 +21,37 @@ pub(super) struct Transition {
     pub(super) failures: u32,
 }
 
+/// A compact key for a [`Subject`], because the journal has an entry for each opted-in Service.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+enum SubjectKey {
+    Node(Box<str>),
+    Service(NameHash, AddressType),
+}
+
+impl SubjectKey {
+    fn of(subject: &Subject) -> Self {
+        match subject {
+            Subject::Node(name) => Self::Node(name.clone()),
+            Subject::Service {
+                namespace,
+                name,
+                uid,
+                address_type,
+            } => Self::service([namespace, name, uid], *address_type),
+        }
+    }
+
+    fn service(identity: [&str; 3], address_type: AddressType) -> Self {
+        Self::Service(NameHash::of(&identity.join("/")), address_type)
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     /// Objects in the state `Silent` have no entry.
-    states: HashMap<Subject, EventState>,
+    states: HashMap<SubjectKey, EventState>,
     /// The last change of each object, until it is posted.
-    pending: HashMap<Subject, Transition>,
+    pending: HashMap<SubjectKey, Transition>,
 }
 
 impl Journal {
@@ -35,50 +62,41 @@ impl Journal {
         is_initial: bool,
         message: impl FnOnce() -> String,
     ) {
-        if *self.states.get(&subject).unwrap_or(&EventState::Silent) == state {
+        let key = SubjectKey::of(&subject);
+        if *self.states.get(&key).unwrap_or(&EventState::Silent) == state {
             return;
         }
-        self.pending.remove(&subject);
+        self.pending.remove(&key);
         if state == EventState::Silent {
-            self.states.remove(&subject);
+            self.states.remove(&key);
             return;
         }
-        self.states.insert(subject.clone(), state.clone());
+        self.states.insert(key.clone(), state.clone());
         if !is_initial && self.pending.len() < MAX_PENDING {
             let transition = Transition {
-                subject: subject.clone(),
+                subject,
                 state,
                 message: message(),
                 at: Timestamp::now(),
                 failures: 0,
             };
-            self.pending.insert(subject, transition);
+            self.pending.insert(key, transition);
         }
     }
 
     /// Forgets each Node for which `keep` returns false.
     pub(super) fn retain_nodes(&mut self, keep: impl Fn(&str) -> bool) {
-        self.retain(|subject| match subject {
-            Subject::Node(name) => keep(name),
-            Subject::Service { .. } => true,
-        });
+        let keep = |key: &SubjectKey| !matches!(key, SubjectKey::Node(name) if !keep(name));
+        self.states.retain(|key, _| keep(key));
+        self.pending.retain(|key, _| keep(key));
     }
 
-    pub(super) fn forget_service(&mut self, namespace: &str, name: &str, uid: Option<&str>) {
-        self.retain(|subject| match subject {
-            Subject::Service {
-                namespace: in_namespace,
-                name: named,
-                uid: with_uid,
-                ..
-            } => (&**in_namespace, &**named) != (namespace, name) || Some(&**with_uid) == uid,
-            Subject::Node(_) => true,
-        });
-    }
-
-    fn retain(&mut self, keep: impl Fn(&Subject) -> bool) {
-        self.states.retain(|subject, _| keep(subject));
-        self.pending.retain(|subject, _| keep(subject));
+    pub(super) fn forget_service(&mut self, namespace: &str, name: &str, uid: &str) {
+        for address_type in [AddressType::Ipv4, AddressType::Ipv6, AddressType::Other] {
+            let key = SubjectKey::service([namespace, name, uid], address_type);
+            self.states.remove(&key);
+            self.pending.remove(&key);
+        }
     }
 
     pub(super) fn forget_before(&mut self, moment: Timestamp) {
@@ -95,12 +113,13 @@ impl Journal {
     /// Removes a finished change, or counts a failure. Does nothing if the object changed again while the Event was
     /// being posted.
     pub(super) fn record_attempt(&mut self, posted: &Transition, is_done: bool) {
-        let pending = self.pending.get_mut(&posted.subject);
+        let key = SubjectKey::of(&posted.subject);
+        let pending = self.pending.get_mut(&key);
         let Some(pending) = pending.filter(|pending| pending.at == posted.at) else {
             return;
         };
         if is_done {
-            self.pending.remove(&posted.subject);
+            self.pending.remove(&key);
         } else {
             pending.failures += 1;
         }
@@ -201,8 +220,8 @@ mod tests {
         for name in ["web", "api"] {
             see(&mut journal, service(name), EventState::Enabled);
         }
-        journal.forget_service("shop", "web", Some("another"));
-        journal.forget_service("shop", "api", Some("uid-of-api"));
+        journal.forget_service("shop", "web", "uid-of-web");
+        journal.forget_service("shop", "api", "another");
         assert_eq!(
             posted(&mut journal),
             [(service("api"), EventState::Enabled)]

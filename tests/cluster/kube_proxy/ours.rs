@@ -129,7 +129,7 @@ impl Model {
 
     fn number_in(&self, slice: usize, port: &PortName) -> i64 {
         let slice = &self.records[slice];
-        let mut ports = slice.ports.iter().zip(&slice.port_numbers);
+        let mut ports = slice.ports.iter().zip(&*slice.port_numbers);
         let found = ports.find(|(known, _)| **known == key(port));
         *found.expect("the slice has the port").1
     }

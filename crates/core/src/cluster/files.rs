@@ -12,8 +12,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use self::entry::FromObject;
-use super::store::{Resource, StoreRules, Writer};
-use super::wire::{EndpointSlice, Namespace, Node, Service};
+use super::node;
+use super::store::{Resource, ServiceUpdate, SliceUpdate, StoreRules, Writer};
+use super::wire::{EndpointSlice, Namespace, Node};
 
 /// The path that selects standard input.
 pub const STANDARD_INPUT: &str = "-";
@@ -133,10 +134,10 @@ pub struct LeanObjects(Vec<(Resource, LeanObject)>);
 
 #[derive(Debug)]
 enum LeanObject {
-    Node(Node<Box<str>>),
-    Namespace(Namespace<Box<str>>),
-    Service(Service<Box<str>>),
-    Slice(EndpointSlice<Box<str>>),
+    Node(Box<Node<Box<str>>>),
+    Namespace(Box<Namespace<Box<str>>>),
+    Service(ServiceUpdate),
+    Slice(SliceUpdate),
 }
 
 impl LeanObjects {
@@ -149,14 +150,14 @@ impl LeanObjects {
     }
 
     /// Replaces the contents of the store with these objects.
-    pub fn apply(&self, writer: &mut Writer, now: Timestamp) {
+    pub fn apply(self, writer: &mut Writer, now: Timestamp) {
         writer.replace_all(now, |writer| {
-            for (_, object) in &self.0 {
+            for (_, object) in self.0 {
                 match object {
-                    LeanObject::Node(node) => writer.apply_node(node, now),
-                    LeanObject::Namespace(namespace) => writer.apply_namespace(namespace),
-                    LeanObject::Service(service) => writer.apply_service(service),
-                    LeanObject::Slice(slice) => writer.apply_slice(slice),
+                    LeanObject::Node(node) => writer.apply_node(&node, now),
+                    LeanObject::Namespace(namespace) => writer.apply_namespace(&namespace),
+                    LeanObject::Service(service) => writer.store_service(service),
+                    LeanObject::Slice(slice) => writer.store_slice(slice),
                 }
             }
         });
@@ -166,10 +167,10 @@ impl LeanObjects {
 impl FromObject for LeanObject {
     fn new(resource: Resource, object: Value) -> Self {
         match resource {
-            Resource::Nodes => Self::Node(typed(&object)),
+            Resource::Nodes => Self::Node(node::trimmed(typed(&object)).into()),
             Resource::Namespaces => Self::Namespace(typed(&object)),
-            Resource::Services => Self::Service(typed(&object)),
-            Resource::EndpointSlices => Self::Slice(typed(&object)),
+            Resource::Services => Self::Service(ServiceUpdate::read(&typed(&object))),
+            Resource::EndpointSlices => Self::Slice(SliceUpdate::read(&typed(&object))),
         }
     }
 }

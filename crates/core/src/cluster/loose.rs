@@ -104,6 +104,45 @@ impl<T: Field> Field for Vec<Loose<T>> {
     }
 }
 
+/// A list of strings of which only the first is used. The others are checked, but not stored.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FirstItem<T> {
+    first: Option<Loose<T>>,
+    has_malformed: bool,
+}
+
+impl<T: AsRef<str>> FirstItem<T> {
+    /// The first item, if it is a string.
+    pub fn text(&self) -> Option<&str> {
+        self.first.as_ref()?.text()
+    }
+}
+
+impl<T> Extend<Loose<T>> for FirstItem<T> {
+    fn extend<I: IntoIterator<Item = Loose<T>>>(&mut self, items: I) {
+        for item in items {
+            self.has_malformed |= item.get().is_none();
+            self.first.get_or_insert(item);
+        }
+    }
+}
+
+impl<'de, T: Field + Default + Deserialize<'de>> Deserialize<'de> for FirstItem<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut list = Self::default();
+        list.extend(Vec::deserialize(deserializer)?);
+        Ok(list)
+    }
+}
+
+impl<T> Field for FirstItem<T> {
+    const SHAPE: Shape = Shape::List;
+
+    fn malformed(&self, path: &'static str) -> Option<&'static str> {
+        self.has_malformed.then_some(path)
+    }
+}
+
 impl<T: AsRef<str>> Field for Pairs<T> {
     const SHAPE: Shape = Shape::Map;
 

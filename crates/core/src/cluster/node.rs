@@ -180,6 +180,19 @@ impl NodeRecord {
     }
 }
 
+/// Drops the large fields that [`NodeRecord::read`] ignores. A malformed Node stays complete, so that it is reported.
+pub(super) fn trimmed(mut wire: Node<Box<str>>) -> Node<Box<str>> {
+    let ready = ready_condition(&wire).cloned().map(Loose::Value);
+    if wire.malformed_field().is_none()
+        && let (Loose::Value(metadata), Loose::Value(status)) =
+            (&mut wire.metadata, &mut wire.status)
+    {
+        metadata.annotations = Loose::Absent;
+        status.conditions = Loose::Value(ready.into_iter().collect());
+    }
+    wire
+}
+
 fn ready_condition(wire: &Node<Box<str>>) -> Option<&Condition<Box<str>>> {
     let conditions = wire.status.get()?.conditions.items();
     let mut conditions = conditions.iter().filter_map(Loose::get);

@@ -1,5 +1,7 @@
 //! Reads the fields of a Service that determine its opt-in.
 
+use std::sync::Arc;
+
 use super::annotations::Annotations;
 use super::loose::Loose;
 use super::wire::{Ingress, Service, ServiceSpec, ServiceStatus, Wire};
@@ -30,7 +32,7 @@ pub enum HintsUnused {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ServiceRecord {
     /// Events refer to the Service by this uid.
-    pub uid: Box<str>,
+    pub uid: Arc<str>,
     /// The opt-in and its parameters.
     pub annotations: Annotations,
     /// `None` if the field is absent or has an unknown value.

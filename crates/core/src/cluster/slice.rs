@@ -1,7 +1,8 @@
 //! Compact records of EndpointSlices.
 
-use std::hash::{DefaultHasher, Hasher as _};
+use std::hash::{BuildHasher as _, DefaultHasher, Hasher as _};
 use std::net::{IpAddr, Ipv6Addr};
+use std::sync::Arc;
 
 use super::loose::{Loose, WireText};
 use super::name_hash::NameHash;
@@ -87,6 +88,8 @@ impl AddressType {
 
 /// An address as a number: an IPv6 address, an IPv4-mapped address, or the hash of any other string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// The alignment of u128 would pad each endpoint record.
+#[repr(Rust, packed(8))]
 pub struct Address(u128);
 
 impl Address {
@@ -103,6 +106,11 @@ impl Address {
                 Self((0xff << 120) | u128::from(hasher.finish()))
             }
         }
+    }
+
+    /// A hash that different addresses rarely share.
+    pub(crate) fn fingerprint(self) -> u64 {
+        foldhash::fast::FixedState::default().hash_one(self)
     }
 }
 
@@ -130,8 +138,8 @@ pub enum HintSet {
     Empty,
     /// One zone: the common case, which needs no allocation.
     One(NameHash),
-    /// Several zones, in their original order.
-    Several(Box<[NameHash]>),
+    /// Several zones, in their original order. The second box keeps the enum at two words.
+    Several(Box<Box<[NameHash]>>),
 }
 
 impl HintSet {
@@ -157,7 +165,7 @@ impl FromIterator<NameHash> for HintSet {
             (None, _) => Self::Empty,
             (Some(only), None) => Self::One(only),
             (Some(first), Some(second)) => {
-                Self::Several([first, second].into_iter().chain(zones).collect())
+                Self::Several(Box::new([first, second].into_iter().chain(zones).collect()))
             }
         }
     }
@@ -179,6 +187,9 @@ pub struct EndpointRecord {
     /// The `terminating` condition; false if absent.
     pub terminating: bool,
 }
+
+// docs/performance.md and benches/memory.sh rely on this size.
+const _: () = assert!(size_of::<EndpointRecord>() <= 56);
 
 impl EndpointRecord {
     /// The zone, or else the node.
@@ -205,9 +216,9 @@ pub struct SliceRecord {
     /// Each address type of a Service is planned separately.
     pub address_type: AddressType,
     /// The ports that have a number, sorted. kube-proxy ignores a slice without such ports.
-    pub ports: Box<[PortKey]>,
+    pub ports: Arc<[PortKey]>,
     /// The number of each port in `ports`.
-    pub port_numbers: Box<[i64]>,
+    pub port_numbers: Arc<[i64]>,
     /// One record per endpoint, in the slice's order.
     pub endpoints: Box<[EndpointRecord]>,
     /// Label keys and values, for matching a webhook's `objectSelector`.
@@ -256,8 +267,8 @@ impl SliceRecord {
         Self {
             name: "".into(),
             address_type,
-            ports: Box::default(),
-            port_numbers: Box::default(),
+            ports: Arc::default(),
+            port_numbers: Arc::default(),
             endpoints: Box::default(),
             labels: HashedLabels::default(),
             version: NameHash::of(""),
@@ -306,10 +317,10 @@ pub fn service_in<T: WireText>(namespace: &str, wire: &EndpointSlice<T>) -> Opti
         "" => metadata.namespace.text().unwrap_or_default(),
         namespace => namespace,
     };
-    Some(format!("{namespace}/{service}"))
+    Some([namespace, service].join("/"))
 }
 
-fn read_ports<T: WireText>(wire: &EndpointSlice<T>) -> (Box<[PortKey]>, Box<[i64]>) {
+fn read_ports<T: WireText>(wire: &EndpointSlice<T>) -> (Arc<[PortKey]>, Arc<[i64]>) {
     let port = |port: &Loose<Port<T>>| {
         let port = port.get()?;
         let number = port.port.get().copied().filter(|number| *number != 0)?;

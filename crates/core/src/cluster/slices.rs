@@ -48,6 +48,12 @@ impl Slices {
         one.iter().chain(many.iter().flat_map(|chunk| chunk.iter()))
     }
 
+    /// The slice with this name.
+    pub fn get(&self, name: &str) -> Option<&SliceRecord> {
+        let (_, chunk) = self.chunk_for(name);
+        Some(&chunk[index_in(chunk, name).ok()?])
+    }
+
     /// The number of slices.
     pub fn len(&self) -> usize {
         match &self.0 {
@@ -62,17 +68,18 @@ impl Slices {
     }
 
     /// Returns a copy with `record` inserted or updated, or `None` if the list already has an equal record.
-    pub fn with(&self, record: SliceRecord) -> Option<Self> {
+    pub fn with(&self, record: impl Into<Arc<SliceRecord>>) -> Option<Self> {
+        let record = record.into();
         let (number, chunk) = self.chunk_for(&record.name);
         let index = index_in(chunk, &record.name);
-        if index.is_ok_and(|index| *chunk[index] == record) {
+        if index.is_ok_and(|index| chunk[index] == record) {
             return None;
         }
         let mut slices = Vec::with_capacity(chunk.len() + 1);
         slices.extend_from_slice(chunk);
         match index {
-            Ok(index) => slices[index] = Arc::new(record),
-            Err(index) => slices.insert(index, Arc::new(record)),
+            Ok(index) => slices[index] = record,
+            Err(index) => slices.insert(index, record),
         }
         Some(self.with_chunk(number, slices))
     }

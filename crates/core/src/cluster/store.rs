@@ -1,5 +1,6 @@
 //! The cache of cluster objects. It has one writer and any number of readers, with no lock between them.
 
+mod update;
 mod writer;
 
 use std::collections::HashMap;
@@ -9,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::ArcSwap;
 use strum::IntoStaticStr;
 
+pub(super) use self::update::{ServiceUpdate, SliceUpdate};
 pub use self::writer::{StoreRules, Writer};
 use super::annotations::ParseResult;
 use super::callers::{self, CallerSpread, Callers};
@@ -187,7 +189,7 @@ impl ServiceState {
 #[derive(Debug, Default)]
 pub struct Cluster {
     capacity: ArcSwap<MeasuredCapacity>,
-    services: FastMap<Box<str>, Arc<ServiceState>>,
+    services: FastMap<Arc<str>, Arc<ServiceState>>,
     /// Separate from `services`, so that a label change invalidates no evaluation.
     service_labels: FastMap<NameHash, HashedLabels>,
     /// Only Namespaces with a non-empty record.
@@ -206,6 +208,13 @@ impl Cluster {
             Some(zone) => zones.insert(NameHash::of(&node.name), NameHash::of(zone)),
             None => zones.remove(&NameHash::of(&node.name)),
         };
+    }
+
+    /// The store's copy of a Service's `namespace/name`, or a new copy. Maps that are keyed by Service share it.
+    pub fn shared_name(&self, name: &str) -> Arc<str> {
+        let services = self.services.pin();
+        let known = services.get_key_value(name);
+        known.map_or_else(|| name.into(), |(name, _)| name.clone())
     }
 
     /// The current capacity.
@@ -246,7 +255,7 @@ impl Cluster {
     }
 
     /// The sorted `namespace/name` of every Service that exists or that a slice refers to.
-    pub fn service_names(&self) -> Vec<Box<str>> {
+    pub fn service_names(&self) -> Vec<Arc<str>> {
         let mut names: Vec<_> = self.services.pin().keys().cloned().collect();
         names.sort_unstable();
         names

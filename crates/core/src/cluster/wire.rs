@@ -5,7 +5,7 @@
 
 use serde::Deserialize;
 
-use super::loose::{Field, Loose, Pairs, RawQuantity, Shape, WireText};
+use super::loose::{Field, FirstItem, Loose, Pairs, RawQuantity, Shape, WireText};
 
 /// Defines a struct for the API server's JSON. A malformed field is reported by its `= "path"`, if it has one.
 macro_rules! wire {
@@ -136,7 +136,7 @@ wire! {
 
     /// An endpoint.
     Endpoint<T> {
-        addresses: Vec<Loose<T>> = "endpoints.addresses",
+        addresses: FirstItem<T> = "endpoints.addresses",
         conditions: Conditions = "endpoints.conditions",
         target_ref: TargetRef<T> = "endpoints.targetRef",
         node_name: T = "endpoints.nodeName",
@@ -212,7 +212,7 @@ pub trait Wire: Field {
         let metadata = self.metadata();
         let name = metadata.and_then(|m| m.name.text()).unwrap_or("");
         match metadata.and_then(|m| m.namespace.text()) {
-            Some(namespace) => format!("{namespace}/{name}"),
+            Some(namespace) => [namespace, name].join("/"),
             None => name.to_owned(),
         }
     }
@@ -279,7 +279,7 @@ impl<T: WireText> Endpoint<T> {
 
     /// The address that kube-proxy uses: the first.
     pub fn address(&self) -> Option<&str> {
-        self.addresses.items().first()?.text()
+        self.addresses.get()?.text()
     }
 
     /// The names in `hints.forZones`.

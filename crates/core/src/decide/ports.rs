@@ -68,9 +68,12 @@ pub fn are_even(slices: &[&SliceRecord]) -> bool {
 fn are_identical(slices: &[&SliceRecord]) -> bool {
     let mut usable = usable(slices);
     let first = usable.next();
-    first.is_none_or(|first| {
-        usable.all(|slice| slice.ports == first.ports && slice.port_numbers == first.port_numbers)
-    })
+    first.is_none_or(|first| usable.all(|slice| are_same(slice, first)))
+}
+
+/// Whether two slices have the same ports and port numbers.
+pub(super) fn are_same(one: &SliceRecord, other: &SliceRecord) -> bool {
+    (&one.ports, &one.port_numbers) == (&other.ports, &other.port_numbers)
 }
 
 fn usable<'s>(slices: &'s [&SliceRecord]) -> impl Iterator<Item = &'s SliceRecord> {
@@ -103,7 +106,7 @@ fn total(slices: &[&SliceRecord]) -> usize {
 fn groups<'a>(slices: &[&'a SliceRecord]) -> Vec<PortGroup<'a>> {
     let mut by_port: BTreeMap<&PortKey, Vec<(usize, i64)>> = BTreeMap::new();
     for (index, slice) in slices.iter().enumerate() {
-        for (port, number) in slice.ports.iter().zip(&slice.port_numbers) {
+        for (port, number) in slice.ports.iter().zip(&*slice.port_numbers) {
             by_port.entry(port).or_default().push((index, *number));
         }
     }
@@ -146,7 +149,7 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
         return Vec::new();
     }
     let numbered = |(index, slice): (usize, &&'a SliceRecord)| {
-        let ports = slice.ports.iter().zip(&slice.port_numbers);
+        let ports = slice.ports.iter().zip(&*slice.port_numbers);
         ports.map(move |(port, number)| (port, number, index))
     };
     let mut ports: Vec<(&PortKey, &i64, usize)> =

@@ -54,10 +54,10 @@ pub(super) fn joined(address_type: AddressType, slices: &[&SliceRecord]) -> Slic
     SliceRecord {
         ports: slices
             .first()
-            .map_or_else(Box::default, |s| s.ports.clone()),
+            .map_or_else(Default::default, |s| s.ports.clone()),
         port_numbers: slices
             .first()
-            .map_or_else(Box::default, |s| s.port_numbers.clone()),
+            .map_or_else(Default::default, |s| s.port_numbers.clone()),
         endpoints: endpoints.cloned().collect(),
         malformed_field: slices.iter().find_map(|slice| slice.malformed_field),
         ..SliceRecord::empty(address_type)

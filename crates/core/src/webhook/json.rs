@@ -421,7 +421,11 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the text between the quotes, and whether it has escapes.
-    #[inline]
+    #[expect(
+        clippy::inline_always,
+        reason = "a call costs as much as scanning a typical string"
+    )]
+    #[inline(always)]
     fn raw_string(&mut self, expected: ErrorKind) -> Result<(&'a str, bool)> {
         if self.peek()? != b'"' {
             return Err(self.error(expected));

@@ -367,21 +367,22 @@ fn record<'a, T: Default>(
 
 /// Reads a list. The list is malformed if it exceeds `max` items or the memory budget.
 #[inline]
-fn list<'a, T>(
+fn list<'a, T, L: Default + Extend<Loose<T>>>(
     reader: &mut Reader<'a>,
     max: usize,
     mut item: impl FnMut(&mut Reader<'a>) -> Result<Loose<T>>,
-) -> Result<Loose<Vec<Loose<T>>>> {
+) -> Result<Loose<L>> {
     if reader.peek()? != b'[' {
         return absent_or_malformed(reader);
     }
-    let mut items = Some(Vec::new());
+    let (mut items, mut count) = (Some(L::default()), 0);
     reader.list(|reader| {
-        items.take_if(|items| items.len() == max || !reader.reserve(size_of::<Loose<T>>()));
+        items.take_if(|_| count == max || !reader.reserve(size_of::<Loose<T>>()));
         let Some(items) = &mut items else {
             return reader.skip();
         };
-        items.push(item(reader)?);
+        items.extend([item(reader)?]);
+        count += 1;
         Ok(())
     })?;
     Ok(items.map_or(Loose::Malformed, Loose::Value))

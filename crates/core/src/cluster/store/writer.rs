@@ -6,15 +6,17 @@ use std::sync::atomic::Ordering;
 
 use jiff::Timestamp;
 
-use super::{Cluster, Dependency, MeasuredCapacity, Resource, ServiceState};
+use super::{
+    Cluster, Dependency, MeasuredCapacity, Resource, ServiceState, ServiceUpdate, SliceUpdate,
+};
 use crate::cluster::callers::Callers;
 use crate::cluster::freeze::{self, Freeze};
+use crate::cluster::interner::Interner;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::node::{NodeRecord, NodeRules};
 use crate::cluster::selector::HashedLabels;
-use crate::cluster::service::ServiceRecord;
-use crate::cluster::slice::{self, SliceRecord};
+use crate::cluster::slice::{PortKey, SliceRecord};
 use crate::cluster::wire::{EndpointSlice, Namespace, Node, Service, Wire};
 use crate::planner::capacity;
 
@@ -58,14 +60,9 @@ impl<V> EpochMap<V> {
         self.epoch = self.epoch.wrapping_add(1);
     }
 
-    fn insert(&mut self, name: &str, value: V) -> Option<V> {
-        let epoch = self.epoch;
-        if let Some((old, seen)) = self.entries.get_mut(name) {
-            *seen = epoch;
-            return Some(std::mem::replace(old, value));
-        }
-        self.entries.insert(name.into(), (value, epoch));
-        None
+    fn insert(&mut self, name: Arc<str>, value: V) -> Option<V> {
+        let before = self.entries.insert(name, (value, self.epoch));
+        before.map(|(value, _)| value)
     }
 
     fn get(&self, name: &str) -> Option<&V> {
@@ -94,7 +91,10 @@ pub struct Writer {
     namespaces: EpochMap<()>,
     services: EpochMap<()>,
     /// The Service of each slice.
-    slices: EpochMap<Option<Box<str>>>,
+    slices: EpochMap<Option<Arc<str>>>,
+    ports: Interner<[PortKey]>,
+    port_numbers: Interner<[i64]>,
+    zones: Interner<str>,
     /// The (caller, callee) pairs from all `zonewise.dev/callers` annotations. A caller need not exist yet.
     dependencies: BTreeSet<Dependency>,
     capacity_is_stale: bool,
@@ -160,13 +160,16 @@ impl Writer {
 
     /// Adds or updates a Node.
     pub fn apply_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
-        self.report_malformed(wire, Resource::Nodes);
         let mut record = NodeRecord::read(wire, &self.rules.nodes, now);
         let name = record.node.name.clone();
+        self.report_malformed::<Node<Box<str>>>(Resource::Nodes, &name, wire.malformed_field());
+        if let Some(zone) = &mut record.node.zone {
+            self.zones.share(zone);
+        }
         record.carry_over(self.nodes.get(&name), &self.rules.nodes, now);
         self.cluster.note_zone(&record.node);
         let kept = record.clone();
-        let before = self.nodes.insert(&name, record);
+        let before = self.nodes.insert(name.into(), record);
         self.capacity_is_stale |= before.as_ref() != Some(&kept);
         // Endpoints without a zone move with their node, even if it adds no capacity.
         if before.is_some_and(|before| before.node.zone != kept.node.zone) {
@@ -186,9 +189,13 @@ impl Writer {
 
     /// Adds or updates a Namespace.
     pub fn apply_namespace(&mut self, wire: &Namespace<Box<str>>) {
-        self.report_malformed(wire, Resource::Namespaces);
         let name = wire.full_name();
-        self.namespaces.insert(&name, ());
+        self.report_malformed::<Namespace<Box<str>>>(
+            Resource::Namespaces,
+            &name,
+            wire.malformed_field(),
+        );
+        self.namespaces.insert(name.as_str().into(), ());
         self.update_namespace(&name, NamespaceRecord::read(wire));
         let labels = HashedLabels::read(wire.metadata().and_then(|m| m.labels.get()));
         let all = self.cluster.namespace_labels.pin();
@@ -234,19 +241,28 @@ impl Writer {
 
     /// Adds or updates a Service.
     pub fn apply_service(&mut self, wire: &Service<Box<str>>) {
-        self.report_malformed(wire, Resource::Services);
-        let name = wire.full_name();
-        self.services.insert(&name, ());
-        let labels = HashedLabels::read(wire.metadata().and_then(|m| m.labels.get()));
+        self.store_service(ServiceUpdate::read(wire));
+    }
+
+    pub(in crate::cluster) fn store_service(&mut self, update: ServiceUpdate) {
+        let (name, record) = (self.cluster.shared_name(&update.name), update.record);
+        self.report_malformed::<Service<Box<str>>>(
+            Resource::Services,
+            &name,
+            record.malformed_field,
+        );
+        self.services.insert(name.clone(), ());
         let hash = NameHash::of(&name);
-        self.cluster.service_labels.pin().insert(hash, labels);
-        let record = ServiceRecord::read(wire);
+        self.cluster
+            .service_labels
+            .pin()
+            .insert(hash, update.labels);
         let changed = self.update(&name, |state| {
-            if state.service.as_deref() == Some(&record) {
+            if state.service.as_ref() == Some(&record) {
                 return None;
             }
             Some(ServiceState {
-                service: Some(Arc::new(record)),
+                service: Some(record),
                 ..state.clone()
             })
         });
@@ -260,7 +276,7 @@ impl Writer {
         self.services.remove(name);
         let hash = NameHash::of(name);
         self.cluster.service_labels.pin().remove(&hash);
-        self.update(name, |state| {
+        self.update(&name.into(), |state| {
             Some(ServiceState {
                 service: None,
                 slices: state.slices.clone(),
@@ -272,17 +288,30 @@ impl Writer {
 
     /// Adds or updates an EndpointSlice.
     pub fn apply_slice(&mut self, wire: &EndpointSlice<Box<str>>) {
-        self.report_malformed(wire, Resource::EndpointSlices);
-        let name = wire.full_name();
-        let service = match wire.metadata() {
-            Some(metadata) if !metadata.labels.is_malformed() => {
-                slice::service_of(wire).map(Box::from)
-            }
-            // The labels are malformed. Keep the previous Service, so that its plan still covers these endpoints.
-            _ => self.slices.get(&name).cloned().flatten(),
+        self.store_slice(SliceUpdate::read(wire));
+    }
+
+    pub(in crate::cluster) fn store_slice(&mut self, update: SliceUpdate) {
+        let (name, mut record) = (update.name, update.record);
+        self.report_malformed::<EndpointSlice<Box<str>>>(
+            Resource::EndpointSlices,
+            &name,
+            record.malformed_field,
+        );
+        let service = if update.has_malformed_labels {
+            // Keep the previous Service, so that its plan still covers these endpoints.
+            self.slices.get(&name).cloned().flatten()
+        } else {
+            update.service.map(|name| self.cluster.shared_name(&name))
         };
-        let before = self.slices.insert(&name, service.clone()).flatten();
-        let record = SliceRecord::read(wire);
+        let before = self.slices.insert(name.into(), service.clone()).flatten();
+        let SliceRecord {
+            ports,
+            port_numbers,
+            ..
+        } = Arc::make_mut(&mut record);
+        self.ports.share(ports);
+        self.port_numbers.share(port_numbers);
         if let Some(before) = before.filter(|before| Some(before) != service.as_ref()) {
             self.take_slice_from(&before, &record.name);
         }
@@ -366,7 +395,7 @@ impl Writer {
         }
     }
 
-    fn take_slice_from(&mut self, service: &str, name: &str) {
+    fn take_slice_from(&mut self, service: &Arc<str>, name: &str) {
         self.update(service, |state| {
             Some(state.with_slices(state.slices.without(name)?))
         });
@@ -376,7 +405,7 @@ impl Writer {
     /// Applies `change` and returns whether the state changed. An entry without a Service or slices is removed.
     fn update(
         &mut self,
-        name: &str,
+        name: &Arc<str>,
         change: impl FnOnce(&ServiceState) -> Option<ServiceState>,
     ) -> bool {
         let services = self.cluster.services.pin();
@@ -388,7 +417,7 @@ impl Writer {
         if next.service.is_none() && next.slices.is_empty() {
             services.remove(name);
         } else {
-            services.insert(name.into(), next.clone());
+            services.insert(name.clone(), next.clone());
         }
         drop(services);
         self.index_callers(name, &current, &next);
@@ -431,12 +460,12 @@ impl Writer {
         }
     }
 
-    fn report_malformed<W: Wire>(&self, wire: &W, resource: Resource) {
-        if let Some(field) = wire.malformed_field() {
+    fn report_malformed<W: Wire>(&self, resource: Resource, name: &str, field: Option<&str>) {
+        if let Some(field) = field {
             self.cluster.unreadable[resource as usize].fetch_add(1, Ordering::Relaxed);
             tracing::warn!(
                 kind = W::KIND,
-                name = wire.full_name(),
+                name,
                 field,
                 "a field has an unexpected type; reading the rest of the object"
             );

@@ -1,0 +1,46 @@
+//! Services and slices in the form that the writer stores. They take a fraction of the memory of the wire types.
+
+use std::sync::Arc;
+
+use crate::cluster::selector::HashedLabels;
+use crate::cluster::service::ServiceRecord;
+use crate::cluster::slice::{self, SliceRecord};
+use crate::cluster::wire::{EndpointSlice, Service, Wire as _};
+
+#[derive(Debug)]
+pub(in crate::cluster) struct ServiceUpdate {
+    /// `namespace/name`.
+    pub name: String,
+    pub labels: HashedLabels,
+    pub record: Arc<ServiceRecord>,
+}
+
+impl ServiceUpdate {
+    pub fn read(wire: &Service<Box<str>>) -> Self {
+        Self {
+            name: wire.full_name(),
+            labels: HashedLabels::read(wire.metadata().and_then(|m| m.labels.get())),
+            record: ServiceRecord::read(wire).into(),
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(in crate::cluster) struct SliceUpdate {
+    /// `namespace/name`.
+    pub name: String,
+    pub service: Option<String>,
+    pub has_malformed_labels: bool,
+    pub record: Arc<SliceRecord>,
+}
+
+impl SliceUpdate {
+    pub fn read(wire: &EndpointSlice<Box<str>>) -> Self {
+        Self {
+            name: wire.full_name(),
+            service: slice::service_of(wire),
+            has_malformed_labels: wire.metadata().is_none_or(|m| m.labels.is_malformed()),
+            record: SliceRecord::read(wire).into(),
+        }
+    }
+}
