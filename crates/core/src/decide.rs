@@ -5,6 +5,7 @@
 
 mod alternation;
 pub mod callers;
+mod census;
 mod decision;
 pub mod drift;
 pub mod endpoint_set;
@@ -25,8 +26,9 @@ pub mod weights;
 mod zoneless;
 pub mod zones;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use self::census::{Census, CensusPlanner};
 pub use self::decision::{Action, Decision, Verdict};
 use self::endpoint_set::EndpointZone;
 use self::hints::PlanRules;
@@ -45,7 +47,7 @@ use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 use crate::settings::{Mode, Settings};
 
-/// The cluster state for one decision.
+/// The cluster state for the decisions on one Service. They must all use the same settings.
 #[derive(Debug, Clone)]
 pub struct Snapshot<'a> {
     cluster: &'a Cluster,
@@ -55,6 +57,8 @@ pub struct Snapshot<'a> {
     /// The newest `zonewise.dev/weights` on the Service's slices: the zone weights computed from its callers.
     weights: Option<StoredWeights>,
     synced: bool,
+    /// For IPv4 and IPv6, taken on first use.
+    census: [OnceLock<Option<Arc<Census>>>; 2],
 }
 
 impl<'a> Snapshot<'a> {
@@ -68,6 +72,7 @@ impl<'a> Snapshot<'a> {
             service: state,
             namespace: service.and_then(|name| cluster.namespace(name.split_once('/')?.0)),
             synced: cluster.all_synced(),
+            census: Default::default(),
         }
     }
 
@@ -85,6 +90,7 @@ impl<'a> Snapshot<'a> {
         let state = self.service.as_ref();
         Self {
             service: state.map(|state| Arc::new(state.with_slices(slices.into()))),
+            census: Default::default(),
             ..self.clone()
         }
     }
@@ -102,6 +108,7 @@ impl<'a> Snapshot<'a> {
         Self {
             service: Some(Arc::new(state)),
             weights: self.weights.clone().filter(|_| has_same_callers),
+            census: Default::default(),
             ..self.clone()
         }
     }
@@ -284,11 +291,17 @@ fn plan_slice(
         return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
     }
     let rules = plan_rules(params, settings);
-    let hints = alternation::prevent(snapshot, &slices, |slices, set| {
-        zoneless::check(snapshot, slices, set, params.heuristic)?;
-        hints::plan(snapshot, &zones, slices, set, rules)
-    });
-    match hints {
+    let stored = state.slices.get(&slice.name);
+    let stored =
+        stored.filter(|it| it.address_type == slice.address_type && !is_ignored(it, settings));
+    let zones = &zones;
+    let fast = CensusPlanner {
+        snapshot,
+        zones,
+        rules,
+    }
+    .plan(&slices, stored);
+    match fast.map_or_else(|| plan_merged(snapshot, zones, &slices, rules), Ok) {
         Ok(hints) => Ok(hints),
         // Keep Kubernetes' hints, which are at least as good as zonewise's plan. Do so only in a single-region cluster,
         // because Kubernetes' hints could send traffic across regions.
@@ -299,6 +312,19 @@ fn plan_slice(
         }
         Err(reason) => Err(NoPlan::strip(reason)),
     }
+}
+
+/// Plans `slices[0]` from the merged endpoints of all slices.
+fn plan_merged(
+    snapshot: &Snapshot<'_>,
+    zones: &Zones<'_>,
+    slices: &[&SliceRecord],
+    rules: PlanRules,
+) -> Result<Vec<ZoneSet>, Reason> {
+    alternation::prevent(snapshot, slices, |slices, set| {
+        zoneless::check(snapshot, slices, set, rules.heuristic)?;
+        hints::plan(snapshot, zones, slices, set, rules)
+    })
 }
 
 /// Whether `--ignored-slice-managers` excludes the slice.

@@ -20,6 +20,7 @@
 //! | endpoints that are not ready | `decide/hints/not_ready.rs` |
 //! | keep or change: when a fresh plan replaces the current hints | [`planner::keep`] |
 //! | siblings: planning around the hints of other slices | `decide/hints.rs` |
+//! | census: the same plan from counts of the siblings, for large Services | `decide/census.rs` |
 //! | alternation: hints stay if the next write would restore them | `decide/alternation.rs` |
 //! | evaluation: load, in-zone share and the guarantee | [`planner::evaluation`] |
 //! | Kept: hints stay if no decision is possible | `decide/kept.rs` |

@@ -15,7 +15,7 @@ pub use overloaded::{Overloaded, ShortZone};
 use std::collections::BTreeMap;
 
 use super::Snapshot;
-use super::endpoint_set::{Backend, EndpointSet, EndpointZone, Member};
+use super::endpoint_set::{Backend, EndpointSet, Member};
 use super::ports::{self, PortGroup};
 use super::zones::Zones;
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
@@ -99,7 +99,7 @@ struct PlanInput<'a> {
     zones: &'a Zones<'a>,
     slices: &'a [&'a SliceRecord],
     set: &'a EndpointSet<'a>,
-    /// The zone of each member of `set`. It is `Uncounted` if the zone is unknown, or has no capacity or weight.
+    /// The zone of each member of `set`.
     origins: Vec<Origin>,
     /// The port groups (ports with the same endpoints) to check separately. Empty if all ports have the same endpoints.
     ports: Vec<PortGroup<'a>>,
@@ -115,17 +115,15 @@ impl<'a> PlanInput<'a> {
         rules: PlanRules,
         scope: PlanScope<'a>,
     ) -> Result<Self, Reason> {
-        let origin = |member: &Member<'_>| match member.zone {
-            EndpointZone::Counted(zone) if zones.has_weight(zone) => Origin::Zone(zone),
-            EndpointZone::Counted(_) | EndpointZone::NoCapacity | EndpointZone::Unknown => {
-                Origin::Uncounted
-            }
-        };
         Ok(Self {
             zones,
             slices,
             set,
-            origins: set.members().iter().map(origin).collect(),
+            origins: set
+                .members()
+                .iter()
+                .map(|it| zones.origin(it.zone))
+                .collect(),
             ports: ports::uneven(slices)?,
             rules,
             scope,
@@ -327,7 +325,7 @@ impl<'a> PlanInput<'a> {
                 _ if in_request => hints[backend.member],
                 // The sibling gets hints on its next write.
                 HintSet::Empty => continue,
-                _ => self.zone_set(&entry.hints),
+                _ => self.zones.zone_set(&entry.hints),
             };
             let is_single = |zones: &ZoneSet| zones.zones().len() <= 1;
             serves = Some(match serves {
@@ -341,12 +339,6 @@ impl<'a> PlanInput<'a> {
             });
         }
         serves
-    }
-
-    /// Converts hints to zone numbers and drops zones without traffic.
-    fn zone_set(&self, hints: &HintSet) -> ZoneSet {
-        let zones = hints.zones().iter();
-        zones.filter_map(|zone| self.zones.number(*zone)).collect()
     }
 
     /// Fills in missing hints. A hint is missing if a sibling hints the same endpoint for a zone without capacity.

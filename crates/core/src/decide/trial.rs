@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::endpoint_set::EndpointZone;
 use super::policy::PlanParams;
+use super::ports;
 use super::stored::StoredHints;
 use super::traffic::{self, by_port};
 use super::{Snapshot, Verdict, decide, is_ignored, service};
@@ -57,7 +58,7 @@ impl<'a> Trial<'a> {
         };
         let included = slices.iter().filter(|slice| !slice.ports.is_empty());
         for slice in included.filter(|slice| !is_ignored(slice, settings)) {
-            let is_known = |index: &usize| have_same_ports(&trial.slices[*index], slice);
+            let is_known = |index: &usize| ports::are_same(&trial.slices[*index], slice);
             if !trial.port_sets.iter().any(is_known) {
                 trial.port_sets.push(trial.slices.len());
             }
@@ -100,7 +101,7 @@ impl<'a> Trial<'a> {
     fn with_same_ports(&self, ports: usize) -> impl Iterator<Item = &SliceRecord> {
         let first = &self.slices[self.port_sets[ports]];
         let slices = self.slices.iter();
-        slices.filter(move |slice| have_same_ports(slice, first))
+        slices.filter(move |slice| ports::are_same(slice, first))
     }
 
     /// The plan parameters, if the Service is opted in.
@@ -186,7 +187,7 @@ impl<'a> Trial<'a> {
             let mut endpoints = slice.endpoints.iter();
             endpoints.any(|endpoint| {
                 let first = *first_slice.entry(endpoint.address).or_insert(index);
-                !have_same_ports(&self.slices[first], slice)
+                !ports::are_same(&self.slices[first], slice)
             })
         })
     }
@@ -247,10 +248,6 @@ impl<'a> Trial<'a> {
         }
         None
     }
-}
-
-fn have_same_ports(one: &SliceRecord, other: &SliceRecord) -> bool {
-    (&one.ports, &one.port_numbers) == (&other.ports, &other.port_numbers)
 }
 
 /// Drops hints and duplicates. Like kube-proxy, it prefers a non-terminating duplicate.

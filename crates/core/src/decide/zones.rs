@@ -3,9 +3,13 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use super::endpoint_set::EndpointZone;
 use crate::cluster::name_hash::NameHash;
+use crate::cluster::slice::HintSet;
 use crate::cluster::store::MeasuredCapacity;
+use crate::planner::auto::Origin;
 use crate::planner::regions::Regions;
+use crate::planner::zone_set::ZoneSet;
 use crate::planner::zone_weights::ZoneWeights;
 
 /// The zones with capacity, indexed by zone number and weighted for one Service.
@@ -30,6 +34,18 @@ impl<'a> Zones<'a> {
     pub fn number(&self, zone: NameHash) -> Option<u16> {
         let number = self.capacity.zone_number(zone);
         number.filter(|zone| self.has_weight(*zone))
+    }
+
+    /// Converts hints to zone numbers and drops zones without traffic.
+    pub(super) fn zone_set(&self, hints: &HintSet) -> ZoneSet {
+        let zones = hints.zones().iter();
+        zones.filter_map(|zone| self.number(*zone)).collect()
+    }
+
+    /// The origin of an endpoint in `zone`: `Uncounted` if the zone is unknown, or has no capacity or weight.
+    pub(super) fn origin(&self, zone: EndpointZone) -> Origin {
+        let zone = zone.counted().filter(|zone| self.has_weight(*zone));
+        zone.map_or(Origin::Uncounted, Origin::Zone)
     }
 
     /// Whether the zone has a share of the traffic.

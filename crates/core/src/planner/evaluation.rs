@@ -33,11 +33,24 @@ pub struct Evaluation<'a> {
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct ZoneUse {
+pub(crate) struct ZoneUse {
     /// Endpoints in the zone.
-    own: u32,
-    named_by: u32,
-    named_by_own: u32,
+    pub own: u32,
+    pub named_by: u32,
+    pub named_by_own: u32,
+}
+
+impl ZoneUse {
+    fn add(zones: &mut [Self], origin: Origin, hints: ZoneSet) {
+        if let Origin::Zone(home) = origin {
+            zones[usize::from(home)].own += 1;
+        }
+        for &zone in hints.zones() {
+            let of_zone = &mut zones[usize::from(zone)];
+            of_zone.named_by += 1;
+            of_zone.named_by_own += u32::from(origin == Origin::Zone(zone));
+        }
+    }
 }
 
 /// A zone with fewer hints than it needs.
@@ -59,23 +72,35 @@ impl<'a> Evaluation<'a> {
         endpoints: impl IntoIterator<Item = (Origin, ZoneSet), IntoIter: Clone>,
     ) -> Self {
         let endpoints = endpoints.into_iter();
+        let (mut zones, mut count) = (vec![ZoneUse::default(); weights.len()], 0);
+        for (origin, hints) in endpoints.clone() {
+            count += 1;
+            ZoneUse::add(&mut zones, origin, hints);
+        }
+        Self::of_counts(weights, count, zones, endpoints.map(|(_, hints)| hints))
+    }
+
+    /// Like [`Self::of`], for endpoints that are counted by zone. `hints` must yield each distinct hint.
+    pub(crate) fn of_counts(
+        weights: &'a [u64],
+        endpoints: u32,
+        zones: Vec<ZoneUse>,
+        hints: impl Iterator<Item = ZoneSet>,
+    ) -> Self {
         let mut evaluation = Self {
             weights,
             total: weights.iter().sum(),
-            endpoints: 0,
-            zones: vec![ZoneUse::default(); weights.len()],
+            endpoints,
+            zones,
             unnamed: 0,
             loads: Vec::new(),
             regions: None,
             in_region: None,
         };
-        for (origin, hints) in endpoints.clone() {
-            evaluation.count(origin, hints);
-        }
         let zones = evaluation.zones.iter().zip(weights);
         let unnamed = zones.filter(|(zone, _)| zone.named_by == 0);
         evaluation.unnamed = unnamed.map(|(_, weight)| weight).sum();
-        for (_, hints) in endpoints {
+        for hints in hints {
             if evaluation
                 .loads
                 .last()
@@ -86,18 +111,6 @@ impl<'a> Evaluation<'a> {
             }
         }
         evaluation
-    }
-
-    fn count(&mut self, origin: Origin, hints: ZoneSet) {
-        self.endpoints += 1;
-        if let Origin::Zone(home) = origin {
-            self.zones[usize::from(home)].own += 1;
-        }
-        for &zone in hints.zones() {
-            let of_zone = &mut self.zones[usize::from(zone)];
-            of_zone.named_by += 1;
-            of_zone.named_by_own += u32::from(origin == Origin::Zone(zone));
-        }
     }
 
     fn ceiling(&self, threshold: Threshold) -> Ceiling {
@@ -241,8 +254,17 @@ impl<'a> Evaluation<'a> {
     /// The share of the traffic that stays in its zone, from 0 to 1.
     #[must_use]
     pub fn in_zone(&self) -> f64 {
+        self.in_zone_if(true)
+    }
+
+    /// Whether the hints keep more traffic in its zone than no hints.
+    pub(crate) fn gains(&self) -> bool {
+        self.in_zone() > self.in_zone_if(false) + ROUNDING
+    }
+
+    fn in_zone_if(&self, follows_hints: bool) -> f64 {
         let of_zone = |(zone, &weight): (&ZoneUse, &u64)| {
-            let at_home = if zone.named_by == 0 {
+            let at_home = if zone.named_by == 0 || !follows_hints {
                 ratio(zone.own.into(), self.endpoints.into())
             } else {
                 ratio(zone.named_by_own.into(), zone.named_by.into())

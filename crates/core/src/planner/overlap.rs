@@ -29,8 +29,6 @@ mod single;
 
 use super::allocation::Threshold;
 use super::auto::Origin;
-use super::counts::ROUNDING;
-use super::evaluation::Evaluation;
 use super::keep::KeepRules;
 use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
@@ -77,17 +75,6 @@ pub enum PlanError {
     NoPlan,
     /// The search hit its limit before it found a plan that raises the in-zone share.
     SearchEnded,
-}
-
-/// Whether the hints raise the in-zone share, compared with no hints. Takes each endpoint's origin and hints.
-pub fn gains(
-    weights: &[u64],
-    endpoints: impl IntoIterator<Item = (Origin, ZoneSet), IntoIter: Clone>,
-) -> bool {
-    let hinted = endpoints.into_iter();
-    let bare = hinted.clone().map(|(origin, _)| (origin, ZoneSet::EMPTY));
-    let without_hints = Evaluation::of(weights, bare).in_zone();
-    Evaluation::of(weights, hinted).in_zone() > without_hints + ROUNDING
 }
 
 /// Plans hints for `endpoints`, given the zones' `weights`.

@@ -33,7 +33,7 @@ pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
         // A region that is too large for Overlap's search takes Auto's plan, even if the in-zone share does not rise.
         // The hints still keep traffic in the region.
         let gains = (is_large && input.is_regional_plan())
-            || overlap::gains(&input.zones.weights, endpoints);
+            || Evaluation::of(&input.zones.weights, endpoints).gains();
         gains
             .then_some(hints)
             .ok_or(Reason::NoBetterThanNone { zoneless: None })
@@ -74,7 +74,7 @@ pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
 /// The reason why the slice gets no hints.
 pub(super) fn prefer_zone(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
     input.check_empty_zones()?;
-    let kept = input.own_zones(|member| input.zone_set(&member.record.hints));
+    let kept = input.own_zones(|member| input.zones.zone_set(&member.record.hints));
     let hints = match input.excess(&kept) {
         None => kept,
         // Endpoints in zones without traffic kept their hints, which may cause the overload. Retry without those hints.
@@ -139,7 +139,9 @@ impl PlanInput<'_> {
     /// The current hints, if every member has one and they meet the ceiling.
     fn current_if_safe(&self) -> Option<Vec<ZoneSet>> {
         let members = self.set.members().iter();
-        let hints: Vec<ZoneSet> = members.map(|m| self.zone_set(&m.record.hints)).collect();
+        let hints: Vec<ZoneSet> = members
+            .map(|m| self.zones.zone_set(&m.record.hints))
+            .collect();
         (!hints.contains(&ZoneSet::EMPTY) && self.can_write(&hints)).then_some(hints)
     }
 
@@ -240,7 +242,7 @@ impl PlanInput<'_> {
             let fixed = fixed[index];
             OverlapEndpoint {
                 origin: self.origins[index],
-                hints: fixed.unwrap_or_else(|| self.zone_set(&member.record.hints)),
+                hints: fixed.unwrap_or_else(|| self.zones.zone_set(&member.record.hints)),
                 fixed: fixed.is_some(),
                 slice: ranks[member.slice],
             }
@@ -297,7 +299,7 @@ impl PlanInput<'_> {
         let own: Vec<ZoneSet> = self.origins.iter().map(own).collect();
         let stored = || self.set.members().iter().map(|m| &m.record.hints);
         let is_followed = stored().all(|hints| *hints != HintSet::Empty);
-        let stored: Vec<ZoneSet> = stored().map(|hints| self.zone_set(hints)).collect();
+        let stored: Vec<ZoneSet> = stored().map(|hints| self.zones.zone_set(hints)).collect();
         self.excess(&own).is_none()
             && self.can_write(&own)
             && (!is_followed || self.excess(&stored).is_none())
@@ -349,13 +351,13 @@ impl PlanInput<'_> {
         let mut members = self.set.members().iter().zip(hints);
         members.all(|(member, zones)| {
             let stored = &member.record.hints;
-            *stored == HintSet::Empty || self.zone_set(stored) == *zones
+            *stored == HintSet::Empty || self.zones.zone_set(stored) == *zones
         })
     }
 
     /// The member's hint in a sibling, if any.
     fn stored(&self, member: &Member<'_>) -> Option<ZoneSet> {
         let entry = in_sibling(member).filter(|entry| entry.hints != HintSet::Empty)?;
-        Some(self.zone_set(&entry.hints))
+        Some(self.zones.zone_set(&entry.hints))
     }
 }

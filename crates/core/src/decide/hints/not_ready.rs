@@ -6,9 +6,10 @@
 //! backend without a hint disables the Service's hints. A zone with only such backends has no usable backend.
 
 use super::{Coverage, PlanInput};
-use crate::cluster::slice::EndpointRecord;
+use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::decide::Snapshot;
 use crate::decide::endpoint_set::{Backend, EndpointZone};
+use crate::decide::zones::Zones;
 use crate::planner::allocation::neediest_zone;
 use crate::planner::zone_set::ZoneSet;
 
@@ -26,15 +27,8 @@ impl PlanInput<'_> {
         if request.ports.is_empty() || request.endpoints.iter().all(|endpoint| endpoint.ready) {
             return;
         }
-        let served = self.served(members);
-        for (endpoint, hint) in request.endpoints.iter().zip(hints) {
-            if !endpoint.ready
-                && let Some(zones) =
-                    served.hint(self.zone_set(&endpoint.hints), snapshot.zone_of(endpoint))
-            {
-                *hint = zones;
-            }
-        }
+        self.served(members)
+            .hint_not_ready(snapshot, self.zones, request, hints);
     }
 
     /// Whether an unready endpoint in another slice is hinted for a zone that no ready endpoint would serve.
@@ -43,7 +37,7 @@ impl PlanInput<'_> {
         let unready = |slice: usize| {
             let endpoints = self.slices[slice].endpoints.iter();
             let unready = endpoints.filter(|endpoint| !endpoint.ready);
-            unready.map(|endpoint| self.zone_set(&endpoint.hints))
+            unready.map(|endpoint| self.zones.zone_set(&endpoint.hints))
         };
         if (1..self.slices.len())
             .flat_map(unready)
@@ -141,6 +135,24 @@ impl ServedZones {
         };
         served.keep_served(&serving);
         Self { serving, ..served }
+    }
+
+    /// Fills in `hints` for the unready endpoints of `slice`.
+    pub fn hint_not_ready(
+        &self,
+        snapshot: &Snapshot<'_>,
+        zones: &Zones<'_>,
+        slice: &SliceRecord,
+        hints: &mut [ZoneSet],
+    ) {
+        for (endpoint, hint) in slice.endpoints.iter().zip(hints) {
+            if !endpoint.ready
+                && let Some(zones) =
+                    self.hint(zones.zone_set(&endpoint.hints), snapshot.zone_of(endpoint))
+            {
+                *hint = zones;
+            }
+        }
     }
 
     /// Picks the hint for an unready endpoint, using only served zones. Tries its `stored` hint, then its own zone,

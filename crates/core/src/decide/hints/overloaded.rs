@@ -63,7 +63,9 @@ impl PlanInput<'_> {
             return None;
         }
         let members = self.set.members().iter();
-        let hints: Vec<ZoneSet> = members.map(|m| self.zone_set(&m.record.hints)).collect();
+        let hints: Vec<ZoneSet> = members
+            .map(|m| self.zones.zone_set(&m.record.hints))
+            .collect();
         let mut behind = self.backends_by_port(self.own_ports());
         behind.find_map(|(port, backends)| {
             let members = backends.iter().map(|backend| backend.member);
