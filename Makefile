@@ -255,8 +255,8 @@ docs: ## Build the documentation of the code
 	$(call step,docs)
 	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
 
-bench: ## Compare speed with a Go peer and a handler that only reads (needs wrk)
-	@benches/run.sh
+bench: $(CONTROLPLANE) ## Compare speed with a Go peer and a handler that only reads (Linux, needs wrk)
+	@ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) benches/run.sh
 
 .PHONY: traffic
 traffic: $(CONTROLPLANE) ## Count real connections through kube-proxy, with and without zonewise (Linux, as root)

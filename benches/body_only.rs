@@ -13,8 +13,6 @@ use axum::routing::post;
 use axum_server::accept::NoDelayAcceptor;
 use axum_server::tls_rustls::{RustlsAcceptor, RustlsConfig};
 
-const ANSWER: &str = r#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"84ee4ac0-3d0e-4ddd-a2b7-e4c2b3d2ac0b","allowed":true}}"#;
-
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -27,6 +25,10 @@ async fn main() -> Result<(), Box<dyn Error>> {
         .install_default()
         .map_err(|_| "there is a crypto provider already")?;
     let tls = RustlsConfig::from_pem_file(certificate, key).await?;
+    // The other servers speak only HTTP/1.1.
+    let mut config = (*tls.get_inner()).clone();
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    tls.reload_from_config(config.into());
     let app = Router::new().route("/mutate", post(read_body));
     axum_server::bind(address.parse::<SocketAddr>()?)
         .acceptor(RustlsAcceptor::new(tls).acceptor(NoDelayAcceptor::new()))
@@ -35,7 +37,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
+/// The API server requires the request's uid in the response. It sends the uid as the request's first field.
 async fn read_body(body: Bytes) -> impl IntoResponse {
-    std::hint::black_box(body);
-    ([(CONTENT_TYPE, "application/json")], ANSWER)
+    let mut words = body
+        .split(|byte| *byte == b'"')
+        .skip_while(|word| *word != b"uid");
+    let uid = String::from_utf8_lossy(words.nth(2).unwrap_or_default());
+    let answer = format!(
+        r#"{{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{{"uid":"{uid}","allowed":true}}}}"#
+    );
+    ([(CONTENT_TYPE, "application/json")], answer)
 }

@@ -1,121 +1,37 @@
-# Measures the memory and CPU of an idle replica on a large cluster. The baseline is a Go program (peers/) that holds
-# Nodes, Services and EndpointSlices in controller-runtime's caches. Both watch realistic objects on a real API server.
-# Also writes the table to target/bench/memory.md. Needs Linux, for /proc.
+#!/bin/sh
+# Measures the memory and CPU of a replica on a large cluster, at rest and under churn. The baseline is a Go
+# program (peers/) that holds Nodes, Services and EndpointSlices in controller-runtime's caches. Both watch realistic
+# objects on a real API server. Then measures larger clusters from files. Writes memory.md and memory.svg to target/bench.
 #
 # Environment variables: NODES (5000), SERVICES (10000, of 10 endpoints each), SETTLE and DURATION in seconds (150 and
-# 30), PORT (18453: the first of two loopback ports), ZONEWISE (the binary; default: a release build),
-# ZONEWISE_CONTROLPLANE (default: the newest build of `make controlplane`).
+# 30), PORT (18453: the first of three loopback ports).
 set -eu
 
 nodes=${NODES:-5000} services=${SERVICES:-10000}
 # An idle Go program collects garbage only every two minutes.
 settle=${SETTLE:-150} duration=${DURATION:-30} port=${PORT:-18453}
-programs='zonewise caches stripped'
-pids=
+programs='zonewise caches stripped' sizes='1000 5000 20000 100000'
+# The size of an EndpointRecord.
+record_bytes=56
 
 cd "$(dirname "$0")/.."
-mkdir -p "${CARGO_TARGET_DIR:-target}/bench"
-target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
-bench=$target/bench
-peers=$bench/peers
-metrics=http://127.0.0.1:$((port + 1))/metrics
-
-say() {
-  printf '%s\n' "$*" >&2
-}
-
-fail() {
-  say "memory: $*"
-  exit 1
-}
-
-stop_all() {
-  for pid in $pids; do kill "$pid" 2>/dev/null || true; done
-  wait
-}
-trap stop_all EXIT
-trap 'exit 130' INT TERM
-
-need() {
-  command -v "$1" >/dev/null || fail "$1 is missing: $2"
-}
-
-# wait_until NAME SECONDS COMMAND…: retries COMMAND. Fails on timeout, or if program NAME exits.
-wait_until() {
-  name=$1 seconds=$2
-  shift 2
-  until "$@" >/dev/null 2>&1; do
-    seconds=$((seconds - 1))
-    if [ "$seconds" -le 0 ] || ! kill -0 "$(cat "$bench/$name.pid")" 2>/dev/null; then
-      fail "$name: \`$*\` failed; the end of its log: $(tail -n 3 "$bench/$name.log")"
-    fi
-    sleep 1
-  done
-}
+. benches/common.sh
 
 # Sleeps in steps of a second, because the shell handles signals only between commands.
 pause() {
-  seconds=$1
-  while [ "$seconds" -gt 0 ]; do
-    sleep 1
-    seconds=$((seconds - 1))
-  done
+  for _ in $(seq "$1"); do sleep 1; done
 }
 
-# start NAME COMMAND…: runs COMMAND in the background. Stdin stays open, because the control plane exits on EOF.
-start() {
-  name=$1
-  shift
-  "$@" <&3 >"$bench/$name.log" 2>&1 &
-  pids="$! $pids"
-  echo $! >"$bench/$name.pid"
+metric() {
+  curl --silent --fail "$admin/metrics" | awk -v name="$1" 'index($0, name) == 1 {sum += $NF} END {printf "%d\n", sum}'
 }
 
-# --- Setup -----------------------------------------------------------------------------------------------------------
-
-build() {
-  say 'Building the peer …'
-  go build -C benches/peers -o "$peers" .
-  if [ -z "${ZONEWISE:-}" ]; then
-    say 'Building zonewise …'
-    cargo build --quiet --release
-  fi
-  zonewise=${ZONEWISE:-$target/release/zonewise}
-  controlplane=${ZONEWISE_CONTROLPLANE:-$(ls -t .cache/controlplane/*/controlplane 2>/dev/null | head -n 1)}
-  [ -x "$controlplane" ] || fail 'no test control plane: run `make controlplane`'
-}
-
-# Disables the audit log, and the controllers that would modify the generated objects.
-start_control_plane() {
-  say 'Starting the control plane …'
-  start controlplane "$controlplane" up --controllers serviceaccount-controller --scheduler=false --kwok=false \
-    --apiserver-arg=--audit-log-path=
-  wait_until controlplane 120 grep -q kubeconfig "$bench/controlplane.log"
-  kubeconfig=$(sed -n 's/.*"kubeconfig":"\([^"]*\)".*/\1/p' "$bench/controlplane.log")
-}
-
-fill() {
-  say "Making $nodes nodes and $services Services …"
-  "$peers" fill --kubeconfig "$kubeconfig" --nodes "$nodes" --services "$services" >&2
-}
-
-start_zonewise() {
-  "$zonewise" certs generate --dir "$bench/certs" --dns localhost 127.0.0.1 >/dev/null
-  start zonewise "$zonewise" serve --kubeconfig "$kubeconfig" --shutdown-delay-duration 0s \
-    --webhook-bind-address "127.0.0.1:$port" --metrics-bind-address "127.0.0.1:$((port + 1))" \
-    --status-bind-address 127.0.0.1:0 \
-    --tls-cert-file "$bench/certs/tls.crt" --tls-private-key-file "$bench/certs/tls.key"
-  wait_until zonewise 120 curl --silent --fail "${metrics%/metrics}/readyz"
-  wait_until zonewise 120 leads
-}
-
-# Measure a leader: it also remembers the events that it posted for each Service.
 leads() {
   [ "$(metric zonewise_leader)" -eq 1 ]
 }
 
-metric() {
-  curl --silent --fail "$metrics" | awk -v name="$1" 'index($0, name) == 1 {sum += $NF} END {printf "%d\n", sum}'
+has_all_rows() {
+  curl --silent --fail "http://127.0.0.1:$((port + 2))/api/v1/summary" | grep -q '"synced":true.*"optedInServices":'"$1"',.*"pendingGains":0'
 }
 
 # The replica is idle only if all slices have their expected hints.
@@ -128,93 +44,103 @@ check_idle() {
 }
 
 start_caches() {
-  start "$@"
-  wait_until "$1" 120 grep -q ready "$bench/$1.log"
+  start "$1" "$peers" caches --kubeconfig "$kubeconfig" --strip-managed-fields="$2"
+  wait_until "$1" grep -q ready "$bench/$1.log"
 }
 
-# --- Measuring -------------------------------------------------------------------------------------------------------
-
-# CPU time of a process in milliseconds.
-cpu_of() {
-  awk -v ticks="$(getconf CLK_TCK)" '{print ($14 + $15) * 1000 / ticks}' "/proc/$1/stat"
+figure() {
+  cat "$bench/$1.$2"
 }
 
-# A field of /proc/PID/status, in MiB.
-memory_of() {
-  awk -v field="$2:" '$1 == field {print $2 / 1024}' "/proc/$1/status"
+seconds_since() {
+  calc 1 "$(date +%s.%N) - $1"
 }
 
-record_cpu() {
-  for program in $programs; do cpu_of "$(cat "$bench/$program.pid")" >"$bench/$program.$1"; done
-}
-
+# measure PHASE COMMAND…: records each program's CPU milliseconds per second during COMMAND, and its memory afterwards.
 measure() {
-  say "At rest; measuring after $settle s for $duration s …"
-  pause "$settle"
-  record_cpu before
-  sleep "$duration"
-  record_cpu after
+  phase=$1 began=$(date +%s.%N)
+  shift
+  for program in $programs; do cpu_of "$program" >"$bench/$program.before"; done
+  "$@" >&2
+  seconds=$(seconds_since "$began")
   for program in $programs; do
-    pid=$(cat "$bench/$program.pid")
-    memory_of "$pid" VmRSS >"$bench/$program.rss"
-    memory_of "$pid" VmHWM >"$bench/$program.peak"
+    calc 1 "($(cpu_of "$program") - $(figure "$program" before)) / $seconds" >"$bench/$program.$phase-cpu"
+    memory_of "$program" VmRSS >"$bench/$program.$phase"
   done
   check_idle
 }
 
-# --- Reporting -------------------------------------------------------------------------------------------------------
-
-name_of() {
-  case $1 in
-    zonewise) echo 'zonewise' ;;
-    caches) echo 'controller-runtime’s caches' ;;
-    stripped) echo '… without managedFields' ;;
-  esac
+measure_cluster() {
+  start_control_plane
+  say "Making $nodes nodes and $services Services …"
+  "$peers" fill --kubeconfig "$kubeconfig" --nodes "$nodes" --services "$services" >&2
+  start_zonewise --kubeconfig "$kubeconfig"
+  wait_until zonewise leads
+  start_caches caches false
+  start_caches stripped true
+  say "At rest; measuring after $settle s for $duration s …"
+  pause "$settle"
+  measure rest pause "$duration"
+  for program in $programs; do memory_of "$program" RssAnon >"$bench/$program.anonymous"; done
+  say 'The churn …'
+  measure churn "$peers" churn --kubeconfig "$kubeconfig" --nodes "$nodes" --services $((services / 10))
+  stop_all
 }
 
-row() {
-  printf '%s %s %s %s %s\n' "$(cat "$bench/$1.rss")" "$(cat "$bench/$1.peak")" \
-    "$(cat "$bench/$1.before")" "$(cat "$bench/$1.after")" "$duration" |
-    awk -v name="$(name_of "$1")" \
-      '{printf "| %s | %.1f | %.1f | %.1f | %.1f |\n", name, $1, $2, ($4 - $3) / $5, $3 / 1000}'
+measure_files() {
+  say "$1 Services from files …"
+  rm -rf "$bench/cluster"
+  "$peers" files --dir "$bench/cluster" --nodes "$nodes" --services "$1"
+  began=$(date +%s.%N)
+  start_zonewise --from-files "$bench/cluster"
+  seconds_since "$began" >"$bench/$1.ready"
+  wait_until zonewise has_all_rows "$1"
+  memory_of zonewise VmRSS >"$bench/$1.rest"
+  memory_of zonewise VmHWM >"$bench/$1.peak"
+  stop_all
+  rm -rf "$bench/cluster"
 }
 
-# A table row: zonewise's memory as a fraction of another program's, against the target of 0.25.
-verdict() {
-  awk -v ours="$(cat "$bench/zonewise.$3")" -v theirs="$(cat "$bench/$2.$3")" -v what="$1" \
-    'BEGIN {printf "| %s | 0.25 | %.3f | %s |\n", what, ours / theirs, (ours <= theirs / 4 ? "yes" : "no")}'
+program_row() {
+  row "$2" $(for name in rest anonymous churn rest-cpu churn-cpu; do figure "$1" $name; echo; done)
+}
+
+records() {
+  calc 1 "$1 * 10 * $record_bytes / 2 ^ 20"
+}
+
+growth() {
+  header Services 'at rest' peak 'the endpoint records alone'
+  for size in $sizes; do row "$size" "$(figure "$size" rest)" "$(figure "$size" peak)" "$(records "$size")"; done
 }
 
 report() {
   cat <<END
-$nodes nodes and $services Services of 10 endpoints each, $settle s after the caches synced; CPU over $duration s
+$nodes nodes and $services Services of 10 endpoints. The endpoint records alone take $(records "$services") MiB. The churn took $seconds s.
 
-| | resident MiB | at its peak | CPU at rest, ms a second | CPU before, s |
-|---|--:|--:|--:|--:|
-$(for program in $programs; do row "$program"; done)
+$(header '' 'resident MiB' 'heap and stacks' 'MiB after the churn' 'CPU at rest, ms/s' 'CPU under churn, ms/s')
+$(program_row zonewise zonewise)
+$(program_row caches "controller-runtime's caches")
+$(program_row stripped '… without managedFields')
 
-| resident memory, of | at most | reached | |
-|---|--:|--:|--:|
-$(verdict 'controller-runtime’s caches' caches rss)
-$(verdict '… at their peaks' caches peak)
-$(verdict 'the caches without managedFields' stripped rss)
+From files, in MiB:
+
+$(growth)
+
+$(header '' target measured met)
+$(verdict 'a leader at rest, MiB' "$(figure zonewise rest)" 'at most' 40)
+$(verdict "… relative to controller-runtime's caches" "$(calc 3 "$(figure zonewise rest) / $(figure caches rest)")" 'at most' 0.167)
+$(verdict '20,000 Services from files at rest, MiB' "$(figure 20000 rest)" 'at most' 80)
+$(verdict '100,000 Services from files at the peak, MiB' "$(figure 100000 peak)" 'at most' 450)
+$(verdict '… seconds until ready' "$(figure 100000 ready)" 'at most' 15)
+
+$(machine)
 END
 }
 
-need go 'see https://go.dev/doc/install'
-need curl 'apt-get install -y curl'
-[ -r /proc/self/status ] || fail 'there is no /proc: this needs Linux'
 build
-rm -f "$bench/stdin"
-mkfifo "$bench/stdin"
-exec 3<>"$bench/stdin"
-rm "$bench/stdin"
-start_control_plane
-fill
-say 'Starting the programs …'
-start_zonewise
-start_caches caches "$peers" caches --kubeconfig "$kubeconfig"
-start_caches stripped "$peers" caches --kubeconfig "$kubeconfig" --strip-managed-fields
-measure
-report | tee "$bench/memory.md"
-say "This table is in $bench/memory.md."
+measure_cluster
+for size in $sizes; do measure_files "$size"; done
+growth | awk -f benches/plot.awk -v title='Resident memory with a cluster from files' -v unit=MiB >"$bench/memory.svg"
+publish memory.md
+say "These tables are in $bench/memory.md, and the plot is in memory.svg."

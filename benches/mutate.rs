@@ -2,6 +2,7 @@
 //!
 //! - `bare`: neither the new nor the stored slice has hints, so each endpoint gets one.
 //! - `idle`: a no-op sync. The patch restores the stored hints and the trigger time.
+//! - `stage`: the steps of `bare`, one by one.
 
 use std::fmt::Write as _;
 use std::hint::black_box;
@@ -12,10 +13,15 @@ use std::time::Duration;
 use criterion::{BenchmarkId, Criterion, Throughput};
 use jiff::Timestamp;
 use zonewise_core::cluster::files::Objects;
+use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::decide::stored::StoredHints;
+use zonewise_core::decide::{Snapshot, decide};
+use zonewise_core::patch::patch;
 use zonewise_core::settings::Settings;
 use zonewise_core::webhook::answer::Answer;
 use zonewise_core::webhook::mutate::mutate;
+use zonewise_core::webhook::review::{allow, parse};
 
 const SIZES: [usize; 3] = [12, 100, 1000];
 
@@ -41,7 +47,42 @@ fn main() {
         }
         group.finish();
     }
+    for endpoints in SIZES {
+        time_stages(&mut criterion, &cluster, endpoints);
+    }
     criterion.final_summary();
+}
+
+fn time_stages(criterion: &mut Criterion, cluster: &Cluster, endpoints: usize) {
+    let (body, settings, service) = (
+        review(endpoints, false),
+        Settings::default(),
+        Some("shop/web"),
+    );
+    let parse = || parse(black_box(body.as_bytes())).expect("it is a review");
+    let request = parse();
+    let (sent, stored) = (request.slice().expect("it has a slice"), request.stored());
+    let decide = || {
+        let (record, hints) = (SliceRecord::read(sent), StoredHints::of(sent, stored));
+        decide(
+            &Snapshot::take(cluster, service),
+            service,
+            &record,
+            &hints,
+            &settings,
+        )
+    };
+    let decision = decide();
+    let patch = || patch(&decision, sent, stored, None).finish();
+    let text = patch();
+    let encode = || allow(&request, text.as_deref(), &[]);
+    let id = |name| BenchmarkId::new(name, endpoints);
+    criterion
+        .benchmark_group("stage")
+        .bench_function(id("parse"), |bencher| bencher.iter(parse))
+        .bench_function(id("decide"), |bencher| bencher.iter(decide))
+        .bench_function(id("patch"), |bencher| bencher.iter(patch))
+        .bench_function(id("encode"), |bencher| bencher.iter(encode));
 }
 
 fn answer(body: &str, cluster: &Cluster) -> Answer {

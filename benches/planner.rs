@@ -5,9 +5,9 @@
 //!   endpoint in eight is new. `auto` runs on the same endpoints, and gives up if they are too few.
 //! - `decide`: the work of one request: take a snapshot, and plan one slice among its siblings.
 //! - `decide_one_slice`: the same with all endpoints in one slice, comparable to one call of `AddHints`.
-//! - `evaluate_all`: evaluates 10,000 Services of 10 endpoints on 5,000 nodes, as after a capacity change. In
+//! - `evaluate_all`: evaluates many Services of 10 endpoints on 5,000 nodes, as after a capacity change. In
 //!   `two_callers`, each Service has two callers and stored weights.
-//! - `evaluate_large`: evaluates one large Service in slices of 100. The time is quadratic in the endpoints.
+//! - `large`: reviews one slice of a Service in slices of 100, and evaluates all of them.
 //! - `status`: responses of the status API for 10,000 Services, without the network. The targets are 20 ms for `summary`
 //!   and 100 ms for `list`, which reads all ten pages.
 
@@ -37,6 +37,7 @@ use zonewise_core::planner::keep::KeepRules;
 use zonewise_core::planner::zone_set::ZoneSet;
 use zonewise_core::planner::{overlap, plan};
 use zonewise_core::settings::Settings;
+use zonewise_core::webhook::mutate::mutate;
 
 const SERVICES: usize = 10_000;
 
@@ -71,7 +72,7 @@ fn main() {
     time_overlap(&mut criterion);
     time_decisions(&mut criterion);
     time_evaluations(&mut criterion);
-    time_large_evaluations(&mut criterion);
+    time_large_services(&mut criterion);
     time_status(&mut criterion);
     criterion.final_summary();
 }
@@ -182,14 +183,16 @@ fn time_decisions(criterion: &mut Criterion) {
 }
 
 fn time_evaluations(criterion: &mut Criterion) {
-    let mut objects = large_cluster(5000, SERVICES);
-    time_all(criterion, BenchmarkId::from_parameter(SERVICES), &objects);
-    for (i, (service, slice)) in objects
-        .services
-        .iter_mut()
-        .zip(&mut objects.slices)
-        .enumerate()
-    {
+    for services in [SERVICES, 10 * SERVICES] {
+        time_all(
+            criterion,
+            BenchmarkId::from_parameter(services),
+            services,
+            |_, _, _| (),
+        );
+    }
+    let id = BenchmarkId::new("two_callers", SERVICES);
+    time_all(criterion, id, SERVICES, |i, service, slice| {
         let callers = format!(
             "web-{}, web-{}=3",
             (i + 1) % SERVICES,
@@ -198,62 +201,72 @@ fn time_evaluations(criterion: &mut Criterion) {
         service["metadata"]["annotations"]["zonewise.dev/callers"] = callers.into();
         let weights = "2026-01-01T00:00:00Z zone-a=8,zone-b=20,zone-c=12";
         slice["metadata"]["annotations"] = json!({"zonewise.dev/weights": weights});
-    }
-    time_all(
-        criterion,
-        BenchmarkId::new("two_callers", SERVICES),
-        &objects,
-    );
+    });
 }
 
-fn time_all(criterion: &mut Criterion, id: BenchmarkId, objects: &Objects) {
-    let cluster = objects
-        .load(StoreRules::default(), Timestamp::now())
-        .cluster();
-    let settings = Settings::default();
-    let names = cluster.service_names();
-    assert_eq!(names.len(), SERVICES);
+fn time_all(criterion: &mut Criterion, id: BenchmarkId, services: usize, edit: ServiceEdit) {
+    let cluster = LazyCell::new(|| large_cluster(services, edit));
+    let (settings, none) = (Settings::default(), HashSet::new());
     let mut group = criterion.benchmark_group("evaluate_all");
-    group.throughput(throughput(SERVICES)).sample_size(10);
+    group.throughput(throughput(services)).sample_size(10);
     group.bench_function(id, |bencher| {
+        let names = cluster.service_names();
+        assert_eq!(names.len(), services);
         bencher.iter(|| {
-            let none = HashSet::new();
-            let evaluations = names.iter();
-            let evaluations = evaluations.map(|name| evaluate(&cluster, &settings, name, &none));
-            evaluations
-                .map(|evaluation| evaluation.expect("nothing panics").drifted.len())
-                .sum::<usize>()
+            for name in &names {
+                black_box(evaluate(&cluster, &settings, name, &none).expect("nothing panics"));
+            }
         });
     });
-    group.finish();
 }
 
-fn time_large_evaluations(criterion: &mut Criterion) {
-    let mut group = criterion.benchmark_group("evaluate_large");
+fn time_large_services(criterion: &mut Criterion) {
+    let mut group = criterion.benchmark_group("large");
     group.sample_size(10);
-    for endpoints in [1000, 20_000] {
-        let setup = Setup::new(endpoints, SLICE_SIZE);
-        group.throughput(throughput(endpoints));
-        group.bench_function(BenchmarkId::from_parameter(endpoints), |bencher| {
-            bencher.iter(|| {
-                let none = HashSet::new();
-                let evaluation = evaluate(&setup.cluster, &setup.settings, SERVICE, &none);
-                assert_eq!(evaluation.expect("nothing panics").drifted.len(), 0);
+    for endpoints in [12, 100, 1000, 10_000, 40_000] {
+        let Setup {
+            cluster, settings, ..
+        } = Setup::new(endpoints, SLICE_SIZE);
+        let bare = slices(endpoints, SLICE_SIZE, |_| None);
+        let mut duplicate = bare[0].clone();
+        let list = duplicate["endpoints"].as_array_mut().expect("it is a list");
+        list.push(endpoint(endpoints - 1, None));
+        for (name, slice) in [("review", &bare[0]), ("review_duplicate", &duplicate)] {
+            let kind =
+                json!({"group": "discovery.k8s.io", "version": "v1", "kind": "EndpointSlice"});
+            let request = json!({"uid": "1", "kind": kind, "operation": "UPDATE", "object": slice, "oldObject": slice});
+            let body = json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request});
+            let body = body.to_string();
+            group.bench_function(BenchmarkId::new(name, endpoints), |bencher| {
+                let review =
+                    || mutate(body.as_bytes(), &cluster, &settings).expect("it is a review");
+                assert_eq!(review().decision, "Hints");
+                bencher.iter(review);
             });
-        });
+        }
+        for (name, drifted, cluster) in [
+            ("evaluate", 0, cluster),
+            ("evaluate_bare", bare.len(), cluster_with(bare)),
+        ] {
+            group.bench_function(BenchmarkId::new(name, endpoints), |bencher| {
+                bencher.iter(|| {
+                    let evaluation = evaluate(&cluster, &settings, SERVICE, &HashSet::new());
+                    assert_eq!(evaluation.expect("nothing panics").drifted.len(), drifted);
+                });
+            });
+        }
     }
-    group.finish();
 }
 
 fn time_status(criterion: &mut Criterion) {
     let router = LazyCell::new(|| {
-        let mut objects = large_cluster(5000, SERVICES);
         // Mix the categories, so that the list needs sorting.
-        for service in objects.services.iter_mut().step_by(2) {
-            service["metadata"]["annotations"] = json!({});
-        }
-        let writer = objects.load(StoreRules::default(), Timestamp::now());
-        let state = StatusState::new(writer.cluster(), Arc::default());
+        let cluster = large_cluster(SERVICES, |i, service, _| {
+            if i % 2 == 0 {
+                service["metadata"]["annotations"] = json!({});
+            }
+        });
+        let state = StatusState::new(cluster, Arc::default());
         let mut indexer = Indexer::new(state.clone());
         while indexer.step() {}
         router(state)
@@ -282,7 +295,10 @@ fn time_status(criterion: &mut Criterion) {
     group.finish();
 }
 
-fn large_cluster(nodes: usize, services: usize) -> Objects {
+/// Changes the Service with this number, and its slice.
+type ServiceEdit = fn(usize, &mut Value, &mut Value);
+
+fn large_cluster(services: usize, edit: ServiceEdit) -> Arc<Cluster> {
     let node = |i: usize| {
         json!({
             "metadata": {"name": format!("node-{i}"), "labels": {"topology.kubernetes.io/zone": ZONES[i % 3]}},
@@ -308,12 +324,18 @@ fn large_cluster(nodes: usize, services: usize) -> Objects {
         slice["metadata"]["labels"]["kubernetes.io/service-name"] = format!("web-{i}").into();
         slice
     };
-    Objects {
-        namespaces: Vec::new(),
-        nodes: (0..nodes).map(node).collect(),
-        services: (0..services).map(service).collect(),
-        slices: (0..services).map(slice).collect(),
+    let nodes = Objects {
+        nodes: (0..5000).map(node).collect(),
+        ..Objects::default()
+    };
+    let mut writer = nodes.load(StoreRules::default(), Timestamp::now());
+    for i in 0..services {
+        let (mut service, mut slice) = (service(i), slice(i));
+        edit(i, &mut service, &mut slice);
+        writer.apply_service(&serde_json::from_value(service).expect("it is an object"));
+        writer.apply_slice(&typed_slice(&slice).expect("it is an object"));
     }
+    writer.cluster()
 }
 
 /// A Service in a cluster.

@@ -1,273 +1,231 @@
-# Compares zonewise with a webhook that only reads the body (body_only.rs) and with a typical Go webhook (peers/). Each
-# request is the review of an update of 100 endpoints, over TLS. Then compares the planner with Kubernetes' own. Also
-# writes the tables to target/bench/results.md.
+#!/bin/sh
+# Compares zonewise with a webhook that only reads the body (body_only.rs) and with Go webhooks (peers/): under wrk's load
+# over TLS, and behind a real API server. Then times the planner beside Kubernetes' own, and large Services. Writes
+# results.md and growth.svg to target/bench.
 #
 # Each round measures every server, so that background load affects them equally.
-# Environment variables: ROUNDS (3), DURATION and WARM_UP of each run in seconds (10 and 2), PORT (18443: the first of
-# four loopback ports).
+# Environment variables: ROUNDS (3), DURATION of each run in seconds (4), PORT (18443: the first of five loopback ports).
 set -eu
 
-rounds=${ROUNDS:-3} duration=${DURATION:-10} warm_up=${WARM_UP:-2} port=${PORT:-18443}
-endpoints=100 connections=8 threads=2
-servers='zonewise body_only peer'
-pids=
+rounds=${ROUNDS:-3} duration=${DURATION:-4} port=${PORT:-18443}
+servers='zonewise validate body_only peer' sizes='12 100 1000' cluster=benches/peers/cluster.yaml
 
 cd "$(dirname "$0")/.."
-mkdir -p "${CARGO_TARGET_DIR:-target}/bench"
-target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
-bench=$target/bench
-peers=$bench/peers
-
-say() {
-  printf '%s\n' "$*" >&2
-}
-
-fail() {
-  say "bench: $*"
-  exit 1
-}
-
-stop_servers() {
-  for pid in $pids; do kill "$pid" 2>/dev/null || true; done
-  wait
-}
-trap stop_servers EXIT
-trap 'exit 130' INT TERM
-
-need() {
-  command -v "$1" >/dev/null || fail "$1 is missing: $2"
-}
+. benches/common.sh
 
 # --- Setup -----------------------------------------------------------------------------------------------------------
 
-build() {
-  say 'Building the peer …'
-  go build -C benches/peers -o "$peers" .
+build_benchmarks() {
   say 'Building the benchmarks …'
-  cargo bench --quiet --no-run --bench planner
-  # Only cargo knows the hash in the file name.
-  body_only=$(cargo bench --quiet --no-run --bench body_only --message-format json |
-    sed -n 's/.*"executable":"\([^"]*body_only[^"]*\)".*/\1/p')
-  # Build this last: the benchmarks also build the binary, but with the features of dev-dependencies.
-  say 'Building zonewise …'
-  cargo build --quiet --release
+  cargo bench --no-run --message-format json-render-diagnostics >"$bench/built.json"
 }
 
-prepare() {
-  "$target/release/zonewise" certs generate --dir "$bench/certs" --dns localhost 127.0.0.1 >/dev/null
-  "$peers" review --endpoints "$endpoints" --out "$bench/review.json" >&2
-}
-
-port_of() {
-  case $1 in
-    zonewise) echo "$port" ;;
-    body_only) echo $((port + 1)) ;;
-    peer) echo $((port + 2)) ;;
-  esac
+# Only cargo knows the hash in a benchmark's file name.
+executable() {
+  sed -n "s/.*\"executable\":\"\([^\"]*\/$1-[^\"]*\)\".*/\1/p" "$bench/built.json"
 }
 
 url_of() {
-  echo "https://127.0.0.1:$(port_of "$1")/mutate?timeout=1s"
-}
-
-serve() {
-  certificate=$bench/certs/tls.crt key=$bench/certs/tls.key cluster=benches/peers/cluster.yaml
-  address=127.0.0.1:$(port_of "$1")
   case $1 in
-    zonewise)
-      exec "$target/release/zonewise" serve --webhook-bind-address "$address" --shutdown-delay-duration 0s \
-        --metrics-bind-address "127.0.0.1:$((port + 3))" --status-bind-address 127.0.0.1:0 --from-files "$cluster" \
-        --tls-cert-file "$certificate" --tls-private-key-file "$key"
-      ;;
-    body_only)
-      exec "$body_only" "$address" "$certificate" "$key"
-      ;;
-    peer)
-      exec "$peers" serve --bind "$address" --nodes "$cluster" \
-        --tls-cert-file "$certificate" --tls-private-key-file "$key"
-      ;;
+    zonewise) echo "https://127.0.0.1:$port/mutate" ;;
+    validate) echo "https://127.0.0.1:$port/validate" ;;
+    body_only) echo "https://127.0.0.1:$((port + 3))/mutate" ;;
+    peer) echo "https://127.0.0.1:$((port + 4))/mutate" ;;
+    noop) echo "https://127.0.0.1:$((port + 4))/noop" ;;
   esac
 }
 
-start() {
-  serve "$1" >"$bench/$1.log" 2>&1 &
-  pids="$pids $!"
-  echo $! >"$bench/$1.pid"
-  tries=100
-  until post_review "$1" >"$bench/$1.answer" 2>/dev/null; do
-    tries=$((tries - 1))
-    if [ $tries -eq 0 ] || ! kill -0 "$(cat "$bench/$1.pid")" 2>/dev/null; then
-      fail "$1 does not answer on port $(port_of "$1"): $(tail -n 1 "$bench/$1.log")"
-    fi
-    sleep 0.1
-  done
+# zonewise validates only the writes of people.
+review_of() {
+  case $1 in validate) echo "$bench/manual-$2.json" ;; *) echo "$bench/review-$2.json" ;; esac
 }
 
 post_review() {
   curl --silent --fail --cacert "$bench/certs/ca.crt" --header 'Content-Type: application/json' \
-    --data-binary "@$bench/review.json" "$(url_of "$1")"
+    --data-binary "@$(review_of "$1" 100)" --output "$bench/$1.answer" "$(url_of "$1")"
 }
 
-# The response must allow the write and, except for body_only, hint every endpoint.
+# check SERVER HINTS: the response must allow the write and add this many hints.
 check() {
-  case $1 in body_only) hints=0 ;; *) hints=$endpoints ;; esac
+  wait_until "$1" post_review "$1"
   grep -q '"allowed":true' "$bench/$1.answer" || fail "$1 does not allow the write: $(head -c 500 "$bench/$1.answer")"
   given=$(sed -n 's/.*"patch":"\([^"]*\)".*/\1/p' "$bench/$1.answer" | base64 -d | grep -o '"op":"add"' | wc -l)
-  [ "$given" -eq "$hints" ] || fail "$1 gives $((given)) hints, and not $hints"
-  say "$1 answers on port $(port_of "$1") with $((given)) hints"
+  [ "$given" -eq "$2" ] || fail "$1 gives $given hints, and not $2"
+}
+
+start_servers() {
+  for size in $sizes; do
+    "$peers" review --endpoints "$size" --out "$(review_of zonewise "$size")" >&2
+    "$peers" review --endpoints "$size" --manual --out "$(review_of validate "$size")" >&2
+  done
+  start_zonewise --from-files "$cluster" --validation warn
+  for file in pid log; do ln -sf zonewise.$file "$bench/validate.$file"; done
+  start body_only "$(executable body_only)" "127.0.0.1:$((port + 3))" "$certificate" "$key"
+  start peer "$peers" serve --bind "127.0.0.1:$((port + 4))" --nodes "$cluster" \
+    --tls-cert-file "$certificate" --tls-private-key-file "$key"
+  check zonewise 100
+  check validate 0
+  curl --silent "$admin/metrics" | grep -q 'webhook="validate".*decision="Allowed",reason=""' || fail 'the hints were not validated'
+  check body_only 0
+  check peer 100
 }
 
 # --- Measuring -------------------------------------------------------------------------------------------------------
 
-# load SERVER SECONDS: runs wrk and prints the result line of review.lua.
-load() {
-  wrk --threads "$threads" --connections "$connections" --duration "${2}s" --latency \
-    --script benches/review.lua "$(url_of "$1")" -- "$bench/review.json" | grep '^load: ' || fail "wrk can't load $1"
-}
-
-# CPU time of a process in hundredths of a second; empty without /proc.
-cpu_of() {
-  awk '{print $14 + $15}' "/proc/$1/stat" 2>/dev/null || true
-}
-
-# Adds one line to a server's measurements: requests/s, p50, p99, requests, errors, CPU microseconds per request.
+# measure SERVER SIZE: adds a line with requests/s, p50, p99 and CPU microseconds per request.
 measure() {
-  pid=$(cat "$bench/$1.pid")
-  load "$1" "$warm_up" >/dev/null
-  before=$(cpu_of "$pid")
-  line=$(load "$1" "$duration")
-  after=$(cpu_of "$pid")
-  say "  $1 ${line#load: }"
-  echo "$line" | tr -d ',' | awk -v cpu="${before:+$(((after - before) * 10000))}" \
-    '{print $2, $5, $8, $10, $12, cpu / $10}' >>"$bench/$1.measured"
+  before=$(cpu_of "$1")
+  line=$(wrk --threads 2 --connections 8 --duration "${duration}s" --timeout 10s --script benches/review.lua \
+    "$(url_of "$1")?timeout=10s" -- "$(review_of "$1" "$2")" | grep '^load: ') || fail "wrk can't load $1"
+  say "  $1, $2 endpoints: ${line#load: }"
+  case $line in *' 0 errors') ;; *) fail "$1 did not answer all requests with 200" ;; esac
+  echo "$line" | tr -d ',' | awk -v cpu=$(($(cpu_of "$1") - before)) '{print $2, $5, $8, 1000 * cpu / $10}' >>"$bench/$1-$2.measured"
 }
 
-measure_all() {
-  for server in $servers; do : >"$bench/$server.measured"; done
-  round=1
-  while [ "$round" -le "$rounds" ]; do
-    say "Round $round of $rounds, ${warm_up} s + ${duration} s each:"
-    for server in $servers; do measure "$server"; done
-    round=$((round + 1))
-  done
-  for server in $servers; do
-    [ "$(column "$server" 5 | sort -n | tail -n 1)" = 0 ] || fail "$server did not answer all requests with 200"
-    ps -o rss= -p "$(cat "$bench/$server.pid")" | awk '{print $1 / 1024}' >"$bench/$server.rss"
+measure_requests() {
+  rm -f "$bench"/*.measured
+  for round in $(seq "$rounds"); do
+    say "Round $round of $rounds:"
+    for size in $sizes; do
+      for server in $servers; do measure "$server" "$size"; done
+    done
   done
 }
 
-measure_planners() {
-  say 'Timing the planners …'
-  : >"$bench/addhints"
-  cargo bench --quiet --bench planner >"$bench/planner.log" 2>&1 || fail "the planner's benchmark: see $bench/planner.log"
-  for _ in 1 2 3; do "$peers" addhints >>"$bench/addhints"; done
+measure_admission() {
+  start_control_plane
+  say 'Calling the webhooks from the API server …'
+  "$peers" admission --kubeconfig "$kubeconfig" --ca "$bench/certs/ca.crt" \
+    --urls "$(url_of noop),$(url_of body_only),$(url_of zonewise),$(url_of peer)" >"$bench/admission"
+}
+
+measure_functions() {
+  say 'Timing the functions, for about two minutes …'
+  for name in mutate planner; do
+    CRITERION_HOME=$target/criterion "$(executable $name)" --bench --warm-up-time 0.3 --measurement-time 1 --nresamples 2000 \
+      '^(auto|decide|large|evaluate_all/100000|stage)' >"$bench/$name.log" 2>&1 || fail "see $bench/$name.log"
+  done
+  for _ in 1 2 3; do "$peers" addhints; done >"$bench/addhints"
 }
 
 # --- Reporting -------------------------------------------------------------------------------------------------------
-
-column() {
-  cut -d ' ' -f "$2" "$bench/$1.measured"
-}
 
 median() {
   sort -g | awk '{value[NR] = $1} END {print (value[int((NR + 1) / 2)] + value[int(NR / 2) + 1]) / 2}'
 }
 
-# The median of a column of a server's measurements.
-median_of() {
-  column "$1" "$2" | median
+# measured SERVER SIZE COLUMN
+measured() {
+  cut -d ' ' -f "$3" "$bench/$1-$2.measured" | median
 }
 
-ratio() {
-  awk -v a="$1" -v b="$2" -v digits="$3" 'BEGIN {printf "%.*f", digits, a / b}'
+# throughput SERVER BASELINE SIZE
+throughput() {
+  calc 2 "$(measured "$1" "$3" 1) / $(measured "$2" "$3" 1)"
 }
 
-# Criterion's median in nanoseconds.
-criterion() {
-  sed 's/.*"median":{"confidence_interval":{[^}]*},"point_estimate":\([0-9.e+]*\).*/\1/' \
-    "$target/criterion/$1/$2/new/estimates.json"
+# Criterion's median in microseconds.
+micros() {
+  calc 2 "$(sed 's/.*"median":{"confidence_interval":{[^}]*},"point_estimate":\([0-9.e+]*\).*/\1/' \
+    "$target/criterion/$1/new/estimates.json") / 1000"
+}
+
+millis() {
+  calc 3 "$(micros "$1") / 1000"
 }
 
 addhints() {
-  sed -n "s/.*\"endpoints\":$1,\"nanosecondsPerOperation\":\([0-9.e+]*\).*/\1/p" "$bench/addhints" | median
+  calc 1 "$(sed -n "s/.*\"endpoints\":$1,\"nanosecondsPerOperation\":\([0-9.e+]*\).*/\1/p" "$bench/addhints" | median) / 1000"
 }
 
-name_of() {
-  case $1 in
-    zonewise) echo 'zonewise' ;;
-    body_only) echo 'axum, reads the body only' ;;
-    peer) echo 'controller-runtime with topologycache' ;;
-  esac
+speedup() {
+  calc 1 "$(addhints "$2") / $(micros "$1/$2")"
 }
 
 server_row() {
-  column "$1" 1 | sort -g >"$bench/sorted"
-  printf '| %s | %.0f | %.0f to %.0f | %.2f | %.2f | %s | %.0f |\n' "$(name_of "$1")" "$(median <"$bench/sorted")" \
-    "$(head -n 1 "$bench/sorted")" "$(tail -n 1 "$bench/sorted")" "$(median_of "$1" 2)" "$(median_of "$1" 3)" \
-    "$(median_of "$1" 6 | awk '{printf "%s", ($1 ? int($1 + 0.5) : "unknown")}')" "$(cat "$bench/$1.rss")"
+  row "$2" $(for size in $sizes; do calc 0 "$(measured "$1" "$size" 1)"; echo; done) \
+    "$(calc 2 "$(measured "$1" 100 2)")" "$(calc 2 "$(measured "$1" 100 3)")"
+}
+
+stage_row() {
+  total=$(measured zonewise "$1" 4) read=$(measured body_only "$1" 4)
+  stages=$(for stage in parse decide patch encode; do calc 1 "$(micros "stage/$stage/$1")"; echo; done)
+  row "$1" "$(calc 0 "$read")" $stages "$(calc 0 "$total - $read $(printf -- '- %s ' $stages)")" "$(calc 0 "$total")"
 }
 
 planner_row() {
-  printf '%s %s %s %s %s\n' "$1" "$(addhints "$1")" "$(criterion decide_one_slice "$1")" "$(criterion decide "$1")" \
-    "$(criterion auto "$1")" |
-    awk '{printf "| %d | %.1f | %.2f | %.1f | %.2f | %.1f | %.2f |\n", $1, $2 / 1e3, $5 / 1e3, $2 / $5, $3 / 1e3, $2 / $3, $4 / 1e3}'
+  row "$1" "$(addhints "$1")" "$(micros "auto/$1")" "$(speedup auto "$1")" \
+    "$(micros "decide_one_slice/$1")" "$(speedup decide_one_slice "$1")" "$(micros "decide/$1")"
 }
 
-# verdict NAME RESULT MINIMUM: prints a table row.
-verdict() {
-  printf '| %s | %s | %s | %s |\n' "$1" "$3" "$2" "$(awk -v a="$2" -v b="$3" 'BEGIN {print (a >= b ? "yes" : "no")}')"
+growth() {
+  header endpoints 'a review' 'an evaluation' 'an evaluation before the first hints' 'a review with a duplicate address'
+  for size in 12 100 1000 10000 40000; do
+    row $size $(for name in review evaluate evaluate_bare review_duplicate; do millis "large/$name/$size"; echo; done)
+  done
 }
 
-worst_planner_ratio() {
-  for size in 12 100 1000; do ratio "$(addhints $size)" "$(criterion auto $size)" 1; echo; done | sort -g | head -n 1
+# zonewise's mean relative to the no-op's, with this many hints missing.
+admission() {
+  awk -v missing="$1" '$1 == missing {printf "%.2f", $4 / $2}' "$bench/admission"
 }
 
 report() {
   cat <<END
-## Requests
+Requests per second over 8 TLS connections, as medians of $rounds rounds. The latencies are for 100 endpoints.
 
-An UPDATE review with $endpoints endpoints ($(wc -c <"$bench/review.json" | tr -d ' ') bytes) over TLS, $connections connections, $threads wrk threads on the same machine;
-$rounds rounds of $duration s, each server in turn; medians.
+$(header server '12 endpoints' 100 1000 'p50 ms' 'p99 ms')
+$(server_row zonewise 'zonewise, `/mutate`')
+$(server_row validate 'zonewise, `/validate`')
+$(server_row body_only 'axum, reads the body only')
+$(server_row peer 'controller-runtime with topologycache')
 
-| server | requests/s | min to max | p50 ms | p99 ms | CPU µs a request | resident MiB |
-|---|--:|--:|--:|--:|--:|--:|
-$(for server in $servers; do server_row "$server"; done)
+CPU microseconds for one request to \`/mutate\`:
 
-## Planning
+$(header endpoints read parse decide patch encode 'write and the rest' total)
+$(for size in $sizes; do stage_row "$size"; done)
 
-Microseconds. AddHints is Kubernetes' own: from slices of 100 endpoints and the zones' capacity to a hint for each endpoint.
-The planner goes from the endpoints' zones to a hint for each. A decision also looks the Service up, merges its slices and keeps
-hints; it does so for one slice, as in a request. With all endpoints in that slice, it is comparable to AddHints.
+The mean of \`apiserver_admission_webhook_admission_duration_seconds\` for 100 endpoints, in milliseconds:
 
-| endpoints | AddHints | planner | times faster | a decision on all | times faster | a decision on one slice of 100 |
-|--:|--:|--:|--:|--:|--:|--:|
-$(for size in 12 100 1000; do planner_row "$size"; done)
+$(header 'hints to add' 'Go no-op' 'axum, reads only' zonewise 'Go peer')
+$(while read -r line; do row $line; done <"$bench/admission")
 
-## Targets
+Microseconds to compute hints:
 
-| | target | reached | |
-|---|--:|--:|--:|
-$(verdict 'requests/s, times the peer' "$(ratio "$(median_of zonewise 1)" "$(median_of peer 1)" 1)" 10)
-$(verdict 'requests/s, of reading the body only' "$(ratio "$(median_of zonewise 1)" "$(median_of body_only 1)" 2)" 0.4)
-$(verdict 'planner, times AddHints, at the least' "$(worst_planner_ratio)" 10)
+$(header endpoints AddHints planner 'times faster' 'a decision on all' 'times faster' 'a decision on one slice of 100')
+$(for size in $sizes; do planner_row "$size"; done)
 
-$(uname -sm), $(getconf _NPROCESSORS_ONLN) processors$(sed -n 's/^model name[^:]*:/,/p' /proc/cpuinfo 2>/dev/null | head -n 1);
-$(rustc --version | cut -d ' ' -f 1,2), $(go version | cut -d ' ' -f 3);
-load average $load_before before and$(uptime | sed 's/.*average[s]*://') after.
+Milliseconds for one Service in slices of 100:
+
+$(growth)
+
+$(header '' target measured met)
+$(verdict 'requests/s relative to the peer, 100 endpoints' "$(throughput zonewise peer 100)" 'at least' 10)
+$(verdict '… to reading only, 100 endpoints' "$(throughput zonewise body_only 100)" 'at least' 0.50)
+$(verdict '… to reading only, 1,000 endpoints' "$(throughput zonewise body_only 1000)" 'at least' 0.45)
+$(verdict '`/validate` relative to `/mutate`, 100 endpoints' "$(throughput validate zonewise 100)" 'at least' 1)
+$(verdict "the API server's time relative to the no-op, no patch" "$(admission 0)" 'at most' 1.2)
+$(verdict '… with 100 hints to add' "$(admission 100)" 'at most' 1.2)
+$(verdict 'lowest speedup of the planner' "$(for size in $sizes; do speedup auto "$size"; echo; done | sort -g | head -n 1)" 'at least' 10)
+$(verdict 'a review with 40,000 endpoints, ms' "$(millis large/review/40000)" 'at most' 1.5)
+$(verdict 'an evaluation of 40,000 endpoints, ms' "$(calc 1 "$(millis large/evaluate/40000)")" 'at most' 60)
+$(verdict 'an evaluation of 100,000 Services, ms' "$(calc 0 "$(millis evaluate_all/100000)")" 'at most' 300)
+$(verdict 'the binary, MB' "$(calc 1 "$(wc -c <"$zonewise") / 1e6")" 'at most' 14)
+$(verdict 'packages to compile' "$(cargo tree --edges no-dev --prefix none | cut -d ' ' -f 1,2 | sort -u | wc -l)" 'at most' 280)
+
+$(machine)
 END
 }
 
-need go 'see https://go.dev/doc/install'
-need curl 'apt-get install -y curl, or brew install curl'
-need wrk 'apt-get install -y wrk, or brew install wrk'
+need wrk 'apt-get install -y wrk'
+# The benchmarks also build the binary, but with the features of dev-dependencies, so they come first.
+build_benchmarks
 build
-prepare
-for server in $servers; do
-  start "$server"
-  check "$server"
-done
-load_before=$(uptime | sed 's/.*average[s]*: *//')
-measure_all
-measure_planners
-report | tee "$bench/results.md"
-say "These tables are in $bench/results.md."
+start_servers
+measure_requests
+measure_admission
+stop_all
+measure_functions
+growth | awk -f benches/plot.awk -v title='Time for one Service in slices of 100' -v unit=ms >"$bench/growth.svg"
+publish results.md
+say "These tables are in $bench/results.md, and the plot is in growth.svg."

@@ -48,13 +48,7 @@ func runFill(ctx context.Context, args []string, out io.Writer) error {
 	if *nodes < len(filledZones) || *services < 0 {
 		return fmt.Errorf("fill: --nodes is at least %d and --services at least 0", len(filledZones))
 	}
-	config, err := clientcmd.BuildConfigFromFlags("", *kubeconfig)
-	if err != nil {
-		return fmt.Errorf("--kubeconfig: %w", err)
-	}
-	config.QPS = -1
-	config.ContentType = runtime.ContentTypeProtobuf
-	clients, err := kubernetes.NewForConfig(config)
+	clients, err := connect(*kubeconfig)
 	if err != nil {
 		return err
 	}
@@ -75,6 +69,18 @@ func runFill(ctx context.Context, args []string, out io.Writer) error {
 		fmt.Fprintf(out, "%d %s\n", step.count, step.what)
 	}
 	return nil
+}
+
+func connect(kubeconfig string) (kubernetes.Interface, error) {
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	if err != nil {
+		return nil, fmt.Errorf("--kubeconfig: %w", err)
+	}
+	config.QPS = -1
+	// zonewise treats the writes of people differently.
+	config.Impersonate.UserName, config.Impersonate.Groups = controllerUser().Username, []string{"system:masters"}
+	config.ContentType = runtime.ContentTypeProtobuf
+	return kubernetes.NewForConfig(config)
 }
 
 func inParallel(ctx context.Context, count int, write func(ctx context.Context, number int) error) error {
@@ -102,14 +108,17 @@ func (f *filler) writeNamespace(ctx context.Context, number int) error {
 }
 
 func (f *filler) writeNode(ctx context.Context, number int) error {
-	nodes := f.clients.CoreV1().Nodes()
-	node := filledNode(number)
-	created, err := nodes.Create(ctx, node, metav1.CreateOptions{FieldManager: kubeletManager})
+	_, err := f.clients.CoreV1().Nodes().Create(ctx, filledNode(number), metav1.CreateOptions{FieldManager: kubeletManager})
 	if err != nil {
 		return err
 	}
-	created.Status = filledNodeStatus(number, f.now)
-	_, err = nodes.UpdateStatus(ctx, created, metav1.UpdateOptions{FieldManager: kubeletManager})
+	return f.heartbeat(ctx, number)
+}
+
+func (f *filler) heartbeat(ctx context.Context, number int) error {
+	node := filledNode(number)
+	node.Status = filledNodeStatus(number, f.now)
+	_, err := f.clients.CoreV1().Nodes().UpdateStatus(ctx, node, metav1.UpdateOptions{FieldManager: kubeletManager})
 	return err
 }
 

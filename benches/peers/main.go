@@ -18,12 +18,15 @@ import (
 const usage = `Usage: peers COMMAND [flags]
 
 Commands:
-  serve      answer admission reviews of EndpointSlices at POST /mutate with Kubernetes' hints
+  serve      answer admission reviews of EndpointSlices at POST /mutate with Kubernetes' hints; /noop only allows them
   addhints   time Kubernetes' AddHints, one JSON line for each number of endpoints
   review     write the admission review that an API server sends for an EndpointSlice update
   replicas   write Kubernetes' hints for 2 to 15 pods that are spread evenly over 2 to 4 zones, one JSON line each
   replay     play traces of zonewise simulate through Kubernetes' EndpointSlice reconciler, and measure its hints
   fill       make the Nodes, Services and EndpointSlices of a large cluster
+  files      write that cluster as JSON files
+  churn      send heartbeats and roll out Services in that cluster
+  admission  time webhooks with the API server's own histogram
   caches     hold a cluster's Nodes, Services and EndpointSlices in controller-runtime's caches
 
 peers COMMAND --help shows the flags of a command.
@@ -33,13 +36,16 @@ peers COMMAND --help shows the flags of a command.
 type command func(ctx context.Context, args []string, out io.Writer) error
 
 var commands = map[string]command{
-	"serve":    runServe,
-	"addhints": runAddHints,
-	"review":   runReview,
-	"replicas": runReplicas,
-	"replay":   runReplay,
-	"fill":     runFill,
-	"caches":   runCaches,
+	"serve":     runServe,
+	"addhints":  runAddHints,
+	"review":    runReview,
+	"replicas":  runReplicas,
+	"replay":    runReplay,
+	"fill":      runFill,
+	"churn":     runChurn,
+	"files":     runFiles,
+	"admission": runAdmission,
+	"caches":    runCaches,
 }
 
 func main() {
@@ -57,7 +63,7 @@ func main() {
 
 func run(ctx context.Context, args []string, out io.Writer) error {
 	if len(args) == 0 {
-		return errors.New("no command given; it is one of serve, addhints, review, replicas, replay, fill and caches")
+		return errors.New("no command given; peers --help lists the commands")
 	}
 	switch args[0] {
 	case "help", "-h", "--help":
@@ -66,7 +72,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	command, ok := commands[args[0]]
 	if !ok {
-		return fmt.Errorf("unknown command %q; it is one of serve, addhints, review, replicas, replay, fill and caches", args[0])
+		return fmt.Errorf("unknown command %q; peers --help lists the commands", args[0])
 	}
 	return command(ctx, args[1:], out)
 }

@@ -35,6 +35,7 @@ func runReview(_ context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("review", flag.ContinueOnError)
 	endpoints := flags.Int("endpoints", 100, "`number` of endpoints in the slice, from 1 to 1000")
 	zones := flags.String("zones", "zone-a,zone-b,zone-c", "`zones` of the endpoints, with commas between them")
+	manual := flags.Bool("manual", false, "a person makes the update, and adds hints")
 	path := flags.String("out", "", "`file` to write")
 	if err := parse(flags, args); err != nil {
 		return err
@@ -46,7 +47,12 @@ func runReview(_ context.Context, args []string, out io.Writer) error {
 	if slices.Contains(names, "") {
 		return fmt.Errorf("review: --zones has an empty name: %q", *zones)
 	}
-	body, err := encode(newReview(*endpoints, names))
+	review := newReview(*endpoints, names)
+	if *manual {
+		review.Request.UserInfo = authenticationv1.UserInfo{Username: "jane"}
+		hintByCPU(review.Request.Object.Object.(*discoveryv1.EndpointSlice), names)
+	}
+	body, err := encode(review)
 	if err != nil {
 		return err
 	}
@@ -55,6 +61,14 @@ func runReview(_ context.Context, args []string, out io.Writer) error {
 	}
 	_, err = fmt.Fprintf(out, "%s: %d endpoints, %d bytes\n", *path, *endpoints, len(body))
 	return err
+}
+
+// hintByCPU gives the first zone twice as many endpoints as each other zone, which matches the CPU in cluster.yaml.
+func hintByCPU(slice *discoveryv1.EndpointSlice, zones []string) {
+	for i := range slice.Endpoints {
+		zone := zones[i%(len(zones)+1)%len(zones)]
+		slice.Endpoints[i].Hints = &discoveryv1.EndpointHints{ForZones: []discoveryv1.ForZone{{Name: zone}}}
+	}
 }
 
 // encode returns a review as an API server's webhook client puts it on the wire: compact JSON and a line feed.

@@ -53,6 +53,8 @@ func runServe(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	server.Register("/mutate", &webhook.Admission{Handler: hinter})
+	allow := func(context.Context, admission.Request) admission.Response { return admission.Allowed("") }
+	server.Register("/noop", &webhook.Admission{Handler: admission.HandlerFunc(allow)})
 	return serve(ctx, server, certificate, out)
 }
 
