@@ -78,7 +78,9 @@ impl Objects {
     /// [`FileError`], with the file and the position.
     pub fn read(paths: &[PathBuf]) -> Result<Self, FileError> {
         let mut objects = Self::default();
-        objects.add(read(paths)?);
+        for file in read(paths)? {
+            objects.add(file);
+        }
         Ok(objects)
     }
 
@@ -130,7 +132,7 @@ impl Objects {
 
 /// Objects from files, reduced to the fields that zonewise uses.
 #[derive(Debug)]
-pub struct LeanObjects(Vec<(Resource, LeanObject)>);
+pub struct LeanObjects(ObjectsByFile<LeanObject>);
 
 #[derive(Debug)]
 enum LeanObject {
@@ -152,7 +154,7 @@ impl LeanObjects {
     /// Replaces the contents of the store with these objects.
     pub fn apply(self, writer: &mut Writer, now: Timestamp) {
         writer.replace_all(now, |writer| {
-            for (_, object) in self.0 {
+            for (_, object) in self.0.into_iter().flatten() {
                 match object {
                     LeanObject::Node(node) => writer.apply_node(&node, now),
                     LeanObject::Namespace(namespace) => writer.apply_namespace(&namespace),
@@ -199,15 +201,19 @@ pub fn typed_slice(value: &Value) -> Option<EndpointSlice<Box<str>>> {
     serde::Deserialize::deserialize(value).ok()
 }
 
-fn read<T: FromObject>(paths: &[impl AsRef<Path>]) -> Result<Vec<(Resource, T)>, FileError> {
+/// One growing list would leave large holes in the heap.
+type ObjectsByFile<T> = Vec<Vec<(Resource, T)>>;
+
+fn read<T: FromObject>(paths: &[impl AsRef<Path>]) -> Result<ObjectsByFile<T>, FileError> {
     let mut objects = Vec::new();
     for path in paths {
         for file in expand(path.as_ref())? {
-            objects.append(&mut read_text(&file, &read_file(&file)?)?);
+            objects.push(read_text(&file, &read_file(&file)?)?);
         }
     }
     if objects
         .iter()
+        .flatten()
         .all(|(resource, _)| *resource == Resource::Namespaces)
     {
         let files: Vec<String> = paths.iter().map(|path| label(path.as_ref())).collect();
@@ -450,7 +456,7 @@ mod tests {
         full.add_text(Path::new("x"), text).unwrap();
         let lean = |text| {
             let mut writer = Writer::new(StoreRules::default());
-            let objects = LeanObjects(read_text(Path::new("x"), text).unwrap());
+            let objects = LeanObjects(vec![read_text(Path::new("x"), text).unwrap()]);
             objects.apply(&mut writer, now);
             writer
         };
