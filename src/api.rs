@@ -25,7 +25,7 @@ pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
 pub(crate) const PAGE_SIZE: u32 = 100;
 
 /// The delays between retries, as in client-go's Reflector: they double from 0.8 s to 30 s, plus up to 100% jitter.
-/// They start over after two minutes without a retry.
+/// The delay resets after two minutes without a retry.
 #[derive(Debug, Default)]
 pub(crate) struct Backoff(Option<(ExponentialBackoff, Instant)>);
 
@@ -101,7 +101,6 @@ impl ApiError {
     }
 
     /// The error message, with a remedy if one is known. `needs` names the permission that the call requires.
-    #[must_use]
     pub(crate) fn with_remedy(&self, needs: &str) -> String {
         match self {
             Self::Forbidden(_) => format!("{self}; zonewise needs permission to {needs}"),

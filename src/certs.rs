@@ -35,7 +35,6 @@ impl CertificateError {
 }
 
 /// The crypto provider for all TLS connections.
-#[must_use]
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
@@ -45,9 +44,7 @@ pub fn provider() -> Arc<CryptoProvider> {
 pub struct Bundle {
     /// The CA's certificate: for the `caBundle` of webhook configurations.
     pub ca: String,
-    /// The server's certificate.
     pub certificate: String,
-    /// The server's private key.
     pub key: String,
 }
 
@@ -71,10 +68,9 @@ pub struct Validity {
 impl Validity {
     /// Certificates are backdated to tolerate clock skew. Renewal depends only on the expiry, so backdating is safe for
     /// short lifetimes too.
-    pub const BACKDATE: Duration = Duration::HOUR;
+    pub(crate) const BACKDATE: Duration = Duration::HOUR;
 
     /// From an hour before `now` until `lifetime` after it.
-    #[must_use]
     pub fn issued_at(now: OffsetDateTime, lifetime: Duration) -> Self {
         Self {
             from: now - Self::BACKDATE,
@@ -84,7 +80,6 @@ impl Validity {
 
     /// The time from issue to expiry, assuming [`Self::BACKDATE`]. If the certificate was not backdated, the result is
     /// one hour too short.
-    #[must_use]
     pub fn lifetime(&self) -> Duration {
         (self.until - self.from - Self::BACKDATE).max(Duration::ZERO)
     }
@@ -98,7 +93,6 @@ impl Validity {
         }
     }
 
-    #[must_use]
     pub fn contains(&self, now: OffsetDateTime) -> bool {
         self.from <= now && now < self.until
     }
@@ -140,7 +134,6 @@ pub fn make_ca(validity: Validity) -> Result<Pair, rcgen::Error> {
 }
 
 /// Eight hex digits that identify a public key in names and messages.
-#[must_use]
 pub fn fingerprint(public_key: &[u8]) -> String {
     hash(public_key)[..8].to_owned()
 }
@@ -206,8 +199,7 @@ fn common_name(name: &str) -> DistinguishedName {
 }
 
 /// Whether `name` is an IP address or a DNS name, optionally with a wildcard.
-#[must_use]
-pub fn is_server_name(name: &str) -> bool {
+pub(crate) fn is_server_name(name: &str) -> bool {
     let label = |label: &str| {
         !label.is_empty()
             && label.len() <= 63

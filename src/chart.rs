@@ -45,7 +45,6 @@ pub struct Chart<'a, P> {
 
 impl<P> Chart<'_, P> {
     /// Returns the SVG. Its title, axes and legend are text, so that a screen reader finds them.
-    #[must_use]
     pub fn draw(&self) -> String {
         let bottom = TOP + f64_of(self.panels.len()) * (PANEL + GAP) - GAP;
         let mut svg = svg_header(self, bottom + BOTTOM);

@@ -161,7 +161,6 @@ fn command() -> clap::Command {
 }
 
 /// Parses the arguments and runs the subcommand.
-#[must_use]
 pub fn main() -> ExitCode {
     let matches = plugin::as_invoked(command()).get_matches();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());

@@ -90,7 +90,6 @@ type FileState = (u64, u64, i64, i64);
 type FileState = (u64, Option<std::time::SystemTime>);
 
 impl FileStamps {
-    #[must_use]
     pub(crate) fn of(paths: &[PathBuf]) -> Self {
         #[cfg(unix)]
         use std::os::unix::fs::MetadataExt as _;

@@ -33,7 +33,6 @@ pub(crate) struct FileWatch {
 
 impl FileWatch {
     /// `paths` may be files or directories.
-    #[must_use]
     pub(crate) fn new(paths: &[PathBuf]) -> Self {
         let (sender, notices) = mpsc::channel(1);
         // If the channel is full, a notice is already waiting, so the new one can be dropped.

@@ -236,7 +236,6 @@ impl Readiness {
         self.waits_for.store(None);
     }
 
-    #[must_use]
     pub(crate) fn waits_for(&self) -> Option<Arc<String>> {
         self.waits_for.load_full()
     }
@@ -246,7 +245,6 @@ impl Readiness {
         self.shutting_down.store(true, Ordering::Release);
     }
 
-    #[must_use]
     pub(crate) fn is_shutting_down(&self) -> bool {
         self.shutting_down.load(Ordering::Acquire)
     }

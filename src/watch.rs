@@ -44,7 +44,6 @@ fn max_silence(timeout_seconds: u32) -> Duration {
 const SHORT_WATCH: Duration = Duration::from_secs(1);
 
 /// Sets client timeouts and disables kube's retries, which hide failures and obey any `Retry-After`.
-#[must_use]
 pub(crate) fn with_timeouts(mut config: kube::Config) -> kube::Config {
     config.connect_timeout = Some(Duration::from_secs(10));
     // The read timeout must exceed `max_silence`. Each request restarts it, so earlier idle time does not count.

@@ -6,7 +6,6 @@ use x509_parser::extensions::{GeneralName, GeneralSubtree, ParsedExtension, X509
 use x509_parser::x509::X509Version;
 
 /// Why an API server would reject this certificate as an issuer. The text refers to the certificate as "it".
-#[must_use]
 pub(crate) fn issuer_error(certificate: &X509Certificate<'_>) -> Option<&'static str> {
     // Go's `CheckSignatureFrom`: certificates before version 3 have no CA flag.
     if certificate.version() == X509Version::V3 && !certificate.is_ca() {

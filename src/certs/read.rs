@@ -48,8 +48,7 @@ impl Certificate {
         })
     }
 
-    #[must_use]
-    pub fn is_expired(&self, now: OffsetDateTime) -> bool {
+    pub(crate) fn is_expired(&self, now: OffsetDateTime) -> bool {
         self.validity.until <= now
     }
 }
@@ -88,7 +87,6 @@ pub(crate) fn file<T>(
 }
 
 /// Returns the certificates that parse, and whether all of them did.
-#[must_use]
 pub(crate) fn certificates(pem: &[u8]) -> (Vec<Certificate>, bool) {
     let mut all_read = true;
     let mut read = Vec::new();

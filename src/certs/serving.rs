@@ -38,13 +38,11 @@ pub(crate) fn private_key(pem: &[u8]) -> Result<PrivateKeyDer<'static>, Certific
 
 impl ServingCertificate {
     /// The chain, leaf first.
-    #[must_use]
     pub fn chain(&self) -> &[CertificateDer<'static>] {
         &self.key.cert
     }
 
     /// The leaf's expiry, in Unix seconds.
-    #[must_use]
     pub fn not_after(&self) -> i64 {
         self.not_after
     }
@@ -73,7 +71,6 @@ pub(crate) struct CurrentCertificate {
 }
 
 impl CurrentCertificate {
-    #[must_use]
     pub(crate) fn none(metrics: Metrics) -> Arc<Self> {
         Arc::new(Self {
             current: ArcSwapOption::empty(),
@@ -81,14 +78,12 @@ impl CurrentCertificate {
         })
     }
 
-    #[must_use]
     pub(crate) fn new(certificate: &ServingCertificate, metrics: Metrics) -> Arc<Self> {
         let current = Self::none(metrics);
         current.replace(certificate);
         current
     }
 
-    #[must_use]
     pub(crate) fn get(&self) -> Option<Arc<ServingCertificate>> {
         self.current.load_full()
     }

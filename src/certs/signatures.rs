@@ -27,7 +27,6 @@ pub(crate) fn verify_tls13(
 }
 
 /// The schemes for both TLS 1.2 and TLS 1.3.
-#[must_use]
 pub(crate) fn schemes() -> Vec<SignatureScheme> {
     provider()
         .signature_verification_algorithms

@@ -49,7 +49,6 @@ use crate::change_log::ChangeLog;
 use crate::telemetry::{Metrics, Readiness};
 use crate::webhook_configuration::{ConfigurationName, Trust, WebhookConfiguration};
 
-/// The certificate controller's dependencies.
 pub(crate) struct CertificateDeps {
     pub client: Client,
     pub secret: SecretName,

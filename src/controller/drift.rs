@@ -50,7 +50,6 @@ pub(crate) struct DriftSettings {
     pub(crate) webhook_configuration: Option<String>,
 }
 
-/// The controller's dependencies.
 pub(crate) struct DriftDeps {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) decisions: Arc<Settings>,

@@ -172,7 +172,6 @@ fn address_types<'a>(slices: impl Iterator<Item = &'a SliceRecord>) -> Vec<Addre
 }
 
 impl ServiceEvaluation {
-    /// The slices that were evaluated.
     pub(crate) fn slices(&self) -> impl Iterator<Item = &SliceRecord> {
         let slices = self.service.iter().flat_map(|state| state.slices.iter());
         slices.map(|slice| &**slice)

@@ -50,7 +50,7 @@ use zonewise_core::planner::reason::Reason;
 pub use self::record::CONTROLLER;
 
 /// Limits the leader to five Events per second.
-pub const POST_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const POST_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A new leader posts changes up to this age, because its predecessor may have missed them.
 const CATCH_UP: Duration = Duration::from_mins(1);
@@ -86,7 +86,6 @@ pub enum EventState {
 impl EventState {
     /// The state after a decision. `None` keeps the previous state: the condition is transient, or no decision was
     /// possible (`Kept`).
-    #[must_use]
     pub fn of(verdict: Verdict, reason: Option<&Reason>) -> Option<Self> {
         match (verdict, reason) {
             (_, Some(Reason::InvalidAnnotation { key, value, .. })) => {
@@ -109,13 +108,13 @@ pub struct PostResult {
 }
 
 impl PostResult {
-    pub const POSTED: Self = Self { result: "posted" };
+    pub(crate) const POSTED: Self = Self { result: "posted" };
     /// Another replica posted the Event, or the response to an earlier call was lost.
-    pub const EXISTS: Self = Self {
+    pub(crate) const EXISTS: Self = Self {
         result: "already_exists",
     };
     /// A permanent error; not retried.
-    pub const REFUSED: Self = Self { result: "refused" };
+    pub(crate) const REFUSED: Self = Self { result: "refused" };
     /// A transient error; retried.
     pub const FAILED: Self = Self { result: "failed" };
     pub const ALL: [Self; 4] = [Self::POSTED, Self::EXISTS, Self::REFUSED, Self::FAILED];
@@ -146,7 +145,6 @@ pub struct Events {
 }
 
 impl Events {
-    #[must_use]
     pub fn new(client: Client, instance: &str, pause: Duration, registry: &mut Registry) -> Self {
         let posted: Family<PostResult, Counter> =
             registry.add("zonewise_events", "Events posted, by result");
@@ -191,17 +189,16 @@ impl Events {
     }
 
     /// Forgets a Service that was deleted or recreated. `uid` is its old uid.
-    pub fn forget_service(&self, namespace: &str, name: &str, uid: &str) {
+    pub(crate) fn forget_service(&self, namespace: &str, name: &str, uid: &str) {
         self.journal().forget_service(namespace, name, uid);
     }
 
     /// Drops pending changes that are older than [`CATCH_UP`].
-    pub fn forget_old(&self) {
+    pub(crate) fn forget_old(&self) {
         self.journal().forget_before(Timestamp::now() - CATCH_UP);
     }
 
     /// How many calls had this result.
-    #[must_use]
     pub fn count(&self, result: PostResult) -> u64 {
         self.posted.get_or_create(&result).get()
     }

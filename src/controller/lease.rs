@@ -76,7 +76,6 @@ pub struct LeaseSettings {
 
 impl LeaseSettings {
     /// The identity is `replica`, usually the pod name, plus a random suffix.
-    #[must_use]
     pub fn new(namespace: &str, name: &str, replica: &str) -> Self {
         // A pod keeps its name when its container restarts, and two replicas may be given one name by mistake.
         let process = RandomState::new().hash_one(replica);
@@ -169,7 +168,6 @@ pub struct Elector {
 
 impl Elector {
     /// Pass a dedicated [`client`].
-    #[must_use]
     pub fn new(client: Client, settings: LeaseSettings) -> Self {
         Self {
             leases: Api::namespaced(client.clone(), &settings.namespace),
@@ -182,7 +180,6 @@ impl Elector {
         }
     }
 
-    #[must_use]
     pub fn leadership(&self) -> Leadership {
         Leadership {
             term: self.term.subscribe(),

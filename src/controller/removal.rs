@@ -26,7 +26,6 @@ pub(crate) struct Removal {
 
 impl Removal {
     /// Builds the patch for a decision without hints. Returns `None` if no endpoint has a hint.
-    #[must_use]
     pub(crate) fn of(strip: &Decision, slice: &StoredSlice) -> Option<Self> {
         let version = version_of(slice);
         let patch = patch(strip, slice, None, Some(version));
@@ -39,7 +38,6 @@ impl Removal {
     }
 
     /// Whether the patch was built for this version of the slice.
-    #[must_use]
     pub(crate) fn matches_version(&self, slice: &StoredSlice) -> bool {
         self.version == version_of(slice)
     }
@@ -78,8 +76,6 @@ pub(crate) async fn read(
     Ok(list.items.into_iter().next().map(|slice| slice.wire))
 }
 
-/// The resourceVersion of a slice.
-#[must_use]
 pub(crate) fn version_of(slice: &StoredSlice) -> &str {
     let version = slice.metadata().and_then(|m| m.resource_version.text());
     version.unwrap_or_default()

@@ -120,7 +120,6 @@ struct RetryState {
 }
 
 impl WorkQueue {
-    #[must_use]
     pub(crate) fn new(delays: Delays) -> Self {
         Self {
             delays,
@@ -308,7 +307,6 @@ impl WorkQueue {
     }
 
     /// The time of the next evaluation or resync.
-    #[must_use]
     pub(crate) fn wakes_at(&self) -> Option<Instant> {
         let due = self.schedule.first().map(|(at, _)| *at);
         let resync = self.resync_at.map(|(at, _)| at);
@@ -317,13 +315,11 @@ impl WorkQueue {
     }
 
     /// Whether slices are queued to be written.
-    #[must_use]
     pub(crate) fn has_ready(&self) -> bool {
         !self.ready.is_empty()
     }
 
     /// Counts the drifted slices that wait for a write, and the parked ones.
-    #[must_use]
     pub(crate) fn waiting_and_parked(&self) -> (usize, usize) {
         let slices = || self.services.values().flat_map(|s| s.slices.values());
         let parked = slices().filter(|slice| slice.is_parked()).count();

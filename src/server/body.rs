@@ -19,7 +19,6 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct SharedBody(Arc<Mutex<Incoming>>);
 
 impl SharedBody {
-    #[must_use]
     pub(crate) fn new(body: Incoming) -> Self {
         Self(Arc::new(Mutex::new(body)))
     }

@@ -25,7 +25,6 @@ pub(super) struct MemoryBudget {
 
 impl MemoryBudget {
     /// `bytes` is the total budget, and `largest` the maximum size of one body.
-    #[must_use]
     pub(super) fn new(bytes: usize, largest: usize) -> Self {
         Self {
             all: Pool::new(LIMIT, bytes),
@@ -34,7 +33,6 @@ impl MemoryBudget {
     }
 
     /// Returns an empty reservation for a body of `length` bytes and its response.
-    #[must_use]
     pub(super) fn reserve(&self, peer: &Arc<Peer>, length: usize) -> Reservation {
         Reservation {
             all: self.all.claim(peer),

@@ -20,7 +20,6 @@ pub(crate) struct Drain(watch::Receiver<Phase>);
 pub(crate) struct DrainControl(watch::Sender<Phase>);
 
 /// Starts in [`Phase::Serving`].
-#[must_use]
 pub(crate) fn channel() -> (DrainControl, Drain) {
     let (sender, receiver) = watch::channel(Phase::Serving);
     (DrainControl(sender), Drain(receiver))
@@ -34,7 +33,6 @@ impl DrainControl {
 
 impl Drain {
     /// Whether each response must close its connection.
-    #[must_use]
     pub(crate) fn is_draining(&self) -> bool {
         *self.0.borrow() >= Phase::Draining
     }

@@ -27,7 +27,6 @@ pub(crate) struct BodyLimits {
 
 impl BodyLimits {
     /// `max` limits the bytes of one body, and `in_flight` the bytes of all bodies and responses together.
-    #[must_use]
     pub(crate) fn new(max: usize, in_flight: usize, timeout: Duration) -> Self {
         // Large bodies may use half of the CPUs, so that other requests are not starved.
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
@@ -40,7 +39,6 @@ impl BodyLimits {
     }
 
     /// Returns the deadline of a request that starts now.
-    #[must_use]
     pub(crate) fn deadline(&self, client_timeout: Duration) -> Instant {
         const MAX_TIMEOUT: Duration = Duration::from_hours(24);
         Instant::now() + client_timeout.min(self.timeout).min(MAX_TIMEOUT)

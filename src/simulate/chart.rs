@@ -25,7 +25,6 @@ const PANELS: [Panel<Point>; 3] = [
     },
 ];
 
-#[must_use]
 pub(crate) fn draw(title: &str, lines: &[ChartLine<'_, Point>]) -> String {
     let chart = Chart {
         title,

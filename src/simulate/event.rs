@@ -71,7 +71,6 @@ pub(crate) enum Event {
 
 impl Event {
     /// The event's JSON key in a trace.
-    #[must_use]
     pub(crate) fn kind(&self) -> &'static str {
         self.into()
     }

@@ -78,7 +78,6 @@ impl SplitMix64 {
     }
 }
 
-#[must_use]
 pub(crate) fn generate(seed: u64, shape: TraceShape) -> Trace {
     let mut rng = SplitMix64(seed);
     let header = header(&mut rng, seed, shape.regions);

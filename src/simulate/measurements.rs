@@ -61,7 +61,6 @@ pub(crate) struct MeasuredState {
 impl MeasuredState {
     /// Each zone sends traffic in proportion to its caller pods. If there are no callers, traffic is proportional to
     /// the CPU of ready nodes.
-    #[must_use]
     pub(crate) fn of<'a>(
         topology: &Topology,
         endpoints: impl Iterator<Item = &'a SliceEndpoint>,

@@ -59,7 +59,6 @@ pub(crate) enum WriteKind {
 }
 
 impl Simulator {
-    #[must_use]
     pub(crate) fn new(trace: &Trace, heuristic: Heuristic, config: ReplayConfig) -> Self {
         let now = Timestamp::UNIX_EPOCH;
         let mut writer = Writer::new(config.store.clone());
@@ -93,7 +92,6 @@ impl Simulator {
         }
     }
 
-    /// Measures the stored slices.
     pub(crate) fn measure(&self) -> MeasuredState {
         let params = self.params();
         let guarantee = Guarantee {

@@ -63,7 +63,6 @@ fn text(text: &str) -> Loose<Box<str>> {
     Loose::Value(text.into())
 }
 
-#[must_use]
 pub(crate) fn to_wire(
     service: &str,
     name: &str,
@@ -107,7 +106,6 @@ pub(crate) struct SliceChanges {
 }
 
 /// Computes the writes that make the `stored` slices hold the `desired` endpoints, at most `max` per slice.
-#[must_use]
 pub(crate) fn reconcile(
     stored: &SliceMap,
     desired: Vec<SliceEndpoint>,

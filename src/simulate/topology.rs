@@ -32,7 +32,6 @@ pub(crate) struct Topology {
 }
 
 impl Topology {
-    #[must_use]
     pub(crate) fn new(zones: &[String], regions: &BTreeMap<String, String>) -> Self {
         Self {
             zones: zones.iter().cloned().collect(),
@@ -41,7 +40,6 @@ impl Topology {
         }
     }
 
-    #[must_use]
     pub(crate) fn nodes(&self) -> &BTreeMap<String, SimulatedNode> {
         &self.nodes
     }
@@ -55,12 +53,10 @@ impl Topology {
     }
 
     /// The pods by name, all of them ready.
-    #[must_use]
     pub(crate) fn pods(&self) -> &BTreeMap<String, Pod> {
         &self.pods
     }
 
-    #[must_use]
     pub(crate) fn zone_of(&self, pod: &Pod) -> &str {
         &self.nodes[&pod.node].zone
     }
@@ -76,7 +72,6 @@ impl Topology {
     }
 
     /// Sums the CPU of ready nodes. Zones without a ready node are omitted.
-    #[must_use]
     pub(crate) fn milli_cpu_by_zone(&self) -> BTreeMap<&str, u64> {
         let mut zones = BTreeMap::new();
         for node in self.ready_nodes() {

@@ -108,14 +108,12 @@ pub(crate) fn selects(selector: Option<&LabelSelector>, labels: &impl LabelSet) 
 
 impl Scope {
     /// Whether some rule covers this operation, `CREATE` or `UPDATE`, on EndpointSlices.
-    #[must_use]
     pub(crate) fn covers(&self, operation: &str) -> bool {
         let mut rules = self.rules.iter().flatten();
         rules.any(|rule| covers(rule, operation))
     }
 
     /// Whether the scope might exclude some slices.
-    #[must_use]
     pub(crate) fn is_narrow(&self) -> bool {
         let selectors = [&self.namespace_selector, &self.object_selector];
         let mut selectors = selectors.into_iter().flatten();
@@ -131,14 +129,12 @@ impl Scope {
 }
 
 /// Whether every scope might exclude some slices. False if there are no scopes.
-#[must_use]
 pub(crate) fn are_narrow(scopes: &[Scope]) -> bool {
     !scopes.is_empty() && scopes.iter().all(Scope::is_narrow)
 }
 
 /// Returns the names of the slices that all scopes certainly exclude. `service` is `namespace/name`. If the Namespace
 /// is not cached, a namespaceSelector is matched only against the Namespace's name.
-#[must_use]
 pub(crate) fn excluded<'s>(
     scopes: &[Scope],
     cluster: &Cluster,

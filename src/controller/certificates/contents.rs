@@ -19,7 +19,6 @@ pub const BUNDLE: &str = "ca.crt";
 pub const CA_KEY: &str = "ca.key";
 /// The private key of the next CA, which signs once all webhook configurations trust it.
 pub const NEXT_CA_KEY: &str = "next-ca.key";
-/// The server certificate.
 pub const CERTIFICATE: &str = "tls.crt";
 /// The private key of the server certificate.
 pub const KEY: &str = "tls.key";
@@ -56,7 +55,6 @@ pub struct ServerCertificate {
 
 impl Ca {
     /// Finds the CA that matches a private key in PEM.
-    #[must_use]
     pub fn find(bundle: &[Certificate], key: &[u8]) -> Option<Self> {
         let key = String::from_utf8(key.to_vec()).ok()?;
         let public_key = KeyPair::from_pem(&key).ok()?.subject_public_key_info();
@@ -67,15 +65,13 @@ impl Ca {
         })
     }
 
-    #[must_use]
-    pub fn is_valid(&self, now: OffsetDateTime) -> bool {
+    pub(crate) fn is_valid(&self, now: OffsetDateTime) -> bool {
         self.certificate.validity.contains(now)
     }
 }
 
 impl ServerCertificate {
     /// Parses a certificate and its key from PEM.
-    #[must_use]
     pub fn read(certificate: &[u8], key: &[u8]) -> Option<Self> {
         let (chain, private_key) = (serving::chain(certificate), serving::private_key(key));
         let serving = ServingCertificate::new(chain.ok()?, private_key.ok()?).ok()?;
@@ -88,7 +84,6 @@ impl ServerCertificate {
     }
 
     /// Whether the certificate is valid now for the configured names. It must be signed by `ca` and not outlive it.
-    #[must_use]
     pub fn is_usable(&self, ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> bool {
         self.leaf.validity.contains(now)
             && self.leaf.validity.until <= ca.certificate.validity.until
@@ -96,8 +91,12 @@ impl ServerCertificate {
             && self.is_from(&ca.certificate, rules, now)
     }
 
-    #[must_use]
-    pub fn is_from(&self, ca: &Certificate, rules: &CertificateRules, now: OffsetDateTime) -> bool {
+    pub(crate) fn is_from(
+        &self,
+        ca: &Certificate,
+        rules: &CertificateRules,
+        now: OffsetDateTime,
+    ) -> bool {
         self.check(ca, rules, now).is_ok()
     }
 
@@ -121,7 +120,6 @@ impl ServerCertificate {
 
 impl Contents {
     /// Parses the Secret's data and skips unusable entries.
-    #[must_use]
     pub fn read(data: &Data) -> Self {
         let pem = data.get(BUNDLE).map(Vec::as_slice).unwrap_or_default();
         let mut bundle: Vec<Certificate> = Vec::new();
@@ -148,7 +146,7 @@ impl Contents {
     }
 
     /// Inserts `cas` right after the signing CA and the next CA. Order matters: pruning removes CAs from the end.
-    pub fn add_cas(&mut self, cas: &[Certificate]) {
+    pub(crate) fn add_cas(&mut self, cas: &[Certificate]) {
         let (own, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.bundle)
             .into_iter()
             .partition(|ca| self.is_own(ca));
@@ -161,20 +159,17 @@ impl Contents {
     }
 
     /// Whether `certificate` is the signing CA or the next CA.
-    #[must_use]
-    pub fn is_own(&self, certificate: &Certificate) -> bool {
+    pub(crate) fn is_own(&self, certificate: &Certificate) -> bool {
         let own = [&self.signing, &self.next].into_iter().flatten();
         own.into_iter().any(|ca| ca.certificate == *certificate)
     }
 
     /// The `caBundle` for the webhook configurations.
-    #[must_use]
     pub fn bundle_pem(&self) -> String {
         pem(&self.bundle)
     }
 
     /// Returns `data` with zonewise's entries replaced by these contents. Other entries stay.
-    #[must_use]
     pub fn merged_into(&self, data: &Data) -> Data {
         let key = |ca: &Option<Ca>| ca.as_ref().map(|ca| ca.key.clone().into_bytes());
         let [certificate, private_key] = match &self.server {

@@ -49,7 +49,6 @@ pub enum CaStep {
     PromoteNext,
 }
 
-#[must_use]
 pub fn plan(
     contents: &Contents,
     rules: &CertificateRules,

@@ -60,14 +60,12 @@ impl CertificateRules {
         })
     }
 
-    #[must_use]
     pub fn names(&self) -> &[String] {
         &self.names
     }
 
     /// The names, normalized for comparison with those of a parsed certificate.
-    #[must_use]
-    pub fn normalized_names(&self) -> BTreeSet<String> {
+    pub(crate) fn normalized_names(&self) -> BTreeSet<String> {
         let normalize = |name: &String| match name.parse::<IpAddr>() {
             Ok(address) => address.to_string(),
             Err(_) => name.to_ascii_lowercase(),
@@ -76,39 +74,33 @@ impl CertificateRules {
     }
 
     /// How long a server certificate lasts.
-    #[must_use]
     pub fn lifetime(&self) -> time::Duration {
         signed(self.lifetime)
     }
 
-    #[must_use]
     pub fn ca_lifetime(&self) -> time::Duration {
         signed(self.ca_lifetime)
     }
 
     /// The polling interval. It is short enough to renew and load a certificate well before the old one expires.
-    #[must_use]
     pub fn interval(&self) -> Duration {
         (self.lifetime / 12).min(Duration::from_secs(5))
     }
 
     /// How long the webhook configurations must trust a new CA before that CA may sign certificates.
-    #[must_use]
     pub fn overlap(&self) -> Duration {
         let min = self.interval() * 4;
         (self.ca_lifetime / 12).clamp(min, Duration::from_mins(1).max(min))
     }
 
     /// How long before its expiry a certificate is renewed.
-    #[must_use]
-    pub fn renew_before(lifetime: time::Duration) -> time::Duration {
+    pub(crate) fn renew_before(lifetime: time::Duration) -> time::Duration {
         lifetime / 3
     }
 
     /// The longest plausible time until expiry. A certificate with more time left was issued with a wrong clock or a
     /// longer lifetime setting.
-    #[must_use]
-    pub fn max_remaining(lifetime: time::Duration) -> time::Duration {
+    pub(crate) fn max_remaining(lifetime: time::Duration) -> time::Duration {
         lifetime + Validity::BACKDATE
     }
 }

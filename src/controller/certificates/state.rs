@@ -28,7 +28,6 @@ pub(crate) struct ConfigurationCache {
 }
 
 impl ConfigurationCache {
-    #[must_use]
     pub(crate) fn new(names: Vec<ConfigurationName>) -> Self {
         let unread = || ApiError::Transport("not read yet".to_owned());
         let unread: Vec<ConfigurationRead> = names.iter().map(|_| Err(unread())).collect();
@@ -66,7 +65,6 @@ impl ConfigurationCache {
     }
 
     /// Whether any configuration trusts `ca` or could not be read.
-    #[must_use]
     pub(crate) fn may_trust_ca(&self, ca: &Certificate) -> bool {
         self.latest().any(|(_, seen)| match seen {
             Ok(configuration) => configuration.trusts_ca(ca),
@@ -93,7 +91,6 @@ impl TrustTimes {
         self.0 = noted.collect();
     }
 
-    #[must_use]
     pub(crate) fn trusted_for(&self, key: &[u8], time: Duration, at: Instant) -> bool {
         let mut known = self.0.iter();
         known.any(|(known, since)| known == key && at.duration_since(*since) >= time)
@@ -131,19 +128,16 @@ impl LastGoodBundle {
 
     /// Whether `bundle` lacks the last signing CA, unless that CA expired. Rotation does not cause this: replicas see
     /// the new CA long before the old one is removed.
-    #[must_use]
     pub(crate) fn is_missing_in(&self, bundle: &[Certificate], now: OffsetDateTime) -> bool {
         let signing = self.signing.as_ref();
         signing.is_some_and(|ca| !ca.is_expired(now) && !bundle.contains(ca))
     }
 
-    #[must_use]
     pub(crate) fn bundle(&self) -> &[Certificate] {
         &self.bundle
     }
 
     /// Returns `contents`, plus the remembered CAs if the last signing CA is missing.
-    #[must_use]
     pub(crate) fn added_to(&self, contents: &Contents, now: OffsetDateTime) -> Contents {
         let mut all = contents.clone();
         if self.is_missing_in(&all.bundle, now) {
@@ -186,7 +180,6 @@ impl BundleWrites {
     }
 
     /// True unless this replica recently wrote the configuration's bundle.
-    #[must_use]
     pub(crate) fn is_stable(&self, name: &str, now: Instant) -> bool {
         let write = self.0.get(name);
         write.is_none_or(|(_, write)| !write.is_recent(now))

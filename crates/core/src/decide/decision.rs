@@ -144,7 +144,6 @@ impl Decision {
     }
 
     /// The zone weights used for the decision, in zone order.
-    #[must_use]
     pub fn weights(&self) -> Vec<u64> {
         self.params.as_ref().map_or_else(
             || self.capacity.weights.to_vec(),

@@ -62,7 +62,7 @@ impl EndpointZone {
 /// An endpoint in one of the slices.
 #[derive(Debug, Clone, Copy)]
 pub struct SliceEntry<'a> {
-    /// The endpoint.
+    /// As it appears in this slice; a duplicate in another slice may differ.
     pub record: &'a EndpointRecord,
     /// The index of the slice.
     pub slice: usize,

@@ -40,7 +40,6 @@ pub struct Policy {
 
 impl Policy {
     /// Resolves the policy of the Service `name` (`namespace/name`).
-    #[must_use]
     pub fn resolve(
         name: &str,
         service: &ServiceRecord,
@@ -77,7 +76,6 @@ impl Policy {
 
     /// Like [`Self::resolve`], but also derives zone weights from the callers, and checks that the zones in
     /// `zone-weights` exist. An unknown Service is treated as one without annotations.
-    #[must_use]
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
         let known = snapshot
@@ -100,14 +98,7 @@ impl Policy {
         Self { params, ..policy }
     }
 
-    /// The reason, if the policy allows no plan.
-    #[must_use]
-    pub fn reason(&self) -> Option<&Reason> {
-        self.params.as_ref().err().map(|no_plan| &no_plan.reason)
-    }
-
     /// The plan parameters, if the policy allows a plan.
-    #[must_use]
     pub fn params(self) -> Option<PlanParams> {
         self.params.ok()
     }
@@ -145,7 +136,6 @@ pub struct PlanParams {
 
 impl PlanParams {
     /// The zones with this Service's weights.
-    #[must_use]
     pub fn zones<'a>(&self, capacity: &'a MeasuredCapacity) -> Zones<'a> {
         let weights = self.zone_weights.as_ref();
         Zones::of(capacity, weights.map(|(_, weights)| &**weights))
@@ -169,7 +159,6 @@ pub enum OptInSource {
 
 impl OptInSource {
     /// The name used in JSON and messages.
-    #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
             Self::TopologyAwareHints => "topology-aware-hints",

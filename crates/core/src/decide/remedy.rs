@@ -38,7 +38,6 @@ const PERCENT: u32 = 10_000;
 /// For an opted-in Service without hints, finds the smallest change of each kind that would give it hints.
 ///
 /// Returns nothing if no change is needed. The Service then gets hints when its slices are next written.
-#[must_use]
 pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     let joined = trial.joined();
     let Some(params) = trial.params().filter(|_| joined.quality().is_none()) else {
@@ -54,8 +53,11 @@ pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     let found = found.into_iter().flatten();
     // For speed, the search merges slices that have the same ports. A remedy may still fail for the real slices.
     let verified = found.filter_map(|remedy| remedy.verify(trial));
-    let overlap = (params.heuristic != Heuristic::Overlap).then(|| overlap(trial));
-    verified.chain(overlap.flatten()).collect()
+    let overlap = (params.heuristic != Heuristic::Overlap)
+        .then(|| trial.with_heuristic(Heuristic::Overlap).quality());
+    verified
+        .chain(overlap.flatten().map(Remedy::Overlap))
+        .collect()
 }
 
 impl Remedy {
@@ -76,15 +78,7 @@ impl Remedy {
     }
 }
 
-/// Suggests Overlap if it would give the Service hints.
-#[must_use]
-pub fn overlap(trial: &Trial<'_>) -> Option<Remedy> {
-    let quality = trial.with_heuristic(Heuristic::Overlap).quality()?;
-    Some(Remedy::Overlap(quality))
-}
-
 /// Finds the lowest threshold that adds 10 percentage points to `in_zone`. If the threshold is 20%, tries 21% to 30%.
-#[must_use]
 pub fn higher_threshold(trial: &Trial<'_>, in_zone: f64) -> Option<Remedy> {
     let joined = trial.joined();
     let threshold = trial.params()?.threshold;
@@ -272,7 +266,6 @@ pub struct TradeOff {
 
 impl TradeOff {
     /// The point of a Service that has `quality` at `threshold`. It names a lower threshold if that changes nothing.
-    #[must_use]
     pub fn current(trial: &Trial<'_>, quality: Quality, threshold: Threshold) -> Self {
         let lowest = Self::of(quality, threshold);
         if lowest.threshold == threshold || lowest.verify(trial) == Some(lowest) {
@@ -298,7 +291,6 @@ impl TradeOff {
     }
 
     /// Whether `self` has at least the in-zone share of `other`, at the same or a lower threshold.
-    #[must_use]
     pub fn dominates(&self, other: &Self) -> bool {
         self.threshold <= other.threshold
             && other.quality.in_zone <= self.quality.in_zone + ROUNDING
@@ -313,7 +305,6 @@ const MAX_PLANS: u32 = 11;
 ///
 /// The search tries thresholds 1, 2, 4, … percentage points above and below `threshold`. It then tries the values in
 /// between until the budget runs out.
-#[must_use]
 pub fn trade_offs(
     trial: &Trial<'_>,
     current: Option<TradeOff>,

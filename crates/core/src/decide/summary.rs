@@ -12,7 +12,6 @@ use crate::words;
 ///
 /// `slices` are the Service's slices of one address type, after [`Decision::apply`]. Leave out ignored slices.
 /// `decision` is the decision for any one of `slices`.
-#[must_use]
 pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceRecord]) -> String {
     let weights = decision.weights();
     let ports = by_port(snapshot, slices, &weights);
@@ -101,7 +100,6 @@ fn load(overload: f64) -> String {
 }
 
 /// Formats ports as `port http` or `ports a, b`.
-#[must_use]
 pub fn port_list(ports: &[String]) -> String {
     let shown = |port: &String| {
         if port.is_empty() {

@@ -193,7 +193,6 @@ impl<'a> Trial<'a> {
     }
 
     /// The number of ready endpoints; `None` unless the trial has exactly one slice.
-    #[must_use]
     pub fn ready(&self) -> Option<u32> {
         let [slice] = self.slices.as_slice() else {
             return None;

@@ -290,7 +290,6 @@ fn small_minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) 
 ///
 /// This takes microseconds, so webhook messages can include it. `decide::remedy` starts at this number and also finds
 /// the zones for the new endpoints.
-#[must_use]
 pub fn extra_needed(weights: &[u64], endpoints: u32, threshold: Threshold) -> Option<u32> {
     const MAX_EXTRA: u32 = 1000;
     if weights.iter().all(|weight| *weight == 0) {

@@ -66,7 +66,6 @@ pub struct BelowMinimum {
 
 impl<'a> Evaluation<'a> {
     /// Takes each endpoint's own zone and hinted zones, as indices into `weights`.
-    #[must_use]
     pub fn of(
         weights: &'a [u64],
         endpoints: impl IntoIterator<Item = (Origin, ZoneSet), IntoIter: Clone>,
@@ -204,14 +203,12 @@ impl<'a> Evaluation<'a> {
     }
 
     /// How many endpoints there are.
-    #[must_use]
     pub fn endpoints(&self) -> u32 {
         self.endpoints
     }
 
     /// Whether the load ceiling holds. Auto checks each zone's minimum number of endpoints, as Kubernetes does; the
     /// other heuristics check the loads.
-    #[must_use]
     pub fn holds(&self, heuristic: Heuristic, threshold: Threshold) -> bool {
         match heuristic {
             Heuristic::Auto => self.below_minimum(threshold).next().is_none(),
@@ -220,7 +217,6 @@ impl<'a> Evaluation<'a> {
     }
 
     /// Whether every endpoint carries at most `1 + threshold` times the average load. The comparison is exact.
-    #[must_use]
     pub fn meets(&self, threshold: Threshold) -> bool {
         if let Some(regions) = &self.regions {
             return self.loads.iter().zip(regions).all(|((hints, _), region)| {
@@ -236,14 +232,12 @@ impl<'a> Evaluation<'a> {
 
     /// The busiest endpoint's load above the average, as a fraction of the average. Negative infinity without
     /// endpoints.
-    #[must_use]
     pub fn worst_overload(&self) -> f64 {
         let loads = self.loads.iter().map(|(_, load)| load - 1.0);
         loads.fold(f64::NEG_INFINITY, f64::max)
     }
 
     /// The worst overload among the endpoints that `zone` uses; `None` without endpoints.
-    #[must_use]
     pub fn overload_of(&self, zone: u16) -> Option<f64> {
         let is_unnamed = self.zones[usize::from(zone)].named_by == 0;
         let used = self.loads.iter();
@@ -252,7 +246,6 @@ impl<'a> Evaluation<'a> {
     }
 
     /// The share of the traffic that stays in its zone, from 0 to 1.
-    #[must_use]
     pub fn in_zone(&self) -> f64 {
         self.in_zone_if(true)
     }
@@ -275,7 +268,6 @@ impl<'a> Evaluation<'a> {
     }
 
     /// The figures for comparing plans.
-    #[must_use]
     pub fn quality(&self) -> Quality {
         Quality {
             worst_overload: self.worst_overload(),

@@ -36,9 +36,9 @@ impl HintMatch {
 /// A ready endpoint as kube-proxy on one node sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadyEndpoint {
-    /// Its node hints.
+    /// Whether `hints.forNodes` names the node of this kube-proxy.
     pub nodes: HintMatch,
-    /// Its zone hints.
+    /// Whether `hints.forZones` names the zone of this kube-proxy.
     pub zones: HintMatch,
 }
 

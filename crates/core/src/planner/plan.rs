@@ -37,7 +37,6 @@ pub struct Fixed {
 
 impl Fixed {
     /// All counts are zero.
-    #[must_use]
     pub fn none(zones: usize) -> Self {
         Self {
             hinted: vec![0; zones],

@@ -19,7 +19,6 @@ use crate::words::{self, MAX_LISTED, and_more};
 
 impl Shortfall {
     /// The number of zones with weight.
-    #[must_use]
     pub fn zones(&self) -> usize {
         self.weights.iter().filter(|&&weight| weight > 0).count()
     }
@@ -78,7 +77,6 @@ pub struct Overload {
 
 impl Overload {
     /// From a fraction of the average load.
-    #[must_use]
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     pub fn of(fraction: f64) -> Self {
         Self {
@@ -87,7 +85,6 @@ impl Overload {
     }
 
     /// Formats the overload as in `12.5%`.
-    #[must_use]
     pub fn percent(self) -> String {
         format!("{}%", f64::from(self.thousandths) / 10.0)
     }
@@ -95,7 +92,6 @@ impl Overload {
 
 impl Capacity {
     /// Why no Service can get hints with these nodes; `None` if the nodes allow hints.
-    #[must_use]
     pub fn obstacle(&self) -> Option<Reason> {
         if !self.culprits().is_empty() || self.zones.is_empty() {
             return Some(Reason::insufficient_node_info(&self.insufficient));
@@ -379,7 +375,6 @@ pub enum Reason {
 
 impl Reason {
     /// Builds [`Reason::InsufficientNodeInfo`] from nodes that are sorted by name.
-    #[must_use]
     pub fn insufficient_node_info(nodes: &[InsufficientNode]) -> Self {
         let named = nodes.len().min(MAX_LISTED);
         Self::InsufficientNodeInfo {
@@ -414,7 +409,6 @@ impl Reason {
     }
 
     /// The name used in JSON, metrics and logs.
-    #[must_use]
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::Shortfall(shortfall) => shortfall.kind.into(),
@@ -432,7 +426,6 @@ impl Reason {
     }
 
     /// Describes the problem, with its numbers, and what to do.
-    #[must_use]
     pub fn message(&self) -> String {
         self.to_string()
     }
@@ -583,7 +576,6 @@ fn describe(missing: &Missing) -> String {
 }
 
 /// Formats a threshold as in `33.4%`. It rounds up, so that a suggested threshold works.
-#[must_use]
 pub fn percent(threshold: Threshold) -> String {
     let tenths = threshold.millionths().div_ceil(1_000);
     format!("{}%", f64::from(tenths) / 10.0)

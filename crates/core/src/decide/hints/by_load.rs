@@ -114,7 +114,7 @@ impl PlanInput<'_> {
         let local = has_fixed.then(|| self.plan_overlap(&stored).ok()).flatten();
         let local = local.filter(|hints| self.can_write(hints));
         // Accept any safe plan, because the slices might never agree on a better one. They can store different hints
-        // for a duplicate, and each slice plans from its own copy.
+        // for a duplicate, and each slice plans from its own entry.
         if self.is_regional_plan()
             && self.set.has_duplicates()
             && let Some(hints) = local.clone().or_else(|| self.current_if_safe())

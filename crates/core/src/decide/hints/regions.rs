@@ -39,7 +39,7 @@ impl PlanInput<'_> {
             return Err(Reason::NoBetterThanNone { zoneless: None });
         }
         // Another slice may still have hints that cross regions. Only a check of the whole cluster finds them. Pass
-        // `Overlap` whatever the Service's heuristic is: its check compares loads, so it can judge any hints.
+        // `Overlap` whatever the Service's heuristic is: its check compares loads, so it can evaluate any hints.
         if !is_in_step || !self.is_safe_now(&hints, Heuristic::Overlap) {
             return Err(self.siblings_out_of_step());
         }
