@@ -43,10 +43,6 @@ pub(super) struct DecisionArgs {
     /// all hints, as in Kubernetes
     #[arg(long, default_value = "0", value_parser = values::tolerance, allow_negative_numbers = true, value_name = "FRACTION")]
     node_info_tolerance: u32,
-    /// Ignore slices with one of these values in the label endpointslice.kubernetes.io/managed-by. Use it for slices
-    /// that your data plane does not read, such as Cilium cluster mesh slices. kube-proxy reads all slices
-    #[arg(long, value_parser = values::label_value, value_delimiter = ',', value_name = "MANAGER,...")]
-    ignored_slice_managers: Vec<String>,
     /// Allow zonewise.dev/callers to name Services in other Namespaces. If false, such callers are ignored
     #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
     callers_across_namespaces: bool,
@@ -54,7 +50,7 @@ pub(super) struct DecisionArgs {
     opt_in: OptInArgs,
 }
 
-/// Flags that select the Services to hint.
+/// Flags that select the Services and slices to hint.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
 pub(super) struct OptInArgs {
@@ -65,6 +61,10 @@ pub(super) struct OptInArgs {
     /// Heuristic for Services with neither an opt-in nor a trafficDistribution: None, Auto, Overlap or PreferZone
     #[arg(long, default_value = "None", value_parser = values::optional_heuristic, value_name = "HEURISTIC")]
     default_mode: values::OptionalHeuristic,
+    /// Ignore slices with one of these values in the label endpointslice.kubernetes.io/managed-by. Use it for slices
+    /// that your data plane does not read, such as Cilium cluster mesh slices. kube-proxy reads all slices
+    #[arg(long, value_parser = values::label_value, value_delimiter = ',', value_name = "MANAGER,...")]
+    ignored_slice_managers: Vec<String>,
     /// zonewise's own Service, whose slices are left alone
     #[arg(long, value_parser = values::service_name, value_name = "NAMESPACE/NAME")]
     own_service: Option<String>,
@@ -126,6 +126,7 @@ impl OptInArgs {
         Settings {
             traffic_distribution: self.traffic_distribution,
             default_mode: self.default_mode,
+            ignored_slice_managers: without_empty(&self.ignored_slice_managers),
             own_service: self.own_service.clone(),
             ..settings
         }
@@ -142,7 +143,6 @@ impl DecisionArgs {
         Settings {
             mode: self.mode,
             callers_in_namespace_only: !self.callers_across_namespaces,
-            ignored_slice_managers: without_empty(&self.ignored_slice_managers),
             ..self.opt_in.apply_to(self.plans.settings())
         }
     }

@@ -127,12 +127,18 @@ fn the_program_starts_with_each_value_overridden() {
 
 #[test]
 fn the_cleanup_job_logs_a_failure_and_succeeds_before_its_deadline() {
-    let objects = Helm::four().objects(&Release::usual(), &at("cleanup.enabled", json!(true)));
+    let values = json!({"cleanup": {"enabled": true}, "ignoredSliceManagers": ["mesh", "mirror"]});
+    let objects = Helm::four().objects(&Release::usual(), &values);
     let job = objects.hooks().into_iter().find(|it| it["kind"] == "Job");
     let job = &job.expect("there is a Job")["spec"];
     assert_eq!(job["activeDeadlineSeconds"], 120);
     let arguments = job["template"]["spec"]["containers"][0]["args"].as_array();
     let arguments = arguments.into_iter().flatten().filter_map(Value::as_str);
+    assert!(
+        arguments
+            .clone()
+            .any(|it| it == "--ignored-slice-managers=mesh,mirror")
+    );
     let pod = Pod::new();
     let output = zonewise()
         .args(arguments.map(|it| it.replace("--timeout=90s", "--timeout=1s")))

@@ -25,6 +25,9 @@ spec:
             - --yes
             - --traffic-distribution={{ include "zonewise.trafficDistribution" . }}
             - --default-mode={{ .Values.defaultMode }}
+            {{- with .Values.ignoredSliceManagers }}
+            - --ignored-slice-managers={{ join "," . }}
+            {{- end }}
             - --own-service={{ $namespace }}/{{ $fullname }}
             {{- with include "zonewise.selectorText" .Values.webhook.objectSelector }}
             - {{ printf "--selector=%s" . | quote }}

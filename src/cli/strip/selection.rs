@@ -9,11 +9,11 @@ use crate::api::{ApiError, WireObject, call, for_each, objects};
 use crate::controller::removal::{Removal, StoredSlice};
 use zonewise_core::cluster::namespace::NamespaceRecord;
 use zonewise_core::cluster::service::ServiceRecord;
-use zonewise_core::cluster::slice::{AddressType, SERVICE_NAME_LABEL, SliceRecord, service_of};
+use zonewise_core::cluster::slice::{SERVICE_NAME_LABEL, SliceRecord, service_of};
 use zonewise_core::cluster::wire::{Namespace, Service, Wire as _};
 use zonewise_core::decide::Decision;
 use zonewise_core::decide::policy::{OptInSource, Policy};
-use zonewise_core::decide::removal::{Strip, has_kubernetes_hints};
+use zonewise_core::decide::removal::{Strip, has_kubernetes_hints, is_eligible};
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::Settings;
 
@@ -46,7 +46,7 @@ impl Selection {
 /// The opted-in Services by `namespace/name`, with the source of each opt-in.
 #[derive(Debug, Default)]
 pub(super) struct OptIns {
-    settings: Settings,
+    pub settings: Settings,
     /// Namespaces that have zonewise settings, by name.
     namespaces: HashMap<String, NamespaceRecord>,
     sources: HashMap<String, OptInSource>,
@@ -169,10 +169,10 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    /// Returns `None` if the slice has no hints or an unsupported address type.
-    pub(super) fn of(slice: &StoredSlice) -> Option<Self> {
+    /// Returns `None` if the slice has no hints, or if zonewise never hints it.
+    pub(super) fn of(slice: &StoredSlice, settings: &Settings) -> Option<Self> {
         let record = SliceRecord::read(slice);
-        let removal = removal_of(slice).filter(|_| record.address_type != AddressType::Other)?;
+        let removal = removal_of(slice).filter(|_| is_eligible(&record, settings))?;
         let metadata = slice.metadata();
         let text = |text: Option<&str>| text.unwrap_or_default().to_owned();
         Some(Self {
@@ -212,7 +212,7 @@ impl StripPlan {
         let slices = objects::<StoredSlice>(client, scope.namespace.as_deref());
         let labelled = ListParams::default().labels(&scope.labels());
         for_each(&slices, labelled, |slice| {
-            let Some(candidate) = Candidate::of(&slice.wire) else {
+            let Some(candidate) = Candidate::of(&slice.wire, &services.settings) else {
                 return;
             };
             match services.rule(&candidate) {
@@ -281,7 +281,7 @@ mod tests {
     }
 
     fn rule(service: Value, slice: &StoredSlice) -> Strip {
-        opt_ins(&[service]).rule(&Candidate::of(slice).unwrap())
+        opt_ins(&[service]).rule(&Candidate::of(slice, &Settings::default()).unwrap())
     }
 
     fn is_stripped(service: Value, slice: &StoredSlice) -> bool {
@@ -310,6 +310,18 @@ mod tests {
         ] {
             assert_eq!(rule(other.clone(), &hinted), Strip::NotOurs, "{other}");
         }
+    }
+
+    #[test]
+    fn slices_of_ignored_managers_keep_their_hints() {
+        let settings = Settings {
+            ignored_slice_managers: ["mesh".to_owned()].into(),
+            ..Settings::default()
+        };
+        let candidate =
+            |manager| Candidate::of(&slice(manager, &json!([endpoint("a", "b")])), &settings);
+        assert_eq!(candidate("mesh"), None);
+        assert_eq!(candidate("by-hand").unwrap().name, "web-1");
     }
 
     #[test]
@@ -354,7 +366,7 @@ mod tests {
     #[test]
     fn a_candidate_is_skipped_if_its_opt_in_changes() {
         let own = json!([endpoint("a", "a")]);
-        let candidate = Candidate::of(&slice(KUBERNETES, &own)).unwrap();
+        let candidate = Candidate::of(&slice(KUBERNETES, &own), &Settings::default()).unwrap();
         let by_field = Some(OptInSource::TrafficDistribution);
         assert_eq!(
             candidate.rule(Some(OptInSource::TopologyMode)),

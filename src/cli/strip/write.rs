@@ -71,7 +71,7 @@ pub(super) async fn strip(
         if removal.matches_version(&slice) {
             return Err(failed.into());
         }
-        reread = Candidate::of(&slice);
+        reread = Candidate::of(&slice, &services.settings);
         if reread.is_none() {
             return Ok(StripOutcome::Skipped);
         }

@@ -1,10 +1,41 @@
 //! Rules for removing hints outside of planning: after an opt-in ends, and in `zonewise strip`.
 
-use super::decision::{Action, Decision};
+use super::decision::{Action, Decision, Verdict};
+use super::is_ignored;
 use super::policy::OptInSource;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
-use crate::cluster::slice::{EndpointRecord, HintSet, Manager, SliceRecord};
+use crate::cluster::slice::{AddressType, EndpointRecord, HintSet, Manager, SliceRecord};
 use crate::planner::reason::Reason;
+use crate::settings::Settings;
+
+/// What the decisions for a Service's address types imply for hints from an earlier opt-in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OptInState {
+    /// zonewise hints the Service.
+    Active,
+    /// No decision is possible, so the Service may still be opted in.
+    Unknown,
+    /// The Service has no topology setting. Its hints are left behind.
+    Withdrawn,
+    /// Another setting applies, such as an opt-out or the heuristic of another implementation.
+    Replaced,
+}
+
+impl OptInState {
+    /// Takes one decision for each address type.
+    pub fn of<'a>(decisions: &(impl Iterator<Item = &'a Decision> + Clone)) -> Self {
+        let any = |test: fn(&Decision) -> bool| decisions.clone().any(test);
+        if any(|it| it.params.is_some()) {
+            Self::Active
+        } else if any(|it| it.verdict() == Verdict::Kept) {
+            Self::Unknown
+        } else if any(|it| it.reason != Some(Reason::NotOptedIn)) {
+            Self::Replaced
+        } else {
+            Self::Withdrawn
+        }
+    }
+}
 
 /// Turns an `Untouched` decision into `Strip` if the slice has stale hints from an earlier opt-in.
 ///
@@ -38,6 +69,19 @@ pub fn strip_stale(
 fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
     let mut zones = endpoint.hints.zones().iter();
     zones.any(|zone| endpoint.zone != Some(*zone))
+}
+
+/// The slice once stale hints are removed: Kubernetes then hints each ready endpoint for its own zone.
+pub(crate) fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
+    SliceRecord {
+        node_hints: None,
+        ..slice.with_zone_hints(|_, it| it.zone.into_iter().filter(|_| it.ready).collect())
+    }
+}
+
+/// Whether zonewise hints the slice if its Service opts in. `zonewise strip` leaves other slices unchanged.
+pub fn is_eligible(slice: &SliceRecord, settings: &Settings) -> bool {
+    slice.address_type != AddressType::Other && !is_ignored(slice, settings)
 }
 
 /// What `zonewise strip` does with the hints of a slice.
