@@ -38,6 +38,9 @@ fn parse_filter(level: &str) -> Result<Targets, String> {
     if let Some(word) = words.clone().find(is_unknown) {
         return Err(format!("{word:?} is not a level"));
     }
+    if level.contains('[') {
+        return Err("filters for spans and fields are not supported".to_owned());
+    }
     // kube logs each failed call with the full response body. zonewise logs these failures itself.
     let words: Vec<_> = ["kube_client::client=off"]
         .into_iter()
@@ -65,24 +68,17 @@ pub(crate) fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLog
         level: level.to_owned(),
         problem,
     })?;
-    let builder = tracing_subscriber::fmt()
-        .with_max_level(LevelFilter::TRACE)
+    let layer = tracing_subscriber::fmt::layer()
         // tracing would report a failed write with `eprintln!`, which panics if the disk is full or the pipe closed.
         .log_internal_errors(false)
         .with_writer(std::io::stderr);
+    let registry = tracing_subscriber::registry().with(filter);
     match format {
-        LogFormat::Text => builder
-            .with_ansi(std::io::stderr().is_terminal())
-            .fmt_fields(one_line_fields())
-            .finish()
-            .with(filter)
-            .init(),
-        LogFormat::Json => builder
-            .json()
-            .flatten_event(true)
-            .finish()
-            .with(filter)
-            .init(),
+        LogFormat::Text => {
+            let layer = layer.with_ansi(std::io::stderr().is_terminal());
+            registry.with(layer.fmt_fields(one_line_fields())).init();
+        }
+        LogFormat::Json => registry.with(layer.json().flatten_event(true)).init(),
     }
     std::panic::set_hook(Box::new(|panic| {
         let location = panic

@@ -102,6 +102,7 @@ fn an_invalid_value_is_refused_with_a_message() {
             "use error, warn, info, debug or trace",
         ),
         ("--log-level", "inof", "\"inof\" is not a level"),
+        ("--log-level", "zonewise[review]=debug", "not supported"),
         ("--overload-threshold", "-1", "not a decimal from 0 to 10"),
         ("--log-format", "xml", "[possible values: text, json]"),
         ("--kubeconfig", "config", "--from-files"),
