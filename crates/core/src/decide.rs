@@ -225,6 +225,16 @@ pub fn decide(
     }
 }
 
+/// Like [`decide`], for a slice that is resubmitted as it is stored.
+pub fn decide_stored(
+    snapshot: &Snapshot<'_>,
+    service: Option<&str>,
+    slice: &SliceRecord,
+    settings: &Settings,
+) -> Decision {
+    decide(snapshot, service, slice, &StoredHints::AsSent, settings)
+}
+
 /// Checks that zonewise may hint the slice. Returns its Service and the plan parameters.
 fn may_hint<'a>(
     snapshot: &'a Snapshot<'_>,
@@ -295,13 +305,12 @@ fn plan_slice(
     let stored =
         stored.filter(|it| it.address_type == slice.address_type && !is_ignored(it, settings));
     let zones = &zones;
-    let fast = CensusPlanner {
+    let planner = CensusPlanner {
         snapshot,
         zones,
         rules,
-    }
-    .plan(&slices, stored);
-    match fast.map_or_else(|| plan_merged(snapshot, zones, &slices, rules), Ok) {
+    };
+    match planner.plan(&slices, stored) {
         Ok(hints) => Ok(hints),
         // Keep Kubernetes' hints, which are at least as good as zonewise's plan. Do so only in a single-region cluster,
         // because Kubernetes' hints could send traffic across regions.

@@ -1,8 +1,8 @@
 //! Plans a slice from counts of its siblings' endpoints, so that a large Service is not merged and sorted for each slice.
 //!
-//! This fast path supports one region, identical ports, no duplicates and single-zone hints. Ready endpoints must have a
-//! zone and must not be terminating. It supports Overlap only for Services that are too large for its search. The hints
-//! equal those of `decide::hints`, which handles all other cases.
+//! This fast path supports identical ports, no duplicates and single-zone hints. Ready endpoints must have a zone and must
+//! not be terminating, and every region needs endpoints. It supports Overlap only where that heuristic takes Auto's plan.
+//! The results equal those of `decide::hints`, which handles all other cases.
 
 use std::sync::{Arc, OnceLock};
 
@@ -10,34 +10,53 @@ use foldhash::{HashSet, HashSetExt as _};
 
 use super::hints::{PlanRules, ServedZones};
 use super::zones::Zones;
-use super::{Snapshot, ports};
+use super::{Snapshot, plan_merged, ports};
 use crate::cluster::slice::{Address, EndpointRecord, SliceRecord};
 use crate::planner::auto::Origin;
 use crate::planner::evaluation::{Evaluation, ZoneUse};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::plan::{Endpoint, Fixed, Hints, Planner};
+use crate::planner::reason::Reason;
+use crate::planner::regions::Regions;
 use crate::planner::zone_set::ZoneSet;
 use crate::planner::{overlap, prefer_zone};
 
-/// The ready endpoints in the stored slices of one Service and address type. It is valid for one snapshot.
+/// What the decisions on one snapshot share, for one address type.
 #[derive(Debug)]
 pub(super) struct Census {
-    /// The zone weights that the counts are valid for. Callers can change the weights between two plans.
+    /// The census is valid only for these zone weights and rules. Callers can change the weights between two plans.
     weights: Vec<u64>,
+    rules: PlanRules,
+    stored: Counts,
+    /// The plan that all stored slices without hints share.
+    unhinted_plan: OnceLock<Option<Arc<FreePlan>>>,
+    /// Why a Service without any hints gets none. The reason is the same for each stored slice.
+    failure: OnceLock<Reason>,
+}
+
+/// The endpoints of slices that have the same ports.
+#[derive(Debug)]
+struct Counts {
     /// The fingerprints of all addresses, ready or not. No two are equal.
     addresses: HashSet<u64>,
-    /// The number of endpoints that run in each zone.
+    /// The number of ready endpoints that run in each zone.
     located: Vec<u32>,
-    /// The endpoints with a hint.
+    /// The ready endpoints with a hint.
     hinted: Fixed,
-    /// The other endpoints, sorted by address.
+    /// The other ready endpoints, sorted by address.
     unhinted: Vec<(Address, Endpoint)>,
-    /// The plan for `unhinted`, which all stored slices without hints share.
-    unhinted_plan: OnceLock<Option<Arc<Assignment>>>,
+    /// Whether any endpoint, ready or not, has a hint.
+    has_hints: bool,
+    /// False if the counts omit an endpoint that the fast path does not support.
+    is_complete: bool,
 }
 
 /// The endpoints that a plan may change, sorted by address, and the zone that each one serves.
-type Assignment = (Vec<(Address, Endpoint)>, Hints);
+#[derive(Debug)]
+struct FreePlan {
+    addresses: Vec<Address>,
+    hints: Hints,
+}
 
 /// The input of a plan, as in `decide::hints`.
 pub(super) struct CensusPlanner<'a> {
@@ -48,161 +67,250 @@ pub(super) struct CensusPlanner<'a> {
 
 impl CensusPlanner<'_> {
     /// Plans a hint for each endpoint of `slices[0]`. The other slices are its siblings, and `stored` is its cached
-    /// version. Returns `None` if the case is unsupported, or if the slice can't get hints without changing its siblings.
+    /// version. Merges all slices if counts are not enough.
     pub(super) fn plan(
         &self,
         slices: &[&SliceRecord],
         stored: Option<&SliceRecord>,
-    ) -> Option<Vec<ZoneSet>> {
-        let (&sent, siblings) = slices.split_first()?;
-        let is_supported = self.zones.regions().is_none()
-            && !sent.ports.is_empty()
-            && ports::are_same(sent, siblings.first()?);
-        let census = is_supported.then(|| &self.snapshot.census[sent.address_type as usize])?;
-        let take = || {
-            self.count(&[siblings, stored.as_slice()].concat())
-                .map(Arc::new)
+    ) -> Result<Vec<ZoneSet>, Reason> {
+        let merged = || plan_merged(self.snapshot, self.zones, slices, self.rules);
+        let Some(census) = self.census(slices, stored) else {
+            return merged();
         };
-        let census = census.get_or_init(take).as_deref()?;
-        let (old, new) = (self.count(stored.as_slice())?, self.count(&[sent])?);
-        let mut added = new.addresses.difference(&old.addresses);
-        if census.weights != new.weights || added.any(|address| census.addresses.contains(address))
+        if let Some(hints) = self.plan_from(census, slices[0], stored) {
+            return Ok(hints);
+        }
+        if census.stored.has_hints || stored != Some(slices[0]) {
+            return merged();
+        }
+        match census.failure.get() {
+            Some(reason) => Err(reason.clone()),
+            None => merged().map_err(|reason| census.failure.get_or_init(|| reason).clone()),
+        }
+    }
+
+    /// The snapshot's census, taken on first use. `None` if it does not apply to `slices[0]`.
+    fn census(&self, slices: &[&SliceRecord], stored: Option<&SliceRecord>) -> Option<&Census> {
+        let (sent, siblings) = slices.split_first()?;
+        let endpoints = slices.iter().map(|slice| slice.endpoints.len());
+        if sent.ports.is_empty()
+            || !ports::are_same(sent, siblings.first()?)
+            || (self.rules.heuristic == Heuristic::Overlap && overlap::can_search(endpoints.sum()))
         {
             return None;
         }
-        let fixed = census.hinted.without(&old.hinted);
-        let located = |zone: usize| census.located[zone] - old.located[zone] + new.located[zone];
-        let located: Vec<u32> = (0..census.located.len()).map(located).collect();
+        let take = || {
+            Some(Arc::new(Census {
+                weights: self.zones.weights.to_vec(),
+                rules: self.rules,
+                stored: self.count(&[siblings, stored.as_slice()].concat())?,
+                unhinted_plan: OnceLock::new(),
+                failure: OnceLock::new(),
+            }))
+        };
+        let census = self.snapshot.census[sent.address_type as usize].get_or_init(take);
+        let is_valid = |it: &&Census| it.weights == *self.zones.weights && it.rules == self.rules;
+        census.as_deref().filter(is_valid)
+    }
+
+    /// `None` if the case is unsupported, or if `sent` can't get hints without changing its siblings.
+    fn plan_from(
+        &self,
+        census: &Census,
+        sent: &SliceRecord,
+        stored: Option<&SliceRecord>,
+    ) -> Option<Vec<ZoneSet>> {
+        let all = &census.stored;
+        let (old, new) = (self.count(stored.as_slice())?, self.count(&[sent])?);
+        let mut added = new.addresses.difference(&old.addresses);
+        if !all.is_complete || !new.is_complete || added.any(|it| all.addresses.contains(it)) {
+            return None;
+        }
+        let fixed = all.hinted.without(&old.hinted);
+        let located = |zone: usize| all.located[zone] - old.located[zone] + new.located[zone];
+        let located: Vec<u32> = (0..all.located.len()).map(located).collect();
         let assign = || {
-            let mut free = census.unhinted.clone();
-            free.retain(|(address, _)| !old.addresses.contains(&address.fingerprint()));
+            let mut free = all.unhinted.clone();
+            if !old.unhinted.is_empty() {
+                free.retain(|(address, _)| !old.addresses.contains(&address.fingerprint()));
+            }
             for record in sent.endpoints.iter().filter(|record| record.ready) {
                 free.push((record.address, self.classify(record)?));
             }
             free.sort_by_key(|(address, _)| *address);
-            let hints = self.run_heuristic(&free, &fixed, &located)?;
-            Some(Arc::new((free, hints)))
+            let (addresses, free): (_, Vec<_>) = free.into_iter().unzip();
+            let hints = match self.zones.regions() {
+                Some(regions) => self.plan_regions(regions, &free, &fixed, &located),
+                None => self.run_heuristic(self.zones, &free, &fixed, &located),
+            }?;
+            Some(Arc::new(FreePlan { addresses, hints }))
         };
-        let assignment = if stored == Some(sent) && !sent.has_zone_hints() {
+        let plan = if stored == Some(sent) && !new.has_hints {
             census.unhinted_plan.get_or_init(assign).clone()
         } else {
             assign()
         };
-        Some(self.project(sent, &*assignment?, fixed.hinted))
+        Some(self.project(sent, &*plan?, fixed.hinted))
     }
 
-    fn count(&self, slices: &[&SliceRecord]) -> Option<Census> {
+    /// `None` if the slices have different ports or a duplicate address.
+    fn count(&self, slices: &[&SliceRecord]) -> Option<Counts> {
         let zones = self.zones.weights.len();
         let endpoints = slices.iter().map(|it| it.endpoints.len());
-        let mut census = Census {
-            weights: self.zones.weights.to_vec(),
+        let mut counts = Counts {
             addresses: HashSet::with_capacity(endpoints.sum()),
             located: vec![0; zones],
             hinted: Fixed::none(zones),
             unhinted: Vec::new(),
-            unhinted_plan: OnceLock::new(),
+            has_hints: slices.iter().any(|slice| slice.has_zone_hints()),
+            is_complete: true,
         };
         for slice in slices {
             if !ports::are_same(slice, slices[0]) {
                 return None;
             }
             for record in &slice.endpoints {
-                if !census.addresses.insert(record.address.fingerprint()) {
+                if !counts.addresses.insert(record.address.fingerprint()) {
                     return None;
                 }
                 if !record.ready {
                     continue;
                 }
-                let endpoint = self.classify(record)?;
+                let Some(endpoint) = self.classify(record) else {
+                    counts.is_complete = false;
+                    continue;
+                };
                 if let Origin::Zone(zone) = endpoint.origin {
-                    census.located[usize::from(zone)] += 1;
+                    counts.located[usize::from(zone)] += 1;
                 }
                 match record.hints.zones() {
-                    [] => census.unhinted.push((record.address, endpoint)),
-                    _ => census.hinted.add(endpoint.origin, endpoint.hint),
+                    [] => counts.unhinted.push((record.address, endpoint)),
+                    _ => counts.hinted.add(endpoint.origin, endpoint.hint),
                 }
             }
         }
-        census.unhinted.sort_by_key(|(address, _)| *address);
-        Some(census)
+        counts.unhinted.sort_by_key(|(address, _)| *address);
+        Some(counts)
     }
 
     /// Converts a ready endpoint; `None` if it is unsupported.
     fn classify(&self, record: &EndpointRecord) -> Option<Endpoint> {
-        let (zone, hints) = (self.snapshot.zone_of(record), record.hints.zones());
+        let hints = record.hints.zones();
         // Without a zone of its own, an endpoint could move with its node between two plans.
-        let is_supported = record.zone.is_some() && hints.len() <= 1 && !record.terminating;
-        is_supported.then(|| Endpoint {
-            origin: self.zones.origin(zone),
-            hint: hints.first().and_then(|zone| self.zones.number(*zone)),
-        })
+        if record.zone.is_none() || hints.len() > 1 || record.terminating {
+            return None;
+        }
+        let origin = self.zones.origin(self.snapshot.zone_of(record));
+        let hint = self.zones.only_zone(&record.hints);
+        let stays_in_region = |regions: &Regions| match (origin, hint) {
+            (Origin::Zone(home), Some(hint)) => {
+                regions.by_zone[usize::from(home)] == regions.by_zone[usize::from(hint)]
+            }
+            (Origin::Zone(_), None) => hints.is_empty(),
+            (Origin::Uncounted, _) => false,
+        };
+        let endpoint = Endpoint { origin, hint };
+        self.zones
+            .regions()
+            .is_none_or(stays_in_region)
+            .then_some(endpoint)
+    }
+
+    /// Runs the heuristic in each region that has traffic.
+    fn plan_regions(
+        &self,
+        regions: &Regions,
+        free: &[Endpoint],
+        fixed: &Fixed,
+        located: &[u32],
+    ) -> Option<Hints> {
+        // With one zone, hints have no effect.
+        self.zones.with_weight().nth(1)?;
+        let mut hints = vec![0; free.len()];
+        let loads = (0..).zip(regions.loads_of_zones(&self.zones.weights, located));
+        for (region, load) in loads.filter(|(_, load)| load.weight > 0) {
+            if load.exceeds(self.rules.region_limit) {
+                return None;
+            }
+            let zones = self.zones.in_region(regions, region);
+            let local = |counts: &[u32]| -> Vec<u32> {
+                let counts = (0..).zip(counts);
+                counts
+                    .map(|(zone, count)| count * u32::from(zones.has_weight(zone)))
+                    .collect()
+            };
+            let fixed = Fixed {
+                hinted: local(&fixed.hinted),
+                at_home: local(&fixed.at_home),
+                serving_no_zone: 0,
+            };
+            let is_local =
+                |it: &Endpoint| matches!(it.origin, Origin::Zone(zone) if zones.has_weight(zone));
+            let members = free.iter().zip(&mut hints).filter(|(it, _)| is_local(it));
+            let (free, hints): (Vec<Endpoint>, Vec<&mut u16>) = members.unzip();
+            let planned = self.run_heuristic(&zones, &free, &fixed, &local(located))?;
+            hints
+                .into_iter()
+                .zip(planned)
+                .for_each(|(hint, zone)| *hint = zone);
+        }
+        Some(hints)
     }
 
     /// `located` counts the free and the fixed endpoints by the zone in which they run.
     fn run_heuristic(
         &self,
-        free: &[(Address, Endpoint)],
+        zones: &Zones<'_>,
+        free: &[Endpoint],
         fixed: &Fixed,
         located: &[u32],
     ) -> Option<Hints> {
-        let free: Vec<Endpoint> = free.iter().map(|(_, endpoint)| *endpoint).collect();
-        let weights = &self.zones.weights;
-        let PlanRules {
-            heuristic,
-            threshold,
-            keep,
-            ..
-        } = self.rules;
-        let hints: Hints = if heuristic == Heuristic::PreferZone {
+        let (weights, rules) = (&zones.weights, self.rules);
+        let hints: Hints = if rules.heuristic == Heuristic::PreferZone {
             let hints = prefer_zone::hints(weights, free.iter().map(|it| (it.origin, it.hint)));
             hints.iter().filter_map(ZoneSet::only).collect()
         } else {
-            Planner::new(weights, threshold, keep, &free, fixed)
-                .ok()?
-                .plans()
-                .next()?
+            let planner = Planner::new(weights, rules.threshold, rules.keep, free, fixed);
+            planner.ok()?.plans().next()?
         };
         let mut all = fixed.clone();
         for (endpoint, zone) in free.iter().zip(&hints) {
             all.add(endpoint.origin, Some(*zone));
         }
-        let zones = (0..weights.len()).map(|zone| ZoneUse {
+        let uses = (0..weights.len()).map(|zone| ZoneUse {
             own: located[zone],
             named_by: all.hinted[zone],
             named_by_own: all.at_home[zone],
         });
-        let named = self
-            .zones
+        let named = zones
             .with_weight()
-            .filter(|zone| all.hinted[usize::from(*zone)] > 0);
-        let evaluation = Evaluation::of_counts(
-            weights,
-            all.count(),
-            zones.collect(),
-            named.map(ZoneSet::one),
-        );
-        let is_supported = match heuristic {
+            .filter(|zone| all.hinted[usize::from(*zone)] > 0)
+            .map(ZoneSet::one);
+        let evaluation = Evaluation::of_counts(weights, all.count(), uses.collect(), named);
+        let follows_heuristic = match rules.heuristic {
             Heuristic::Auto => true,
             Heuristic::Overlap => {
-                all.count() as usize > overlap::MAX_ENDPOINTS && evaluation.gains()
+                !overlap::can_search(all.count() as usize)
+                    && overlap::accepts_auto(&evaluation, zones.regions().is_some())
             }
             Heuristic::PreferZone => all.at_home.iter().sum::<u32>() == all.count(),
         };
         // If a zone is not served, the hints of the siblings' unready endpoints matter.
         let serves_all = all.count() > 0 && evaluation.names_every_zone();
-        (is_supported && serves_all && evaluation.holds(heuristic, threshold)).then_some(hints)
+        (follows_heuristic && serves_all && evaluation.holds(rules.heuristic, rules.threshold))
+            .then_some(hints)
     }
 
     /// The hints of `sent`, in its order. `serving` counts the siblings' hints by zone.
     fn project(
         &self,
         sent: &SliceRecord,
-        (free, hints): &Assignment,
+        FreePlan { addresses, hints }: &FreePlan,
         mut serving: Vec<u32>,
     ) -> Vec<ZoneSet> {
         let mut planned = vec![ZoneSet::EMPTY; sent.endpoints.len()];
         for (record, hint) in sent.endpoints.iter().zip(&mut planned) {
-            if let Ok(index) = free.binary_search_by_key(&record.address, |(address, _)| *address) {
+            if let Ok(index) = addresses.binary_search(&record.address) {
                 serving[usize::from(hints[index])] += 1;
                 *hint = ZoneSet::one(hints[index]);
             }

@@ -36,6 +36,14 @@ impl<'a> Zones<'a> {
         number.filter(|zone| self.has_weight(*zone))
     }
 
+    /// The hinted zone, if there is exactly one and it has traffic.
+    pub(super) fn only_zone(&self, hints: &HintSet) -> Option<u16> {
+        match hints {
+            HintSet::One(zone) => self.number(*zone),
+            HintSet::Empty | HintSet::Several(_) => None,
+        }
+    }
+
     /// Converts hints to zone numbers and drops zones without traffic.
     pub(super) fn zone_set(&self, hints: &HintSet) -> ZoneSet {
         let zones = hints.zones().iter();

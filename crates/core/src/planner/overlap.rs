@@ -29,12 +29,22 @@ mod single;
 
 use super::allocation::Threshold;
 use super::auto::Origin;
+use super::evaluation::Evaluation;
 use super::keep::KeepRules;
 use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
 
-/// Use Auto for more endpoints than this. Auto is faster and reaches nearly the same in-zone share.
-pub const MAX_ENDPOINTS: usize = 1000;
+/// Whether Overlap searches a plan for this many endpoints. For more, it uses Auto, which is faster and reaches nearly the
+/// same in-zone share.
+pub fn can_search(endpoints: usize) -> bool {
+    endpoints <= 1000
+}
+
+/// Whether Overlap may take the evaluated plan of Auto: it must be better than no hints. A region that is too large for
+/// the search takes it anyway, because the hints keep traffic in the region.
+pub fn accepts_auto(plan: &Evaluation<'_>, is_regional: bool) -> bool {
+    plan.gains() || (is_regional && !can_search(plan.endpoints() as usize))
+}
 
 /// A ready endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,7 +6,6 @@ use crate::cluster::files::Objects;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{AddressType, HintSet, PortKey};
 use crate::cluster::store::{Cluster, StoreRules};
-use crate::decide::plan_merged;
 use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
 use dice::Dice;
@@ -17,15 +16,18 @@ mod dice;
 /// The last zone has no nodes.
 const ZONES: [&str; 4] = ["a", "b", "c", "d"];
 
-fn cluster() -> Arc<Cluster> {
-    let node = |zone| {
+/// `regions` has the region of each zone with nodes.
+fn cluster(regions: [&str; 3]) -> Arc<Cluster> {
+    let node = |(zone, region)| {
+        let labels =
+            json!({"topology.kubernetes.io/zone": zone, "topology.kubernetes.io/region": region});
         json!({
-            "metadata": {"name": zone, "labels": {"topology.kubernetes.io/zone": zone}},
+            "metadata": {"name": zone, "labels": labels},
             "status": {"allocatable": {"cpu": "4"}, "conditions": [{"type": "Ready", "status": "True"}]},
         })
     };
     let objects = Objects {
-        nodes: ZONES[..3].iter().map(node).collect(),
+        nodes: ZONES.into_iter().zip(regions).map(node).collect(),
         ..Objects::default()
     };
     objects
@@ -70,14 +72,28 @@ fn changed(dice: &mut Dice, slices: &[SliceRecord]) -> SliceRecord {
         5 => slice.endpoints.iter_mut().for_each(|it| it.ready = false),
         6..12 => record.hints = HintSet::of([dice.pick(&ZONES)].into_iter()),
         12..20 => record.ready = !record.ready,
-        20..30 => *record = endpoint(dice, 3),
+        20..27 => *record = endpoint(dice, 3),
+        27..30 => slice.endpoints = [&slice.endpoints[..], &[endpoint(dice, 3)]].concat().into(),
+        30..33 if slice.endpoints.len() > 1 => slice.endpoints = slice.endpoints[1..].into(),
         _ => {}
     }
     slice
 }
 
-/// Writes random slices, and returns how many plans came from a census.
-fn replay(dice: &mut Dice, cluster: &Cluster, heuristic: Heuristic, size: usize) -> usize {
+/// How often a census had the answer.
+#[derive(Debug, Default)]
+struct Reuse {
+    plans: usize,
+    failures: usize,
+}
+
+/// Writes random slices of about `size` endpoints, and compares each plan with that of the merged slices.
+fn replay(
+    dice: &mut Dice,
+    cluster: &Cluster,
+    (heuristic, size): (Heuristic, usize),
+    tally: &mut Reuse,
+) {
     let (settings, capacity, spread) = (
         Settings::default(),
         cluster.capacity(),
@@ -91,60 +107,78 @@ fn replay(dice: &mut Dice, cluster: &Cluster, heuristic: Heuristic, size: usize)
         region_limit: settings.region_overload,
     };
     let slice = |_| slice(dice, size, spread);
-    let (mut slices, mut fast): (Vec<_>, _) = ((0..3).map(slice).collect(), 0);
+    let mut slices: Vec<_> = (0..3).map(slice).collect();
     let mut zones = Zones::of(&capacity, None);
     for _ in 0..8 {
         dice.shuffle(&mut slices);
         let mut sent = changed(dice, &slices);
-        // Both plans share a census, as in an evaluation.
+        let is_new = dice.one_in(8);
+        // All plans share a census, as in an evaluation.
         let snapshot = Snapshot::take(cluster, None);
-        let mut plan = |all: [&SliceRecord; 3], stored| {
-            if dice.one_in(8) {
-                zones.weights = dice
-                    .pick(&[[1, 1, 1], [3, 2, 2], [1, 1, 0], [1, 0, 0]])
-                    .to_vec()
-                    .into();
+        let mut plan = |request: &SliceRecord, index: Option<usize>| {
+            if dice.one_in(16) {
+                let weights = dice.pick(&[[1, 1, 1], [3, 2, 2], [1, 1, 0], [1, 0, 0]]);
+                zones.weights = weights.to_vec().into();
             }
-            let merged = plan_merged(&snapshot, &zones, &all, rules);
+            let siblings = (0..slices.len()).filter(|it| Some(*it) != index);
+            let all: Vec<_> = [request]
+                .into_iter()
+                .chain(siblings.map(|it| &slices[it]))
+                .collect();
+            let stored = index.map(|index| &slices[index]);
             let planner = CensusPlanner {
                 snapshot: &snapshot,
                 zones: &zones,
                 rules,
             };
-            if let Some(hints) = planner.plan(&all, Some(stored)) {
-                assert_eq!(Ok(hints), merged, "{rules:?} {:?} {all:?}", zones.weights);
-                fast += 1;
+            if let Some(census) = planner.census(&all, stored) {
+                tally.plans += usize::from(planner.plan_from(census, request, stored).is_some());
+                tally.failures += usize::from(census.failure.get().is_some());
             }
-            merged.unwrap_or_else(|_| vec![ZoneSet::EMPTY; size])
+            let merged = plan_merged(&snapshot, &zones, &all, rules);
+            assert_eq!(
+                planner.plan(&all, stored),
+                merged,
+                "{rules:?} {:?} {all:?}",
+                zones.weights
+            );
+            merged.unwrap_or_default()
         };
-        plan([&slices[1], &slices[0], &slices[2]], &slices[1]);
-        let hints = plan([&sent, &slices[1], &slices[2]], &slices[0]);
+        plan(&slices[1], Some(1));
+        plan(&slices[2], Some(2));
+        let hints = plan(&sent, (!is_new).then_some(0));
         // Some writes bypass the webhook.
         if !dice.one_in(6) {
-            for (record, zones) in sent.endpoints.iter_mut().zip(hints) {
-                record.hints = zones
-                    .zones()
-                    .iter()
-                    .map(|zone| capacity.zone_hash(*zone))
-                    .collect();
-            }
+            let hint = |index| hints.get(index).unwrap_or(&ZoneSet::EMPTY);
+            sent = sent.with_zone_hints(|index, _| capacity.hint_set(hint(index)));
         }
         slices[0] = sent;
     }
-    fast
 }
 
 #[test]
-fn a_census_gives_the_same_hints_as_merging_all_slices() {
-    let (mut dice, cluster) = (Dice(1), cluster());
-    for (heuristic, size, histories) in [
-        (Heuristic::Auto, 2, 150),
-        (Heuristic::Auto, 9, 150),
-        (Heuristic::PreferZone, 9, 200),
-        (Heuristic::Overlap, 400, 12),
+fn a_census_gives_the_same_result_as_merging_all_slices() {
+    let mut dice = Dice(1);
+    for (regions, heuristic, size, histories) in [
+        (["x", "x", "x"], Heuristic::Auto, 2, 150),
+        (["x", "x", "x"], Heuristic::Auto, 9, 150),
+        (["x", "x", "x"], Heuristic::PreferZone, 9, 200),
+        (["x", "x", "x"], Heuristic::Overlap, 400, 12),
+        (["x", "x", "y"], Heuristic::Auto, 9, 200),
+        (["x", "x", "y"], Heuristic::PreferZone, 9, 200),
+        (["x", "x", "y"], Heuristic::Overlap, 1300, 6),
     ] {
-        let fast = (0..histories).map(|_| replay(&mut dice, &cluster, heuristic, size));
-        let fast: usize = fast.sum();
-        assert!(fast > histories, "{heuristic:?}: {fast} plans");
+        let (cluster, mut tally) = (cluster(regions), Reuse::default());
+        for _ in 0..histories {
+            replay(&mut dice, &cluster, (heuristic, size), &mut tally);
+        }
+        assert!(
+            tally.plans > histories,
+            "{regions:?} {heuristic:?}: {tally:?}"
+        );
+        assert!(
+            tally.failures > 0 || size > 9,
+            "{regions:?} {heuristic:?}: {tally:?}"
+        );
     }
 }

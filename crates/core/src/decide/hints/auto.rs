@@ -114,14 +114,6 @@ impl AutoSolver<'_> {
         }
     }
 
-    /// The member's current hint, if it is a single zone with capacity.
-    fn current_hint(&self, member: &Member<'_>) -> Option<u16> {
-        match member.record.hints.zones() {
-            [zone] => self.input.zones.number(*zone),
-            _ => None,
-        }
-    }
-
     /// Whether a sibling hints an endpoint for several zones, on a port of the request's slice. Auto can't compute the
     /// load of such an endpoint.
     fn has_multi_zone_sibling(&self) -> bool {
@@ -222,7 +214,8 @@ impl AutoSolver<'_> {
             match roles[member] {
                 Role::Fixed(zone) => fixed.add(origin, zone),
                 Role::Free => {
-                    let hint = self.current_hint(&self.input.set.members()[member]);
+                    let record = self.input.set.members()[member].record;
+                    let hint = self.input.zones.only_zone(&record.hints);
                     free.push(Endpoint { origin, hint });
                 }
             }

@@ -27,14 +27,11 @@ use crate::planner::zone_set::ZoneSet;
 /// The reason why the slice gets no hints.
 pub(super) fn overlap(input: &PlanInput<'_>) -> Result<Vec<ZoneSet>, Reason> {
     let in_zone = |hints: &[ZoneSet]| input.evaluate(0..hints.len(), hints).in_zone();
-    let is_large = input.origins.len() > overlap::MAX_ENDPOINTS;
+    let is_large = !overlap::can_search(input.origins.len());
     let auto = input.auto().and_then(|hints| {
         let endpoints = input.origins.iter().copied().zip(hints.iter().copied());
-        // A region that is too large for Overlap's search takes Auto's plan, even if the in-zone share does not rise.
-        // The hints still keep traffic in the region.
-        let gains = (is_large && input.is_regional_plan())
-            || Evaluation::of(&input.zones.weights, endpoints).gains();
-        gains
+        let evaluation = Evaluation::of(&input.zones.weights, endpoints);
+        overlap::accepts_auto(&evaluation, input.is_regional_plan())
             .then_some(hints)
             .ok_or(Reason::NoBetterThanNone { zoneless: None })
     });
