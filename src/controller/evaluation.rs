@@ -1,17 +1,17 @@
 //! Evaluates one Service to find its drifted slices: those that differ from a fresh decision.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use zonewise_core::cluster::slice::{AddressType, SliceRecord};
-use zonewise_core::cluster::slices::Slices;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::callers::CallerCounts;
 use zonewise_core::decide::drift::SliceWrite;
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Decision, Snapshot, Verdict, decide, summary};
+use zonewise_core::decide::removal::OptInState;
+use zonewise_core::decide::{Decision, Snapshot, Verdict, decide_stored, is_ignored, summary};
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::{Mode, Settings};
 
@@ -100,13 +100,7 @@ fn evaluate_slices(
     let hinted = address_types(slices().filter(|slice| slice.has_zone_hints()));
     let mut evaluation = ServiceEvaluation::default();
     for slice in slices() {
-        let decision = decide(
-            snapshot,
-            Some(service),
-            slice,
-            &StoredHints::AsSent,
-            settings,
-        );
+        let decision = decide_stored(snapshot, Some(service), slice, settings);
         evaluation.mode = decision.mode;
         if let Some(Reason::IgnoredManager { .. }) = decision.reason {
             continue;
@@ -137,28 +131,22 @@ pub(crate) fn summary(
     cluster: &Cluster,
     settings: &Settings,
     service: &str,
-    address_type: AddressType,
+    evaluation: &ServiceEvaluation,
+    decided: &AddressTypeDecision,
 ) -> String {
     let snapshot = Snapshot::take(cluster, Some(service));
-    let slices = snapshot.service().map(|state| state.slices.clone());
-    let mut decided = Vec::new();
-    for slice in slices.iter().flat_map(Slices::iter) {
-        let decision = decide(
-            &snapshot,
-            Some(service),
-            slice,
-            &StoredHints::AsSent,
-            settings,
-        );
-        if slice.address_type == address_type && decision.verdict() == Verdict::Hints {
-            decided.push((decision.apply(slice), decision));
+    let slices = evaluation.slices();
+    let slices =
+        slices.filter(|it| it.address_type == decided.address_type && !is_ignored(it, settings));
+    let planned = |slice| {
+        if decided.is_in_sync {
+            return Cow::Borrowed(slice);
         }
-    }
-    let slices: Vec<&SliceRecord> = decided.iter().map(|(slice, _)| slice).collect();
-    let decision = decided.first().map(|(_, decision)| decision);
-    decision.map_or_else(String::new, |decision| {
-        summary::hinted(&snapshot, decision, &slices)
-    })
+        Cow::Owned(decide_stored(&snapshot, Some(service), slice, settings).apply(slice))
+    };
+    let slices: Vec<Cow<'_, SliceRecord>> = slices.map(planned).collect();
+    let slices: Vec<&SliceRecord> = slices.iter().map(|slice| &**slice).collect();
+    summary::hinted(&snapshot, &decided.decision, &slices)
 }
 
 fn address_types<'a>(slices: impl Iterator<Item = &'a SliceRecord>) -> Vec<AddressType> {
@@ -212,25 +200,8 @@ impl ServiceEvaluation {
                 .is_some_and(|then| Arc::ptr_eq(then, &capacity))
     }
 
-    pub(crate) fn is_opted_in(&self) -> bool {
-        self.any(|decision| decision.params.is_some())
-    }
-
-    /// Whether any decision is `Kept` (the stored hints stay unchanged). In that case zonewise may not know whether the
-    /// Service is opted in.
-    pub(crate) fn is_kept(&self) -> bool {
-        self.any(|decision| decision.verdict() == Verdict::Kept)
-    }
-
-    /// Whether the Service has no topology setting: no opt-in, no opt-out and no heuristic of another implementation.
-    pub(crate) fn is_unconfigured(&self) -> bool {
-        !self.any(|decision| decision.reason != Some(Reason::NotOptedIn))
-    }
-
-    fn any(&self, predicate: impl Fn(&Decision) -> bool) -> bool {
-        self.address_types
-            .iter()
-            .any(|decided| predicate(&decided.decision))
+    pub(crate) fn opt_in(&self) -> OptInState {
+        OptInState::of(&self.address_types.iter().map(|it| &it.decision))
     }
 
     fn record(&mut self, address_type: AddressType, decision: Decision, is_in_sync: bool) {

@@ -56,7 +56,7 @@ pub(crate) const POST_INTERVAL: Duration = Duration::from_millis(200);
 const CATCH_UP: Duration = Duration::from_mins(1);
 
 /// The object that an Event refers to. Nodes sort before Services.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
     /// A Node, by its name.
     Node(Box<str>),

@@ -33,11 +33,7 @@ impl Guarantee<'_> {
     ) -> bool {
         let weight = |(zone, cpu): (&&str, &u64)| self.weights.map_or(*cpu, |w| w.of(zone));
         let weights: Vec<u64> = cpu_by_zone.iter().map(weight).collect();
-        let evaluation = evaluate(&weights, regions, endpoints);
-        match regions {
-            Some(_) => evaluation.separates_regions() && evaluation.meets(self.threshold),
-            None => evaluation.holds(self.heuristic, self.threshold),
-        }
+        evaluate(&weights, regions, endpoints).holds(self.heuristic, self.threshold)
     }
 }
 

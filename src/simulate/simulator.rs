@@ -22,7 +22,7 @@ use zonewise_core::decide::callers::CallerCounts;
 use zonewise_core::decide::policy::PlanParams;
 use zonewise_core::decide::settling::Settling;
 use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{EndpointHints, Snapshot, decide, params_for};
+use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide, params_for};
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::regions::REGION_LABEL;
@@ -232,8 +232,10 @@ impl Simulator {
     /// The slice's endpoints after a fresh decision, or `None` if no hint changes.
     fn reevaluate(&self, name: &str) -> Option<Vec<SliceEndpoint>> {
         let stored = &self.slices[name];
-        let endpoints = self.admit(name, stored.clone());
-        (endpoints != *stored).then_some(endpoints)
+        let (record, decision) = self.decide(name, stored);
+        decision
+            .differs(&record)
+            .then(|| self.admit(name, stored.clone()))
     }
 
     #[cfg(test)]
@@ -244,18 +246,24 @@ impl Simulator {
             .collect()
     }
 
-    /// The `sent` endpoints with their hints after admission.
-    fn admit(&self, name: &str, mut sent: Vec<SliceEndpoint>) -> Vec<SliceEndpoint> {
-        let object = slices::to_wire(SERVICE, name, &sent, self.weights.as_ref());
+    fn decide(&self, name: &str, sent: &[SliceEndpoint]) -> (SliceRecord, Decision) {
+        let object = slices::to_wire(SERVICE, name, sent, self.weights.as_ref());
         let stored = self.slices.get(name);
         let old = stored.map(|endpoints| slices::to_wire(SERVICE, name, endpoints, None));
+        let record = SliceRecord::read(&object);
         let decision = decide(
             &self.snapshot().with_weights(StoredWeights::read(&object)),
             Some(&self.service),
-            &SliceRecord::read(&object),
+            &record,
             &StoredHints::of(&object, old.as_ref()),
             &self.config.settings,
         );
+        (record, decision)
+    }
+
+    /// The `sent` endpoints with their hints after admission.
+    fn admit(&self, name: &str, mut sent: Vec<SliceEndpoint>) -> Vec<SliceEndpoint> {
+        let (stored, (_, decision)) = (self.slices.get(name), self.decide(name, &sent));
         let zones = &decision.capacity.capacity.zones;
         let name = |zone: &u16| zones[usize::from(*zone)].name.clone();
         let hints = |index| match decision.endpoint(index) {

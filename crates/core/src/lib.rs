@@ -15,16 +15,17 @@
 //! | regions: a separate plan for each | `decide/hints/regions.rs` |
 //! | Auto | [`planner::auto`] |
 //! | Overlap | [`planner::overlap`] |
+//! | Overlap or Auto: whichever keeps more traffic in its zone | `decide/hints/by_load.rs` |
 //! | PreferZone | [`planner::prefer_zone`] |
 //! | endpoints without a known zone | `decide/zoneless.rs` |
 //! | endpoints that are not ready | `decide/hints/not_ready.rs` |
 //! | keep or change: when a fresh plan replaces the current hints | [`planner::keep`] |
-//! | siblings: planning around the hints of other slices | `decide/hints.rs` |
+//! | siblings: planning around the hints of other slices | `decide/hints.rs`, with the options of each heuristic in `hints/auto.rs` and `hints/by_load.rs` |
 //! | census: the same plan from counts of the siblings, for large Services | `decide/census.rs` |
 //! | alternation: hints stay if the next write would restore them | `decide/alternation.rs` |
 //! | evaluation: load, in-zone share and the guarantee | [`planner::evaluation`] |
 //! | Kept: hints stay if no decision is possible | `decide/kept.rs` |
-//! | drift: which stored slices need a write | [`decide::drift`] |
+//! | drift: which stored slices need a write, and when it is withheld | [`decide::drift`] |
 //! | removal: which hints to remove after an opt-in ends, or for `zonewise strip` | [`decide::removal`] |
 //! | remedies: changes that would give a Service hints | [`decide::remedy`] |
 //! | gain: which Services would benefit from opting in | `report/advice.rs` |

@@ -13,7 +13,7 @@ use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
 use crate::telemetry::Labels;
 use crate::webhook_configuration::scope;
 use zonewise_core::decide::Verdict;
-use zonewise_core::decide::drift::SliceWrite;
+use zonewise_core::decide::removal::OptInState;
 
 /// How long evaluations run before they yield to other tasks.
 const YIELD_AFTER: Duration = Duration::from_millis(10);
@@ -79,11 +79,13 @@ impl DriftController {
     /// An opt-in can come from a Namespace or a zonewise flag. The EndpointSlice controller watches neither, so it
     /// would leave the hints in place.
     fn loses_opt_in(&mut self, name: &Arc<str>, evaluation: &ServiceEvaluation) -> bool {
-        if evaluation.is_opted_in() {
+        let state = evaluation.opt_in();
+        if state == OptInState::Active {
             self.opted_in.insert(name.clone());
             return false;
         }
-        if evaluation.is_kept() || !self.opted_in.remove(name) || !evaluation.is_unconfigured() {
+        let has_ended = state != OptInState::Unknown && self.opted_in.remove(name);
+        if !has_ended || state != OptInState::Withdrawn {
             return false;
         }
         let names = evaluation.slices().map(|slice| slice.name.clone());
@@ -123,18 +125,10 @@ impl DriftController {
             let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
             self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
-        // Capacity freezes when too many nodes are NotReady. Drifted slices are still resubmitted, because their hints
-        // may have been planned while the first nodes were failing.
-        //
-        // Exception during a freeze: if another client just wrote one of the Service's slices, write only
-        // `zonewise.dev/weights`. The webhook can't create that annotation.
-        if !evaluation.is_active() {
-            evaluation.drifted.clear();
-        } else if is_frozen && !written.is_empty() {
-            evaluation
-                .drifted
-                .retain(|slice| matches!(slice.write, SliceWrite::Weights(_)));
-        }
+        let (is_active, was_written) = (evaluation.is_active(), !written.is_empty());
+        evaluation
+            .drifted
+            .retain(|slice| is_active && !slice.write.is_withheld(is_frozen, was_written));
         let drifted = evaluation.drifted.iter().map(|slice| slice.name.clone());
         let drifted: Vec<_> = drifted.collect();
         self.term.queue.record_drift(name, &drifted, now);

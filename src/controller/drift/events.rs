@@ -58,7 +58,7 @@ impl DriftController {
                 let (cluster, settings) = (&self.deps.cluster, &self.deps.decisions);
                 let message = match &decision.reason {
                     Some(reason) => reason.message(),
-                    None => summary(cluster, settings, service, decided.address_type),
+                    None => summary(cluster, settings, service, evaluation, decided),
                 };
                 match evaluation.mode {
                     Mode::Active => message,

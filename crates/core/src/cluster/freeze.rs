@@ -73,6 +73,11 @@ pub fn measure<'a>(
     }
 }
 
+/// Whether the node has ever been Ready. Assumed true for an initialized node whose initial grace period is over.
+fn was_ready(record: &NodeRecord) -> bool {
+    record.node.ready || record.ready_until.is_some() || !record.node.settling
+}
+
 /// Resumes the previous freeze if it ended less than [`WINDOW`] ago, so that the same nodes are held again.
 fn start_or_resume(before: Option<Freeze>, since: Timestamp, now: Timestamp) -> Freeze {
     let is_recent = |until: Timestamp| now.duration_since(until) < WINDOW;
@@ -97,7 +102,7 @@ fn start_time<'a>(
             Assessment::Counts { .. } | Assessment::Insufficient(_) if record.node.ready => {
                 ready += 1;
             }
-            Assessment::Counts { .. } if record.was_ready() => lost.push(record.ready_until),
+            Assessment::Counts { .. } if was_ready(record) => lost.push(record.ready_until),
             _ => {}
         }
     }

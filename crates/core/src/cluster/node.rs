@@ -166,11 +166,6 @@ impl NodeRecord {
         }));
     }
 
-    /// Whether the node has ever been Ready. Assumed true for an initialized node whose initial grace period is over.
-    pub fn was_ready(&self) -> bool {
-        self.node.ready || self.ready_until.is_some() || !self.node.settling
-    }
-
     /// When the node's next grace period ends.
     pub fn settles_at(&self) -> Option<Timestamp> {
         let is_new = self.node.settling && !self.uninitialized;

@@ -279,6 +279,16 @@ impl SliceRecord {
         }
     }
 
+    /// Returns a copy with other zone hints. `hints` receives the index and the record of each endpoint.
+    #[must_use]
+    pub fn with_zone_hints(&self, hints: impl Fn(usize, &EndpointRecord) -> HintSet) -> Self {
+        let mut slice = self.clone();
+        for (index, endpoint) in slice.endpoints.iter_mut().enumerate() {
+            endpoint.hints = hints(index, endpoint);
+        }
+        slice
+    }
+
     /// Whether any endpoint, ready or not, is hinted for a zone.
     pub fn has_zone_hints(&self) -> bool {
         self.endpoints.iter().any(|it| !it.hints.zones().is_empty())

@@ -19,10 +19,12 @@ use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
 use super::selector::{HashedLabels, Selector};
 use super::service::ServiceRecord;
+use super::slice::HintSet;
 use super::slices::Slices;
 use super::weights::StoredWeights;
 use crate::planner::capacity::{self, Capacity};
 use crate::planner::regions::Regions;
+use crate::planner::zone_set::ZoneSet;
 
 type FastMap<K, V> = papaya::HashMap<K, V, foldhash::fast::RandomState>;
 
@@ -130,6 +132,12 @@ impl MeasuredCapacity {
     /// If `number` is out of range.
     pub fn zone_hash(&self, number: u16) -> NameHash {
         self.hashes[usize::from(number)]
+    }
+
+    /// Converts zone numbers to the hashes that slice records store.
+    pub(crate) fn hint_set(&self, zones: &ZoneSet) -> HintSet {
+        let numbers = zones.zones().iter();
+        numbers.map(|zone| self.zone_hash(*zone)).collect()
     }
 
     /// The zone's number, which is its index in `capacity.zones`. `None` if none of its nodes counts toward capacity.

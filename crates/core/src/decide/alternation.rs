@@ -35,12 +35,8 @@ pub(super) fn prevent(
 
 /// Endpoints beyond the end of `hints` get none.
 fn with_hints(snapshot: &Snapshot<'_>, slice: &SliceRecord, hints: &[ZoneSet]) -> SliceRecord {
-    let mut slice = slice.clone();
-    for (index, endpoint) in slice.endpoints.iter_mut().enumerate() {
-        let zones = hints.get(index).into_iter().flat_map(ZoneSet::zones);
-        endpoint.hints = zones
-            .map(|zone| snapshot.capacity.zone_hash(*zone))
-            .collect();
-    }
-    slice
+    slice.with_zone_hints(|index, _| {
+        let zones = hints.get(index).unwrap_or(&ZoneSet::EMPTY);
+        snapshot.capacity.hint_set(zones)
+    })
 }

@@ -8,7 +8,7 @@ use strum::IntoStaticStr;
 use super::kept::{EndpointHints, KeptHints};
 use super::policy::PlanParams;
 use crate::cluster::callers::Callers;
-use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
+use crate::cluster::slice::{HintSet, SliceRecord};
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
@@ -118,10 +118,7 @@ impl Decision {
     fn hints_of(&self, index: usize, stored: &SliceRecord) -> HintSet {
         match self.endpoint(index) {
             EndpointHints::Empty => HintSet::Empty,
-            EndpointHints::Zones(zones) => {
-                let numbers = zones.zones().iter();
-                numbers.map(|zone| self.capacity.zone_hash(*zone)).collect()
-            }
+            EndpointHints::Zones(zones) => self.capacity.hint_set(&zones),
             EndpointHints::Sent(index) | EndpointHints::Stored(index) => {
                 stored.endpoints[index].hints.clone()
             }
@@ -130,16 +127,10 @@ impl Decision {
 
     /// Returns `stored` with the decided hints. The decision must have been made for that slice.
     pub fn apply(&self, stored: &SliceRecord) -> SliceRecord {
-        let endpoints = stored.endpoints.iter().enumerate();
-        let endpoints = endpoints.map(|(index, endpoint)| EndpointRecord {
-            hints: self.hints_of(index, stored),
-            ..endpoint.clone()
-        });
         let keeps_hints = matches!(self.action, Action::Keep(_) | Action::Leave);
         SliceRecord {
-            endpoints: endpoints.collect(),
             node_hints: stored.node_hints.clone().filter(|_| keeps_hints),
-            ..stored.clone()
+            ..stored.with_zone_hints(|index, _| self.hints_of(index, stored))
         }
     }
 

@@ -41,4 +41,12 @@ impl SliceWrite {
         }
         decision.differs(stored).then_some(Self::Resubmit)
     }
+
+    /// Whether the leader skips this write. `was_written` is true if another client just wrote a slice of the Service.
+    ///
+    /// A freeze alone withholds nothing, because hints may have been planned while the first nodes were failing.
+    /// Weights are always written, because the webhook can't create that annotation.
+    pub fn is_withheld(&self, is_frozen: bool, was_written: bool) -> bool {
+        is_frozen && was_written && !matches!(self, Self::Weights(_))
+    }
 }

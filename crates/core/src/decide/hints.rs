@@ -28,7 +28,7 @@ use crate::planner::reason::Reason;
 use crate::planner::regions::{RegionLimit, Regions};
 use crate::planner::zone_set::ZoneSet;
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct PlanRules {
     pub heuristic: Heuristic,
     pub threshold: Threshold,
@@ -162,12 +162,8 @@ impl<'a> PlanInput<'a> {
 
     /// Whether the evaluated hints meet the ceiling and keep traffic in its region.
     fn accepts(&self, evaluation: &Evaluation<'_>, heuristic: Heuristic) -> bool {
-        let stays_in_region = match self.scope {
-            PlanScope::Cluster => true,
-            PlanScope::AllRegions(_) => evaluation.separates_regions(),
-            PlanScope::OneRegion => evaluation.names_every_zone(),
-        };
-        stays_in_region && evaluation.holds(heuristic, self.rules.threshold)
+        let leaves_region = self.is_regional_plan() && !evaluation.names_every_zone();
+        !leaves_region && evaluation.holds(heuristic, self.rules.threshold)
     }
 
     fn auto(&self) -> Result<Vec<ZoneSet>, Reason> {

@@ -1,8 +1,7 @@
 //! Makes one decision for all slices of a Service.
 
 use super::ports;
-use super::stored::StoredHints;
-use super::{Decision, Snapshot, decide, is_ignored};
+use super::{Decision, Snapshot, decide_stored, is_ignored};
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::settings::Settings;
 
@@ -32,7 +31,7 @@ pub fn decide_service(
     let included: Vec<&SliceRecord> = included.collect();
     let empty = snapshot.with_slices(Vec::new());
     let decide_on = |slice: &SliceRecord| ServiceDecision {
-        decision: decide(&empty, Some(service), slice, &StoredHints::AsSent, settings),
+        decision: decide_stored(&empty, Some(service), slice, settings),
         ready: slice.endpoints.iter().filter(|e| e.ready).count(),
     };
     if included.is_empty() {

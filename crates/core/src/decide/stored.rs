@@ -61,12 +61,10 @@ impl StoredHints {
         let Self::Of(stored) = self else {
             return Cow::Borrowed(sent);
         };
-        let mut slice = sent.clone();
-        for (endpoint, stored) in slice.endpoints.iter_mut().zip(stored) {
-            let zones = stored.as_ref().map(|stored| &stored.zones);
-            endpoint.hints = zones.cloned().unwrap_or(HintSet::Empty);
-        }
-        Cow::Owned(slice)
+        Cow::Owned(sent.with_zone_hints(|index, _| {
+            let stored = stored.get(index).and_then(Option::as_ref);
+            stored.map_or(HintSet::Empty, |stored| stored.zones.clone())
+        }))
     }
 }
 

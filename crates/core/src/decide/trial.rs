@@ -7,9 +7,8 @@ use std::sync::Arc;
 use super::endpoint_set::EndpointZone;
 use super::policy::PlanParams;
 use super::ports;
-use super::stored::StoredHints;
 use super::traffic::{self, by_port};
-use super::{Snapshot, Verdict, decide, is_ignored, service};
+use super::{Snapshot, Verdict, decide_stored, is_ignored, service};
 use crate::cluster::annotations::{AnnotationKey, TopologyMode};
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
@@ -218,23 +217,19 @@ impl<'a> Trial<'a> {
     pub fn quality(&self) -> Option<Quality> {
         let snapshot = self.snapshot.with_service(self.service.clone());
         let mut slices: Vec<Arc<SliceRecord>> = self.slices.iter().cloned().map(Arc::new).collect();
+        let mut known = snapshot.with_slices(slices.clone());
         for _ in 0..MAX_ROUNDS {
             let mut converged = true;
             for index in 0..slices.len() {
-                let known = snapshot.with_slices(slices.clone());
-                let decision = decide(
-                    &known,
-                    Some(self.name),
-                    &slices[index],
-                    &StoredHints::AsSent,
-                    self.settings,
-                );
+                let decision =
+                    decide_stored(&known, Some(self.name), &slices[index], self.settings);
                 let waits = matches!(decision.reason, Some(Reason::SiblingsOutOfStep { .. }));
                 if decision.verdict() != Verdict::Hints && !waits {
                     return None;
                 }
                 if waits || decision.differs(&slices[index]) {
                     slices[index] = Arc::new(decision.apply(&slices[index]));
+                    known = snapshot.with_slices(slices.clone());
                     converged = false;
                 }
             }

@@ -76,6 +76,7 @@ fn not_ready_alone(
     slice: &SliceRecord,
     settings: &Settings,
 ) -> Option<HintFault> {
+    find_hint(slice, |endpoint, _| !endpoint.ready)?;
     let slices = with_siblings(snapshot.service()?, slice, settings).into_iter();
     let ready = slices.flat_map(|slice| slice.endpoints.iter().filter(|e| e.ready));
     let served = ready.flat_map(|endpoint| endpoint.hints.zones());

@@ -151,8 +151,7 @@ impl<'a> Evaluation<'a> {
         let located = endpoints.map(|(region, hints)| Some((usize::from(region?), hints)));
         if is_separate && let Some(hints) = located.collect::<Option<BTreeSet<_>>>() {
             let relative = hints.iter().map(|(region, hints)| {
-                let average = loads[*region].average().filter(|average| *average > 0.0);
-                let load = average.map(|average| self.load(hints) / average);
+                let load = loads[*region].relative(self.load(hints));
                 // A rounding error would show an even load as -0%.
                 let uneven = load.filter(|load| (load - 1.0).abs() > ROUNDING);
                 (*hints, uneven.unwrap_or(1.0))
@@ -207,10 +206,11 @@ impl<'a> Evaluation<'a> {
         self.endpoints
     }
 
-    /// Whether the load ceiling holds. Auto checks each zone's minimum number of endpoints, as Kubernetes does; the
-    /// other heuristics check the loads.
+    /// Whether the guarantee holds. Auto checks each zone's minimum number of endpoints, as Kubernetes does; the other
+    /// heuristics check the loads. After [`Self::with_regions`], all check the loads, and traffic must stay in its region.
     pub fn holds(&self, heuristic: Heuristic, threshold: Threshold) -> bool {
         match heuristic {
+            _ if self.in_region.is_some() => self.separates_regions() && self.meets(threshold),
             Heuristic::Auto => self.below_minimum(threshold).next().is_none(),
             Heuristic::Overlap | Heuristic::PreferZone => self.meets(threshold),
         }
@@ -247,24 +247,28 @@ impl<'a> Evaluation<'a> {
 
     /// The share of the traffic that stays in its zone, from 0 to 1.
     pub fn in_zone(&self) -> f64 {
-        self.in_zone_if(true)
+        self.in_zone_of(self.zones.iter().copied())
     }
 
     /// Whether the hints keep more traffic in its zone than no hints.
     pub(crate) fn gains(&self) -> bool {
-        self.in_zone() > self.in_zone_if(false) + ROUNDING
+        let unhinted = |zone: &ZoneUse| ZoneUse {
+            named_by: 0,
+            ..*zone
+        };
+        self.in_zone() > self.in_zone_of(self.zones.iter().map(unhinted)) + ROUNDING
     }
 
-    fn in_zone_if(&self, follows_hints: bool) -> f64 {
-        let of_zone = |(zone, &weight): (&ZoneUse, &u64)| {
-            let at_home = if zone.named_by == 0 || !follows_hints {
+    fn in_zone_of(&self, zones: impl Iterator<Item = ZoneUse>) -> f64 {
+        let of_zone = |(zone, &weight): (ZoneUse, &u64)| {
+            let at_home = if zone.named_by == 0 {
                 ratio(zone.own.into(), self.endpoints.into())
             } else {
                 ratio(zone.named_by_own.into(), zone.named_by.into())
             };
             ratio(weight, self.total) * at_home
         };
-        self.zones.iter().zip(self.weights).map(of_zone).sum()
+        zones.zip(self.weights).map(of_zone).sum()
     }
 
     /// The figures for comparing plans.

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use super::Reporter;
 use crate::cluster::service::ServiceRecord;
-use crate::cluster::slice::{AddressType, EndpointRecord, SliceRecord};
+use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::decide::drift::SliceWrite;
 use crate::decide::policy::PlanParams;
-use crate::decide::stored::StoredHints;
+use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::trial::{MAX_ROUNDS, Trial};
-use crate::decide::{Action, Decision, Snapshot, Verdict, decide, is_ignored};
+use crate::decide::{Action, Decision, Snapshot, Verdict, decide_stored, is_ignored};
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
@@ -89,13 +89,7 @@ impl<'a> DryRun<'a> {
 
     fn decide(&self, snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Decision {
         let service = Some(self.service).filter(|service| !service.is_empty());
-        decide(
-            snapshot,
-            service,
-            slice,
-            &StoredHints::AsSent,
-            self.settings,
-        )
+        decide_stored(snapshot, service, slice, self.settings)
     }
 
     /// Decides one slice and stores the result in `after` and in `current`.
@@ -162,23 +156,6 @@ impl<'a> DryRun<'a> {
         self.record()
             .is_some_and(|service| service.hints_unused.is_none())
             && !self.snapshot.capacity().weights.is_empty()
-    }
-}
-
-/// Once the controller removes stale hints, Kubernetes hints each ready endpoint for its own zone.
-fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
-    let hinted = |endpoint: &EndpointRecord| EndpointRecord {
-        hints: endpoint
-            .zone
-            .into_iter()
-            .filter(|_| endpoint.ready)
-            .collect(),
-        ..endpoint.clone()
-    };
-    SliceRecord {
-        endpoints: slice.endpoints.iter().map(hinted).collect(),
-        node_hints: None,
-        ..slice.clone()
     }
 }
 

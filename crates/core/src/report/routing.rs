@@ -132,12 +132,12 @@ fn loads(figures: &ServiceFigures, port: &PortTraffic) -> Vec<EndpointLoad> {
     let loads = groups.into_iter().map(|((zone, hints, region), count)| {
         let followed = hints.iter().filter(|zone| follows_hints(port, **zone));
         let followed = followed.filter_map(|zone| u16::try_from(*zone).ok());
-        let average = region.and_then(|region| port.traffic.regions[usize::from(region)].average());
-        let average = average.filter(|average| *average > 0.0).unwrap_or(1.0);
+        let load = evaluation.load(&followed.collect());
+        let region = region.map(|region| &port.traffic.regions[usize::from(region)]);
         EndpointLoad {
             zone: zone.map(name),
             hints: hints.iter().copied().map(name).collect(),
-            load: evaluation.load(&followed.collect()) / average,
+            load: region.and_then(|it| it.relative(load)).unwrap_or(load),
             count,
         }
     });

@@ -73,9 +73,11 @@ impl SliceReport {
             }
             None => serde_json::from_value(
                 typed
-                    .endpoints()
+                    .endpoints
+                    .items()
+                    .iter()
                     .enumerate()
-                    .filter_map(hint_own_zone)
+                    .filter_map(|(index, endpoint)| hint_own_zone(index, endpoint.get()?))
                     .collect(),
             )
             .ok(),
@@ -94,10 +96,10 @@ impl SliceReport {
 }
 
 /// The patch operation, if one is needed. Unlike a [`Decision`], it can name a zone without capacity.
-fn hint_own_zone((index, endpoint): (usize, &Endpoint<Box<str>>)) -> Option<Value> {
+fn hint_own_zone(index: usize, endpoint: &Endpoint<Box<str>>) -> Option<Value> {
     let path = format!("/endpoints/{index}/hints");
     let zone = endpoint.zone.text().filter(|_| endpoint.is_ready());
-    endpoint.zone_hints().ne(zone).then(|| match zone {
+    (endpoint.zone_hints().ne(zone) || endpoint.has_node_hints()).then(|| match zone {
         Some(zone) => json!({"op": "add", "path": path, "value": {"forZones": [{"name": zone}]}}),
         None => json!({"op": "remove", "path": path}),
     })
