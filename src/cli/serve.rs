@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use prometheus_client::registry::Registry;
-use tokio::task::{Id, JoinSet};
+use tokio::task::{Id, JoinSet, LocalSet};
 
 use super::certificates::{CertificateArgs, CertificateSetup};
 use super::connect::{ApiConnection, ClusterArgs};
@@ -209,7 +209,7 @@ impl LimitArgs {
 pub(super) fn run(args: ServeArgs) -> Result<(), Failure> {
     telemetry::init_logs(&args.logs.log_level, args.logs.log_format).map_err(Failure::usage)?;
     let runtime = tokio::runtime::Runtime::new().map_err(Failure::usage)?;
-    let result = runtime.block_on(serve(args));
+    let result = LocalSet::new().block_on(&runtime, serve(args));
     // The drain is over, so don't wait for the remaining tasks.
     runtime.shutdown_background();
     result
@@ -459,7 +459,8 @@ async fn start_source(
     if source.from_files.is_empty() {
         let connection = source.cluster.connect().await?;
         let client = connection.client.clone();
-        tasks.spawn(
+        // malloc has an arena for each thread. If the task moved between threads, the cache would leave holes in each.
+        tasks.spawn_local(
             "the cluster watch",
             watch::run(client, writer, watches, source.watch_life_seconds),
         );
@@ -491,6 +492,12 @@ struct Tasks {
 impl Tasks {
     fn spawn(&mut self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
         let handle = self.set.spawn(task);
+        self.names.insert(handle.id(), name);
+    }
+
+    /// Runs `task` on the main thread, which answers no requests.
+    fn spawn_local(&mut self, name: &'static str, task: impl Future<Output = ()> + 'static) {
+        let handle = self.set.spawn_local(task);
         self.names.insert(handle.id(), name);
     }
 

@@ -4,14 +4,12 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use serde::Serialize;
+use serde::ser::{Serialize, SerializeStruct as _, Serializer};
 
 use super::inputs::ReportInputs;
+use zonewise_core::cluster::interner::Interner;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::Verdict;
-use zonewise_core::report::{
-    Category, Depth, Keyword, QualityReport, Reporter, ServiceRow, Totals,
-};
+use zonewise_core::report::{Category, Depth, Reporter, RowDetails, ServiceRow, Totals};
 use zonewise_core::settings::Mode;
 
 const MAX_HISTORY: usize = 8;
@@ -68,8 +66,12 @@ impl IndexedService {
         inputs: &ReportInputs<'_>,
         name: &Arc<str>,
         depth: Depth,
+        shared: &mut Interner<RowDetails>,
     ) -> Option<Self> {
-        let (rows, now) = (inputs.rows(name, depth), Timestamp::now());
+        let (mut rows, now) = (inputs.rows(name, depth), Timestamp::now());
+        for row in &mut rows {
+            shared.share(&mut row.details);
+        }
         let is_opted_in = Reporter::new(inputs.cluster, inputs.settings, depth).is_opted_in(name);
         let is_without = is_opted_in
             && rows
@@ -79,7 +81,7 @@ impl IndexedService {
             .iter()
             .filter(|row| !self.rows.iter().any(|old| is_same_decision(old, row)));
         let history = changed
-            .map(|row| PastDecision::new(row, now))
+            .map(|row| PastDecision(now, row.details.clone()))
             .chain(self.history.iter().cloned());
         let history: Vec<_> = history.take(MAX_HISTORY).collect();
         // Copy the vectors: shrinking them in place would fragment the heap.
@@ -114,28 +116,21 @@ fn is_same_decision(a: &ServiceRow, b: &ServiceRow) -> bool {
         == (&b.address_type, b.decision, &b.reason, &b.heuristic)
 }
 
-#[derive(Debug, Clone, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct PastDecision {
-    time: Time,
-    address_type: Keyword,
-    decision: Verdict,
-    reason: Option<Keyword>,
-    heuristic: Option<Keyword>,
-    ready_endpoints: usize,
-    after: QualityReport,
-}
+/// When a decision began, and the row at that time.
+#[derive(Debug, Clone)]
+pub(super) struct PastDecision(Timestamp, Arc<RowDetails>);
 
-impl PastDecision {
-    fn new(row: &ServiceRow, now: Timestamp) -> Self {
-        Self {
-            time: Time(now),
-            address_type: row.address_type.clone(),
-            decision: row.decision,
-            reason: row.reason.clone(),
-            heuristic: row.heuristic.clone(),
-            ready_endpoints: row.ready_endpoints,
-            after: row.after,
-        }
+impl Serialize for PastDecision {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self(time, row) = self;
+        let mut entry = serializer.serialize_struct("PastDecision", 7)?;
+        entry.serialize_field("time", &Time(*time))?;
+        entry.serialize_field("addressType", &row.address_type)?;
+        entry.serialize_field("decision", &row.decision)?;
+        entry.serialize_field("reason", &row.reason)?;
+        entry.serialize_field("heuristic", &row.heuristic)?;
+        entry.serialize_field("readyEndpoints", &row.ready_endpoints)?;
+        entry.serialize_field("after", &row.after)?;
+        entry.end()
     }
 }

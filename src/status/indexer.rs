@@ -9,7 +9,8 @@ use super::index::IndexedService;
 use super::state::StatusState;
 use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::report::Depth;
+use zonewise_core::cluster::interner::Interner;
+use zonewise_core::report::{Depth, RowDetails};
 
 /// Each step may spend this long on rows, and as long again on gains.
 const STEP_TIME: Duration = Duration::from_millis(40);
@@ -32,6 +33,7 @@ pub struct Indexer {
     outdated: Vec<Arc<str>>,
     /// Services whose gain is pending, oldest first.
     gains: VecDeque<Arc<str>>,
+    details: Interner<RowDetails>,
 }
 
 impl Indexer {
@@ -49,6 +51,7 @@ impl Indexer {
             scopes: None,
             outdated: Vec::new(),
             gains: VecDeque::new(),
+            details: Interner::default(),
         }
     }
 
@@ -120,7 +123,7 @@ impl Indexer {
 
     fn update(&mut self, name: &Arc<str>, depth: Depth) {
         let before = self.services.get(name).cloned().unwrap_or_default();
-        match before.next(&self.state.inputs(), name, depth) {
+        match before.next(&self.state.inputs(), name, depth, &mut self.details) {
             Some(next) => self.services.insert(name.clone(), Arc::new(next)),
             None => self.services.remove(name),
         };

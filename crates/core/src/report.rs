@@ -31,7 +31,7 @@ pub use self::figures::{PortsReport, QualityReport, ZoneReport};
 pub use self::list::{Filter, Sort, Totals};
 pub use self::regions::{RegionReport, RegionalReport};
 pub use self::routing::{EndpointLoad, PortGroupReport, RoutingReport, ZoneFlow};
-pub use self::row::{Category, ServiceRow};
+pub use self::row::{Category, RowDetails, ServiceRow};
 use self::service::ServiceAnalysis;
 pub use self::service::ServiceReport;
 pub use self::slices::{EndpointReport, SliceReport, slice_name};

@@ -1,5 +1,9 @@
 //! One line of the list of Services.
 
+use std::hash::{Hash, Hasher};
+use std::ops::Deref;
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::advice::{Gain, RemedyReport};
@@ -13,12 +17,28 @@ use crate::words::{self, busiest, share};
 
 /// The decision for a Service's endpoints of one address type, and its effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
 pub struct ServiceRow {
     /// The Service's namespace; empty for slices without a Service.
     pub namespace: String,
     /// The Service's name; empty for slices without a Service.
     pub name: String,
+    /// The other fields. A row dereferences to them.
+    #[serde(flatten)]
+    pub details: Arc<RowDetails>,
+}
+
+impl Deref for ServiceRow {
+    type Target = RowDetails;
+
+    fn deref(&self) -> &RowDetails {
+        &self.details
+    }
+}
+
+/// The part of a row that Services can share. Most Services are small, so many have equal figures.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RowDetails {
     /// `IPv4`, `IPv6` or `FQDN`.
     pub address_type: Keyword,
     /// The source of the opt-in, such as `topology-mode`.
@@ -51,6 +71,17 @@ pub struct ServiceRow {
     pub why: String,
     /// `None` until it is computed.
     pub gain: Option<Gain>,
+}
+
+// No figure is NaN.
+impl Eq for RowDetails {}
+
+impl Hash for RowDetails {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        let shares = [self.now, self.after].map(|it| it.in_zone_share.map(f64::to_bits));
+        let command = self.gain.as_ref().map(|gain| &gain.command);
+        (self.ready_endpoints, shares, &self.why, command).hash(state);
+    }
 }
 
 /// The state of a Service, most urgent first.
@@ -119,7 +150,6 @@ impl ServiceRow {
         remedies: &[RemedyReport],
         gain: Option<Gain>,
     ) -> Self {
-        let (namespace, name) = split(run.service);
         let Decision {
             reason,
             params,
@@ -135,9 +165,7 @@ impl ServiceRow {
         };
         let category = Category::of(run, after.ready);
         let drifted = run.needs_write && *mode == Mode::Active;
-        Self {
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
+        let details = RowDetails {
             address_type: run.address_type.as_str().into(),
             opt_in: params.as_ref().map(|params| params.source.as_str().into()),
             heuristic: heuristic.map(Into::into),
@@ -154,15 +182,13 @@ impl ServiceRow {
             problem: drifted || category < Category::Hinted,
             why: why(run, category, remedies),
             gain,
-        }
+        };
+        Self::of(run.service, details)
     }
 
     /// The only row of a Service whose decision panicked.
     pub fn panicked(service: &str, mode: Mode) -> Self {
-        let (namespace, name) = split(service);
-        Self {
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
+        let details = RowDetails {
             address_type: "IPv4".into(),
             opt_in: None,
             heuristic: None,
@@ -179,6 +205,16 @@ impl ServiceRow {
             problem: true,
             why: "deciding panicked".to_owned(),
             gain: Some(Gain::default()),
+        };
+        Self::of(service, details)
+    }
+
+    fn of(service: &str, details: RowDetails) -> Self {
+        let (namespace, name) = split(service);
+        Self {
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+            details: Arc::new(details),
         }
     }
 
