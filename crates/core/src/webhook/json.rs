@@ -8,8 +8,8 @@ use std::borrow::Cow;
 /// How deep lists and objects may be nested, as in `serde_json`.
 pub const MAX_DEPTH: u8 = 127;
 
-/// The bytes that parsing may allocate in addition to the input. Two slices of 1,000 endpoints with 100 addresses each
-/// need 6 MB.
+/// The bytes that parsing may allocate in addition to the input. Every list item counts, even if it is not stored. Two
+/// slices of 1,000 endpoints with 100 addresses each count as 6 MB.
 const MEMORY_BUDGET: usize = 8 << 20;
 
 const DIGITS: &[u8] = b"0123456789";
@@ -142,6 +142,11 @@ impl<'a> Reader<'a> {
         &self.text[start..self.offset]
     }
 
+    /// The text from the current position to the end.
+    pub fn rest(&self) -> &'a str {
+        &self.text[self.offset..]
+    }
+
     /// The remaining memory budget, in bytes.
     pub fn budget(&self) -> usize {
         self.budget
@@ -207,7 +212,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Skips the start of an object, such as `{"a":1`, and reads the other members. `prefix` is not validated, so
-    /// [`Self::object`] must already have read it at the same depth.
+    /// the caller must know that it is valid at this depth.
     ///
     /// # Errors
     /// As [`Self::object`].
@@ -235,8 +240,8 @@ impl<'a> Reader<'a> {
         matches!(rest.get(prefix.len()), Some(b',' | b'}')) && rest.starts_with(prefix.as_bytes())
     }
 
-    /// Skips `value` if it comes next, and returns whether it did. The text is not validated, so the reader must
-    /// already have parsed the same text at the same depth.
+    /// Skips `value` if it comes next, and returns whether it did. The text is not validated, so the caller must
+    /// know that it is valid at this depth.
     #[inline]
     pub fn skip_if_next(&mut self, value: &str) -> bool {
         let repeats = self.continues_with(value);
@@ -507,6 +512,19 @@ impl<'a> Reader<'a> {
         self.offset += word.len();
         Ok(())
     }
+}
+
+/// Strips `prefix`, which ends with an opening quote, and a string without escapes. Returns the string and the text after
+/// its closing quote.
+#[expect(
+    clippy::inline_always,
+    reason = "a constant prefix needs no call to memcmp"
+)]
+#[inline(always)]
+pub fn plain_string_after<'a>(text: &'a str, prefix: &str) -> Option<(&'a str, &'a str)> {
+    let text = text.strip_prefix(prefix)?;
+    let (string, rest) = text.split_at(plain_bytes(text.as_bytes()));
+    Some((string, rest.strip_prefix('"')?))
 }
 
 const LOW_BITS: u64 = 0x0101_0101_0101_0101;

@@ -5,10 +5,10 @@
 
 use std::borrow::Cow;
 
-use super::json::{Reader, Result};
+use super::json::{Reader, Result, plain_string_after};
 use super::managers;
 use super::trigger_time::{NoOp, TRIGGER_TIME};
-use crate::cluster::loose::{Loose, Pairs, Text};
+use crate::cluster::loose::{FirstItem, Loose, Pairs, Text};
 use crate::cluster::wire::{
     Conditions, Endpoint, EndpointSlice, HintName, Hints, Metadata, Port, TargetRef,
 };
@@ -256,7 +256,9 @@ fn endpoint<'a>(
     }
     let (start, budget) = (reader.offset(), reader.budget());
     let peer = peer.filter(|(_, parts)| parts.is_next(reader) && reader.reserve(parts.cost));
-    let mut endpoint = peer.map_or_else(Endpoint::default, |(peer, _)| peer.without_hints());
+    let known = peer.map(|(peer, parts)| (peer.without_hints(), parts.before));
+    let known = known.or_else(|| pod_endpoint(reader, last_conditions));
+    let (mut endpoint, prefix) = known.unwrap_or_default();
     let (mut hints_at, mut hints_members) = (None, 0);
     let member = |reader: &mut Reader<'a>, key: Cow<'a, str>| {
         match &*key {
@@ -275,9 +277,9 @@ fn endpoint<'a>(
         }
         Ok(())
     };
-    match peer {
-        Some((_, parts)) => reader.object_after(parts.before, member)?,
-        None => reader.object(member)?,
+    match prefix {
+        "" => reader.object(member)?,
+        prefix => reader.object_after(prefix, member)?,
     }
     let cost = budget - reader.budget();
     parts.push(match hints_members {
@@ -285,6 +287,42 @@ fn endpoint<'a>(
         _ => EndpointText::default(),
     });
     Ok(Loose::Value(endpoint))
+}
+
+/// Matches the next endpoint against the text that the API server writes for a pod, up to its zone. Returns the fields and
+/// the matched text. This is faster than reading each key.
+#[inline]
+fn pod_endpoint<'a>(
+    reader: &Reader<'a>,
+    last: &LastConditions<'a>,
+) -> Option<(Endpoint<Text<'a>>, &'a str)> {
+    let start = reader.rest();
+    let (address, rest) = plain_string_after(start, r#"{"addresses":[""#)?;
+    let conditions = Some(last.text).filter(|text| !text.is_empty())?;
+    let rest = rest
+        .strip_prefix(r#"],"conditions":"#)?
+        .strip_prefix(conditions)?;
+    let (_, rest) = plain_string_after(rest, r#","targetRef":{"kind":"Pod","namespace":""#)?;
+    let (_, rest) = plain_string_after(rest, r#","name":""#)?;
+    let (uid, rest) = plain_string_after(rest, r#","uid":""#)?;
+    let (node, rest) = plain_string_after(rest, r#"},"nodeName":""#)?;
+    let (zone, rest) = plain_string_after(rest, r#","zone":""#)?;
+    let mut addresses = FirstItem::default();
+    addresses.extend([borrowed(address)]);
+    let endpoint = Endpoint {
+        addresses: Loose::Value(addresses),
+        conditions: last.conditions.clone(),
+        target_ref: Loose::Value(TargetRef { uid: borrowed(uid) }),
+        node_name: borrowed(node),
+        zone: borrowed(zone),
+        hints: Loose::Absent,
+    };
+    let matched = &start[..start.len() - rest.len()];
+    rest.starts_with([',', '}']).then_some((endpoint, matched))
+}
+
+fn borrowed(text: &str) -> Loose<Text<'_>> {
+    Loose::Value(Text(Cow::Borrowed(text)))
 }
 
 /// Caches the conditions of the previous endpoint, because most endpoints have the same conditions.
@@ -332,6 +370,21 @@ fn target_ref<'a>(reader: &mut Reader<'a>) -> Result<Loose<TargetRef<Text<'a>>>>
 }
 
 fn hints<'a>(reader: &mut Reader<'a>) -> Result<Loose<Hints<Text<'a>>>> {
+    // Most hints name one zone.
+    let start = reader.rest();
+    if let Some((zone, rest)) = plain_string_after(start, r#"{"forZones":[{"name":""#)
+        && let Some(rest) = rest.strip_prefix("}]}")
+        && reader.reserve(size_of::<Loose<HintName<Text<'_>>>>())
+        && reader.skip_if_next(&start[..start.len() - rest.len()])
+    {
+        let name = Loose::Value(HintName {
+            name: borrowed(zone),
+        });
+        return Ok(Loose::Value(Hints {
+            for_zones: Loose::Value(vec![name]),
+            for_nodes: Loose::Absent,
+        }));
+    }
     let names = |reader: &mut Reader<'a>| list(reader, MAX_HINTS, hint_name);
     record!(reader, Hints<_>, {
         "forZones" => for_zones = names,
@@ -454,6 +507,7 @@ fn raw_value<'a>(reader: &mut Reader<'a>) -> Result<Option<&'a str>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cluster::files::typed_slice;
     use crate::cluster::wire::Wire as _;
 
     fn read(json: &str) -> SentSlice<'_> {
@@ -551,6 +605,50 @@ mod tests {
             .unwrap();
         assert_eq!(bad[..2], [false, false]);
         assert!(bad[7]);
+    }
+
+    const POD: &str = r#"{"addresses":["10.0.0.1"],"conditions":{"ready":false},"targetRef":{"kind":"Pod","namespace":"shop","name":"web","uid":"1"},"nodeName":"né","zone":"a","hints":{"forZones":[{"name":"b"}]}}"#;
+
+    #[test]
+    fn a_pod_endpoint_is_read_as_serde_reads_it_after_any_edit() {
+        let mut last = LastConditions::default();
+        last.read(&mut Reader::new(r#"{"ready":false}"#)).unwrap();
+        let (_, matched) = pod_endpoint(&Reader::new(POD), &last).unwrap();
+        assert!(matched.ends_with(r#""zone":"a""#), "{matched}");
+        let edits = [
+            "",
+            " ",
+            "\"",
+            "\\",
+            "\\u0041",
+            "\n",
+            ",",
+            "}",
+            "]",
+            "1",
+            r#","x""#,
+            r#","zone":"c""#,
+        ];
+        for (at, character) in POD.char_indices() {
+            for (edit, removed) in edits
+                .iter()
+                .flat_map(|it| [(it, 0), (it, character.len_utf8())])
+            {
+                let text = format!(
+                    r#"{{"endpoints":[{POD},{}{edit}{}]}}"#,
+                    &POD[..at],
+                    &POD[at + removed..]
+                );
+                let mut reader = Reader::new(&text);
+                let ours = SentSlice::read(&mut reader, &SentSlice::default()).ok();
+                let ours = ours
+                    .filter(|_| reader.end().is_ok())
+                    .map(|it| format!("{:?}", it.slice.get()));
+                let theirs = serde_json::from_str(&text).ok();
+                let theirs = theirs.map(|value| format!("{:?}", typed_slice(&value)));
+                assert_eq!(ours, theirs, "{text}");
+            }
+        }
     }
 
     const ENDPOINT: &str =
