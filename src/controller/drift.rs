@@ -9,7 +9,7 @@ mod events;
 mod weights;
 mod writes;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -78,16 +78,17 @@ pub(crate) async fn run(deps: DriftDeps) {
     }
 }
 
+/// Collections with an entry for each Service are B-trees. A hash table leaves a hole in the heap whenever it grows.
 struct DriftController {
     deps: DriftDeps,
     /// The labels under which `zonewise_services` counts each Service.
-    decisions: HashMap<Arc<str>, Arc<[Labels<2>]>>,
+    decisions: BTreeMap<Arc<str>, Arc<[Labels<2>]>>,
     labels: Interner<[Labels<2>]>,
     /// Services that existed at startup and have no recorded state yet. Their first state causes no Event.
-    initial: HashSet<Arc<str>>,
+    initial: BTreeSet<Arc<str>>,
     /// The last known uid of each Service, to detect that it was deleted or recreated.
-    uids: HashMap<Arc<str>, Arc<str>>,
-    opted_in: HashSet<Arc<str>>,
+    uids: BTreeMap<Arc<str>, Arc<str>>,
+    opted_in: BTreeSet<Arc<str>>,
     /// Slices that still have hints from a withdrawn opt-in, by Service. These hints are removed once.
     leftovers: HashMap<Arc<str>, HashSet<Box<str>>>,
     /// The last capacity that was checked for Node Events.
@@ -151,11 +152,11 @@ impl DriftController {
         let now = Instant::now();
         let names = deps.cluster.service_names();
         Self {
-            decisions: HashMap::new(),
+            decisions: BTreeMap::new(),
             labels: Interner::default(),
             initial: names.into_iter().collect(),
-            uids: HashMap::new(),
-            opted_in: HashSet::new(),
+            uids: BTreeMap::new(),
+            opted_in: BTreeSet::new(),
             leftovers: HashMap::new(),
             capacity: None,
             next_resync: now,

@@ -47,6 +47,13 @@ impl ServiceIndex {
     }
 }
 
+/// The parts that rows have in common.
+#[derive(Debug, Default)]
+pub(super) struct SharedValues {
+    namespaces: Interner<str>,
+    details: Interner<RowDetails>,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct IndexedService {
     /// `namespace/name`.
@@ -66,11 +73,12 @@ impl IndexedService {
         inputs: &ReportInputs<'_>,
         name: &Arc<str>,
         depth: Depth,
-        shared: &mut Interner<RowDetails>,
+        shared: &mut SharedValues,
     ) -> Option<Self> {
         let (mut rows, now) = (inputs.rows(name, depth), Timestamp::now());
         for row in &mut rows {
-            shared.share(&mut row.details);
+            shared.namespaces.share(&mut row.namespace);
+            shared.details.share(&mut row.details);
         }
         let is_opted_in = Reporter::new(inputs.cluster, inputs.settings, depth).is_opted_in(name);
         let is_without = is_opted_in

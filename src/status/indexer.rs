@@ -5,12 +5,11 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use super::index::IndexedService;
+use super::index::{IndexedService, SharedValues};
 use super::state::StatusState;
 use crate::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::interner::Interner;
-use zonewise_core::report::{Depth, RowDetails};
+use zonewise_core::report::Depth;
 
 /// Each step may spend this long on rows, and as long again on gains.
 const STEP_TIME: Duration = Duration::from_millis(40);
@@ -33,7 +32,7 @@ pub struct Indexer {
     outdated: Vec<Arc<str>>,
     /// Services whose gain is pending, oldest first.
     gains: VecDeque<Arc<str>>,
-    details: Interner<RowDetails>,
+    shared: SharedValues,
 }
 
 impl Indexer {
@@ -51,7 +50,7 @@ impl Indexer {
             scopes: None,
             outdated: Vec::new(),
             gains: VecDeque::new(),
-            details: Interner::default(),
+            shared: SharedValues::default(),
         }
     }
 
@@ -123,7 +122,7 @@ impl Indexer {
 
     fn update(&mut self, name: &Arc<str>, depth: Depth) {
         let before = self.services.get(name).cloned().unwrap_or_default();
-        match before.next(&self.state.inputs(), name, depth, &mut self.details) {
+        match before.next(&self.state.inputs(), name, depth, &mut self.shared) {
             Some(next) => self.services.insert(name.clone(), Arc::new(next)),
             None => self.services.remove(name),
         };

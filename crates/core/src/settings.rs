@@ -12,7 +12,9 @@ use crate::planner::regions::RegionLimit;
 pub const FIELD_MANAGER: &str = "zonewise";
 
 /// What zonewise does with its decisions.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, IntoStaticStr, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Hash, IntoStaticStr, Serialize, Deserialize,
+)]
 pub enum Mode {
     /// Decide and patch.
     #[default]

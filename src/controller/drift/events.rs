@@ -14,11 +14,7 @@ impl DriftController {
         let Some((namespace, name)) = service.split_once('/') else {
             return;
         };
-        let record = evaluation
-            .service
-            .as_ref()
-            .and_then(|state| state.service.as_ref());
-        let uid = record.map(|service| service.uid.clone());
+        let uid = evaluation.service.as_ref().and_then(|it| it.uid.clone());
         let before = match &uid {
             Some(uid) => self.uids.insert(service.clone(), uid.clone()),
             None => self.uids.remove(service),
@@ -36,7 +32,6 @@ impl DriftController {
         let is_initial = self.initial.contains(service);
         if uid.is_none() || states.iter().all(Option::is_some) {
             self.initial.remove(service);
-            self.initial.shrink_to_fit();
         }
         let Some(uid) = uid else { return };
         for (decided, state) in evaluation.address_types.iter().zip(states) {

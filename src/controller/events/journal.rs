@@ -1,6 +1,6 @@
 //! The last state of each object, and the changes that are still to be posted as Events.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
@@ -22,7 +22,7 @@ pub(super) struct Transition {
 }
 
 /// A compact key for a [`Subject`], because the journal has an entry for each opted-in Service.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum SubjectKey {
     Node(Box<str>),
     Service(NameHash, AddressType),
@@ -49,9 +49,9 @@ impl SubjectKey {
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     /// Objects in the state `Silent` have no entry.
-    states: HashMap<SubjectKey, EventState>,
+    states: BTreeMap<SubjectKey, EventState>,
     /// The last change of each object, until it is posted.
-    pending: HashMap<SubjectKey, Transition>,
+    pending: BTreeMap<SubjectKey, Transition>,
 }
 
 impl Journal {

@@ -62,7 +62,7 @@ async fn wait_for_requests(api: &ApiServer, resource: Resource, verb: Verb, coun
 #[tokio::test]
 async fn lists_come_in_pages_and_readiness_waits_for_the_last_page_of_all_three() {
     let api = usual();
-    for i in 0..120 {
+    for i in 0..70 {
         api.put(Services, service(&format!("other-{i}")));
         let name = format!("other-{i}");
         api.put(
@@ -101,9 +101,9 @@ async fn lists_come_in_pages_and_readiness_waits_for_the_last_page_of_all_three(
                 )
             })
             .collect();
-        assert_eq!(pages, [("100", true), ("100", false)], "{resource:?}");
+        assert_eq!(pages, [("50", true), ("50", false)], "{resource:?}");
         assert!(
-            lists[1].parameter("continue").ends_with("-100"),
+            lists[1].parameter("continue").ends_with("-50"),
             "{:?}",
             lists[1]
         );

@@ -77,7 +77,7 @@ fn without_prefix(key: &str) -> &str {
 }
 
 /// A value of the topology annotation.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum TopologyMode {
     /// One of zonewise's heuristics; `Auto` and `auto` are the same.
     Heuristic(Heuristic),
@@ -102,7 +102,7 @@ impl TopologyMode {
 }
 
 /// The annotation that an opt-in was read from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AnnotationKey {
     /// [`TOPOLOGY_AWARE_HINTS`].
     TopologyAwareHints,
@@ -121,7 +121,7 @@ impl AnnotationKey {
 }
 
 /// An annotation with an invalid value.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct InvalidValue {
     /// The full annotation key.
     pub key: &'static str,
@@ -135,7 +135,7 @@ pub struct InvalidValue {
 pub type ParseResult<T> = Result<T, Box<InvalidValue>>;
 
 /// The parsed annotations of an object. An invalid value is an error and never falls back to a default.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Annotations {
     /// The topology annotation that takes precedence.
     pub topology_mode: Option<(AnnotationKey, TopologyMode)>,

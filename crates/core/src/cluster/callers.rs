@@ -13,7 +13,7 @@ use crate::planner::zone_weights::parse_weight;
 const MAX_CALLERS: usize = 16;
 
 /// A valid value of `zonewise.dev/callers`, with each name expanded to `namespace/name`. It stays text to save memory.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Callers(Arc<str>);
 
 /// An invalid list of callers. The message is a lowercase clause.

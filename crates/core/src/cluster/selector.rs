@@ -3,25 +3,30 @@
 use super::loose::{Pairs, WireText};
 use super::name_hash::NameHash;
 
-/// The labels of an object, as hashes of keys and values.
+/// The labels of an object, as hashes of keys and values. 32 bits are enough, because a selector compares each hash with
+/// only a few others.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct HashedLabels(Box<[(NameHash, NameHash)]>);
+pub struct HashedLabels(Box<[(u32, u32)]>);
+
+fn short_hash(text: &str) -> u32 {
+    (NameHash::of(text).number() >> 32) as u32
+}
 
 impl HashedLabels {
     /// A null value is an empty string, as in the API server.
     pub fn read<T: WireText>(labels: Option<&Pairs<T>>) -> Self {
         let labels = labels.into_iter().flat_map(Pairs::iter);
         let hashes =
-            labels.map(|(key, value)| (NameHash::of(key), NameHash::of(value.unwrap_or_default())));
+            labels.map(|(key, value)| (short_hash(key), short_hash(value.unwrap_or_default())));
         Self(hashes.collect())
     }
 
     /// Whether the label `key` exists. If `values` is given, the label must have one of them.
     pub fn has(&self, key: &str, values: Option<&[String]>) -> bool {
-        let key = NameHash::of(key);
+        let key = short_hash(key);
         let value = self.0.iter().find(|(known, _)| *known == key);
         value.is_some_and(|(_, value)| {
-            values.is_none_or(|values| values.iter().any(|one| NameHash::of(one) == *value))
+            values.is_none_or(|values| values.iter().any(|one| short_hash(one) == *value))
         })
     }
 }

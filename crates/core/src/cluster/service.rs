@@ -1,7 +1,5 @@
 //! Reads the fields of a Service that determine its opt-in.
 
-use std::sync::Arc;
-
 use super::annotations::Annotations;
 use super::loose::Loose;
 use super::wire::{Ingress, Service, ServiceSpec, ServiceStatus, Wire};
@@ -9,7 +7,7 @@ use super::wire::{Ingress, Service, ServiceSpec, ServiceStatus, Wire};
 const SERVICE_PROXY_NAME: &str = "service.kubernetes.io/service-proxy-name";
 
 /// The known values of `spec.trafficDistribution`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum TrafficDistribution {
     /// `PreferSameZone` or its older name `PreferClose`.
     SameZone,
@@ -18,7 +16,7 @@ pub enum TrafficDistribution {
 }
 
 /// Why kube-proxy does not use hints for a Service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum HintsUnused {
     /// The Service is headless or of type ExternalName.
     Headless,
@@ -28,11 +26,9 @@ pub enum HintsUnused {
     InternalTrafficPolicyLocal,
 }
 
-/// The fields of a Service that zonewise caches.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// The fields of a Service that affect decisions. Services with the same settings share one record.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct ServiceRecord {
-    /// Events refer to the Service by this uid.
-    pub uid: Arc<str>,
     /// The opt-in and its parameters.
     pub annotations: Annotations,
     /// `None` if the field is absent or has an unknown value.
@@ -47,9 +43,7 @@ impl ServiceRecord {
     /// Reads a Service.
     pub fn read(wire: &Service<Box<str>>) -> Self {
         let spec = wire.spec.get();
-        let uid = wire.metadata().and_then(|m| m.uid.text());
         Self {
-            uid: uid.unwrap_or_default().into(),
             annotations: Annotations::read(wire.metadata()),
             traffic_distribution: match spec.and_then(|s| s.traffic_distribution.text()) {
                 Some("PreferSameZone" | "PreferClose") => Some(TrafficDistribution::SameZone),

@@ -152,6 +152,8 @@ impl MeasuredCapacity {
 pub struct ServiceState {
     /// `None` if only slices of the Service are cached.
     pub service: Option<Arc<ServiceRecord>>,
+    /// Events refer to the Service by this uid. `None` if the Service does not exist.
+    pub uid: Option<Arc<str>>,
     /// The slices of all address types.
     pub slices: Slices,
     /// The last logged decision for each address type, encoded by `webhook::decision_log`.
@@ -166,6 +168,7 @@ impl ServiceState {
     pub fn with_slices(&self, slices: Slices) -> Self {
         Self {
             service: self.service.clone(),
+            uid: self.uid.clone(),
             slices,
             last_logged: self.last_logged.clone(),
             spread: OnceLock::new(),

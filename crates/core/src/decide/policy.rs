@@ -442,7 +442,6 @@ mod tests {
         traffic_distribution: Option<TrafficDistribution>,
     ) -> ServiceRecord {
         ServiceRecord {
-            uid: "".into(),
             annotations: annotations(mode),
             traffic_distribution,
             hints_unused: None,

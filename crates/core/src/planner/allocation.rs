@@ -1,10 +1,11 @@
 //! How many endpoints each zone needs, in exact arithmetic.
 
 use std::cmp::Ordering;
+use std::hash::{Hash, Hasher};
 
 use strum::{IntoStaticStr, VariantNames};
 
-use super::counts::gcd;
+use super::counts::{gcd, ratio};
 use super::decimal;
 
 /// The overload threshold: how far above the average an endpoint may be loaded, as an exact fraction of the average.
@@ -31,6 +32,14 @@ impl PartialOrd for Threshold {
 impl PartialEq for Threshold {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other).is_eq()
+    }
+}
+
+impl Hash for Threshold {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        ratio(self.numerator.into(), self.denominator.into())
+            .to_bits()
+            .hash(state);
     }
 }
 

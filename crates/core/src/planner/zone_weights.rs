@@ -5,7 +5,7 @@ use std::fmt;
 use super::decimal;
 
 /// Weights by zone, for traffic that is not proportional to CPU. An unlisted zone has weight 0.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ZoneWeights {
     by_name: Box<[(Box<str>, u64)]>,
 }

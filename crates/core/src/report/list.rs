@@ -1,7 +1,7 @@
 //! Filters, sort orders and totals for lists of Services.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantNames};
@@ -117,14 +117,8 @@ pub struct Totals {
 impl Totals {
     /// Adds up the rows, in any order.
     pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Self {
-        let mut services = HashMap::new();
-        for row in rows.clone().filter(|row| !row.name.is_empty()) {
-            let entry = services.entry((&row.namespace, &row.name));
-            let (category, problem, drifted) = entry.or_insert((row.category, false, false));
-            *category = row.category.min(*category);
-            *problem |= row.problem;
-            *drifted |= row.drifted;
-        }
+        let mut named: Vec<_> = rows.clone().filter(|row| !row.name.is_empty()).collect();
+        named.sort_by_key(|row| (&row.namespace, &row.name));
         // All three figures cover the same rows, so that they are comparable.
         let known = rows.filter(|row| row.now.in_zone_share.and(row.after.in_zone_share).is_some());
         let with_overlap = |row: &ServiceRow| {
@@ -132,16 +126,19 @@ impl Totals {
             Some(overlap.in_zone_share.map_or(row.after, |_| overlap))
         };
         let mut totals = Self {
-            services: services.len(),
             now: combined(known.clone(), |row| Some(row.now)).unwrap_or_default(),
             after: combined(known.clone(), |row| Some(row.after)).unwrap_or_default(),
             with_overlap: combined(known, with_overlap).unwrap_or_default(),
             ..Self::default()
         };
-        for (category, problem, drifted) in services.into_values() {
+        for rows in named.chunk_by(|a, b| (&a.namespace, &a.name) == (&b.namespace, &b.name)) {
+            let category = rows
+                .iter()
+                .fold(rows[0].category, |min, row| min.min(row.category));
             *totals.categories.entry(category).or_default() += 1;
-            totals.problems += usize::from(problem);
-            totals.drifted += usize::from(drifted);
+            totals.services += 1;
+            totals.problems += usize::from(rows.iter().any(|row| row.problem));
+            totals.drifted += usize::from(rows.iter().any(|row| row.drifted));
         }
         totals
     }

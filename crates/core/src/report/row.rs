@@ -19,9 +19,9 @@ use crate::words::{self, busiest, share};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ServiceRow {
     /// The Service's namespace; empty for slices without a Service.
-    pub namespace: String,
+    pub namespace: Arc<str>,
     /// The Service's name; empty for slices without a Service.
-    pub name: String,
+    pub name: Box<str>,
     /// The other fields. A row dereferences to them.
     #[serde(flatten)]
     pub details: Arc<RowDetails>,
@@ -212,8 +212,8 @@ impl ServiceRow {
     fn of(service: &str, details: RowDetails) -> Self {
         let (namespace, name) = split(service);
         Self {
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
+            namespace: namespace.into(),
+            name: name.into(),
             details: Arc::new(details),
         }
     }

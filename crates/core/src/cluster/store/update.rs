@@ -11,13 +11,16 @@ use crate::cluster::wire::{EndpointSlice, Service, Wire as _};
 pub(in crate::cluster) struct ServiceUpdate {
     /// `namespace/name`.
     pub name: String,
+    pub uid: Arc<str>,
     pub labels: HashedLabels,
     pub record: Arc<ServiceRecord>,
 }
 
 impl ServiceUpdate {
     pub fn read(wire: &Service<Box<str>>) -> Self {
+        let uid = wire.metadata().and_then(|m| m.uid.text());
         Self {
+            uid: uid.unwrap_or_default().into(),
             name: wire.full_name(),
             labels: HashedLabels::read(wire.metadata().and_then(|m| m.labels.get())),
             record: ServiceRecord::read(wire).into(),

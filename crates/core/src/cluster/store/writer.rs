@@ -16,6 +16,7 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::node::{NodeRecord, NodeRules};
 use crate::cluster::selector::HashedLabels;
+use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{PortKey, SliceRecord};
 use crate::cluster::wire::{EndpointSlice, Namespace, Node, Service, Wire};
 use crate::planner::capacity;
@@ -92,6 +93,7 @@ pub struct Writer {
     services: EpochMap<()>,
     /// The Service of each slice.
     slices: EpochMap<Option<Arc<str>>>,
+    service_records: Interner<ServiceRecord>,
     ports: Interner<[PortKey]>,
     port_numbers: Interner<[i64]>,
     zones: Interner<str>,
@@ -245,7 +247,8 @@ impl Writer {
     }
 
     pub(in crate::cluster) fn store_service(&mut self, update: ServiceUpdate) {
-        let (name, record) = (self.cluster.shared_name(&update.name), update.record);
+        let (name, mut record) = (self.cluster.shared_name(&update.name), update.record);
+        self.service_records.share(&mut record);
         self.report_malformed::<Service<Box<str>>>(
             Resource::Services,
             &name,
@@ -258,11 +261,12 @@ impl Writer {
             .pin()
             .insert(hash, update.labels);
         let changed = self.update(&name, |state| {
-            if state.service.as_ref() == Some(&record) {
+            if state.service.as_ref() == Some(&record) && state.uid.as_ref() == Some(&update.uid) {
                 return None;
             }
             Some(ServiceState {
                 service: Some(record),
+                uid: Some(update.uid),
                 ..state.clone()
             })
         });

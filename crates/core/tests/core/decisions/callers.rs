@@ -326,7 +326,7 @@ fn more_endpoints_are_no_remedy_for_a_service_that_calls_itself() {
         let web = report
             .services
             .iter()
-            .find(|service| service.row.name == "web");
+            .find(|service| &*service.row.name == "web");
         json!(web.unwrap().remedies)[0]["kind"] == "Endpoints"
     };
     assert!(suggests_endpoints("front, batch/worker"));

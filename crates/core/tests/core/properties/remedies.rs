@@ -118,7 +118,9 @@ fn every_remedy_gives_its_hints_with_regions_and_callers() {
 pub fn report(objects: &Objects) -> Report {
     let cluster = objects.load(StoreRules::default(), now()).cluster();
     let mut report = Report::new(&cluster, &Settings::default(), objects, &Filter::default());
-    report.services.retain(|service| service.row.name == "web");
+    report
+        .services
+        .retain(|service| &*service.row.name == "web");
     report
 }
 
