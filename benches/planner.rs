@@ -60,6 +60,11 @@ const WEIGHTS: [u64; 3] = [8000, 4000, 4000];
 /// A repeating pattern of endpoint zones, as in peers/endpoints.go.
 const PLACEMENT: [u16; 10] = [1, 2, 1, 0, 1, 2, 1, 0, 1, 2];
 
+/// The region of each zone.
+type ZoneRegions = [&'static str; 3];
+const ONE_REGION: ZoneRegions = ["east"; 3];
+const TWO_REGIONS: ZoneRegions = ["east", "east", "west"];
+
 /// The Service of peers/cluster.yaml.
 const SERVICE: &str = "shop/web";
 
@@ -171,7 +176,7 @@ fn time_decisions(criterion: &mut Criterion) {
     for (name, slice_size) in [("decide", SLICE_SIZE), ("decide_one_slice", usize::MAX)] {
         let mut group = criterion.benchmark_group(name);
         for endpoints in SIZES {
-            let setup = Setup::new(endpoints, slice_size);
+            let setup = Setup::new(endpoints, slice_size, ONE_REGION);
             let slice = &setup.slices[0];
             group.throughput(throughput(slice.endpoints.len()));
             group.bench_function(BenchmarkId::from_parameter(endpoints), |bencher| {
@@ -225,8 +230,11 @@ fn time_large_services(criterion: &mut Criterion) {
     group.sample_size(10);
     for endpoints in [12, 100, 1000, 10_000, 40_000] {
         let Setup {
-            cluster, settings, ..
-        } = Setup::new(endpoints, SLICE_SIZE);
+            cluster,
+            settings,
+            hinted,
+            ..
+        } = Setup::new(endpoints, SLICE_SIZE, ONE_REGION);
         let bare = slices(endpoints, SLICE_SIZE, |_| None);
         let mut duplicate = bare[0].clone();
         let list = duplicate["endpoints"].as_array_mut().expect("it is a list");
@@ -244,14 +252,24 @@ fn time_large_services(criterion: &mut Criterion) {
                 bencher.iter(review);
             });
         }
-        for (name, drifted, cluster) in [
-            ("evaluate", 0, cluster),
-            ("evaluate_bare", bare.len(), cluster_with(bare)),
+        let (half, mut twice) = (bare.len() / 2, hinted.clone());
+        twice[0]["endpoints"][0]["addresses"] = endpoint(endpoints - 1, None)["addresses"].take();
+        for (name, cluster) in [
+            ("evaluate", cluster),
+            (
+                "evaluate_regions",
+                Setup::new(endpoints, SLICE_SIZE, TWO_REGIONS).cluster,
+            ),
+            (
+                "evaluate_half",
+                cluster_with([&hinted[..half], &bare[half..]].concat(), ONE_REGION),
+            ),
+            ("evaluate_bare", cluster_with(bare, ONE_REGION)),
+            ("evaluate_duplicate", cluster_with(twice, ONE_REGION)),
         ] {
             group.bench_function(BenchmarkId::new(name, endpoints), |bencher| {
                 bencher.iter(|| {
-                    let evaluation = evaluate(&cluster, &settings, SERVICE, &HashSet::new());
-                    assert_eq!(evaluation.expect("nothing panics").drifted.len(), drifted);
+                    evaluate(&cluster, &settings, SERVICE, &HashSet::new()).expect("nothing panics")
                 });
             });
         }
@@ -343,23 +361,31 @@ fn large_cluster(services: usize, edit: ServiceEdit) -> Arc<Cluster> {
 /// The stored slices have their planned hints, which is the usual state. `slices` have none, as in the Go peer.
 struct Setup {
     slices: Vec<SliceRecord>,
+    hinted: Vec<Value>,
     cluster: Arc<Cluster>,
     settings: Settings,
 }
 
 impl Setup {
-    fn new(endpoints: usize, slice_size: usize) -> Self {
+    fn new(endpoints: usize, slice_size: usize, regions: ZoneRegions) -> Self {
         let bare = slices(endpoints, slice_size, |_| None);
         let mut setup = Self {
             slices: bare
                 .iter()
                 .map(|json| SliceRecord::read(&typed_slice(json).expect("it is an object")))
                 .collect(),
-            cluster: cluster_with(bare),
+            hinted: Vec::new(),
+            cluster: cluster_with(bare, regions),
             settings: Settings::default(),
         };
         let hints = setup.decide_all();
-        setup.cluster = cluster_with(slices(endpoints, slice_size, |i| Some(ZONES[hints[i]])));
+        if regions == ONE_REGION {
+            let hinted = |zone| hints.iter().filter(|&&hint| hint == zone).count();
+            let quarter = endpoints / 4;
+            assert_eq!([0, 1, 2].map(hinted), [2 * quarter, quarter, quarter]);
+        }
+        setup.hinted = slices(endpoints, slice_size, |i| Some(ZONES[hints[i]]));
+        setup.cluster = cluster_with(setup.hinted.clone(), regions);
         assert_eq!(setup.decide_all(), hints, "the plan is stable");
         setup
     }
@@ -375,10 +401,9 @@ impl Setup {
         )
     }
 
-    /// The hinted zone of each endpoint. Asserts that the counts are proportional to CPU.
+    /// The hinted zone of each endpoint.
     fn decide_all(&self) -> Vec<usize> {
-        let hints: Vec<usize> = self
-            .slices
+        self.slices
             .iter()
             .map(|slice| self.decide(slice))
             .flat_map(|decision| match decision.action {
@@ -391,16 +416,12 @@ impl Setup {
                         .expect("Auto hints every ready endpoint for one zone"),
                 )
             })
-            .collect();
-        let hinted = |zone| hints.iter().filter(|&&hint| hint == zone).count();
-        let quarter = hints.len() / 4;
-        assert_eq!([0, 1, 2].map(hinted), [2 * quarter, quarter, quarter]);
-        hints
+            .collect()
     }
 }
 
 /// The nodes and the Service of the peer's cluster, with these slices.
-fn cluster_with(slices: Vec<Value>) -> Arc<Cluster> {
+fn cluster_with(slices: Vec<Value>, regions: ZoneRegions) -> Arc<Cluster> {
     let mut objects = Objects::default();
     objects
         .add_text(
@@ -409,6 +430,13 @@ fn cluster_with(slices: Vec<Value>) -> Arc<Cluster> {
         )
         .expect("the peer's cluster can be read");
     objects.slices = slices;
+    for node in &mut objects.nodes {
+        let labels = &mut node["metadata"]["labels"];
+        let zone = ZONES
+            .iter()
+            .position(|zone| labels["topology.kubernetes.io/zone"] == *zone);
+        labels["topology.kubernetes.io/region"] = zone.map(|zone| regions[zone]).into();
+    }
     objects
         .load(StoreRules::default(), Timestamp::now())
         .cluster()

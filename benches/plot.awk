@@ -20,9 +20,9 @@ NR > 2 {
   }
 }
 END {
-  # The palette of src/chart.rs.
-  split("#0072b2|#d55e00|#009e73|#cc79a7|#000000", colour)
-  split("none|8 4|2 3|10 3 2 3|14 2", dashes)
+  # The Okabe-Ito palette, as in src/chart.rs.
+  split("#0072b2|#d55e00|#009e73|#cc79a7|#000000|#e69f00|#56b4e9", colour)
+  split("none|8 4|2 3|10 3 2 3|14 2|4 4|none", dashes)
   print "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 960 400\" role=\"img\" font-family=\"sans-serif\" font-size=\"13\">"
   print "<title>" title "</title><rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>"
   text(90, 30, "start", "<tspan font-size=\"18\" font-weight=\"bold\">" title "</tspan>")

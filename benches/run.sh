@@ -1,7 +1,7 @@
 #!/bin/sh
 # Compares zonewise with a webhook that only reads the body (body_only.rs) and with Go webhooks (peers/): under wrk's load
-# over TLS, and behind a real API server. Then times the planner beside Kubernetes' own, and large Services. Writes
-# results.md and growth.svg to target/bench.
+# over TLS, and behind a real API server. Then times the planner beside Kubernetes' own, large Services and a cold
+# build. Writes results.md and growth.svg to target/bench.
 #
 # Each round measures every server, so that background load affects them equally.
 # Environment variables: ROUNDS (3), DURATION of each run in seconds (4), PORT (18443: the first of five loopback ports).
@@ -30,12 +30,13 @@ url_of() {
     zonewise) echo "https://127.0.0.1:$port/mutate" ;;
     validate) echo "https://127.0.0.1:$port/validate" ;;
     body_only) echo "https://127.0.0.1:$((port + 3))/mutate" ;;
+    fixed_patch) echo "https://127.0.0.1:$((port + 3))/patch" ;;
     peer) echo "https://127.0.0.1:$((port + 4))/mutate" ;;
     noop) echo "https://127.0.0.1:$((port + 4))/noop" ;;
   esac
 }
 
-# zonewise validates only the writes of people.
+# zonewise validates only writes by users.
 review_of() {
   case $1 in validate) echo "$bench/manual-$2.json" ;; *) echo "$bench/review-$2.json" ;; esac
 }
@@ -96,7 +97,7 @@ measure_admission() {
   start_control_plane
   say 'Calling the webhooks from the API server …'
   "$peers" admission --kubeconfig "$kubeconfig" --ca "$bench/certs/ca.crt" \
-    --urls "$(url_of noop),$(url_of body_only),$(url_of zonewise),$(url_of peer)" >"$bench/admission"
+    --urls "$(url_of noop),$(url_of body_only),$(url_of fixed_patch),$(url_of zonewise),$(url_of peer)" >"$bench/admission"
 }
 
 measure_functions() {
@@ -106,6 +107,15 @@ measure_functions() {
       '^(auto|decide|large|evaluate_all/100000|stage)' >"$bench/$name.log" 2>&1 || fail "see $bench/$name.log"
   done
   for _ in 1 2 3; do "$peers" addhints; done >"$bench/addhints"
+}
+
+measure_build() {
+  say 'Running `make demo` from an empty target folder, for about two minutes …'
+  rm -rf "$bench/cold"
+  began=$(date +%s)
+  CARGO_TARGET_DIR=$bench/cold make demo ARGS=--once >"$bench/cold.log" 2>&1 || fail "see $bench/cold.log"
+  cold_seconds=$(($(date +%s) - began))
+  rm -rf "$bench/cold"
 }
 
 # --- Reporting -------------------------------------------------------------------------------------------------------
@@ -159,15 +169,19 @@ planner_row() {
 }
 
 growth() {
-  header endpoints 'a review' 'an evaluation' 'an evaluation before the first hints' 'a review with a duplicate address'
+  header endpoints review 'review, a duplicate' evaluation 'evaluation, two regions' 'evaluation, no hints yet' \
+    'evaluation, half hinted' 'evaluation, a duplicate'
   for size in 12 100 1000 10000 40000; do
-    row $size $(for name in review evaluate evaluate_bare review_duplicate; do millis "large/$name/$size"; echo; done)
+    row $size $(for name in review review_duplicate evaluate evaluate_regions evaluate_bare evaluate_half evaluate_duplicate; do
+      millis "large/$name/$size"
+      echo
+    done)
   done
 }
 
-# zonewise's mean relative to the no-op's, with this many hints missing.
+# admission HINTS COLUMN: a mean relative to the no-op's, with this many hints to add.
 admission() {
-  awk -v missing="$1" '$1 == missing {printf "%.2f", $4 / $2}' "$bench/admission"
+  awk -v missing="$1" -v column="$2" '$1 == missing {printf "%.2f", $column / $2}' "$bench/admission"
 }
 
 report() {
@@ -182,12 +196,12 @@ $(server_row peer 'controller-runtime with topologycache')
 
 CPU microseconds for one request to \`/mutate\`:
 
-$(header endpoints read parse decide patch encode 'write and the rest' total)
+$(header endpoints 'read (the baseline)' parse decide patch encode 'write and the remainder' total)
 $(for size in $sizes; do stage_row "$size"; done)
 
 The mean of \`apiserver_admission_webhook_admission_duration_seconds\` for 100 endpoints, in milliseconds:
 
-$(header 'hints to add' 'Go no-op' 'axum, reads only' zonewise 'Go peer')
+$(header 'hints to add' 'Go no-op' 'axum, reads only' 'axum, a fixed patch' zonewise 'Go peer')
 $(while read -r line; do row $line; done <"$bench/admission")
 
 Microseconds to compute hints:
@@ -204,12 +218,15 @@ $(verdict 'requests/s relative to the peer, 100 endpoints' "$(throughput zonewis
 $(verdict '… to reading only, 100 endpoints' "$(throughput zonewise body_only 100)" 'at least' 0.50)
 $(verdict '… to reading only, 1,000 endpoints' "$(throughput zonewise body_only 1000)" 'at least' 0.45)
 $(verdict '`/validate` relative to `/mutate`, 100 endpoints' "$(throughput validate zonewise 100)" 'at least' 1)
-$(verdict "the API server's time relative to the no-op, no patch" "$(admission 0)" 'at most' 1.2)
-$(verdict '… with 100 hints to add' "$(admission 100)" 'at most' 1.2)
+$(verdict "the API server's time relative to the no-op, no patch" "$(admission 0 5)" 'at most' 1.2)
+$(verdict '… with one hint to add' "$(admission 1 5)" 'at most' 1.2)
+$(verdict '… with 100 hints to add' "$(admission 100 5)" 'at most' 1.2)
+$(row '… for a webhook that only returns a fixed patch' '' "$(admission 1 4)" '')
 $(verdict 'lowest speedup of the planner' "$(for size in $sizes; do speedup auto "$size"; echo; done | sort -g | head -n 1)" 'at least' 10)
 $(verdict 'a review with 40,000 endpoints, ms' "$(millis large/review/40000)" 'at most' 1.5)
 $(verdict 'an evaluation of 40,000 endpoints, ms' "$(calc 1 "$(millis large/evaluate/40000)")" 'at most' 60)
 $(verdict 'an evaluation of 100,000 Services, ms' "$(calc 0 "$(millis evaluate_all/100000)")" 'at most' 300)
+$(verdict 'a cold `make demo`, s' "$cold_seconds" 'at most' 150)
 $(verdict 'the binary, MB' "$(calc 1 "$(wc -c <"$zonewise") / 1e6")" 'at most' 14)
 $(verdict 'packages to compile' "$(cargo tree --edges no-dev --prefix none | cut -d ' ' -f 1,2 | sort -u | wc -l)" 'at most' 280)
 
@@ -226,6 +243,7 @@ measure_requests
 measure_admission
 stop_all
 measure_functions
+measure_build
 growth | awk -f benches/plot.awk -v title='Time for one Service in slices of 100' -v unit=ms >"$bench/growth.svg"
 publish results.md
 say "These tables are in $bench/results.md, and the plot is in growth.svg."

@@ -77,7 +77,7 @@ func connect(kubeconfig string) (kubernetes.Interface, error) {
 		return nil, fmt.Errorf("--kubeconfig: %w", err)
 	}
 	config.QPS = -1
-	// zonewise treats the writes of people differently.
+	// zonewise treats writes by users differently.
 	config.Impersonate.UserName, config.Impersonate.Groups = controllerUser().Username, []string{"system:masters"}
 	config.ContentType = runtime.ContentTypeProtobuf
 	return kubernetes.NewForConfig(config)
