@@ -88,7 +88,8 @@ impl<V> EpochMap<V> {
 pub struct Writer {
     cluster: Arc<Cluster>,
     rules: StoreRules,
-    nodes: EpochMap<NodeRecord>,
+    /// Boxed, because up to half of a hash table is empty.
+    nodes: EpochMap<Box<NodeRecord>>,
     namespaces: EpochMap<()>,
     services: EpochMap<()>,
     /// The Service of each slice.
@@ -168,11 +169,12 @@ impl Writer {
         if let Some(zone) = &mut record.node.zone {
             self.zones.share(zone);
         }
-        record.carry_over(self.nodes.get(&name), &self.rules.nodes, now);
+        let known = self.nodes.get(&name).map(|known| &**known);
+        record.carry_over(known, &self.rules.nodes, now);
         self.cluster.note_zone(&record.node);
         let kept = record.clone();
-        let before = self.nodes.insert(name.into(), record);
-        self.capacity_is_stale |= before.as_ref() != Some(&kept);
+        let before = self.nodes.insert(name.into(), record.into());
+        self.capacity_is_stale |= before.as_deref() != Some(&kept);
         // Endpoints without a zone move with their node, even if it adds no capacity.
         if before.is_some_and(|before| before.node.zone != kept.node.zone) {
             self.cluster.changes.note_capacity();
@@ -363,7 +365,7 @@ impl Writer {
     }
 
     fn measure(&mut self, now: Timestamp) {
-        let nodes = self.nodes.entries.values().map(|(record, _)| record);
+        let nodes = self.nodes.entries.values().map(|(record, _)| &**record);
         let result = freeze::measure(
             nodes.clone(),
             self.rules.nodes.capacity,
