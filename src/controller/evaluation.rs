@@ -126,27 +126,34 @@ fn evaluate_slices(
     evaluation
 }
 
-/// Summarizes the effect of a Service's hints for one address type, for an Event.
+/// Summarizes the effect of a Service's hints for one address type, for an Event. The cache may have changed since the
+/// Service was evaluated, so only `decided.is_in_sync` is reused.
 pub(crate) fn summary(
     cluster: &Cluster,
     settings: &Settings,
     service: &str,
-    evaluation: &ServiceEvaluation,
     decided: &AddressTypeDecision,
 ) -> String {
     let snapshot = Snapshot::take(cluster, Some(service));
-    let slices = evaluation.slices();
-    let slices =
-        slices.filter(|it| it.address_type == decided.address_type && !is_ignored(it, settings));
+    let decide = |slice| decide_stored(&snapshot, Some(service), slice, settings);
+    let all = snapshot
+        .service()
+        .into_iter()
+        .flat_map(|it| it.slices.iter());
+    let mut slices: Vec<&SliceRecord> = all.map(|slice| &**slice).collect();
+    slices.retain(|it| it.address_type == decided.address_type && !is_ignored(it, settings));
+    let Some(decision) = slices.first().copied().map(decide) else {
+        return String::new();
+    };
     let planned = |slice| {
         if decided.is_in_sync {
             return Cow::Borrowed(slice);
         }
-        Cow::Owned(decide_stored(&snapshot, Some(service), slice, settings).apply(slice))
+        Cow::Owned(decide(slice).apply(slice))
     };
-    let slices: Vec<Cow<'_, SliceRecord>> = slices.map(planned).collect();
+    let slices: Vec<Cow<'_, SliceRecord>> = slices.into_iter().map(planned).collect();
     let slices: Vec<&SliceRecord> = slices.iter().map(|slice| &**slice).collect();
-    summary::hinted(&snapshot, &decided.decision, &slices)
+    summary::hinted(&snapshot, &decision, &slices)
 }
 
 fn address_types<'a>(slices: impl Iterator<Item = &'a SliceRecord>) -> Vec<AddressType> {
@@ -219,5 +226,54 @@ impl ServiceEvaluation {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+    use serde_json::json;
+    use zonewise_core::cluster::files::Objects;
+    use zonewise_core::cluster::store::StoreRules;
+
+    use super::*;
+
+    #[test]
+    fn a_summary_survives_a_zone_that_appears_after_the_evaluation() {
+        let node = |zone| {
+            json!({
+                "metadata": {"name": zone, "labels": {"topology.kubernetes.io/zone": zone}},
+                "status": {"allocatable": {"cpu": "4"}, "conditions": [{"type": "Ready", "status": "True"}]},
+            })
+        };
+        let endpoint = |host: usize| json!({"addresses": [format!("10.0.0.{host}")], "zone": (["a", "b", "c"][host % 3])});
+        let mut objects = Objects {
+            nodes: ["a", "b"].map(node).into(),
+            services: vec![json!({"metadata": {
+                "namespace": "shop", "name": "web", "annotations": {"service.kubernetes.io/topology-mode": "Auto"},
+            }})],
+            slices: vec![json!({
+                "metadata": {"namespace": "shop", "name": "web-1", "labels": {"kubernetes.io/service-name": "web"}},
+                "addressType": "IPv4",
+                "ports": [{"port": 80}],
+                "endpoints": (0..6).map(endpoint).collect::<Vec<_>>(),
+            })],
+            ..Objects::default()
+        };
+        let mut writer = objects.load(StoreRules::default(), Timestamp::UNIX_EPOCH);
+        let (cluster, settings) = (writer.cluster(), Settings::default());
+        let evaluation = evaluate(&cluster, &settings, "shop/web", &HashSet::new()).unwrap();
+        objects.nodes.push(node("c"));
+        objects.apply(&mut writer, Timestamp::UNIX_EPOCH);
+        let text = summary(
+            &cluster,
+            &settings,
+            "shop/web",
+            &evaluation.address_types[0],
+        );
+        assert!(
+            text.starts_with("6 ready endpoints serve 3 zones"),
+            "{text}"
+        );
     }
 }

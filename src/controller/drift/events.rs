@@ -53,7 +53,7 @@ impl DriftController {
                 let (cluster, settings) = (&self.deps.cluster, &self.deps.decisions);
                 let message = match &decision.reason {
                     Some(reason) => reason.message(),
-                    None => summary(cluster, settings, service, evaluation, decided),
+                    None => summary(cluster, settings, service, decided),
                 };
                 match evaluation.mode {
                     Mode::Active => message,
