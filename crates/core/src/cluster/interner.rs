@@ -6,25 +6,33 @@ use std::sync::Arc;
 
 /// One shared copy of each value in use.
 #[derive(Debug)]
-pub struct Interner<T: ?Sized>(HashSet<Arc<T>>);
+pub struct Interner<T: ?Sized> {
+    values: HashSet<Arc<T>>,
+    /// Unused values are dropped when the set reaches this size.
+    sweep_at: usize,
+}
 
 impl<T: ?Sized> Default for Interner<T> {
     fn default() -> Self {
-        Self(HashSet::new())
+        Self {
+            values: HashSet::new(),
+            sweep_at: 0,
+        }
     }
 }
 
 impl<T: ?Sized + Eq + Hash> Interner<T> {
-    /// Replaces `value` with the shared copy. Unused values are dropped before the set grows.
+    /// Replaces `value` with the shared copy.
     pub fn share(&mut self, value: &mut Arc<T>) {
-        if let Some(shared) = self.0.get(value) {
+        if let Some(shared) = self.values.get(value) {
             return value.clone_from(shared);
         }
-        if self.0.len() == self.0.capacity() {
-            self.0.retain(|shared| Arc::strong_count(shared) > 1);
-            self.0.reserve(self.0.len());
+        // Sweep often: a client that edits one object repeatedly must not leave many large values behind.
+        if self.values.len() >= self.sweep_at {
+            self.values.retain(|shared| Arc::strong_count(shared) > 1);
+            self.sweep_at = self.values.len() + (self.values.len() / 64).max(8);
         }
-        self.0.insert(value.clone());
+        self.values.insert(value.clone());
     }
 }
 
@@ -39,6 +47,6 @@ mod tests {
         (1..1000).for_each(|unused| interner.share(&mut Arc::new(unused)));
         interner.share(&mut equal);
         assert!(Arc::ptr_eq(&used, &equal));
-        assert!(interner.0.len() < 10);
+        assert!(interner.values.len() <= 9);
     }
 }
