@@ -1,8 +1,9 @@
 //! Plans a slice from counts of its siblings' endpoints, so that a large Service is not merged and sorted for each slice.
 //!
 //! This fast path supports identical ports, no duplicates and single-zone hints. Ready endpoints must have a zone and must
-//! not be terminating, and every region needs endpoints. It supports Overlap only where that heuristic takes Auto's plan.
-//! The results equal those of `decide::hints`, which handles all other cases.
+//! not be terminating. With regions, each region with traffic needs endpoints, all in zones with traffic and hinted within
+//! their region. Overlap is supported where it takes Auto's plan. The results equal those of `decide::hints`, which
+//! handles all other cases.
 
 use std::sync::{Arc, OnceLock};
 
@@ -30,14 +31,15 @@ pub(super) struct Census {
     stored: Counts,
     /// The plan that all stored slices without hints share.
     unhinted_plan: OnceLock<Option<Arc<FreePlan>>>,
-    /// Why a Service without any hints gets none. The reason is the same for each stored slice.
+    /// Why a Service without any hints gets none. The reason is the same for each stored slice. If a node changes its
+    /// zone meanwhile, the reason stays until the next snapshot.
     failure: OnceLock<Reason>,
 }
 
 /// The endpoints of slices that have the same ports.
 #[derive(Debug)]
 struct Counts {
-    /// The fingerprints of all addresses, ready or not. No two are equal.
+    /// The fingerprints of all addresses, except those of unready, terminating endpoints. No two are equal.
     addresses: HashSet<u64>,
     /// The number of ready endpoints that run in each zone.
     located: Vec<u32>,
@@ -51,7 +53,7 @@ struct Counts {
     is_complete: bool,
 }
 
-/// The endpoints that a plan may change, sorted by address, and the zone that each one serves.
+/// The free endpoints (those that a plan may change), sorted by address, and the zone that each one serves.
 #[derive(Debug)]
 struct FreePlan {
     addresses: Vec<Address>,
@@ -169,7 +171,12 @@ impl CensusPlanner<'_> {
             if !ports::are_same(slice, slices[0]) {
                 return None;
             }
-            for record in &slice.endpoints {
+            // A new pod often reuses the address of a terminating one. kube-proxy then ignores the old endpoint.
+            for record in slice
+                .endpoints
+                .iter()
+                .filter(|it| it.ready || !it.terminating)
+            {
                 if !counts.addresses.insert(record.address.fingerprint()) {
                     return None;
                 }
@@ -310,7 +317,9 @@ impl CensusPlanner<'_> {
     ) -> Vec<ZoneSet> {
         let mut planned = vec![ZoneSet::EMPTY; sent.endpoints.len()];
         for (record, hint) in sent.endpoints.iter().zip(&mut planned) {
-            if let Ok(index) = addresses.binary_search(&record.address) {
+            if record.ready
+                && let Ok(index) = addresses.binary_search(&record.address)
+            {
                 serving[usize::from(hints[index])] += 1;
                 *hint = ZoneSet::one(hints[index]);
             }

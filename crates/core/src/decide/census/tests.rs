@@ -74,7 +74,11 @@ fn changed(dice: &mut Dice, slices: &[SliceRecord]) -> SliceRecord {
         12..20 => record.ready = !record.ready,
         20..27 => *record = endpoint(dice, 3),
         27..30 => slice.endpoints = [&slice.endpoints[..], &[endpoint(dice, 3)]].concat().into(),
-        30..33 if slice.endpoints.len() > 1 => slice.endpoints = slice.endpoints[1..].into(),
+        30..33 if slices[0].endpoints.len() > 1 => slice.endpoints = slice.endpoints[1..].into(),
+        33..37 => {
+            record.address = slices[dice.below(slices.len())].endpoints[0].address;
+            (record.ready, record.terminating) = (false, true);
+        }
         _ => {}
     }
     slice
