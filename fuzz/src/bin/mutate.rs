@@ -27,8 +27,7 @@ zonewise_fuzz::target!(check);
 fn check(data: &[u8]) {
     let mut settings = Settings::default();
     let Some(choices) = &mut Choices::of(data) else {
-        admit(data, &EXAMPLE, &settings);
-        return;
+        return check_body(data, &settings);
     };
     let threshold = choices.pick(&[200_000, 0, 1, 333_333, 500_000, 1_000_000, 10_000_000]);
     settings.threshold = Threshold::from_millionths(threshold);
@@ -74,6 +73,19 @@ fn check(data: &[u8]) {
             "hints keep changing: {}",
             describe(&chosen)
         );
+    }
+}
+
+/// The parser has shortcuts for the API server's text. A space before the first key turns them off.
+fn check_body(body: &[u8], settings: &Settings) {
+    let patched = admit(body, &EXAMPLE, settings);
+    if let Ok(text) = std::str::from_utf8(body) {
+        let space =
+            |text: &str, key| text.replace(&format!(r#"{{"{key}":"#), &format!(r#"{{ "{key}":"#));
+        let spaced = space(&space(text, "addresses"), "forZones");
+        let again = admit(spaced.as_bytes(), &EXAMPLE, settings);
+        let endpoints = |slice: Option<Value>| slice.map(|slice| slice["endpoints"].clone());
+        assert_eq!(endpoints(patched), endpoints(again));
     }
 }
 

@@ -293,7 +293,7 @@ fn endpoint<'a>(
 /// the matched text. This is faster than reading each key.
 #[inline]
 fn pod_endpoint<'a>(
-    reader: &Reader<'a>,
+    reader: &mut Reader<'a>,
     last: &LastConditions<'a>,
 ) -> Option<(Endpoint<Text<'a>>, &'a str)> {
     let start = reader.rest();
@@ -318,7 +318,8 @@ fn pod_endpoint<'a>(
         hints: Loose::Absent,
     };
     let matched = &start[..start.len() - rest.len()];
-    rest.starts_with([',', '}']).then_some((endpoint, matched))
+    let is_complete = rest.starts_with([',', '}']);
+    (is_complete && reader.reserve(size_of::<Loose<Text<'_>>>())).then_some((endpoint, matched))
 }
 
 fn borrowed(text: &str) -> Loose<Text<'_>> {
@@ -371,12 +372,13 @@ fn target_ref<'a>(reader: &mut Reader<'a>) -> Result<Loose<TargetRef<Text<'a>>>>
 
 fn hints<'a>(reader: &mut Reader<'a>) -> Result<Loose<Hints<Text<'a>>>> {
     // Most hints name one zone.
-    let start = reader.rest();
+    let (start, cost) = (reader.rest(), size_of::<Loose<HintName<Text<'_>>>>());
     if let Some((zone, rest)) = plain_string_after(start, r#"{"forZones":[{"name":""#)
         && let Some(rest) = rest.strip_prefix("}]}")
-        && reader.reserve(size_of::<Loose<HintName<Text<'_>>>>())
+        && reader.budget() >= cost
         && reader.skip_if_next(&start[..start.len() - rest.len()])
     {
+        reader.reserve(cost);
         let name = Loose::Value(HintName {
             name: borrowed(zone),
         });
@@ -613,7 +615,7 @@ mod tests {
     fn a_pod_endpoint_is_read_as_serde_reads_it_after_any_edit() {
         let mut last = LastConditions::default();
         last.read(&mut Reader::new(r#"{"ready":false}"#)).unwrap();
-        let (_, matched) = pod_endpoint(&Reader::new(POD), &last).unwrap();
+        let (_, matched) = pod_endpoint(&mut Reader::new(POD), &last).unwrap();
         assert!(matched.ends_with(r#""zone":"a""#), "{matched}");
         let edits = [
             "",
