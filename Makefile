@@ -126,11 +126,11 @@ $(PAGE_MODULES): tests/page/package-lock.json
 	@command -v npm >/dev/null || { echo 'Install Node.js 20.11 or newer, with npm'; exit 1; }
 	@cd tests/page && npm ci
 
-test-cluster: $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
+test-cluster: traffic-tools $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
 
-ci: $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs ## Run all checks that a change must pass
+ci: traffic-tools $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs fuzz-build ## Run all checks that a change must pass
 	$(call step,the Go peer that benchmarks compare with)
 	@cd benches/peers && $(call fast_go,test) ./...
 	$(call step,the release build survives a panic)
@@ -168,9 +168,11 @@ $(CONTROLPLANE): $(CONTROLPLANE_SOURCES)
 	@set -m; cd tests/controlplane && $(call fast_go,build) -ldflags '$(CONTROLPLANE_LDFLAGS)' -o $(abspath $@).new . & $(wait_for_job)
 	@mv $@.new $@
 
-.PHONY: faults
-faults: $(CONTROLPLANE) ## Run the fault table of docs/reliability.md (Linux; FAULTS="api_ disk_full" selects by name)
-	@command -v faketime >/dev/null || { echo 'Install faketime; on Debian: apt-get install faketime'; exit 1; }
+.PHONY: faults fault-tools
+fault-tools:
+	@.ci/need faketime:faketime
+
+faults: fault-tools $(CONTROLPLANE) ## Run the fault table of docs/reliability.md (Linux; FAULTS="api_ disk_full" selects by name)
 	$(call step,the release build)
 	@cargo build --release
 	$(call step,the faults)
@@ -222,7 +224,11 @@ quantities: ## Check the CPU vectors against apimachinery's parser
 	$(call step,CPU quantities by apimachinery)
 	@cd tests/quantities && $(call fast_go,run) . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
 
-.PHONY: fuzz fuzz-corpus
+.PHONY: fuzz fuzz-build fuzz-corpus
+fuzz-build: $(CARGO_FUZZ)
+	$(call step,building the fuzz targets)
+	@$(FUZZ) build
+
 fuzz: $(CARGO_FUZZ) ## Fuzz each kind of input for FUZZ_SECONDS of CPU time (needs a C++ compiler)
 	@$(FUZZ) campaign $(FUZZ_TARGETS)
 
@@ -256,10 +262,15 @@ docs: ## Build the documentation of the code
 	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
 
 bench: $(CONTROLPLANE) ## Compare speed with a Go peer and a handler that only reads (Linux, needs wrk)
+	@.ci/need wrk:wrk
 	@ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) benches/run.sh
 
-.PHONY: traffic
-traffic: $(CONTROLPLANE) ## Count real connections through kube-proxy, with and without zonewise (Linux, as root)
+.PHONY: traffic traffic-tools
+traffic-tools:
+	@[ "$${ZONEWISE_NO_TRAFFIC:-}" = 1 ] || .ci/need ip:iproute2 iptables:iptables nft:nftables || \
+		{ echo 'ZONEWISE_NO_TRAFFIC=1 skips the traffic test.' >&2; exit 1; }
+
+traffic: traffic-tools $(CONTROLPLANE) ## Count real connections through kube-proxy, with and without zonewise (Linux, as root)
 	$(call step,real connections: about 16 minutes of CPU time)
 	@rm -rf $(TARGET)/traffic
 	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --workspace --test cluster -- --ignored --nocapture long::traffic::

@@ -234,7 +234,6 @@ $(machine)
 END
 }
 
-need wrk 'apt-get install -y wrk'
 # The benchmarks also build the binary, but with the features of dev-dependencies, so they come first.
 build_benchmarks
 build
