@@ -254,22 +254,31 @@ fn time_large_services(criterion: &mut Criterion) {
         }
         let (half, mut twice) = (bare.len() / 2, hinted.clone());
         twice[0]["endpoints"][0]["addresses"] = endpoint(endpoints - 1, None)["addresses"].take();
-        for (name, cluster) in [
-            ("evaluate", cluster),
+        let all = bare.len();
+        for (name, drifted, cluster) in [
+            ("evaluate", 0..=0, cluster),
             (
                 "evaluate_regions",
+                0..=0,
                 Setup::new(endpoints, SLICE_SIZE, TWO_REGIONS).cluster,
             ),
             (
                 "evaluate_half",
+                all - half..=all,
                 cluster_with([&hinted[..half], &bare[half..]].concat(), ONE_REGION),
             ),
-            ("evaluate_bare", cluster_with(bare, ONE_REGION)),
-            ("evaluate_duplicate", cluster_with(twice, ONE_REGION)),
+            ("evaluate_bare", all..=all, cluster_with(bare, ONE_REGION)),
+            (
+                "evaluate_duplicate",
+                0..=all,
+                cluster_with(twice, ONE_REGION),
+            ),
         ] {
             group.bench_function(BenchmarkId::new(name, endpoints), |bencher| {
                 bencher.iter(|| {
-                    evaluate(&cluster, &settings, SERVICE, &HashSet::new()).expect("nothing panics")
+                    let evaluation = evaluate(&cluster, &settings, SERVICE, &HashSet::new());
+                    let found = evaluation.expect("nothing panics").drifted.len();
+                    assert!(drifted.contains(&found), "{found} slices drifted");
                 });
             });
         }

@@ -21,8 +21,8 @@ pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Objects per page of a list. Pages are small because the allocator does not release memory after parsing.
-pub(crate) const PAGE_SIZE: u32 = 50;
+/// Objects per page of a list.
+const PAGE_SIZE: u32 = 100;
 
 /// The delays between retries, as in client-go's Reflector: they double from 0.8 s to 30 s, plus up to 100% jitter.
 /// The delay resets after two minutes without a retry.

@@ -25,7 +25,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
-use crate::api::{ApiError, Backoff, PAGE_SIZE, PAGE_TIMEOUT, WireObject, call_within};
+use crate::api::{ApiError, Backoff, PAGE_TIMEOUT, WireObject, call_within};
 use crate::telemetry::Labels;
 use zonewise_core::cluster::store::{Resource, Writer};
 use zonewise_core::cluster::wire::Wire;
@@ -39,6 +39,9 @@ fn max_silence(timeout_seconds: u32) -> Duration {
     let limit = Duration::from_secs(timeout_seconds.into());
     limit + limit / 24
 }
+
+/// Objects per page of a list. The last page leaves holes in the heap, so pages are small.
+const PAGE_SIZE: u32 = 50;
 
 /// If a watch ends within this time without a new resourceVersion, the reflector backs off.
 const SHORT_WATCH: Duration = Duration::from_secs(1);

@@ -235,7 +235,7 @@ impl Simulator {
         let (record, decision) = self.decide(name, stored);
         decision
             .differs(&record)
-            .then(|| self.admit(name, stored.clone()))
+            .then(|| self.with_hints(name, stored.clone(), &decision))
     }
 
     #[cfg(test)]
@@ -262,8 +262,18 @@ impl Simulator {
     }
 
     /// The `sent` endpoints with their hints after admission.
-    fn admit(&self, name: &str, mut sent: Vec<SliceEndpoint>) -> Vec<SliceEndpoint> {
-        let (stored, (_, decision)) = (self.slices.get(name), self.decide(name, &sent));
+    fn admit(&self, name: &str, sent: Vec<SliceEndpoint>) -> Vec<SliceEndpoint> {
+        let (_, decision) = self.decide(name, &sent);
+        self.with_hints(name, sent, &decision)
+    }
+
+    fn with_hints(
+        &self,
+        name: &str,
+        mut sent: Vec<SliceEndpoint>,
+        decision: &Decision,
+    ) -> Vec<SliceEndpoint> {
+        let stored = self.slices.get(name);
         let zones = &decision.capacity.capacity.zones;
         let name = |zone: &u16| zones[usize::from(*zone)].name.clone();
         let hints = |index| match decision.endpoint(index) {

@@ -336,6 +336,11 @@ fn plan_merged(
     })
 }
 
+/// Whether zonewise supports the slice's address type and does not ignore its manager.
+pub fn is_eligible(slice: &SliceRecord, settings: &Settings) -> bool {
+    slice.address_type != AddressType::Other && !is_ignored(slice, settings)
+}
+
 /// Whether `--ignored-slice-managers` excludes the slice.
 pub fn is_ignored(slice: &SliceRecord, settings: &Settings) -> bool {
     let ignored = &settings.ignored_slice_managers;

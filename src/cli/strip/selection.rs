@@ -11,9 +11,9 @@ use zonewise_core::cluster::namespace::NamespaceRecord;
 use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::cluster::slice::{SERVICE_NAME_LABEL, SliceRecord, service_of};
 use zonewise_core::cluster::wire::{Namespace, Service, Wire as _};
-use zonewise_core::decide::Decision;
 use zonewise_core::decide::policy::{OptInSource, Policy};
-use zonewise_core::decide::removal::{Strip, has_kubernetes_hints, is_eligible};
+use zonewise_core::decide::removal::{Strip, has_kubernetes_hints};
+use zonewise_core::decide::{Decision, is_eligible};
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::Settings;
 

@@ -84,8 +84,10 @@ impl DriftController {
             self.opted_in.insert(name.clone());
             return false;
         }
-        let has_ended = state != OptInState::Unknown && self.opted_in.remove(name);
-        if !has_ended || state != OptInState::Withdrawn {
+        if state == OptInState::Unknown
+            || !self.opted_in.remove(name)
+            || state == OptInState::Replaced
+        {
             return false;
         }
         let names = evaluation.slices().map(|slice| slice.name.clone());

@@ -201,7 +201,7 @@ pub fn typed_slice(value: &Value) -> Option<EndpointSlice<Box<str>>> {
     serde::Deserialize::deserialize(value).ok()
 }
 
-/// One growing list would leave large holes in the heap.
+/// The objects of each file. One growing list would leave large holes in the heap.
 type ObjectsByFile<T> = Vec<Vec<(Resource, T)>>;
 
 fn read<T: FromObject>(paths: &[impl AsRef<Path>]) -> Result<ObjectsByFile<T>, FileError> {

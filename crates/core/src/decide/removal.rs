@@ -1,12 +1,10 @@
 //! Rules for removing hints outside of planning: after an opt-in ends, and in `zonewise strip`.
 
 use super::decision::{Action, Decision, Verdict};
-use super::is_ignored;
 use super::policy::OptInSource;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
-use crate::cluster::slice::{AddressType, EndpointRecord, HintSet, Manager, SliceRecord};
+use crate::cluster::slice::{EndpointRecord, HintSet, Manager, SliceRecord};
 use crate::planner::reason::Reason;
-use crate::settings::Settings;
 
 /// What the decisions for a Service's address types imply for hints from an earlier opt-in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,11 +75,6 @@ pub(crate) fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
         node_hints: None,
         ..slice.with_zone_hints(|_, it| it.zone.into_iter().filter(|_| it.ready).collect())
     }
-}
-
-/// Whether zonewise hints the slice if its Service opts in. `zonewise strip` leaves other slices unchanged.
-pub fn is_eligible(slice: &SliceRecord, settings: &Settings) -> bool {
-    slice.address_type != AddressType::Other && !is_ignored(slice, settings)
 }
 
 /// What `zonewise strip` does with the hints of a slice.

@@ -34,7 +34,7 @@ use super::keep::KeepRules;
 use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
 
-/// Whether Overlap searches a plan for this many endpoints. For more, it uses Auto, which is faster and reaches nearly the
+/// Whether Overlap searches for a plan with this many endpoints. For more, it uses Auto, which is faster and reaches nearly the
 /// same in-zone share.
 pub fn can_search(endpoints: usize) -> bool {
     endpoints <= 1000

@@ -115,3 +115,20 @@ impl EndpointReport {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kubernetes_hints_replace_node_hints_and_skip_malformed_endpoints() {
+        let own = json!({"forZones": [{"name": "a"}]});
+        let hints = json!({"forZones": [{"name": "a"}], "forNodes": [{"name": "n"}]});
+        let mut slice = json!({"endpoints": [7, {"zone": "a", "hints": hints}]});
+        SliceReport::patched(&mut slice, None);
+        assert_eq!(
+            slice,
+            json!({"endpoints": [7, {"zone": "a", "hints": own}]})
+        );
+    }
+}
