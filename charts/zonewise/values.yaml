@@ -253,8 +253,8 @@ podDisruptionBudget:
   # @section -- Pods
   minAvailable: ""
 
-# -- CPU and memory. The memory request covers 5,000 nodes and 10,000 Services of 10 endpoints each: 19 MiB, 500 bytes
-# per endpoint and 1,000 bytes per Service. Webhook calls in flight can add 64 MiB (`--max-in-flight-bytes`), and parsing
+# -- CPU and memory. The memory request covers 5,000 nodes and 20,000 Services of 10 endpoints each: 30 MiB, 100 bytes
+# per endpoint and 1,500 bytes per Service. Webhook calls in flight can add 64 MiB (`--max-in-flight-bytes`), and parsing
 # a large one up to 8 MiB. Set the limit to at least 90 MiB + 1,000 bytes per endpoint + 2,000 bytes per Service: 256Mi
 # covers 14,000 Services of 10 endpoints. There is no CPU limit, because throttling delays responses.
 # @section -- Pods
