@@ -108,10 +108,18 @@ fn admit(body: &[u8], cluster: &Cluster, settings: &Settings) -> Option<Value> {
     let is_complete =
         endpoints().all(|endpoint| !is_ready(endpoint) || !hints(endpoint).is_empty());
     let has_number = |port: &Value| port["port"].as_i64().is_some_and(|number| number != 0);
+    let has_unready_duplicate = |endpoint: &Value| {
+        endpoints().any(|it| !is_ready(it) && it["addresses"][0] == endpoint["addresses"][0])
+    };
+    let may_be_unused = endpoints()
+        .filter(|it| is_ready(it))
+        .all(has_unready_duplicate);
     let decision = answer.ok()?.decision;
     let holds = match decision {
         // kube-proxy ignores a slice without a port number.
         "Hints" if !items(&slice["ports"]).iter().any(has_number) => is_absent,
+        // If duplicates hide every ready endpoint from kube-proxy, there may be no zone to hint.
+        "Hints" if may_be_unused && is_absent => true,
         "Hints" => is_complete && endpoints().all(|endpoint| hints(endpoint).len() <= 8),
         "Strip" => is_absent,
         "Kept" => is_complete || is_absent,
