@@ -34,6 +34,7 @@ struct Shared {
     open: Mutex<Vec<(u16, TcpStream)>>,
     /// The port of the backend that gets no data, or 0.
     black_hole: AtomicU16,
+    has_held_data: AtomicBool,
     ended: AtomicBool,
 }
 
@@ -97,6 +98,11 @@ impl Proxy {
     pub fn black_hole(&self, replica: Option<&Replica>) {
         let port = replica.map_or(0, |replica| replica.webhook_port);
         self.shared.black_hole.store(port, Ordering::Relaxed);
+    }
+
+    /// Whether any connection ran into [`Self::black_hole`].
+    pub fn has_held_data(&self) -> bool {
+        self.shared.has_held_data.load(Ordering::Relaxed)
     }
 
     /// How many backends are ready.
@@ -180,6 +186,7 @@ impl Shared {
         let mut buffer = [0; 16 * 1024];
         while let Ok(count @ 1..) = from.read(&mut buffer) {
             while self.black_hole.load(Ordering::Relaxed) == port {
+                self.has_held_data.store(true, Ordering::Relaxed);
                 thread::sleep(PAUSE);
             }
             if to.write_all(&buffer[..count]).is_err() {

@@ -28,6 +28,8 @@ pub async fn disk_full(env: &CertEnv) -> FaultRow {
         .without("--kubeconfig")
         .with("--from-files", &cluster.to_string_lossy());
     let replicas = [env.replica_with("a", &certificates), from_files];
+    // A replica refuses to start from a file without objects, and the first export precedes the nodes.
+    env.service("first").await;
     let mut rig = exporting(
         env,
         &cluster,

@@ -95,7 +95,8 @@ pub async fn replica_black_holed(env: &CertEnv) -> FaultRow {
     rig.proxy.black_hole(Some(&rig.replicas[0]));
     rig.leads(1).await;
     assert!(number(&rig.replicas[0], "zonewise_leader", &[]) < 0.5);
-    assert!(rig.failed_open().await > 0.0);
+    // No call needs to fail: while a handshake hangs, the API server uses the next idle connection.
+    assert!(rig.proxy.has_held_data());
     gateway.set(None);
     rig.proxy.black_hole(None);
     rig.finish("the leader is cut off but stays in the Service, until the other leads")
