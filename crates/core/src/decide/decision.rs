@@ -33,7 +33,7 @@ pub struct Decision {
 /// What happens to the hints of a slice.
 #[derive(Debug, Clone)]
 pub enum Action {
-    /// The planned zones of each endpoint, in slice order. A set is empty only if no endpoint is ready.
+    /// The planned zones of each endpoint, in slice order. A set is empty only if kube-proxy sees no ready endpoint.
     Hint(Vec<ZoneSet>),
     /// Every hint is removed.
     Strip,

@@ -391,6 +391,13 @@ fn slices_with_shared_endpoints_are_stripped_together() {
 }
 
 #[test]
+fn a_slice_whose_only_ready_endpoint_is_hidden_gets_no_hints() {
+    let mut hidden = slice("aA");
+    hidden["endpoints"][1]["addresses"][0] = "10.0.0.1".into();
+    assert_eq!(Fixture::auto().stored_hints(&hidden, None), "- -");
+}
+
+#[test]
 fn the_last_non_terminating_duplicate_in_a_slice_counts() {
     let env = Fixture::auto();
     let duplicated = |zones: &str, unready: &[usize], terminating: &[usize]| {
