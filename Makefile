@@ -243,6 +243,8 @@ lint: $(ACTIONLINT) ## Fail on code that is not formatted, and on warnings
 	@unformatted=$$(gofmt -l $(GO_MODULES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	@CLIPPY_CONF_DIR=$(abspath .ci) cargo clippy --workspace --all-targets -- -D warnings
 	@cargo test --quiet --workspace --test core layers
+	@packages=$$(cargo tree -p zonewise-core --prefix none); ! grep -E '^(tokio|kube|k8s-openapi|hyper|axum|rustls|clap) ' <<<"$$packages" || \
+		{ echo 'zonewise-core must not depend on these crates'; exit 1; }
 	@for module in $(GO_MODULES); do (cd $$module && $(call fast_go,vet) ./...); done
 
 .PHONY: audit
