@@ -121,7 +121,7 @@ async fn five_thousand_nodes_are_loaded() {
     zonewise.is_ready().await;
     zonewise.wait_for_nodes("Counted", 5000).await;
     assert_eq!(zonewise.shares(), "a 100, b 0, c 0");
-    assert_eq!(api.requests(Nodes, Verb::List).len(), 50);
+    assert_eq!(api.requests(Nodes, Verb::List).len(), 100);
     assert_eq!(zonewise.errors(Nodes), 0);
 }
 
