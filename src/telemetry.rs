@@ -41,8 +41,9 @@ fn parse_filter(level: &str) -> Result<Targets, String> {
     if level.contains('[') {
         return Err("filters for spans and fields are not supported".to_owned());
     }
-    // kube logs each failed call with the full response body. zonewise logs these failures itself.
-    let words: Vec<_> = ["kube_client::client=off"]
+    // Later words override these defaults. kube logs each failed call with the full response body, but zonewise logs
+    // these failures itself.
+    let words: Vec<_> = ["info", "kube_client::client=off"]
         .into_iter()
         .chain(words)
         .collect();
@@ -293,6 +294,20 @@ mod tests {
         fn flush(&mut self) -> std::io::Result<()> {
             Ok(())
         }
+    }
+
+    #[test]
+    fn modules_that_a_filter_omits_log_at_info() {
+        let logs = |filter, level| {
+            parse_filter(filter)
+                .unwrap()
+                .would_enable("zonewise", &level)
+        };
+        for filter in ["", "kube=warn"] {
+            assert!(logs(filter, tracing::Level::INFO), "{filter}");
+            assert!(!logs(filter, tracing::Level::DEBUG), "{filter}");
+        }
+        assert!(!logs("warn", tracing::Level::INFO));
     }
 
     #[test]
