@@ -51,7 +51,8 @@ fn check_round_trip(objects: &Objects) {
         }
     };
     let yaml = format!("--- {}", json.chars().map(escape).collect::<String>());
-    for text in [json, yaml] {
+    let yaml = (!has_long_key(&to_list(objects))).then_some(yaml);
+    for text in [json].into_iter().chain(yaml) {
         next_operation();
         let mut again = match read(&text) {
             Ok(again) => again,
@@ -67,6 +68,17 @@ fn check_round_trip(objects: &Objects) {
         };
         again.namespaces.clone_from(&objects.namespaces);
         assert_eq!(report(&again), expected, "{text}");
+    }
+}
+
+/// YAML limits a key to 1,024 characters, and an escape takes up to ten.
+fn has_long_key(value: &Value) -> bool {
+    match value {
+        Value::Object(map) => map
+            .iter()
+            .any(|(key, value)| key.chars().count() > 100 || has_long_key(value)),
+        Value::Array(items) => items.iter().any(has_long_key),
+        _ => false,
     }
 }
 
