@@ -4,12 +4,15 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use serde::ser::{Serialize, SerializeStruct as _, Serializer};
+use serde::Serialize;
 
 use super::inputs::ReportInputs;
 use zonewise_core::cluster::interner::Interner;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{Category, Depth, Reporter, RowDetails, ServiceRow, Totals};
+use zonewise_core::decide::Verdict;
+use zonewise_core::report::{
+    Category, Depth, Keyword, QualityReport, Reporter, RowDetails, ServiceRow, Totals,
+};
 use zonewise_core::settings::Mode;
 
 const MAX_HISTORY: usize = 8;
@@ -52,6 +55,7 @@ impl ServiceIndex {
 pub(super) struct SharedValues {
     namespaces: Interner<str>,
     details: Interner<RowDetails>,
+    past_rows: Interner<PastRow>,
 }
 
 #[derive(Debug, Default)]
@@ -89,7 +93,7 @@ impl IndexedService {
             .iter()
             .filter(|row| !self.rows.iter().any(|old| is_same_decision(old, row)));
         let history = changed
-            .map(|row| PastDecision(now, row.details.clone()))
+            .map(|row| PastDecision::new(row, now, shared))
             .chain(self.history.iter().cloned());
         let history: Vec<_> = history.take(MAX_HISTORY).collect();
         // Copy the vectors: shrinking them in place would fragment the heap.
@@ -124,21 +128,37 @@ fn is_same_decision(a: &ServiceRow, b: &ServiceRow) -> bool {
         == (&b.address_type, b.decision, &b.reason, &b.heuristic)
 }
 
-/// When a decision began, and the row at that time.
-#[derive(Debug, Clone)]
-pub(super) struct PastDecision(Timestamp, Arc<RowDetails>);
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct PastDecision {
+    time: Time,
+    #[serde(flatten)]
+    row: Arc<PastRow>,
+}
 
-impl Serialize for PastDecision {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self(time, row) = self;
-        let mut entry = serializer.serialize_struct("PastDecision", 7)?;
-        entry.serialize_field("time", &Time(*time))?;
-        entry.serialize_field("addressType", &row.address_type)?;
-        entry.serialize_field("decision", &row.decision)?;
-        entry.serialize_field("reason", &row.reason)?;
-        entry.serialize_field("heuristic", &row.heuristic)?;
-        entry.serialize_field("readyEndpoints", &row.ready_endpoints)?;
-        entry.serialize_field("after", &row.after)?;
-        entry.end()
+/// The fields that the history shows. Sharing the [`RowDetails`] instead would keep each outdated row alive.
+#[derive(Debug, PartialEq, Eq, Hash, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PastRow {
+    address_type: Keyword,
+    decision: Verdict,
+    reason: Option<Keyword>,
+    heuristic: Option<Keyword>,
+    ready_endpoints: usize,
+    after: QualityReport,
+}
+
+impl PastDecision {
+    fn new(row: &ServiceRow, now: Timestamp, shared: &mut SharedValues) -> Self {
+        let mut row = Arc::new(PastRow {
+            address_type: row.address_type.clone(),
+            decision: row.decision,
+            reason: row.reason.clone(),
+            heuristic: row.heuristic.clone(),
+            ready_endpoints: row.ready_endpoints,
+            after: row.after,
+        });
+        shared.past_rows.share(&mut row);
+        let time = Time(now);
+        Self { time, row }
     }
 }

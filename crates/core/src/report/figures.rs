@@ -1,5 +1,6 @@
 //! Computes the per-port figures of one Service.
 
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -26,6 +27,19 @@ pub struct QualityReport {
     pub worst_overload: Option<f64>,
     /// The fraction of traffic that stays in its zone, on the worst port.
     pub in_zone_share: Option<f64>,
+}
+
+// No figure is NaN.
+impl Eq for QualityReport {}
+
+impl Hash for QualityReport {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        // Adding zero turns -0 into 0, which compares equal.
+        let bits = |figure: Option<f64>| figure.map(|it| (it + 0.0).to_bits());
+        [self.worst_overload, self.in_zone_share]
+            .map(bits)
+            .hash(state);
+    }
 }
 
 impl From<Option<Quality>> for QualityReport {

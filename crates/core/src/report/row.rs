@@ -78,11 +78,15 @@ impl Eq for RowDetails {}
 
 impl Hash for RowDetails {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let figures = [self.now, self.after].map(|it| [it.in_zone_share, it.worst_overload]);
-        // Adding zero turns -0 into 0, which compares equal.
-        let figures = figures.map(|it| it.map(|figure| Some((figure? + 0.0).to_bits())));
         let command = self.gain.as_ref().map(|gain| &gain.command);
-        (self.ready_endpoints, figures, &self.why, command).hash(state);
+        (
+            self.ready_endpoints,
+            self.now,
+            self.after,
+            &self.why,
+            command,
+        )
+            .hash(state);
     }
 }
 
