@@ -12,6 +12,7 @@ use crate::api::{ApiError, call, objects};
 use crate::webhook_configuration::scope::Scope;
 use crate::webhook_configuration::{self, Kind};
 use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::cluster::split;
 use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::decide::Decision;
 use zonewise_core::decide::drift::SliceWrite;
@@ -27,9 +28,7 @@ pub(super) async fn write(
     write: &SliceWrite,
     version: NameHash,
 ) -> Result<WriteOutcome, ApiError> {
-    let namespace = service
-        .split_once('/')
-        .map_or("", |(namespace, _)| namespace);
+    let (namespace, _) = split(service);
     let written = match write {
         SliceWrite::Resubmit => merge(client, namespace, slice, json!({})).await,
         SliceWrite::Weights(weights) => {

@@ -27,3 +27,8 @@ pub mod slices;
 pub mod store;
 pub mod weights;
 pub mod wire;
+
+/// Splits `namespace/name`. Without a slash, the namespace is empty.
+pub fn split(full_name: &str) -> (&str, &str) {
+    full_name.split_once('/').unwrap_or(("", full_name))
+}

@@ -38,6 +38,7 @@ pub use self::slices::{EndpointReport, SliceReport, slice_name};
 pub use self::source::SourceObjects;
 use crate::cluster::files::Objects;
 use crate::cluster::slice::{AddressType, SliceRecord};
+use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
 use crate::decide::policy::Policy;
@@ -202,8 +203,4 @@ impl<'a> Reporter<'a> {
         let run = |group| build(&DryRun::new(self, &snapshot, service, group));
         groups.into_iter().map(run).collect()
     }
-}
-
-fn split(service: &str) -> (&str, &str) {
-    service.split_once('/').unwrap_or(("", service))
 }

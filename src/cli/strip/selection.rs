@@ -10,6 +10,7 @@ use crate::controller::removal::{Removal, StoredSlice};
 use zonewise_core::cluster::namespace::NamespaceRecord;
 use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::cluster::slice::{SERVICE_NAME_LABEL, SliceRecord, service_of};
+use zonewise_core::cluster::split;
 use zonewise_core::cluster::wire::{Namespace, Service, Wire as _};
 use zonewise_core::decide::policy::{OptInSource, Policy};
 use zonewise_core::decide::removal::{Strip, has_kubernetes_hints};
@@ -112,8 +113,7 @@ impl OptIns {
 
     fn add(&mut self, service: &Service<Box<str>>) {
         let full_name = service.full_name();
-        let name = full_name.split_once('/').map_or(&*full_name, |(_, n)| n);
-        self.known.insert(name.to_owned());
+        self.known.insert(split(&full_name).1.to_owned());
         if let Some(source) = self.source(service) {
             self.sources.insert(full_name, source);
         }
@@ -122,8 +122,7 @@ impl OptIns {
     fn source(&self, service: &Service<Box<str>>) -> Option<OptInSource> {
         let record = ServiceRecord::read(service);
         let name = service.full_name();
-        let namespace = name.split_once('/').map_or("", |(namespace, _)| namespace);
-        let namespace = self.namespaces.get(namespace);
+        let namespace = self.namespaces.get(split(&name).0);
         Policy::resolve(&name, &record, namespace, &self.settings).source
     }
 
@@ -137,7 +136,7 @@ impl OptIns {
         client: &Client,
         service: &str,
     ) -> Result<Option<OptInSource>, ApiError> {
-        let (namespace, name) = service.split_once('/').unwrap_or(("", service));
+        let (namespace, name) = split(service);
         let services = objects::<Service<Box<str>>>(client, Some(namespace));
         match call(services.get(name)).await {
             Ok(service) => Ok(self.source(&service.wire)),

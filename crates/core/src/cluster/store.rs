@@ -58,6 +58,10 @@ impl Resource {
     pub fn as_str(self) -> &'static str {
         self.into()
     }
+
+    fn kind(self) -> &'static str {
+        ["Node", "Namespace", "Service", "EndpointSlice"][self as usize]
+    }
 }
 
 /// Capacity with the lookup tables that decisions need.

@@ -57,9 +57,6 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Every variant.
-    pub const ALL: [Self; 4] = [Self::Hints, Self::Strip, Self::Kept, Self::Untouched];
-
     /// The name used in JSON, metrics and logs.
     pub fn as_str(self) -> &'static str {
         self.into()

@@ -17,6 +17,7 @@ use crate::cluster::annotations::{
 use crate::cluster::callers::Callers;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::{HintsUnused, ServiceRecord, TrafficDistribution};
+use crate::cluster::split;
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
@@ -294,8 +295,7 @@ fn check_eligible(
         return Err(NoPlan::untouched(why_unused(unused)));
     }
     if let Some(field) = namespace.and_then(|namespace| namespace.malformed_field) {
-        let namespace = name.split_once('/').map(|(namespace, _)| namespace);
-        return Err(malformed("Namespace", namespace.unwrap_or_default(), field));
+        return Err(malformed("Namespace", split(name).0, field));
     }
     Ok(())
 }
@@ -408,10 +408,7 @@ fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<I
 fn invalid_annotation(service: &str, owner: Owner, invalid: &InvalidValue) -> NoPlan {
     let (kind, name) = match owner {
         Owner::Service => ("Service", service),
-        Owner::Namespace => {
-            let namespace = service.split_once('/').map(|(namespace, _)| namespace);
-            ("Namespace", namespace.unwrap_or_default())
-        }
+        Owner::Namespace => ("Namespace", split(service).0),
     };
     NoPlan::kept(Reason::InvalidAnnotation {
         kind,

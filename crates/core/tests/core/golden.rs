@@ -283,7 +283,7 @@ fn update_golden(name: &str, text: &str) -> bool {
 
 /// The reviews reach every verdict, heuristic and operation, and every reason.
 fn check_coverage(coverage: &Coverage) {
-    let verdicts = Verdict::ALL.map(|verdict| format!("mutate {} ", verdict.as_str()));
+    let verdicts = ["Hints", "Strip", "Kept", "Untouched"].map(|v| format!("mutate {v} "));
     let validations = ["Allowed", "Warned", "Denied"].map(|v| format!("validate {v} "));
     let heuristics = Heuristic::ALL.map(|heuristic| format!("heuristic {heuristic:?}"));
     let operations = ["CREATE", "UPDATE", "OTHER", "no review"].map(|o| format!("operation {o}"));

@@ -17,8 +17,8 @@ use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::node::{NodeRecord, NodeRules};
 use crate::cluster::selector::HashedLabels;
 use crate::cluster::service::ServiceRecord;
-use crate::cluster::slice::{PortKey, SliceRecord};
-use crate::cluster::wire::{EndpointSlice, Namespace, Node, Service, Wire};
+use crate::cluster::slice::PortKey;
+use crate::cluster::wire::{EndpointSlice, Namespace, Node, Service, Wire as _};
 use crate::planner::capacity;
 
 /// Settings for computing capacity.
@@ -165,7 +165,7 @@ impl Writer {
     pub fn apply_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
         let mut record = NodeRecord::read(wire, &self.rules.nodes, now);
         let name = record.node.name.clone();
-        self.report_malformed::<Node<Box<str>>>(Resource::Nodes, &name, wire.malformed_field());
+        self.report_malformed(Resource::Nodes, &name, wire.malformed_field());
         if let Some(zone) = &mut record.node.zone {
             self.zones.share(zone);
         }
@@ -194,11 +194,7 @@ impl Writer {
     /// Adds or updates a Namespace.
     pub fn apply_namespace(&mut self, wire: &Namespace<Box<str>>) {
         let name = wire.full_name();
-        self.report_malformed::<Namespace<Box<str>>>(
-            Resource::Namespaces,
-            &name,
-            wire.malformed_field(),
-        );
+        self.report_malformed(Resource::Namespaces, &name, wire.malformed_field());
         self.namespaces.insert(name.as_str().into(), ());
         self.update_namespace(&name, NamespaceRecord::read(wire));
         let labels = HashedLabels::read(wire.metadata().and_then(|m| m.labels.get()));
@@ -251,11 +247,7 @@ impl Writer {
     pub(in crate::cluster) fn store_service(&mut self, update: ServiceUpdate) {
         let (name, mut record) = (self.cluster.shared_name(&update.name), update.record);
         self.service_records.share(&mut record);
-        self.report_malformed::<Service<Box<str>>>(
-            Resource::Services,
-            &name,
-            record.malformed_field,
-        );
+        self.report_malformed(Resource::Services, &name, record.malformed_field);
         self.services.insert(name.clone(), ());
         let hash = NameHash::of(&name);
         self.cluster
@@ -299,11 +291,7 @@ impl Writer {
 
     pub(in crate::cluster) fn store_slice(&mut self, update: SliceUpdate) {
         let (name, mut record) = (update.name, update.record);
-        self.report_malformed::<EndpointSlice<Box<str>>>(
-            Resource::EndpointSlices,
-            &name,
-            record.malformed_field,
-        );
+        self.report_malformed(Resource::EndpointSlices, &name, record.malformed_field);
         let service = if update.has_malformed_labels {
             // Keep the previous Service, so that its plan still covers these endpoints.
             self.slices.get(&name).cloned().flatten()
@@ -311,13 +299,9 @@ impl Writer {
             update.service.map(|name| self.cluster.shared_name(&name))
         };
         let before = self.slices.insert(name.into(), service.clone()).flatten();
-        let SliceRecord {
-            ports,
-            port_numbers,
-            ..
-        } = Arc::make_mut(&mut record);
-        self.ports.share(ports);
-        self.port_numbers.share(port_numbers);
+        let slice = Arc::make_mut(&mut record);
+        self.ports.share(&mut slice.ports);
+        self.port_numbers.share(&mut slice.port_numbers);
         if let Some(before) = before.filter(|before| Some(before) != service.as_ref()) {
             self.take_slice_from(&before, &record.name);
         }
@@ -466,11 +450,11 @@ impl Writer {
         }
     }
 
-    fn report_malformed<W: Wire>(&self, resource: Resource, name: &str, field: Option<&str>) {
+    fn report_malformed(&self, resource: Resource, name: &str, field: Option<&str>) {
         if let Some(field) = field {
             self.cluster.unreadable[resource as usize].fetch_add(1, Ordering::Relaxed);
             tracing::warn!(
-                kind = W::KIND,
+                kind = resource.kind(),
                 name,
                 field,
                 "a field has an unexpected type; reading the rest of the object"
