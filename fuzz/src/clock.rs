@@ -22,14 +22,20 @@ pub fn timed(check: impl FnOnce()) {
     }
 }
 
-/// Fails if the current operation took more than a second, and starts the next one.
+/// Less than one second without instrumentation, which makes the planner about five times slower.
+const MAX_MILLIS: i64 = 3000;
+
+/// Fails if the current operation took too long, and starts the next one.
 pub(crate) fn lap() {
     let now = millis();
     let took = now - BEGAN.swap(now, Relaxed);
     if took > SLOWEST.fetch_max(took, Relaxed) {
         eprintln!("slowest_ms: {took}");
     }
-    assert!(took <= 1000, "an operation took {took} ms of CPU time");
+    assert!(
+        took <= MAX_MILLIS,
+        "an operation took {took} ms of CPU time"
+    );
 }
 
 fn millis() -> i64 {
