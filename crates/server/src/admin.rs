@@ -208,40 +208,20 @@ impl Collector for ProcessCollector {
             let metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
             ConstCounter::new(seconds).encode(metric)?;
         }
-        let mut optional = |descriptor, value: Option<u64>| {
-            value.map_or(Ok(()), |v| gauge(&mut encoder, descriptor, number(v)))
-        };
-        let open_fds = Descriptor {
-            name: "process_open_fds",
-            help: "Open file descriptors",
-        };
-        optional(open_fds, process.open_fds)?;
-        let max_fds = Descriptor {
-            name: "process_max_fds",
-            help: "Maximum number of open file descriptors",
-        };
-        optional(max_fds, process.max_fds)?;
-        let virtual_memory = Descriptor {
-            name: "process_virtual_memory_bytes",
-            help: "Virtual memory",
-        };
-        optional(virtual_memory, process.virtual_memory_bytes)?;
-        let resident_memory = Descriptor {
-            name: "process_resident_memory_bytes",
-            help: "Resident memory",
-        };
-        optional(resident_memory, process.resident_memory_bytes)?;
-        optional(
-            Descriptor {
-                name: "process_threads",
-                help: "Threads",
-            },
-            process.threads,
-        )?;
-        let start_time = Descriptor {
-            name: "process_start_time_seconds",
-            help: "Start time in Unix seconds",
-        };
-        optional(start_time, process.start_time_seconds)
+        #[rustfmt::skip]
+        let gauges = [
+            ("process_open_fds", "Open file descriptors", process.open_fds),
+            ("process_max_fds", "Maximum number of open file descriptors", process.max_fds),
+            ("process_virtual_memory_bytes", "Virtual memory", process.virtual_memory_bytes),
+            ("process_resident_memory_bytes", "Resident memory", process.resident_memory_bytes),
+            ("process_threads", "Threads", process.threads),
+            ("process_start_time_seconds", "Start time in Unix seconds", process.start_time_seconds),
+        ];
+        for (name, help, value) in gauges {
+            if let Some(value) = value {
+                gauge(&mut encoder, Descriptor { name, help }, number(value))?;
+            }
+        }
+        Ok(())
     }
 }
