@@ -147,7 +147,7 @@ async fn decisions(
     let rules = rules().await;
     let origin = &rules.origin;
     let finding = ok(format!(
-        "no replica answers, so the next four checks use {origin}: {why}"
+        "the next four checks use {origin} instead of a replica's settings: {why}"
     ));
     (ClusterState::read(client, rules).await, finding)
 }
