@@ -141,6 +141,7 @@ pub(super) static RULES: &[Rule] = {
         "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: at the opt-in, and whenever \
          pods or nodes change. Use hints only if clients can lose their session.".into()
     })),
+    rule(Doubt, "HighThreshold", "the threshold is 200% or more", |it| notes::high_threshold(it.run.overall.params.as_ref()?.threshold)),
     rule(Caveat, "UnmeasuredThreshold", "no measurement supports a higher threshold", |it| {
         it.of(&[Kind::Threshold]).find(|threshold| !it.is_advised(threshold)).map(|_| {
             "A higher threshold is not advised without measurements by the leader, or bytes by client zone. Its figures are \
@@ -159,7 +160,6 @@ pub(super) static RULES: &[Rule] = {
         "The webhook's selectors exclude slices of this Service, so their hints do not change.".into()
     })),
     rule(Note, "IgnoredSlices", "", |it| notes::ignored(&it.run.before, it.run.settings)),
-    rule(Note, "HighThreshold", "", |it| notes::high_threshold(it.run.overall.params.as_ref()?.threshold)),
     rule(Note, "Cilium", "", |it| notes::cilium(it.run)),
     ]
 };
