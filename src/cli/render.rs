@@ -17,7 +17,7 @@ use std::sync::LazyLock;
 use anstyle::{AnsiColor, Color, Style};
 use serde::Serialize;
 
-pub(super) use self::list::{gain_rows, gains, list, rows};
+pub(super) use self::list::{gain, gain_notes, gain_rows, gains, list, rows};
 pub(super) use self::no_gain::{no_gains, withheld};
 pub(super) use self::service::service;
 pub(super) use self::table::{Cell, Column, Table, UNLIMITED};
@@ -204,9 +204,9 @@ fn decision_style(row: &ServiceRow) -> Style {
 }
 
 /// The in-zone share and the busiest endpoint's load, as text.
-struct Figures {
-    in_zone: String,
-    busiest: String,
+pub(super) struct Figures {
+    pub in_zone: String,
+    pub busiest: String,
 }
 
 /// Each figure is `33%`, or `33% → 83%` if new hints change it.

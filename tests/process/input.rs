@@ -6,6 +6,7 @@ mod forms;
 mod gaps;
 mod gate;
 mod limits;
+mod lists;
 mod metrics;
 
 use std::process::Output;

@@ -5,8 +5,9 @@ use std::io::{self, Write};
 
 use serde_json::json;
 
+use crate::cli::render::{Figures, gain, gain_notes};
 use zonewise_core::report::ServiceRow;
-use zonewise_core::words::{self, busiest, printable, share};
+use zonewise_core::words::{self, printable};
 
 /// Kustomize applies patches before it sets the namespace, and matches them by name and namespace.
 const HEADING: &str = "# Kustomize finds no match for a Service whose own manifest has no namespace: delete that line from its patch.\n";
@@ -48,21 +49,13 @@ pub(super) fn print(out: &mut impl Write, rows: &[ServiceRow], are_named: bool) 
 }
 
 fn manifest(out: &mut impl Write, row: &ServiceRow) -> io::Result<()> {
-    let (before, after) = (row.after, row.with_overlap().unwrap_or(row.after));
-    let measured = row.measured_overload().filter(|_| row.is_overloaded());
-    let figures = format!(
-        "{}: in zone {} → {}, busiest {} → {}",
-        row.key(),
-        share(before.in_zone_share),
-        share(after.in_zone_share),
-        busiest(measured.or(before.worst_overload)),
-        busiest(after.worst_overload),
-    );
+    let Figures { in_zone, busiest } = gain(row);
+    let figures = format!("{}: in zone {in_zone}, busiest {busiest}", row.key());
     // YAML also ends a comment at Unicode's line separators.
     let comment = |text: &str| printable(text).replace(['\u{2028}', '\u{2029}'], " ");
     writeln!(out, "---\n# {}", comment(&figures))?;
-    for doubt in &row.doubts {
-        writeln!(out, "# Note: {}.", comment(&doubt.summary))?;
+    for note in gain_notes(row) {
+        writeln!(out, "# Note: {}.", comment(&note))?;
     }
     // JSON's strings are valid YAML, and no parser takes them for numbers or booleans.
     let (name, namespace) = (json!(row.name), json!(row.namespace));

@@ -121,6 +121,7 @@ fn decision_cell(row: &ServiceRow) -> Cell {
     // The totals do not count a Service as stripped if it opts out or has no ready endpoint.
     let text = match row.category {
         Category::Hinted | Category::Stripped | Category::Kept => decision(row),
+        _ if row.changes => decision(row),
         _ => "-",
     };
     Cell::styled(decision_style(row), text)
@@ -184,11 +185,9 @@ pub(in crate::cli) fn gain_rows(
     rows: &[ServiceRow],
     width: usize,
 ) -> io::Result<()> {
-    // Both address types show the saving of the whole Service, so a second row would seem to double it.
+    // Both address types have the command and the saving of the whole Service, so a second row would seem to double it.
     let mut seen = HashSet::new();
-    let is_new = |row: &&ServiceRow| {
-        row.traffic.is_none() || seen.insert((row.key(), row.after, row.possible()))
-    };
+    let is_new = |row: &&ServiceRow| seen.insert((row.key(), row.after, row.possible()));
     let rows: Vec<&ServiceRow> = rows.iter().filter(is_new).collect();
     let bold = |text: String| Cell::styled(BOLD, text);
     let mut table = Table::of(&rows)
@@ -239,7 +238,7 @@ fn first_saving(row: &ServiceRow) -> Option<String> {
 }
 
 /// The figures of the first step.
-fn gain(row: &ServiceRow) -> Figures {
+pub(in crate::cli) fn gain(row: &ServiceRow) -> Figures {
     let first = row.overlap_command().and(row.with_overlap());
     let result = first.or_else(|| row.possible()).unwrap_or(row.after);
     // The gain of an overloaded Service assumes the measured demand.
@@ -264,16 +263,17 @@ fn gain_steps(out: &mut impl Write, row: &ServiceRow, width: usize) -> io::Resul
         };
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
-    let doubts = row
-        .doubts
-        .iter()
-        .filter(|doubt| !doubt.is_about_threshold());
-    let doubts = doubts.map(|doubt| doubt.summary.to_string());
-    let notes = lost_by_decision(row).into_iter().chain(doubts);
-    for note in notes.chain(report.into_iter().flat_map(traffic::caveats)) {
+    for note in gain_notes(row).chain(report.into_iter().flat_map(traffic::caveats)) {
         paragraph(out, YELLOW, Indent::BLOCK, &format!("Note: {note}."))?;
     }
     Ok(())
+}
+
+/// What speaks against a row's gain.
+pub(in crate::cli) fn gain_notes(row: &ServiceRow) -> impl Iterator<Item = String> {
+    let doubts = row.doubts.iter().filter(|it| !it.is_about_threshold());
+    let doubts = doubts.map(|it| it.summary.to_string());
+    lost_by_decision(row).into_iter().chain(doubts)
 }
 
 /// A gain counts from the decision. If the stored hints keep more in zone, it is smaller against today.
