@@ -110,6 +110,7 @@ pub(super) static RULES: &[Rule] = {
             "All ready pods are in one zone, so no hint can keep the traffic of other zones in them.".into()
         }))
     },
+    rule(Doubt, "HighThreshold", "the threshold is 200% or more", high_threshold),
     rule(Objects, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
     rule(Objects, "PodsOnControlPlane", CONTROL_PLANE, |it| on_control_plane(it, &under(it, Source::ControlPlane, "With those nodes counted")?)),
     rule(Objects, "TaintedNodes", "tainted nodes skew the shares: see --capacity-node-selector", tainted_nodes),
@@ -141,7 +142,6 @@ pub(super) static RULES: &[Rule] = {
         "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: at the opt-in, and whenever \
          pods or nodes change. Use hints only if clients can lose their session.".into()
     })),
-    rule(Doubt, "HighThreshold", "the threshold is 200% or more", |it| notes::high_threshold(it.run.overall.params.as_ref()?.threshold)),
     rule(Caveat, "UnmeasuredThreshold", "no measurement supports a higher threshold", |it| {
         it.of(&[Kind::Threshold]).find(|threshold| !it.is_advised(threshold)).map(|_| {
             "A higher threshold is not advised without measurements by the leader, or bytes by client zone. Its figures are \
@@ -160,6 +160,8 @@ pub(super) static RULES: &[Rule] = {
         "The webhook's selectors exclude slices of this Service, so their hints do not change.".into()
     })),
     rule(Note, "IgnoredSlices", "", |it| notes::ignored(&it.run.before, it.run.settings)),
+    // A Service without a ready endpoint has no doubts.
+    rule(Note, "HighThreshold", "", |it| high_threshold(it).filter(|_| it.ready == 0)),
     rule(Note, "Cilium", "", |it| notes::cilium(it.run)),
     ]
 };
@@ -175,6 +177,10 @@ fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
             || is("istio.io/dataplane-mode", "ambient")
             || (labels.has("istio.io/rev", None) && !labels.has(INJECTION, None))
     })
+}
+
+fn high_threshold(advice: &Advice<'_>) -> Option<String> {
+    notes::high_threshold(advice.run.overall.params.as_ref()?.threshold)
 }
 
 fn has_both_local(advice: &Advice<'_>) -> bool {
