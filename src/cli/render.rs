@@ -29,6 +29,7 @@ use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::report::{
     CapacityReport, Category, IgnoredNodeReport, QualityReport, Report, Savings, ServiceRow, Totals,
 };
+use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
 const fn colour(colour: AnsiColor) -> Style {
@@ -188,7 +189,7 @@ fn decision(row: &ServiceRow) -> &'static str {
     match row.decision {
         Verdict::Hints if row.is_preview() => "Would hint",
         Verdict::Strip if !row.changes => "No hints",
-        Verdict::Strip if row.is_preview() => "Would strip",
+        Verdict::Strip if row.mode != Mode::Active => "Would strip",
         decision => decision.as_str(),
     }
 }

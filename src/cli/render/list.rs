@@ -10,6 +10,7 @@ use super::{
     decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph,
     service_name, totals, traffic, wrapped,
 };
+use zonewise_core::decide::Verdict;
 use zonewise_core::load::TOLERANCE;
 use zonewise_core::report::{Category, Report, Savings, ServiceRow};
 use zonewise_core::words;
@@ -121,7 +122,7 @@ fn decision_cell(row: &ServiceRow) -> Cell {
     // The totals do not count a Service as stripped if it opts out or has no ready endpoint.
     let text = match row.category {
         Category::Hinted | Category::Stripped | Category::Kept => decision(row),
-        _ if row.changes => decision(row),
+        _ if row.changes && row.decision == Verdict::Strip => decision(row),
         _ => "-",
     };
     Cell::styled(decision_style(row), text)
