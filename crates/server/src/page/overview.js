@@ -173,8 +173,8 @@ function lostByDecision({ now, after }) {
 function gains({ answers, summary }) {
   const { pendingGains, totals: { withheld, gains: gaining, traffic } } = summary;
   const { services: rows = [], total } = answers.gains?.body ?? {};
-  // Both address types of a Service have all of its bytes, so their savings do not add up.
-  const isRepeated = (row, index) => row.traffic && rows.slice(0, index).some((it) => servicePath(it) === servicePath(row));
+  // Both address types of a Service have its command and all of its bytes, so their gains do not add up.
+  const isRepeated = (row, index) => rows.slice(0, index).some((it) => servicePath(it) === servicePath(row));
   const services = rows.filter((row, index) => !isRepeated(row, index)).slice(0, TOP_GAINS);
   const item = (service) =>
     h("li", { key: rowHref(service) },
