@@ -348,6 +348,15 @@ test("a dual-stack Service shows its saving once", async () => {
   await shows(".gains .saving", /^Saves [^\n]*$/);
 });
 
+test("a dual-stack Service shows its command once without bytes", async () => {
+  const { services: [row] } = await (await fetch(`${sample.url}api/v1/services?gains=true&sort=gain`)).json();
+  await open(sample, "services/shop/web");
+  await shows("h1", ["shop/web"]);
+  await answerWith({ services: ["IPv4", "IPv6"].map((addressType) => ({ ...row, addressType, traffic: null })) });
+  await inPage(() => void (location.hash = "#/"));
+  await shows(".gains li a", [`${row.namespace}/${row.name}`]);
+});
+
 test("a Service shows its bytes, what limits them, and the demand of each zone", async () => {
   const { services: [record] } = await (await fetch(`${sample.url}api/v1/services/shop/payments`)).json();
   const traffic = {

@@ -10,10 +10,10 @@ use crate::cluster::annotations::Annotations;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
 use crate::decide::endpoint_set::{EndpointZone, duplicate_rank};
-use crate::decide::policy::PlanParams;
+use crate::decide::policy::{PlanParams, Policy};
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::traffic::{self, by_port};
-use crate::decide::{Decision, Snapshot, Verdict, callers, is_ignored, params_for, ports, service};
+use crate::decide::{Decision, Snapshot, Verdict, callers, is_ignored, ports, service};
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -114,8 +114,12 @@ impl<'a> Trial<'a> {
 
     /// The plan parameters, if the Service is opted in.
     pub fn params(&self) -> Option<PlanParams> {
+        self.policy().params()
+    }
+
+    pub(crate) fn policy(&self) -> Policy {
         let snapshot = self.snapshot.with_service(self.service.clone());
-        params_for(&snapshot, self.name, self.settings)
+        Policy::of(&snapshot, self.name, self.settings)
     }
 
     /// The zone weights, in zone order.

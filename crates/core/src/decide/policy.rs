@@ -120,6 +120,11 @@ impl Policy {
     pub fn params(self) -> Option<PlanParams> {
         self.params.ok()
     }
+
+    /// Why the policy allows no plan, if it does not.
+    pub(crate) fn obstacle(self) -> Option<Reason> {
+        Some(self.params.err()?.reason)
+    }
 }
 
 /// The mode for a Namespace. Its annotation overrides the global mode, except that a global `Off` always wins.

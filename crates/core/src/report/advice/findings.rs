@@ -8,7 +8,9 @@ use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::store::Bypass;
 use crate::planner::capacity::Exclusion;
+use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
+use crate::planner::reason::Reason;
 use crate::report::command::quoted;
 use crate::report::node_notes::{self, isolation, tainted_share, weights, zone_names};
 use crate::report::{notes, split};
@@ -84,6 +86,7 @@ pub(super) static RULES: &[Rule] = {
     use Severity::{Blocks, Caveat, Doubt, Futile, Note, Objects};
     &[
     rule(Blocks, "NoZones", "the nodes are not in two zones", |it| node_notes::without_zones(it.run.cluster, it.run.snapshot.capacity())),
+    rule(Blocks, "InvalidAnnotation", "an annotation is invalid", invalid_annotation),
     rule(Blocks, "IstioMesh", "Istio ignores hints", |it| is_in_istio_mesh(it).then(|| {
         "The Namespace is in an Istio mesh, whose proxies ignore hints, so the figures hold only for clients outside the mesh. \
          For clients in the mesh, use Istio's locality load balancing.".into()
@@ -179,8 +182,18 @@ fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
     })
 }
 
+/// A Service that is opted in has this as the reason of its decision.
+fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
+    let lacks_opt_in = advice.run.may_opt_in() && advice.overlap.is_none();
+    let trial = &advice.judge.as_ref().filter(|_| lacks_opt_in)?.trial;
+    let opted_in = trial.with_annotations(|it| it.heuristic = Some(Ok(Heuristic::Overlap)));
+    let reason = opted_in.policy().obstacle()?;
+    matches!(reason, Reason::InvalidAnnotation { .. })
+        .then(|| format!("{}. Correct it before you opt in.", reason.cause()))
+}
+
 fn high_threshold(advice: &Advice<'_>) -> Option<String> {
-    notes::high_threshold(advice.run.overall.params.as_ref()?.threshold)
+    notes::high_threshold(advice.run.threshold())
 }
 
 fn has_both_local(advice: &Advice<'_>) -> bool {
