@@ -31,12 +31,12 @@ use self::cluster::ClusterState;
 use self::configuration::OwnWebhook;
 use self::opt_ins::OptIns;
 use self::probe::{Clues, ProbeOutcome};
-use self::report::{Finding, NamedFinding, Status, failures, not_checked, ok};
+use self::report::{Finding, NamedFinding, Status, failures, not_checked, ok, warning};
 use self::served::{Handshakes, TlsCheck};
 use self::target::Target;
 use self::trust::CaBundle;
 use self::versions::Version;
-use crate::replicas::Installation;
+use crate::replicas::{Installation, ReplicaError};
 use zonewise_client::api::{ApiError, call};
 use zonewise_client::connect::{ApiConnection, VersionError};
 use zonewise_client::webhook_configuration::scope::Scope;
@@ -57,8 +57,10 @@ pub(crate) struct Options {
     pub pre: bool,
     /// How long to repeat the checks that fail.
     pub wait: Duration,
-    /// Its namespace also serves the dry run and holds the Lease.
+    /// Its namespace also holds the Lease.
     pub installation: Installation,
+    /// The namespace of the dry run, and with `pre`, of the future installation.
+    pub namespace: String,
     /// `None` selects the configuration with a webhook named `*.zonewise.dev`.
     pub webhook_configuration: Option<String>,
     pub lease_name: String,
@@ -72,6 +74,8 @@ pub(crate) struct Rules {
     pub scopes: Vec<Scope>,
     /// Where the settings come from, such as "this command's flags".
     pub origin: String,
+    /// Whether they come from an installation.
+    pub is_installed: bool,
 }
 
 /// Runs all checks. `rules` gets the webhook's selectors, if they were found. Calls `waiting` with each new problem that
@@ -136,19 +140,33 @@ async fn decisions(
     options: &Options,
     rules: impl AsyncFn() -> Rules,
 ) -> (ClusterState, Finding) {
-    let why = if options.pre {
-        "nothing is installed".to_owned()
+    let unanswered = if options.pre {
+        None
     } else {
         match ClusterState::query(client, &options.installation).await {
             Ok(answered) => return answered,
-            Err(why) => why.to_string(),
+            Err(why) => Some(why),
         }
     };
     let rules = rules().await;
-    let origin = &rules.origin;
-    let finding = ok(format!(
-        "the next four checks use {origin} instead of a replica's settings: {why}"
-    ));
+    let source = format!("the next four checks use {}", rules.origin);
+    let finding = match unanswered {
+        Some(
+            ReplicaError::NoPod {
+                namespace,
+                selector,
+            }
+            | ReplicaError::NoneReady {
+                namespace,
+                selector,
+            },
+        ) if rules.is_installed => warning(
+            format!("namespace {namespace} has no ready replica, so {source}"),
+            format!("run kubectl -n {namespace} describe deployments,pods -l '{selector}'"),
+        ),
+        Some(why) => ok(format!("{source}, without asking a replica: {why}")),
+        None => ok(source),
+    };
     (ClusterState::read(client, rules).await, finding)
 }
 
@@ -186,7 +204,7 @@ impl Essentials {
     }
 
     async fn check(connected: &ApiConnection, options: &Options) -> Result<Self, VersionError> {
-        let namespace = &options.installation.namespace;
+        let namespace = &options.namespace;
         let (client, server) = (&connected.client, &connected.server);
         let version = connected.server_version().await?;
         let mut checks = vec![("api-server", versions::api_server(&version, server))];

@@ -45,8 +45,8 @@ pub(super) struct CheckArgs {
     /// Retry until no check fails, for at most this long; 5m without a value
     #[arg(long, num_args = 0..=1, default_missing_value = "5m", value_parser = values::duration, value_name = "DURATION")]
     wait: Option<Duration>,
-    /// Namespace of zonewise, used for the dry run, the Lease and the replicas; defaults to the namespace of the service
-    /// account or kubeconfig context
+    /// Namespace of zonewise, used for the dry run, the Lease and the replicas. Without it, the command searches for the
+    /// installation, and sends the dry run to the namespace of the service account or kubeconfig context
     #[arg(short, long, alias = "zonewise-namespace", value_name = "NAMESPACE")]
     namespace: Option<String>,
     /// Name of the MutatingWebhookConfiguration; defaults to the one with a webhook named *.zonewise.dev
@@ -86,20 +86,29 @@ pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
 async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     let connected = args.cluster.connect().await?;
     let namespace = args.namespace.as_ref().unwrap_or(&connected.namespace);
-    let options = Options {
-        pre: args.pre,
-        wait: args.wait.unwrap_or_default(),
+    let search = Search {
         installation: Installation {
             namespace: namespace.clone(),
             selector: args.zonewise_selector.clone(),
         },
-        webhook_configuration: args.webhook_configuration.clone(),
-        lease_name: args.lease_name.clone(),
-    };
-    let search = Search {
-        installation: options.installation.clone(),
         is_anywhere: args.namespace.is_none(),
         own_service: args.decisions.own_service().map(str::to_owned),
+    };
+    let mut installation = search.installation.clone();
+    // If the search fails, `rules` repeats it and says why.
+    if search.is_anywhere
+        && !args.pre
+        && let Ok(Some(found)) = search.run(&connected.client).await
+    {
+        installation.namespace = found.namespace;
+    }
+    let options = Options {
+        pre: args.pre,
+        wait: args.wait.unwrap_or_default(),
+        installation,
+        namespace: namespace.clone(),
+        webhook_configuration: args.webhook_configuration.clone(),
+        lease_name: args.lease_name.clone(),
     };
     let rules = async |scope: Option<&Scope>| rules(args, &connected.client, &search, scope).await;
     let waiting = |problem: &str| anstream::eprintln!("waiting for {problem}");
@@ -124,6 +133,7 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     );
     Rules {
         settings: decisions.settings(),
+        is_installed: learned.installed().is_some(),
         store: decisions.store_rules_in(learned.namespace_or(&search.installation.namespace)),
         scopes: match scope {
             Some(scope) => vec![scope.clone()],

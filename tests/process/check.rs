@@ -47,6 +47,26 @@ async fn data_plane(server: FixedServer) -> Value {
 }
 
 #[tokio::test]
+async fn an_installation_in_another_namespace_needs_its_lease_and_a_replica() {
+    let deployment = json!({"metadata": {"namespace": "infra", "name": "zonewise"},
+        "spec": {"selector": {}, "template": {"spec": {"containers": [{"name": "zonewise", "args": ["serve"]}]}}}});
+    for name in ["lease", "replicas"] {
+        let server = cluster(&[])
+            .with_list(
+                "/apis/apps/v1/deployments",
+                std::slice::from_ref(&deployment),
+            )
+            .with_list("/api/v1/namespaces/infra/pods", &[]);
+        let line = finding(server, name).await;
+        assert_eq!(line["status"], "warning", "{line}");
+        assert!(
+            line["message"].to_string().contains("namespace infra"),
+            "{line}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn cilium_beside_kube_proxy_is_a_warning_until_its_service_topology_is_on() {
     let planes = ["kube-proxy", "cilium", "cilium-envoy"];
     let config = |value: &str| {

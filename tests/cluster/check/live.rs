@@ -96,7 +96,7 @@ pub async fn a_viewer_gets_the_answers_of_a_replica() {
     report.assert("nodes", "ok", "3 zones");
     assert!(report.message("services").contains("without hints"));
     let report = check_as(&viewer, &["-ndefault"]).await;
-    report.assert("replicas", "ok", "instead of a replica's settings");
+    report.assert("replicas", "ok", "without asking a replica");
     report.assert("nodes", "warning", "not checked");
 
     let unlabel = Patch::Merge(json!({"metadata": {"labels": {ENV_LABEL: null}}}));
