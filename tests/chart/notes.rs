@@ -171,6 +171,15 @@ fn notes_and_manual_recommend_the_opt_in_that_explain_does() {
 }
 
 #[test]
+fn notes_ask_for_an_image_only_if_the_default_is_used() {
+    let asks = |values: Value| notes(&Helm::four(), &values).contains("image.registry");
+    assert!(asks(json!({})));
+    assert!(!asks(
+        json!({"image": {"registry": "registry.example.com"}})
+    ));
+}
+
+#[test]
 fn notes_suggest_gains_only_if_no_value_opts_in() {
     let render = |values: Value| notes(&Helm::four(), &values);
     let explain = "\n  kubectl -n zonewise exec deployment/zonewise -- zonewise explain -A";

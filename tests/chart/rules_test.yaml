@@ -316,7 +316,7 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: 'Capacity is frozen because most nodes are NotReady.'
+              summary: 'Capacity is frozen because too many nodes are NotReady.'
               description: 'The fraction of NotReady nodes has exceeded freezeNotReady for 30 minutes. Hints follow the capacity from before the freeze.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisefrozen'
 
@@ -335,7 +335,7 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: '3 EndpointSlices don''t reach their expected hints.'
+              summary: '3 EndpointSlices still drift after the leader''s repairs.'
               description: 'The leader resubmitted them, but they did not change or the write failed. Another webhook or controller undoes the hints, or the API server does not call zonewise for them.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseslicesparked'
 
@@ -356,8 +356,8 @@ tests:
               namespace: 'zonewise'
               severity: 'critical'
             exp_annotations:
-              summary: 'The stored hints of a Service have done harm for 3m 0s.'
-              description: 'They overload an endpoint or leave a zone without a backend, and the leader has not repaired them. Its log names the Service.'
+              summary: 'The stored hints of a Service have been in breach for 3m 0s.'
+              description: 'They exceed the ceiling, leave a zone without an endpoint, or ignore an isolation. The leader's log names the Service.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisebreachlasts'
       - eval_time: 16m
         alertname: ZonewiseBreachLasts
@@ -399,7 +399,7 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: '1% of responses take 409.6ms or more.'
+              summary: '1% of zonewise's responses take 409.6ms or more.'
               description: 'A response usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or a Service is very large.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseslow'
 
@@ -474,7 +474,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'The load of many Services has collapsed in zone-c.'
-              description: 'The pods there are Ready, but do little work. Measured load sends no more traffic into zone-c. If the zone is failing, zonewise isolate zone-c keeps the other zones away from it.'
+              description: 'The pods there are Ready, but do little work. Weights that follow the load send no more traffic into zone-c. If the zone is failing, zonewise isolate zone-c keeps the other zones away from it.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisezonefailing'
       - eval_time: 25m
         alertname: ZonewiseMeasuredOverload

@@ -116,7 +116,7 @@
   for: 30m
   labels: {severity: warning}
   annotations:
-    summary: Capacity is frozen because most nodes are NotReady.
+    summary: Capacity is frozen because too many nodes are NotReady.
     description: >-
       The fraction of NotReady nodes has exceeded freezeNotReady for 30 minutes. Hints follow the capacity from before the freeze.
 - alert: ZonewiseSlicesParked
@@ -125,7 +125,7 @@
   for: 30m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $value }} EndpointSlices don't reach their expected hints."
+    summary: "{{ $value }} EndpointSlices still drift after the leader's repairs."
     description: >-
       The leader resubmitted them, but they did not change or the write failed. Another webhook or controller undoes the
       hints, or the API server does not call zonewise for them.
@@ -135,9 +135,9 @@
   for: 1m
   labels: {severity: critical}
   annotations:
-    summary: The stored hints of a Service have done harm for {{ $value | humanizeDuration }}.
+    summary: The stored hints of a Service have been in breach for {{ $value | humanizeDuration }}.
     description: >-
-      They overload an endpoint or leave a zone without a backend, and the leader has not repaired them. Its log names the Service.
+      They exceed the ceiling, leave a zone without an endpoint, or ignore an isolation. The leader's log names the Service.
 - alert: ZonewiseServiceWithoutHints
   expr: max by (namespace) (zonewise_longest_without_hints_seconds{SELECTOR}) > 3600
   for: 1m
@@ -169,7 +169,7 @@
   annotations:
     summary: The load of many Services has collapsed in {{ $labels.zone }}.
     description: >-
-      The pods there are Ready, but do little work. Measured load sends no more traffic into {{ $labels.zone }}. If the zone is failing,
+      The pods there are Ready, but do little work. Weights that follow the load send no more traffic into {{ $labels.zone }}. If the zone is failing,
       zonewise isolate {{ $labels.zone }} keeps the other zones away from it.
 - alert: ZonewiseLoadSourceFailing
   controller: true
@@ -197,7 +197,7 @@
   for: 10m
   labels: {severity: warning}
   annotations:
-    summary: 1% of responses take {{ $value | humanizeDuration }} or more.
+    summary: 1% of zonewise's responses take {{ $value | humanizeDuration }} or more.
     description: >-
       A response usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or a Service is
       very large.
