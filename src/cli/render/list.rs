@@ -226,7 +226,9 @@ pub(in crate::cli) fn gain_rows(
     wrapped(
         out,
         DIM,
-        &format!("An arrow means as zonewise decides → with the first advice. {loads}"),
+        &format!(
+            "An arrow leads from zonewise's decision to the result of a row's first step. {loads}"
+        ),
     )
 }
 
