@@ -189,7 +189,7 @@ fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     let opted_in = trial.with_annotations(|it| it.heuristic = Some(Ok(Heuristic::Overlap)));
     let reason = opted_in.policy().obstacle()?;
     matches!(reason, Reason::InvalidAnnotation { .. })
-        .then(|| format!("{}. Correct it before you opt in.", reason.cause()))
+        .then(|| format!("{} Correct it before you opt in.", reason.cause()))
 }
 
 fn high_threshold(advice: &Advice<'_>) -> Option<String> {
