@@ -47,7 +47,7 @@ fn with_feed(hints: &[&str]) -> String {
 #[test]
 fn a_limit_shortens_the_list_but_not_the_totals_or_the_check() {
     let input = example();
-    assert_eq!(listed(&input, "--gains --limit 2"), "blog web web");
+    assert_eq!(listed(&input, "--gains --limit 2"), "blog web");
     let report = explain(&input, "--gains --limit 1 -o json");
     let report: Value = serde_json::from_str(assert_success(&report)).unwrap();
     assert_eq!(report["services"].as_array().unwrap().len(), 1);
@@ -105,7 +105,7 @@ fn flags_select_and_order_services() {
             "--problems --mode Observe",
             "cart checkout console partners orders",
         ),
-        ("--gains", "blog web web search checkout cart feed"),
+        ("--gains", "blog web search checkout cart feed"),
         ("-l team=news", "feed"),
         ("-l team!=news shop/feed svc/api", "api"),
         ("--sort name cart api", "api cart"),
@@ -154,14 +154,15 @@ fn gains_name_their_doubts_and_the_services_that_a_doubt_leaves_out() {
 
 #[test]
 fn only_a_service_with_stored_hints_would_be_stripped() {
-    for form in ["", "cart checkout"] {
+    for (form, expected) in [
+        ("", "shop/cart shop/legacy"),
+        ("cart checkout", "shop/cart"),
+    ] {
         let output = explain(&example(), &format!("--mode Observe {form}"));
         let lines = assert_success(&output).lines();
-        let stripped: Vec<_> = lines.filter(|line| line.contains("strip")).collect();
-        assert!(
-            matches!(stripped[..], [only] if only.starts_with("shop/cart ")),
-            "{stripped:?}"
-        );
+        let stripped = lines.filter(|line| line.contains("strip"));
+        let names: Vec<_> = stripped.filter_map(|it| it.split(' ').next()).collect();
+        assert_eq!(names.join(" "), expected);
     }
 }
 
