@@ -357,7 +357,7 @@ tests:
               severity: 'critical'
             exp_annotations:
               summary: 'The stored hints of a Service have been in breach for 3m 0s.'
-              description: 'They exceed the ceiling, leave a zone without an endpoint, or ignore an isolation. The leader's log names the Service.'
+              description: 'They exceed the ceiling, leave a zone without an endpoint, or ignore an isolation. The leader''s log names the Service.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisebreachlasts'
       - eval_time: 16m
         alertname: ZonewiseBreachLasts
@@ -399,7 +399,7 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: '1% of zonewise's responses take 409.6ms or more.'
+              summary: '1% of zonewise''s responses take 409.6ms or more.'
               description: 'A response usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or a Service is very large.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseslow'
 
