@@ -369,11 +369,16 @@ impl Prometheus {
         let log = fs::read_to_string(self.folder.path().join("queries"));
         log.unwrap().lines().count()
     }
+
+    /// The port stays reserved, so that no server of another test answers there.
+    pub fn stop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
 }
 
 impl Drop for Prometheus {
     fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+        self.stop();
     }
 }

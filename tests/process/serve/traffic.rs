@@ -136,7 +136,7 @@ fn bytes_rank_and_price_the_services_as_in_explain() {
 
 #[test]
 fn old_bytes_stay_for_a_while_and_each_cause_is_logged_once() {
-    let Some(prometheus) = Prometheus::with(&series()).start() else {
+    let Some(mut prometheus) = Prometheus::with(&series()).start() else {
         return;
     };
     let setup = setup(prometheus.url()).flag("--prometheus-interval", "1s");
@@ -154,7 +154,7 @@ fn old_bytes_stay_for_a_while_and_each_cause_is_logged_once() {
     wait_for_costs(&serve);
     assert_eq!(serve.count(FAILING, &[]), 0);
 
-    drop(prometheus);
+    prometheus.stop();
     until("the cause is known", || {
         serve.count(FAILING, &[("cause", "Absent")]) == 1
     });
