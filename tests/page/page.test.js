@@ -34,13 +34,15 @@ async function open(server, address = "") {
   await browser.get(`${server.url}#/${address}`);
 }
 
-/** Adds `changed` to the API's answers, for states that need a cluster. */
-const answerWith = (changed) =>
-  inPage((changed) => {
+/** Adds `changed` to the API's later answers, for states that need a cluster. The first view keeps the real ones. */
+async function answerWith(changed) {
+  await shows("main", /^(?!.*Loading…)./);
+  await inPage((changed) => {
     window.realFetch ??= fetch;
     window.fetch = async (url) => Response.json({ ...(await (await window.realFetch(url)).json()), ...changed });
     document.dispatchEvent(new Event("visibilitychange"));
   }, changed);
+}
 
 async function tabTo(label) {
   for (let presses = 0; !(await focused()).startsWith(label); presses++) {
