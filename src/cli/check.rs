@@ -45,7 +45,7 @@ pub(super) struct CheckArgs {
     /// Retry until no check fails, for at most this long; 5m without a value
     #[arg(long, num_args = 0..=1, default_missing_value = "5m", value_parser = values::duration, value_name = "DURATION")]
     wait: Option<Duration>,
-    /// Namespace of zonewise, used for the dry run, the Lease and the replicas. Without it, the command searches for the
+    /// Namespace of zonewise, used for the dry run, the Lease and the replicas; without it, the command searches for the
     /// installation, and sends the dry run to the namespace of the service account or kubeconfig context
     #[arg(short, long, alias = "zonewise-namespace", value_name = "NAMESPACE")]
     namespace: Option<String>,
