@@ -33,7 +33,9 @@ mod naming;
 mod opt_in;
 mod properties;
 mod quantity_vectors;
+mod record_api;
 mod regions;
+#[rustfmt::skip]
 mod released;
 mod replica_table;
 mod reports;

@@ -1,148 +1,821 @@
-//! The public paths of `zonewise-core` in release 6f0336d. This file stops compiling if one of them is gone. Keep the
-//! path with a `#[doc(hidden)] pub use`; do not edit the list.
-#![allow(unused_imports, reason = "the imports are the test")]
+//! This file stops compiling if a public item of `zonewise-core` is gone, or if an exhaustive type has grown.
+//! `make record-release` writes it. Do not edit it: keep the item, if need be with a `#[doc(hidden)] pub use`.
+#![allow(unused, clippy::all, clippy::pedantic, reason = "the code is generated, and compiling it is the test")]
 
-use zonewise_core::VERSION as _;
-use zonewise_core::cluster::annotations::{
-    AnnotationKey as _, Annotations as _, CALLERS as _, InvalidValue as _, MODE as _,
-    ON_NAMESPACES as _, ON_SERVICES as _, OVERLOAD_THRESHOLD as _, OWN_PREFIX as _,
-    ParseResult as _, TOPOLOGY_AWARE_HINTS as _, TOPOLOGY_MODE as _, TopologyMode as _,
-    ZONE_WEIGHTS as _, invalid as _, misplaced_on_namespace as _, misplaced_on_service as _,
-    own_keys as _,
+fn any<T>() -> T { unreachable!() }
+macro_rules! items { ($type:ty: $($item:ident)*) => { $(let _ = <$type>::$item;)* }; }
+macro_rules! variants {
+    ($type:ty: $($name:ident $(($($at:tt)*))? $({$($field:tt)*})?),* $(; $more:pat)?) => {{
+        type Enum = $type;
+        match any::<Enum>() { $(Enum::$name $(($($at)*))? $({$($field)*})? => {})* $($more => {})? }
+    }};
+}
+
+const _: fn() = || {
+    use zonewise_core::{VERSION, advice, cluster, decide, load, patch, planner, report, settings, webhook, words};
 };
-use zonewise_core::cluster::callers::{CallerSpread as _, Callers as _};
-use zonewise_core::cluster::changes::{
-    ChangeSet as _, Changes as _, ServiceChange as _, Subscriber as _,
+
+const _: fn() = || {
+    use zonewise_core::advice::{remedy, summary, trial};
 };
-use zonewise_core::cluster::files::{
-    FileError as _, LeanObjects as _, Objects as _, STANDARD_INPUT as _, expand as _,
-    typed_slice as _,
+
+const _: fn() = || {
+    use zonewise_core::advice::remedy::{Remedy, TradeOff, higher_threshold, remedies, trade_offs};
+    variants!(Remedy: Endpoints { 0: _ }, Threshold { 0: _, 1: _ }, Overlap { 0: _ });
+    let TradeOff { threshold, quality } = any::<TradeOff>();
+    items!(TradeOff: current dominates);
 };
-use zonewise_core::cluster::freeze::{Freeze as _, FreezeResult as _, measure as _};
-use zonewise_core::cluster::interner::Interner as _;
-use zonewise_core::cluster::loose::{
-    Field as _, FirstItem as _, Loose as _, Pairs as _, RawQuantity as _, Shape as _, Text as _,
-    WireText as _,
+
+const _: fn() = || {
+    use zonewise_core::advice::summary::{hinted, port_list};
 };
-use zonewise_core::cluster::name_hash::NameHash as _;
-use zonewise_core::cluster::namespace::NamespaceRecord as _;
-use zonewise_core::cluster::node::{CONTROL_PLANE_LABELS as _, NodeRecord as _, NodeRules as _};
-use zonewise_core::cluster::selector::{
-    HashedLabels as _, Selector as _, SelectorError as _, is_name as _, parse_key as _,
+
+const _: fn() = || {
+    use zonewise_core::advice::trial::{MAX_ROUNDS, Trial};
+    items!(Trial<'static>: new joined only params weights calls_itself has_regions with_threshold with_heuristic with_endpoints port_sets
+        shares_addresses ready ready_in_zones quality);
 };
-use zonewise_core::cluster::service::{
-    HintsUnused as _, ServiceRecord as _, TrafficDistribution as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::{annotations, byte_rates, callers, changes, files, freeze, interner, isolation, loose, name_hash, namespace,
+        node, pod_id, pod_metrics, provider, rewrites, samples, sampling, selector, service, slice, slices, split, store, weights, wire};
 };
-use zonewise_core::cluster::slice::{
-    Address as _, AddressType as _, EndpointRecord as _, HintSet as _, Location as _,
-    MANAGED_BY_LABEL as _, Manager as _, PortKey as _, SERVICE_NAME_LABEL as _, SliceRecord as _,
-    service_in as _, service_of as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::annotations::{AnnotationKey, Annotations, CALLERS, HEURISTIC, ISOLATE, InvalidValue, MODE, ON_NAMESPACES,
+        ON_SERVICES, OVERLOAD_THRESHOLD, OWN_PREFIX, ParseResult, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode, WEIGHTS_FROM,
+        ZONE_WEIGHTS, invalid, misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service, own_keys};
+    variants!(AnnotationKey: TopologyAwareHints, TopologyMode);
+    items!(AnnotationKey: key);
+    let Annotations { topology_mode, heuristic, threshold, zone_weights, callers, weights_from, mode } = any::<Annotations>();
+    <Annotations>::read::<Box<str>>(any());
+    items!(Annotations: says_auto errors errors_on_namespace unknown_heuristic);
+    let InvalidValue { key, value, problem } = any::<InvalidValue>();
+    variants!(TopologyMode: Heuristic { 0: _ }, Disabled, Other { 0: _ });
 };
-use zonewise_core::cluster::slices::Slices as _;
-use zonewise_core::cluster::split as _;
-use zonewise_core::cluster::store::{
-    Cluster as _, MeasuredCapacity as _, Resource as _, ServiceState as _, StoreRules as _,
-    Writer as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::byte_rates::{ByteRates, Flow, MAX_RATE, PodFlows, ServiceRate};
+    variants!(ByteRates: Pods { 0: _ }, Services { 0: _ });
+    let Flow { received, sent, .. } = any::<Flow>();
+    items!(Flow: new both only_reads);
+    let PodFlows { serving, rest, .. } = any::<PodFlows>();
+    let ServiceRate { total, by_client_zone } = any::<ServiceRate>();
 };
-use zonewise_core::cluster::weights::{StoredWeights as _, WEIGHTS as _};
-use zonewise_core::cluster::wire::Wire as _;
-use zonewise_core::decide::callers::{
-    CallerCount as _, CallerCounts as _, CallerProblem as _, ReadyByZone as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::callers::{CallerSpread, Callers};
+    items!(Callers: names factors);
 };
-use zonewise_core::decide::drift::SliceWrite as _;
-use zonewise_core::decide::endpoint_set::{
-    Backend as _, EndpointSet as _, EndpointZone as _, Member as _, SliceEntry as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::changes::{ChangeSet, Changes, ServiceChange, Subscriber};
+    let ChangeSet { services, capacity } = any::<ChangeSet>();
+    <Changes>::subscribe(any(), any(), || any());
+    items!(Changes: take);
+    let ServiceChange { written } = any::<ServiceChange>();
+    variants!(Subscriber: Controller, Status);
 };
-use zonewise_core::decide::policy::{OptInSource as _, Owner as _, PlanParams as _, Policy as _};
-use zonewise_core::decide::ports::{
-    Links as _, PortGroup as _, are_even as _, port_set_ids as _, uneven as _, variants as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::files::{FileError, FolderRules, Input, LeanObjects, Objects, Problem, STANDARD_INPUT, Skipped, Warning,
+        decode, expand, json_problem, reachable, typed_slice, written_address};
+    variants!(FileError: Read { path, source }, Content { path, line, document, problem }, Empty { files });
+    let FolderRules { recursive, skip_broken } = any::<FolderRules>();
+    let Input { objects, sampling, warnings, skipped, .. } = any::<Input>();
+    items!(Input: read parse);
+    <LeanObjects>::read::<String>(any());
+    items!(LeanObjects: take_sampling apply);
+    let Objects { nodes, namespaces, services, slices } = any::<Objects>();
+    items!(Objects: read add_text load apply);
+    variants!(Problem: BrokenFile, OtherVersion, NoNodes, NoServices, NoSlices, NoCallerSlices, Masked, Unquoted, Repeated, BadMetrics; _);
+    items!(Problem: is_gap sentence);
+    let Skipped { files, folders } = any::<Skipped>();
+    items!(Skipped: sentence);
+    let Warning { problem, .. } = any::<Warning>();
+    <Warning>::sentences(std::iter::empty());
+    items!(Warning: service);
 };
-use zonewise_core::decide::remedy::{
-    Remedy as _, TradeOff as _, higher_threshold as _, remedies as _, trade_offs as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::files::decode::{MAX_BYTES, STANDARD_INPUT, label, open, without_marks};
 };
-use zonewise_core::decide::removal::{
-    OptInState as _, Strip as _, has_kubernetes_hints as _, strip_stale as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::freeze::{Freeze, FreezeResult, measure};
+    let FreezeResult { capacity, frozen, freeze } = any::<FreezeResult>();
 };
-use zonewise_core::decide::service::{ServiceDecision as _, decide_service as _};
-use zonewise_core::decide::settling::{MAX_UNREST as _, Settling as _};
-use zonewise_core::decide::stored::{StoredHint as _, StoredHints as _};
-use zonewise_core::decide::summary::{hinted as _, port_list as _};
-use zonewise_core::decide::traffic::{PortTraffic as _, by_port as _, label as _, quality as _};
-use zonewise_core::decide::trial::{MAX_ROUNDS as _, Trial as _};
-use zonewise_core::decide::validation::{HintFault as _, validate_hints as _};
-use zonewise_core::decide::weights::WeightsAction as _;
-use zonewise_core::decide::zones::Zones as _;
-use zonewise_core::decide::{
-    Action as _, Decision as _, EndpointHints as _, Overloaded as _, ShortZone as _, Snapshot as _,
-    Verdict as _, decide as _, decide_stored as _, is_eligible as _, is_ignored as _,
-    params_for as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::interner::{Interner};
+    items!(Interner<Box<str>>: share);
 };
-use zonewise_core::patch::{Patch as _, is_stored as _, patch as _};
-use zonewise_core::planner::allocation::{
-    Needs as _, PortScope as _, Shortfall as _, ShortfallKind as _, Threshold as _,
-    extra_needed as _, least_threshold as _, minimum as _, neediest_zone as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::isolation::{Isolation};
+    <Isolation>::read::<Box<str>>(any());
+    items!(Isolation: parse with without at is_empty zones until next_expiry);
 };
-use zonewise_core::planner::auto::{Origin as _, allocate as _};
-use zonewise_core::planner::capacity::{
-    Capacity as _, CapacityNode as _, CapacityRules as _, Cpu as _, Exclusion as _,
-    InsufficientNode as _, Measure as _, Missing as _, ZONE_LABEL as _, Zone as _, not_ready as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::loose::{Field, FirstItem, Loose, Pairs, RawQuantity, Shape, Text, WireText};
+    { fn uses<T: Field>() { let _ = T::SHAPE; let _ = T::malformed; } }
+    items!(FirstItem<Box<str>>: text);
+    variants!(Loose<Box<str>>: Absent, Value { 0: _ }, Malformed);
+    items!(Loose<Box<str>>: get is_malformed);
+    items!(Loose<Box<str>>: text);
+    items!(Loose<Vec<Box<str>>>: items);
+    items!(Loose<Box<str>>: malformed);
+    items!(Pairs<Box<str>>: get iter has has_malformed);
+    let RawQuantity { 0: _ } = any::<RawQuantity>();
+    variants!(Shape: Scalar, Map, List);
+    let Text { 0: _ } = any::<Text<'static>>();
+    { fn uses<T: WireText>() {  } }
 };
-use zonewise_core::planner::counts::{ROUNDING as _, count as _, ratio as _};
-use zonewise_core::planner::decimal::millionths as _;
-use zonewise_core::planner::evaluation::{BelowMinimum as _, Evaluation as _};
-use zonewise_core::planner::heuristic::Heuristic as _;
-use zonewise_core::planner::keep::{KeepRules as _, Quality as _};
-use zonewise_core::planner::kube_proxy::{
-    FallbackCause as _, HintMatch as _, ReadyEndpoint as _, RoutedEndpoint as _, Traffic as _,
-    TrafficMode as _, evaluate as _, mode as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::name_hash::{NameHash};
+    items!(NameHash: of of_present number);
 };
-use zonewise_core::planner::overlap::{
-    OverlapEndpoint as _, Plan as _, PlanError as _, accepts_auto as _, can_search as _, plan as _,
-    plan_region as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::namespace::{NamespaceRecord};
+    let NamespaceRecord { annotations, malformed_field } = any::<NamespaceRecord>();
+    items!(NamespaceRecord: read is_empty);
 };
-use zonewise_core::planner::plan::{
-    Endpoint as _, Fixed as _, Hints as _, Planner as _, auto as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::node::{CONTROL_PLANE_LABELS, NodeRecord, NodeRules};
+    let NodeRecord { node, ready_until, .. } = any::<NodeRecord>();
+    items!(NodeRecord: read expire_grace carry_over settles_at);
+    let NodeRules { excluded_labels, selector, region_label, capacity, grace, loss_grace } = any::<NodeRules>();
 };
-use zonewise_core::planner::prefer_zone::hints as _;
-use zonewise_core::planner::quantity::{Millicores as _, QuantityError as _, parse_cpu as _};
-use zonewise_core::planner::reason::{Overload as _, Reason as _, percent as _};
-use zonewise_core::planner::regions::{
-    REGION_LABEL as _, RegionLimit as _, RegionLoad as _, Regions as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::pod_id::{PodId};
+    items!(PodId: of);
 };
-use zonewise_core::planner::zone_set::ZoneSet as _;
-use zonewise_core::planner::zone_weights::{WeightsError as _, ZoneWeights as _};
-use zonewise_core::planner::zoneless::{Cause as _, Zoneless as _};
-use zonewise_core::report::weights::{CallerReport as _, WeightsReport as _, WeightsSource as _};
-use zonewise_core::report::{
-    CapacityReport as _, Category as _, Depth as _, EndpointLoad as _, EndpointReport as _,
-    EndpointsBehind as _, Filter as _, Gain as _, IgnoredNodeReport as _,
-    InsufficientNodeReport as _, Keyword as _, PortGroupReport as _, PortsReport as _,
-    QualityReport as _, RegionReport as _, RegionalReport as _, RemedyReport as _, Report as _,
-    Reporter as _, RoutingReport as _, RowDetails as _, SCHEMA_VERSION as _, ServiceReport as _,
-    ServiceRow as _, SliceReport as _, Sort as _, SourceObjects as _, Totals as _,
-    TradeOffReport as _, ZoneCapacityReport as _, ZoneFlow as _, ZoneReport as _, port_list as _,
-    slice_name as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::pod_metrics::{IDLE_CORES, sample};
 };
-use zonewise_core::settings::{FIELD_MANAGER as _, Mode as _, Settings as _, Validation as _};
-use zonewise_core::webhook::answer::{Answer as _, ValidationNotice as _, ValidationVerdict as _};
-use zonewise_core::webhook::decision_log::DecisionLogEntry as _;
-use zonewise_core::webhook::json::{
-    Error as _, ErrorKind as _, MAX_DEPTH as _, RawError as _, Reader as _, Result as _,
-    plain_string_after as _, write_string as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::provider::{HostedNode};
 };
-use zonewise_core::webhook::managers::agree as _;
-use zonewise_core::webhook::mutate::{allow_untouched as _, mutate as _};
-use zonewise_core::webhook::person::{User as _, read_groups as _};
-use zonewise_core::webhook::probe::{LABEL as _, Responder as _, read as _, warning as _};
-use zonewise_core::webhook::review::{
-    BadReview as _, Operation as _, Request as _, allow as _, deny as _, parse as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::rewrites::{KubernetesCapacity, Rewrites, ServiceRewrites, rewritten};
+    let Rewrites { slices, avoidable } = any::<Rewrites>();
 };
-use zonewise_core::webhook::sent::SentSlice as _;
-use zonewise_core::webhook::trigger_time::{NoOp as _, TRIGGER_TIME as _, restore as _};
-use zonewise_core::webhook::validate::{allow_unvalidated as _, validate as _};
-use zonewise_core::webhook::warnings::{MAX_CHARS as _, warning as _};
-use zonewise_core::webhook::{MUTATE_PATH as _, VALIDATE_PATH as _};
-use zonewise_core::words::{
-    MAX_LISTED as _, and_more as _, busiest as _, count as _, for_log as _, in_percent as _,
-    nearest as _, printable as _, share as _, short_list as _, truncate as _, with_causes as _,
+
+const _: fn() = || {
+    use zonewise_core::cluster::samples::{Revision, Sample, Samples};
+    <Revision>::are_mixed(std::iter::empty());
+    items!(Revision: new);
+    let Sample { pod, load, from, to, revision } = any::<Sample>();
+    let Samples { idle_below, .. } = any::<Samples>();
+    <Samples>::new(std::iter::empty(), any());
+    items!(Samples: MAX_AGE of iter);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
+    let Sampling { samples, now, .. } = any::<Sampling>();
+    <Sampling>::new(any(), any(), std::iter::empty());
+    items!(Sampling: steady_since);
+    items!(SteadySlice: read);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::selector::{HashedLabels, Selector, SelectorError, is_label, is_name, parse_key};
+    <HashedLabels>::read::<Box<str>>(any());
+    items!(HashedLabels: has);
+    items!(Selector: parse as_str matches);
+    variants!(SelectorError: Parenthesis { 0: _ }, Operator { 0: _ }, Key { 0: _ }, Value { 0: _ });
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::service::{HintsUnused, ServiceRecord, TrafficDistribution, TrafficPolicies};
+    variants!(HintsUnused: Headless, OtherServiceProxy, InternalTrafficPolicyLocal);
+    let ServiceRecord { annotations, traffic_distribution, hints_unused, policies, malformed_field } = any::<ServiceRecord>();
+    items!(ServiceRecord: read);
+    variants!(TrafficDistribution: SameZone, SameNode);
+    let TrafficPolicies { sticky, internal_local, external_local } = any::<TrafficPolicies>();
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::slice::{Address, AddressType, EndpointRecord, HintSet, Location, MANAGED_BY_LABEL, Manager, PortKey,
+        SERVICE_NAME_LABEL, SliceRecord, TRIGGER_TIME, service_in, service_of};
+    items!(Address: of);
+    variants!(AddressType: Ipv4, Ipv6, Other);
+    items!(AddressType: as_str);
+    let EndpointRecord { address, zone, node, pod, hints, ready, terminating } = any::<EndpointRecord>();
+    items!(EndpointRecord: location);
+    variants!(HintSet: Empty, One { 0: _ }, Several { 0: _ });
+    <HintSet>::of(std::iter::empty());
+    items!(HintSet: zones);
+    variants!(Location: Zone { 0: _ }, Node { 0: _ }, Unknown);
+    variants!(Manager: Unknown, EndpointSliceController, EndpointSliceMirroringController, Other { 0: _ });
+    items!(Manager: CONTROLLER read as_str);
+    let PortKey { name, protocol } = any::<PortKey>();
+    let SliceRecord { name, address_type, ports, port_numbers, endpoints, labels, manager, version, weights, node_hints, malformed_field } =
+        any::<SliceRecord>();
+    <SliceRecord>::read::<Box<str>>(any());
+    <SliceRecord>::with_zone_hints(any(), |_, _| any());
+    items!(SliceRecord: empty has_zone_hints hinted_nodes);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::slices::{Slices};
+    <Slices>::with(any(), std::sync::Arc::new(any()));
+    items!(Slices: iter get len is_empty without);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, Resource, ServiceState, StoreRules, Writer};
+    items!(Cluster: shared_name capacity invalid_isolation kubernetes_capacity rewrites service service_matches namespace namespace_labels
+        has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
+    let MeasuredCapacity { capacity, weights, frozen, isolation, .. } = any::<MeasuredCapacity>();
+    items!(MeasuredCapacity: with_isolation regions region_of zone_hash zone_number);
+    variants!(Resource: Nodes, Namespaces, Services, EndpointSlices);
+    items!(Resource: ALL as_str);
+    let ServiceState { service, uid, slices, last_logged, .. } = any::<ServiceState>();
+    items!(ServiceState: with_slices stored_weights);
+    let StoreRules { nodes, freeze_not_ready, own_namespace } = any::<StoreRules>();
+    items!(Writer: assume_isolation);
+    items!(Writer: apply_namespace remove_namespace);
+    items!(Writer: apply_node apply_hosted_node remove_node update_capacity);
+    items!(Writer: apply_service remove_service apply_slice remove_slice);
+    <Writer>::replace_all(any(), any(), |_| any());
+    items!(Writer: new cluster begin finish);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
+    <StoredWeights>::read::<Box<str>>(any());
+    items!(StoredWeights: parse as_str time zones);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::wire::{Condition, Conditions, ContainerMetrics, Endpoint, EndpointSlice, HintName, Hints, Ingress,
+        LoadBalancer, Metadata, Namespace, Node, NodeAddress, NodeSpec, NodeStatus, PodMetrics, Port, Resources, Service, ServicePort,
+        ServiceSpec, ServiceStatus, Taint, TargetRef, Wire};
+    let Condition { kind, status, last_transition_time } = any::<Condition<Box<str>>>();
+    let Conditions { ready, serving, terminating } = any::<Conditions>();
+    let ContainerMetrics { usage } = any::<ContainerMetrics>();
+    let Endpoint { addresses, conditions, target_ref, node_name, zone, hints } = any::<Endpoint<Box<str>>>();
+    items!(Endpoint<Box<str>>: is_ready is_terminating address zone_hints node_hints has_node_hints without_hints);
+    let EndpointSlice { metadata, address_type, ports, endpoints } = any::<EndpointSlice<Box<str>>>();
+    items!(EndpointSlice<Box<str>>: endpoints);
+    let HintName { name } = any::<HintName<Box<str>>>();
+    let Hints { for_zones, for_nodes } = any::<Hints<Box<str>>>();
+    items!(Hints<Box<str>>: zones nodes);
+    let Ingress { ip, ip_mode } = any::<Ingress<Box<str>>>();
+    let LoadBalancer { ingress } = any::<LoadBalancer<Box<str>>>();
+    let Metadata { name, namespace, labels, annotations, creation_timestamp, deletion_timestamp, uid, resource_version } =
+        any::<Metadata<Box<str>>>();
+    items!(Metadata<Box<str>>: label annotation);
+    let Namespace { metadata } = any::<Namespace<Box<str>>>();
+    let Node { metadata, spec, status } = any::<Node<Box<str>>>();
+    let NodeAddress { address } = any::<NodeAddress<Box<str>>>();
+    let NodeSpec { taints, unschedulable } = any::<NodeSpec<Box<str>>>();
+    let NodeStatus { conditions, allocatable, capacity, addresses } = any::<NodeStatus<Box<str>>>();
+    let PodMetrics { metadata, timestamp, window, containers } = any::<PodMetrics<Box<str>>>();
+    let Port { name, protocol, port } = any::<Port<Box<str>>>();
+    let Resources { cpu } = any::<Resources>();
+    let Service { metadata, spec, status } = any::<Service<Box<str>>>();
+    let ServicePort { node_port } = any::<ServicePort>();
+    let ServiceSpec { kind, cluster_ip, external_ips, internal_traffic_policy, external_traffic_policy, session_affinity,
+        traffic_distribution, ports } = any::<ServiceSpec<Box<str>>>();
+    let ServiceStatus { load_balancer } = any::<ServiceStatus<Box<str>>>();
+    let Taint { key, effect } = any::<Taint<Box<str>>>();
+    let TargetRef { name, uid } = any::<TargetRef<Box<str>>>();
+    { fn uses<T: Wire>() { let _: Option<&T::Text>; let _ = T::GROUP; let _ = T::VERSION; let _ = T::KIND; let _ = T::PLURAL; let _ =
+        T::metadata; let _ = T::malformed_field; let _ = T::full_name; } }
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::{Action, Decision, EndpointHints, Overloaded, ShortZone, Snapshot, Verdict, breach, callers, decide,
+        decide_all, decide_stored, drift, endpoint_set, is_eligible, is_ignored, params_for, policy, ports, remedy, removal, rounds,
+        service, settling, stored, summary, traffic, trial, validation, weights, zones};
+    variants!(Action: Hint { 0: _ }, Strip, Keep { 0: _ }, Leave);
+    let Decision { action, reason, params, mode, capacity } = any::<Decision>();
+    items!(Decision: bare verdict outranks endpoint differs apply weights callers hinted reason_str message);
+    variants!(EndpointHints: Empty, Zones { 0: _ }, Sent { 0: _ }, Stored { 0: _ });
+    let Overloaded { port, worst_overload, threshold, short } = any::<Overloaded>();
+    items!(Overloaded: message);
+    let ShortZone { zone, hinted, minimum, endpoints } = any::<ShortZone>();
+    items!(Snapshot<'static>: take with_weights with_slices with_service with_capacity is_synced namespace service capacity zone_of);
+    variants!(Verdict: Hints, Strip, Kept, Untouched);
+    items!(Verdict: as_str);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::breach::{Breach};
+    variants!(Breach: Overloaded { 0: _ }, ZoneNotNamed { zone, port }, EntersIsolatedZone { zone, port }; _);
+    items!(Breach: find message);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::callers::{CallerCount, CallerCounts, CallerProblem, ReadyByZone};
+    let CallerCount { problem, zones, without_capacity, without_zone, on_windows } = any::<CallerCount>();
+    let CallerCounts { callers, counts, stored } = any::<CallerCounts>();
+    items!(CallerCounts: take weights);
+    variants!(CallerProblem: OtherNamespace, NotFound, NoReadyEndpoints);
+    items!(CallerProblem: message);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::drift::{SliceWrite, sort_writes};
+    variants!(SliceWrite: Resubmit, Weights { 0: _ }, Remove { 0: _ });
+    items!(SliceWrite: needed is_withheld);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::endpoint_set::{Backend, EndpointSet, EndpointZone, Member, SliceEntry};
+    let Backend { member, .. } = any::<Backend<'static>>();
+    items!(Backend<'static>: behind_all);
+    items!(EndpointSet<'static>: gather usable_entries project port_set_of links);
+    items!(EndpointSet<'static>: gather_stored members has_duplicates may_be_absent used_entry behind);
+    variants!(EndpointZone: Counted { 0: _ }, NoCapacity, Unknown);
+    items!(EndpointZone: counted);
+    let Member { record, zone, region, slice, index, needs_hint, in_sibling, in_request, .. } = any::<Member<'static>>();
+    let SliceEntry { record, slice, index, .. } = any::<SliceEntry<'static>>();
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::policy::{OptInSource, Owner, PlanParams, Policy};
+    variants!(OptInSource: TopologyAwareHints, TopologyMode, TrafficDistribution, Namespace, DefaultMode, Heuristic);
+    items!(OptInSource: as_str);
+    variants!(Owner: Service, Namespace);
+    let PlanParams { source, heuristic, threshold, zone_weights, callers, names_every_zone, weights_from } = any::<PlanParams>();
+    items!(PlanParams: learns has_learned stores_weights zones);
+    let Policy { mode, is_reserved, source, .. } = any::<Policy>();
+    items!(Policy: resolve of params);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::ports::{Links, PortGroup, are_even, port_set_ids, uneven, variants};
+    items!(Links: none root join);
+    let PortGroup { ports, slices, .. } = any::<PortGroup<'static>>();
+    items!(PortGroup<'static>: name number_in);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::remedy::{Remedy, TradeOff, higher_threshold, remedies, trade_offs};
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::removal::{OptInState, Strip, has_kubernetes_hints, is_hinted_elsewhere, strip_stale};
+    variants!(OptInState: Active, Unknown, Withdrawn, Replaced);
+    <OptInState>::of(&std::iter::empty());
+    variants!(Strip: NotOurs, Kubernetes, Remove);
+    items!(Strip: of);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::rounds::{MAX_ROUNDS, Rounds, Unsettled};
+    items!(Rounds: needs_another note_change);
+    let Unsettled = any::<Unsettled>();
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::service::{ServiceDecision, decide_service};
+    let ServiceDecision { decision, ready } = any::<ServiceDecision>();
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::settling::{MAX_UNREST, Settling};
+    items!(Settling: observe wakes_at);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::stored::{StoredHint, StoredHints};
+    let StoredHint { index, zones } = any::<StoredHint>();
+    variants!(StoredHints: AsSent, Of { 0: _ });
+    <StoredHints>::of::<Box<str>>(any(), any());
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::summary::{hinted, port_list};
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::traffic::{PortTraffic, by_port, label, quality};
+    let PortTraffic { ports, endpoints, pods, traffic } = any::<PortTraffic>();
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::trial::{MAX_ROUNDS, Trial};
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::validation::{HintFault, validate_hints};
+    variants!(HintFault: Partial { unhinted, ready }, ZoneWithoutCapacity { endpoint, hint }, NotReadyAlone { endpoint, hint }, Overloaded {
+        0: _ });
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::weights::{WeightsAction};
+    variants!(WeightsAction<'static>: Leave, Set { 0: _ });
+    items!(WeightsAction<'static>: of);
+};
+
+const _: fn() = || {
+    use zonewise_core::decide::zones::{Zones};
+    let Zones { weights, .. } = any::<Zones<'static>>();
+    items!(Zones<'static>: of number has_weight with_weight regions name);
+};
+
+const _: fn() = || {
+    use zonewise_core::load::{Change, FailingZone, Fit, Hold, HotPod, MARGIN, Measurement, Moment, NamespaceLoad, Observation, Silence,
+        Stance, TOLERANCE, Tracker, WINDOWS, ZoneLoad, ZoneWatch, respect_holds};
+    let Change { weights, before, overload } = any::<Change>();
+    let FailingZone { zone, until, services, remaining, .. } = any::<FailingZone>();
+    items!(FailingZone: hold);
+    let Fit { worst_overload, reveals_demand, zones, hottest, outliers, sampled_at } = any::<Fit>();
+    items!(Fit: exceeds weights);
+    variants!(Hold: Freeze, ZoneIsolated { 0: _ }, ZoneNotReady { 0: _ }, ZoneCordoned { 0: _ }, ZoneCollapsed { zone, remaining },
+        SharedPods { 0: _ });
+    items!(Hold: of_cluster as_str);
+    let HotPod { name, overload, is_outlier } = any::<HotPod>();
+    let Moment { now, steady_since } = any::<Moment>();
+    items!(NamespaceLoad<'static>: new avoiding measure);
+    let Observation { measurement, hold, change, writes } = any::<Observation>();
+    variants!(Silence: NoEndpoints, NoHints, NodeHints, UncountedZone, UnevenPorts, SharedPods { 0: _ }, Rollout, RecentChange,
+        MissingSamples { missing, pods }, StaleSamples, UnevenPeers, Idle);
+    items!(Silence: as_str);
+    variants!(Stance: Content, Correcting, Doubting { zone, remaining, .. }, Paused { zone, remaining, windows, .. }; _);
+    items!(Stance: suspicion);
+    items!(Tracker: observe has_news stance has_learned);
+    let ZoneLoad { name, share, overload } = any::<ZoneLoad>();
+    items!(ZoneWatch: failing);
+    <ZoneWatch>::observe(any(), std::iter::empty(), any());
+};
+
+const _: fn() = || {
+    use zonewise_core::patch::{Patch, is_stored, patch};
+    items!(Patch: changed finish);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::{allocation, auto, capacity, counts, decimal, evaluation, heuristic, keep, kube_proxy, overlap, plan,
+        prefer_zone, quantity, reason, regions, zone_set, zone_weights, zoneless};
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::allocation::{Needs, PortScope, Shortfall, ShortfallKind, Threshold, extra_needed, least_threshold, minimum,
+        neediest_zone};
+    items!(Needs: new zones minimum endpoints share);
+    variants!(PortScope: EveryPort, Port { 0: _ }, SomePort);
+    let Shortfall { endpoints, weights, threshold, kind, behind } = any::<Shortfall>();
+    items!(Shortfall: zones);
+    variants!(ShortfallKind: Endpoints, Minima { needed });
+    items!(Threshold: FORM KUBERNETES from_millionths millionths MAX at_least parse as_fraction);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::auto::{Origin, allocate};
+    variants!(Origin: Zone { 0: _ }, Uncounted);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu, Exclusion, InsufficientNode, MAX_ZONES, Measure,
+        Missing, ZONE_LABEL, Zone, not_ready};
+    let Capacity { zones, regions, insufficient, ignored, rules } = any::<Capacity>();
+    <Capacity>::measure(std::iter::empty(), any());
+    <Capacity>::measure_as(std::iter::empty(), any());
+    items!(Capacity: weights share has_too_many_zones sufficient_nodes culprits);
+    items!(Capacity: obstacle);
+    let CapacityNode { name, zone, region, cpu, ready, excluded, settling } = any::<CapacityNode>();
+    items!(CapacityNode: has_capacity);
+    let CapacityRules { measure, tolerance } = any::<CapacityRules>();
+    variants!(Cpu: Missing, Unreadable { 0: _ }, Millicores { 0: _ });
+    items!(Cpu: counts);
+    variants!(Exclusion: ControlPlane, NotSelected, NotReady, Settling, Windows);
+    items!(Exclusion: ALL as_str);
+    let InsufficientNode { name, missing } = any::<InsufficientNode>();
+    variants!(Measure: Cpu, Nodes);
+    variants!(Missing: Zone, Cpu, CpuAboveZero, ReadableCpu { 0: _ });
+    items!(Missing: as_str);
+    let Zone { name, cpu, nodes } = any::<Zone>();
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::counts::{ROUNDING, count, ratio};
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::decimal::{millionths, typed};
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::evaluation::{BelowMinimum, Evaluation};
+    let BelowMinimum { zone, hinted, minimum } = any::<BelowMinimum>();
+    <Evaluation<'static>>::of(any(), std::iter::empty());
+    <Evaluation<'static>>::with_regions(any(), any(), std::iter::empty());
+    items!(Evaluation<'static>: load names_every_zone separates_regions in_region endpoints holds meets worst_overload overload_of in_zone
+        quality below_minimum);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::heuristic::{Heuristic};
+    variants!(Heuristic: Auto, Overlap, PreferZone);
+    items!(Heuristic: ALL as_str annotation);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::keep::{KeepRules, Quality};
+    let KeepRules { overload, in_zone } = any::<KeepRules>();
+    items!(KeepRules: prefers_fresh);
+    let Quality { worst_overload, in_zone } = any::<Quality>();
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::kube_proxy::{FallbackCause, HintMatch, ReadyEndpoint, RoutedEndpoint, Traffic, TrafficMode, evaluate,
+        follows_hints, mode};
+    variants!(FallbackCause: NoReadyEndpoint, EndpointWithoutHint, ZoneNotNamed);
+    variants!(HintMatch: Nothing, Others, This);
+    let ReadyEndpoint { nodes, zones } = any::<ReadyEndpoint>();
+    let RoutedEndpoint { zone, region, hinted, hints, node_hinted, node_hints } = any::<RoutedEndpoint>();
+    let Traffic { modes, modes_elsewhere, overload, worst_overload, in_zone_share, in_region_share, regions } = any::<Traffic>();
+    items!(Traffic: follow);
+    variants!(TrafficMode: PreferSameNode, PreferSameZone, Cluster { 0: _ });
+    items!(TrafficMode: as_str because);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::overlap::{OverlapEndpoint, Plan, PlanError, accepts_auto, can_search, plan, plan_region};
+    let OverlapEndpoint { origin, hints, fixed, slice } = any::<OverlapEndpoint>();
+    let Plan { hints, worst_overload, in_zone } = any::<Plan>();
+    variants!(PlanError: TooManyZones { zones }, NoBetterThanNone, NoPlan, SearchEnded);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::plan::{Endpoint, Fixed, Hints, Planner, auto};
+    let Endpoint { origin, hint } = any::<Endpoint>();
+    let Fixed { hinted, at_home, serving_no_zone } = any::<Fixed>();
+    items!(Fixed: none add);
+    items!(Planner<'static>: new plans);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::prefer_zone::{hints};
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::quantity::{Millicores, QuantityError, parse_cores, parse_cpu};
+    let Millicores { 0: _ } = any::<Millicores>();
+    items!(Millicores: MAX);
+    variants!(QuantityError: Format, Numeric, Suffix);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::reason::{Overload, Reason, ReasonName, percent};
+    items!(Overload: of percent);
+    variants!(Reason: InsufficientNodeInfo { first, more }, NodesReadyInOneZoneOnly { zone, nodes }, Shortfall { 0: _ }, InRegion { region,
+        reason }, RegionOverloaded { load, port, limit }, ZoneWithoutEndpoints { zone, port }, ZoneNotNamed { zone, port }, NoZoneSpecified
+        { 0: _ }, PortBelowMinimum { port, zone, hinted, minimum }, TooManyPorts, DuplicatesDisagree { address, across_regions },
+        SiblingsOutOfStep { siblings }, OptedOut, NotOptedIn, OtherHeuristic { value }, LeftToKubernetes, PreferSameNode,
+        InternalTrafficPolicyLocal, Headless, OtherServiceProxy, UnsupportedAddressType, UnknownService { has_label }, ReservedService,
+        IgnoredManager { manager }, ModeOff, InvalidAnnotation { kind, name, key, value, problem }, TooManyZones { zones }, NoBetterThanNone
+        { zoneless }, NoOverlap { endpoints, threshold }, OwnZonesOverloaded { worst_overload, threshold }, PortOverloaded { port,
+        worst_overload, threshold }, WeighedZonesWithoutCapacity, NotSynced, UnreadableObject { kind, name, field });
+    items!(Reason: name);
+    items!(Reason: insufficient_node_info as_str names cause remedy message);
+    variants!(ReasonName: InsufficientNodeInfo, NodesReadyInOneZoneOnly, RegionOverloaded, ZoneWithoutEndpoints, ZoneNotNamed,
+        NoZoneSpecified, PortBelowMinimum, TooManyPorts, DuplicatesDisagree, SiblingsOutOfStep, OptedOut, NotOptedIn, OtherHeuristic,
+        LeftToKubernetes, PreferSameNode, InternalTrafficPolicyLocal, Headless, OtherServiceProxy, UnsupportedAddressType, UnknownService,
+        ReservedService, IgnoredManager, ModeOff, InvalidAnnotation, TooManyZones, NoBetterThanNone, NoOverlap, OwnZonesOverloaded,
+        PortOverloaded, WeighedZonesWithoutCapacity, NotSynced, UnreadableObject, InsufficientNumberOfEndpoints,
+        MinAllocationExceedsOverloadThreshold, Panic, IncompleteInput; _);
+    items!(ReasonName: as_str);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::regions::{REGION_LABEL, RegionLimit, RegionLoad, Regions};
+    let RegionLimit { 0: _ } = any::<RegionLimit>();
+    let RegionLoad { name, weight, endpoints, total_endpoints, .. } = any::<RegionLoad>();
+    items!(RegionLoad: share average local_threshold exceeds missing_endpoints);
+    let Regions { names, by_zone, mixed_zones } = any::<Regions>();
+    <Regions>::loads(any(), any(), std::iter::empty());
+    items!(Regions: index name_of_zone);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::zone_set::{ZoneSet};
+    items!(ZoneSet: MAX EMPTY one insert zones contains is_empty only);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::zone_weights::{WeightsError, ZoneWeights};
+    variants!(WeightsError: TooMany, Syntax { 0: _ }, Weight { 0: _ }, LongName, Duplicate { 0: _ });
+    items!(ZoneWeights: parse names entries of);
+};
+
+const _: fn() = || {
+    use zonewise_core::planner::zoneless::{Cause, Zoneless};
+    variants!(Cause: UnlabelledNode { node }, UnknownNode, UnknownRegion, Mirrored, Slice { slice, manager });
+    let Zoneless { first, more, causes } = any::<Zoneless>();
+    items!(Zoneless: message);
+};
+
+const _: fn() = || {
+    use zonewise_core::report::{Borrower, CapacityReport, Category, DemandReport, DemandZone, Dependence, Depth, DoubtReport, EndpointLoad,
+        EndpointReport, EndpointsBehind, Exposure, Filter, Gain, HoldReport, IgnoredNodeReport, InsufficientNodeReport, IsolatedZoneReport,
+        Keyword, LoadRemedy, MeasuredDetails, MeasuredReport, MeasuredTotals, MeasuredZone, Obstacle, OutageReport, Placement,
+        PlacementStep, PodCoverage, PortGroupReport, PortsReport, Price, QualityReport, RegionReport, RegionalReport, RemedyReport, Report,
+        Reporter, Reservation, RoutingReport, RowDetails, SCHEMA_VERSION, Savings, ServiceLoad, ServiceLoads, ServiceReport, ServiceRow,
+        ServingPods, SharedPods, Shares, SliceReport, Sort, SourceObjects, Stages, Totals, TradeOffReport, TrafficReport, TrafficTable,
+        TrafficTotals, ZoneCapacityReport, ZoneFlow, ZonePods, ZoneReport, kubernetes_in_zone, measure_once, port_list, slice_name,
+        weights};
+    let Borrower { zone, share } = any::<Borrower>();
+    let CapacityReport { usable, reason, message, frozen, isolated_zones, invalid_isolation, measure, zones, cordoned_zones,
+        not_ready_zones, insufficient_nodes, ignored_nodes, notes } = any::<CapacityReport>();
+    items!(CapacityReport: reason_name of new);
+    variants!(Category: Stripped, Kept, Excluded, Hinted, LeftToKubernetes, NotOptedIn, Idle, Ineligible);
+    items!(Category: label);
+    let DemandReport { zones, coverage, unknown_zones, now, after, with_overlap, message, remedy } = any::<DemandReport>();
+    let DemandZone { name, share, planned_share } = any::<DemandZone>();
+    let Dependence { borrowers, overload_outside, overload_inside } = any::<Dependence>();
+    variants!(Depth: Decisions, Remedies, TradeOffs);
+    let DoubtReport { kind, summary, withholds_advice } = any::<DoubtReport>();
+    items!(DoubtReport: is_about_threshold);
+    let EndpointLoad { zone, hints, load, count } = any::<EndpointLoad>();
+    let EndpointReport { address, zone, ready, hints } = any::<EndpointReport>();
+    let EndpointsBehind { ports, zones } = any::<EndpointsBehind>();
+    let Exposure { service, address_type, ready_endpoints, ready_inside, now, after, writes, obstacle } = any::<Exposure>();
+    let Filter { namespace, names, text, selector, problems, gains } = any::<Filter>();
+    items!(Filter: selects keeps);
+    let Gain { overlap, score, command } = any::<Gain>();
+    let HoldReport { reason, message } = any::<HoldReport>();
+    let IgnoredNodeReport { name, because } = any::<IgnoredNodeReport>();
+    let InsufficientNodeReport { name, missing } = any::<InsufficientNodeReport>();
+    let IsolatedZoneReport { name, until } = any::<IsolatedZoneReport>();
+    items!(IsolatedZoneReport: all message);
+    let LoadRemedy { kind, message, commands, result } = any::<LoadRemedy>();
+    let MeasuredDetails { zones, hottest_overload, hottest_is_outlier, sampled_at, message } = any::<MeasuredDetails>();
+    let MeasuredReport { worst_overload, weights, hottest_pod, why, reason, overloaded, outliers, one_sample, hold, details } =
+        any::<MeasuredReport>();
+    let MeasuredTotals { services, overloaded, worst_overload, one_sample } = any::<MeasuredTotals>();
+    let MeasuredZone { name, planned_share, share, planned_overload, overload } = any::<MeasuredZone>();
+    let Obstacle { reason, summary } = any::<Obstacle>();
+    let OutageReport { fallback, worst_overload, message } = any::<OutageReport>();
+    let Placement { zones, result, needs_overlap, score, summary } = any::<Placement>();
+    let PlacementStep { kind, message, snippet, result } = any::<PlacementStep>();
+    let PodCoverage { ready, measured } = any::<PodCoverage>();
+    let PortGroupReport { ports, now, after } = any::<PortGroupReport>();
+    let PortsReport { ports, ready_endpoints, worst_overload, in_zone_share, least_threshold, regional, zones } = any::<PortsReport>();
+    items!(Price: MAX new listed per_gb monthly);
+    let QualityReport { worst_overload, in_zone_share } = any::<QualityReport>();
+    let RegionReport { name, share, endpoints, average_load } = any::<RegionReport>();
+    let RegionalReport { in_region_share, regions } = any::<RegionalReport>();
+    variants!(RemedyReport: Endpoints { endpoints, zones, behind, result }, Threshold { threshold, in_zone_share, worst_overload, command },
+        Overlap { in_zone_share, worst_overload, command });
+    let Report { schema_version, capacity, opted_in_services, totals, services } = any::<Report<Box<str>>>();
+    items!(Report: new);
+    let Reporter { cluster, settings, depth, source, excludes, loads, traffic } = any::<Reporter<'static>>();
+    items!(Reporter<'static>: reservations exposures);
+    items!(Reporter<'static>: new rows remeasured records list full is_opted_in);
+    let Reservation { service, address_type, ready_endpoints, reserved_endpoints, zone_weights, command, undo_command, .. } =
+        any::<Reservation>();
+    let RoutingReport { quality, matrix, loads } = any::<RoutingReport>();
+    let RowDetails { address_type, opt_in, heuristic, requested, mode, decision, reason, category, ready_endpoints, without_hints, now,
+        after, changes, drifted, problem, why, gain, placement, doubts } = any::<RowDetails>();
+    let Savings { monthly_saved_by_zonewise, doubted_saving, .. } = any::<Savings>();
+    <Savings>::of(std::iter::empty());
+    let ServiceLoad { measurement, hold, is_one_sample } = any::<ServiceLoad>();
+    let ServiceReport { row, threshold, weights, message, cause, ports_differ, worst_overload, in_zone_share, least_threshold, remedies,
+        load_remedies, demand, placement_steps, trade_offs, if_down, notes, regional, zones, ports, port_groups, slices, input_indexes,
+        stored } = any::<ServiceReport>();
+    let ServiceRow { namespace, name, details, measured, traffic } = any::<ServiceRow>();
+    items!(ServiceRow: with_traffic cost_if_followed saved_bytes);
+    items!(ServiceRow: panicked key measured_overload is_overloaded reason_name opt_in_command overlap_command gain_annotations
+        may_bypass_hints would_gain with_overlap possible score is_preview doubt_against_opt_in);
+    items!(ServingPods: of contains);
+    let SharedPods { id, bytes_per_second } = any::<SharedPods>();
+    let Shares { 0: _ } = any::<Shares>();
+    let SliceReport { name, endpoints, patch } = any::<SliceReport>();
+    variants!(Sort: Problems, Name, InZone, Busiest, Endpoints, Gain, Overload);
+    items!(Sort: compare);
+    items!(SourceObjects<'static>: new of_files);
+    let Stages { without_hints, now, after, with_overlap, possible } = any::<Stages>();
+    let Totals { services, categories, previews, problems, drifted, withheld, gains, misplaced, without_hints, now, after, with_overlap,
+        possible, measured, traffic } = any::<Totals>();
+    <Totals>::of(std::iter::empty());
+    let TradeOffReport { threshold, in_zone_share, worst_overload, current, command } = any::<TradeOffReport>();
+    let TrafficReport { bytes_per_second, upper_bound, price_per_gb, monthly_saving, placement_saving, monthly_cost, pods, shared_with,
+        shared_pods, has_client_zones } = any::<TrafficReport>();
+    items!(TrafficReport: is_partial);
+    items!(TrafficTable: new of_pods len is_empty);
+    let TrafficTotals { services, without_bytes, partial, bytes_per_second, upper_bound, price_per_gb, in_zone_share, monthly_cost,
+        monthly_saved, monthly_saving, placement_saving } = any::<TrafficTotals>();
+    let ZoneCapacityReport { name, region, milli_cpu, share, nodes } = any::<ZoneCapacityReport>();
+    let ZoneFlow { from, share, to, elsewhere } = any::<ZoneFlow>();
+    let ZonePods { name, pods, target } = any::<ZonePods>();
+    let ZoneReport { name, share, endpoints, desired, minimum, hinted, overload, kube_proxy, mode, mode_elsewhere } = any::<ZoneReport>();
+};
+
+const _: fn() = || {
+    use zonewise_core::report::weights::{CallerReport, WeightsReport, WeightsSource};
+    let CallerReport { name, factor, problem, zones, without_capacity, without_zone, on_windows } = any::<CallerReport>();
+    let WeightsReport { source, stored, callers, learns } = any::<WeightsReport>();
+    items!(WeightsReport: sentences);
+    variants!(WeightsSource: Capacity, ZoneWeights, Callers, Stored);
+};
+
+const _: fn() = || {
+    use zonewise_core::settings::{FIELD_MANAGER, Mode, Settings, Validation, WeightsFrom};
+    variants!(Mode: Active, Observe, Off);
+    items!(Mode: ALL as_str);
+    let Settings { mode, validation, threshold, region_overload, keep, traffic_distribution, default_mode, weights_from,
+        ignored_slice_managers, callers_in_namespace_only, own_service, replica, panic_on_service } = any::<Settings>();
+    items!(Settings: inject_panic own_namespace is_reserved);
+    variants!(Validation: Off, Warn, Enforce);
+    variants!(WeightsFrom: Capacity, Load);
+    items!(WeightsFrom: parse);
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::{MUTATE_PATH, VALIDATE_PATH, answer, decision_log, json, managers, mutate, person, probe, review, sent,
+        trigger_time, validate, warnings};
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::answer::{Answer, ValidationNotice, ValidationVerdict};
+    let Answer { body, operation, decision, reason, log_entry, notice } = any::<Answer>();
+    items!(ValidationNotice: log);
+    variants!(ValidationVerdict: Allowed, Warned, Denied);
+    items!(ValidationVerdict: as_str);
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::decision_log::{DecisionLogEntry};
+    items!(DecisionLogEntry: log);
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::json::{Error, ErrorKind, MAX_DEPTH, RawError, Reader, Result, plain_string_after, write_string};
+    variants!(ErrorKind: NotUtf8, End, Value, Key, Colon, CommaOrEnd, Number, Escape, Control, Depth, Trailing, Memory, Type { 0: _, 1: _
+        });
+    items!(RawError: locate);
+    <Reader<'static>>::object(any(), |_, _| any());
+    <Reader<'static>>::object_after(any(), any(), |_, _| any());
+    <Reader<'static>>::list(any(), |_| any());
+    items!(Reader<'static>: new of_bytes offset key_offset since rest budget reserve error peek end continues_with skip_if_next string
+        number bool null skip);
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::managers::{agree};
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::mutate::{allow_untouched, mutate};
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::person::{User, read_groups};
+    let User { name, in_system_group } = any::<User<'static>>();
+    items!(User<'static>: is_person);
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::probe::{LABEL, Responder, read, warning};
+    let Responder { version, replica } = any::<Responder>();
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::review::{BadReview, Operation, Request, allow, deny, parse};
+    variants!(BadReview: Json { 0: _ }, NoRequest, NoUid);
+    variants!(Operation: Create, Update, Other);
+    items!(Operation: as_str);
+    let Request { user, object, old_object, .. } = any::<Request<'static>>();
+    items!(Request<'static>: api_version uid is_dry_run operation namespace slice core_json object_name is_being_deleted stored no_op);
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::sent::{SentSlice};
+    let SentSlice { slice, .. } = any::<SentSlice<'static>>();
+    items!(SentSlice<'static>: no_op changes_only_hints_of);
+    items!(SentSlice<'static>: read);
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::trigger_time::{NoOp, TRIGGER_TIME, restore};
+    let NoOp { managed_fields } = any::<NoOp<'static>>();
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::validate::{allow_unvalidated, validate};
+};
+
+const _: fn() = || {
+    use zonewise_core::webhook::warnings::{MAX_CHARS, warning};
+};
+
+const _: fn() = || {
+    use zonewise_core::words::{MAX_LISTED, and_more, busiest, byte_rate, count, dollars, for_log, in_percent, nearest, printable, share,
+        short_list, truncate, with_causes};
 };
