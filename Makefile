@@ -54,7 +54,8 @@ CASES = 0.25
 ci: CASES = 1
 endif
 SHELL_SCRIPTS := benches/prometheus.sh fuzz/run tests/count tests/fetch-stores tests/install.sh tests/released/api tests/released/record tests/released/links
-GO_MODULES := tests/controlplane tests/quantities benches/peers
+SHELL_SCRIPTS += tests/nodes/prepare $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
+GO_MODULES := tests/controlplane tests/nodes tests/quantities benches/peers
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
 # Runs a go subcommand for test tools. Without debug information and inlining, and with fewer garbage collections, they
@@ -317,6 +318,31 @@ traffic: traffic-tools $(CONTROLPLANE) ## Count real connections through kube-pr
 	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --workspace --test cluster -- --ignored --nocapture long::traffic::
 	@cat $(TARGET)/traffic/{nftables,iptables}-{at-rest,load,wrong-hints,changes,isolation}.md | tee $(TARGET)/traffic/results.md
 	@printf '\nThe tables and charts are in %s\n' $(TARGET)/traffic
+
+# Where a run on real nodes keeps its programs, logs and results. Two runs side by side need a folder each.
+NODES_OUTPUT ?= $(TARGET)/$@
+NODES_FOLDER = $(abspath $(NODES_OUTPUT))
+PREPARE_NODES = tests/nodes/prepare $(NODES_FOLDER) $(HELM) $(or $(NODES_BINARY),$(TARGET)/release/zonewise)
+WITH_NODES = NODES_TOOLS=$(abspath $(CACHE))/nodes NODES_CONTROLPLANE=$(abspath $(CONTROLPLANE)) tests/nodes/cluster/with-nodes $(NODES_FOLDER)
+BENCH_NODES_FLAGS = $(if $(DEMANDS),-demands '$(DEMANDS)') $(if $(SERVICES),-services '$(SERVICES)') \
+	$(if $(MINUTES),-minutes '$(MINUTES)') $(if $(WINDOW_SECONDS),-window '$(WINDOW_SECONDS)s') $(ARGS)
+
+.PHONY: node-tools nodes-binary bench-nodes-flags bench-nodes
+node-tools:
+	@tests/nodes/cluster/check-machine
+	@.ci/need ip:iproute2 nft:nftables openssl:openssl
+	@tests/nodes/cluster/fetch $(CACHE)/nodes
+
+nodes-binary:
+	@$(if $(NODES_BINARY),'$(abspath $(NODES_BINARY))' --version,cargo build --release)
+
+bench-nodes-flags:
+	@go run -C tests/nodes ./bench -check $(BENCH_NODES_FLAGS)
+
+bench-nodes: node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; 40 minutes)
+	$(call step,the benchmark on real nodes)
+	@$(PREPARE_NODES)
+	@PATH="$(NODES_FOLDER)/bin:$$PATH" $(WITH_NODES) bench -output $(NODES_FOLDER) $(BENCH_NODES_FLAGS)
 
 simulate-bench: ## Compare hints on random traces with Kubernetes' own (ARGS of `zonewise simulate`, `callers`, `demand` or `day`)
 	@benches/simulate.sh $(ARGS)

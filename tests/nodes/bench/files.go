@@ -1,0 +1,55 @@
+package main
+
+import (
+	"encoding/json"
+	"log"
+	"os"
+	"path/filepath"
+)
+
+// files is the folder of the results. A run that can't write them is useless, so a failure ends the program.
+type files string
+
+// newFiles removes the results of an earlier run.
+func newFiles(folder string) (files, error) {
+	for _, name := range []string{"raw", "minutes.jsonl", "minutes.txt", "services.txt", "summary.md", "nodes.svg"} {
+		if err := os.RemoveAll(filepath.Join(folder, name)); err != nil {
+			return "", err
+		}
+	}
+	return files(folder), os.MkdirAll(filepath.Join(folder, "raw"), 0o777)
+}
+
+func (f files) write(name, text string) {
+	f.save(name, text, os.O_TRUNC)
+}
+
+func (f files) append(name, text string) {
+	f.save(name, text, os.O_APPEND)
+}
+
+func (f files) save(name, text string, mode int) {
+	file, err := os.OpenFile(filepath.Join(string(f), name), os.O_WRONLY|os.O_CREATE|mode, 0o666)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer file.Close()
+	if _, err := file.WriteString(text); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// writeReports takes all rows so far, and those of them that the last minute has added.
+func (f files) writeReports(o options, rows, added []row) {
+	for _, row := range added {
+		line, err := json.Marshal(row)
+		if err != nil {
+			log.Fatal(err)
+		}
+		f.append("minutes.jsonl", string(line)+"\n")
+	}
+	f.append("minutes.txt", tableLine(added))
+	f.write("services.txt", serviceTables(o, rows))
+	f.write("summary.md", summary(o, rows))
+	f.write("nodes.svg", chart(o, rows))
+}

@@ -1,0 +1,3 @@
+module zonewise.dev/nodes
+
+go 1.26.0

@@ -1,0 +1,82 @@
+package kube
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"time"
+
+	"zonewise.dev/nodes/workload/control"
+)
+
+// Overlap has the annotations that the docs recommend.
+const Overlap = "service.kubernetes.io/topology-mode: Auto, zonewise.dev/heuristic: Overlap"
+
+// WorkloadImage names the image of tests/nodes/workload.
+func WorkloadImage() string {
+	return cmp.Or(os.Getenv("NODES_WORKLOAD_IMAGE"), "registry.example.com/workload:1")
+}
+
+// Servers returns a Deployment whose pods spread over the zones, have the label app=NAME, and use CPU for each request.
+func Servers(name string, pods int, cost time.Duration) string {
+	return fmt.Sprintf(`---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: %[1]s}
+spec:
+  replicas: %[2]d
+  selector: {matchLabels: {app: %[1]s}}
+  template:
+    metadata: {labels: {app: %[1]s}}
+    spec:
+      automountServiceAccountToken: false
+      containers: [{name: server, image: %[3]q, args: [server, -cost=%[4]s]}]
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector: {matchLabels: {app: %[1]s}}
+`, name, pods, WorkloadImage(), cost)
+}
+
+// Client returns the pod client-ZONE.
+func Client(zone string) string {
+	return fmt.Sprintf(`---
+apiVersion: v1
+kind: Pod
+metadata: {name: client-%[1]s, labels: {role: client}}
+spec:
+  automountServiceAccountToken: false
+  nodeSelector: {topology.kubernetes.io/zone: %[1]s}
+  containers: [{name: client, image: %[2]q, args: [client]}]
+`, zone, WorkloadImage())
+}
+
+// Apply creates or changes objects.
+func Apply(namespace, manifests string) error {
+	_, err := Pipe(manifests, "kubectl", "-n", namespace, "apply", "-f", "-")
+	return err
+}
+
+// Call sends JSON to a path of package control in a pod, through the API server, and returns the answer.
+func Call(namespace, pod, path string, argument any) (string, error) {
+	body, err := json.Marshal(argument)
+	if err != nil {
+		return "", err
+	}
+	url := fmt.Sprintf("/api/v1/namespaces/%s/pods/%s:%d/proxy%s", namespace, pod, control.Port, path)
+	return Pipe(string(body), "kubectl", "create", "--raw", url, "-f", "-")
+}
+
+// Steer gives the client of a zone its targets, and returns what it has counted since the last call.
+func Steer(namespace, zone string, targets control.Targets) (control.Counts, error) {
+	answer, err := Call(namespace, "client-"+zone, control.TargetsPath, targets)
+	if err != nil {
+		return nil, err
+	}
+	var counts control.Counts
+	err = json.Unmarshal([]byte(answer), &counts)
+	return counts, err
+}

@@ -1,0 +1,36 @@
+// Package control is what the benchmark and its pods say to each other.
+package control
+
+import "time"
+
+const (
+	// RequestPort is where a server answers requests.
+	RequestPort = 8080
+	// Port is where servers and clients take the calls below, as JSON in a POST.
+	Port = 8081
+	// IdlePath sets the millicores that a server uses without any request.
+	IdlePath = "/idle"
+	// TargetsPath gives a client its Targets. It returns the Counts since the last call.
+	TargetsPath = "/targets"
+)
+
+// Target is a Service that a client calls.
+type Target struct {
+	Address           string
+	RequestsPerSecond float64
+	// Lifetime is how long a connection is used, give or take a quarter. With 0, each request has its own.
+	Lifetime time.Duration
+}
+
+// Targets maps the names of Services to what a client does with them.
+type Targets map[string]Target
+
+// Count is what became of a client's requests to one Service.
+type Count struct {
+	// Answers maps the names of pods to the number of their answers.
+	Answers map[string]int `json:"answers"`
+	Errors  int            `json:"errors"`
+}
+
+// Counts maps the names of Services to their Count.
+type Counts map[string]Count
