@@ -191,6 +191,7 @@ async fn reuse_released_values(helm: &Helm, prefix: &str) {
         let is_honored = released
             .read("values.yaml")
             .contains("\nhonorTrafficDistribution: true");
+        let follows_load = released.read("values.yaml").contains("\nweightsFrom: auto");
         let chart = text(&installed.release.chart);
         for (set, status_api) in [
             ("mode=Observe", "true"),
@@ -208,7 +209,10 @@ async fn reuse_released_values(helm: &Helm, prefix: &str) {
                     if is_honored { "Overlap" } else { "None" },
                 ),
                 ("--drift-pace", "5"),
-                ("--weights-from", "capacity"),
+                (
+                    "--weights-from",
+                    if follows_load { "load" } else { "capacity" },
+                ),
                 ("--mode", "Observe"),
                 ("--status-api", status_api),
             ] {

@@ -11,7 +11,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in the folder of the release.
-const CALLS: [&str; 25] = [
+const CALLS: [&str; 30] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -37,6 +37,11 @@ const CALLS: [&str; 25] = [
     "isolate no-such-zone -f cluster.yaml --dry-run",
     "simulate --demand cpu --services 4 --windows 20 -o json",
     "simulate --demand callers --services 4 --windows 20 -o json",
+    "explain -A -f cluster.yaml --gains -o patch",
+    "explain -A -f cluster.yaml --fail-on invalid",
+    "isolate -f cluster.yaml -o json",
+    "simulate --demand day --services 2 --windows 20 -o json",
+    "simulate --demand lost-zone --services 4 --windows 20 -o json",
 ];
 
 #[test]
