@@ -27,7 +27,7 @@ CARGO_DENY := $(CACHE)/cargo-deny/0.22.3/bin/cargo-deny
 CARGO_AUDIT := $(CACHE)/cargo-audit/0.23.0/bin/cargo-audit
 SEMVER_CHECKS := $(CACHE)/cargo-semver-checks/0.51.0/bin/cargo-semver-checks
 # The commit of the latest release.
-RELEASED := c5385c86379bd8719993d62b4e86dad8ac941010
+RELEASED := 41f95fadcea183222462faf6fa0b61d5061e25ee
 # Tools of the chart, each built from its Go module.
 HELM := $(CACHE)/helm/v4.3.1/helm
 HELM_3 := $(CACHE)/helm/v3.22.0/helm
