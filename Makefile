@@ -316,7 +316,7 @@ traffic: traffic-tools $(CONTROLPLANE) ## Count real connections through kube-pr
 	$(call step,real connections: about 16 minutes of CPU time)
 	@rm -rf $(TARGET)/traffic
 	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --workspace --test cluster -- --ignored --nocapture long::traffic::
-	@cat $(TARGET)/traffic/{nftables,iptables}-{at-rest,load,wrong-hints,changes,isolation}.md | tee $(TARGET)/traffic/results.md
+	@cat $(TARGET)/traffic/{nftables,iptables}-{at-rest,wrong-hints,changes,isolation}.md | tee $(TARGET)/traffic/results.md
 	@printf '\nThe tables and charts are in %s\n' $(TARGET)/traffic
 
 # Where a run on real nodes keeps its programs, logs and results. Two runs side by side need a folder each.

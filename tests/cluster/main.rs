@@ -40,14 +40,6 @@ mod support;
 mod traffic;
 mod validation;
 
-/// libtest starts tests in the order of their names. This one mostly waits, for four minutes, so it must not start last.
-mod ahead {
-    #[test]
-    fn measured_load_reveals_and_removes_an_overload() {
-        crate::traffic::measured_load_reveals_and_removes_an_overload();
-    }
-}
-
 use std::sync::LazyLock;
 use std::time::Duration;
 

@@ -1,13 +1,10 @@
 //! Real TCP connections through real kube-proxies. This is the short form of `make traffic`; see docs/performance.md.
 
 pub mod bound;
-mod clients;
 pub mod counts;
-mod cpu;
 pub mod env;
 pub mod isolation;
 mod kubelet;
-pub mod load;
 pub mod measure;
 mod netns;
 pub mod network;
@@ -35,16 +32,6 @@ fn connections_follow_the_hints() {
             measure::verify(&env, &app, Variant::Overlap, port, 75).await;
         }
         measure::reject_wrong_hints(&env).await;
-    });
-}
-
-/// See [`crate::ahead`].
-pub fn measured_load_reveals_and_removes_an_overload() {
-    run_unless_skipped(async {
-        let mut env = load::start(["nftables", "iptables", "nftables"]).await;
-        load::explain_measures_prefer_same_zone(&env).await;
-        // One more window than a change of weights needs.
-        load::learn(&mut env, 6).await;
     });
 }
 

@@ -4,6 +4,9 @@
 //! Only the kubelet is missing: KWOK simulates it, and the test starts a process for each pod. The process gets the
 //! pod's arguments and environment. It listens on loopback, and the webhook configuration points there.
 //!
+//! `tests/nodes` runs the chart under real kubelets, which needs root. These tests cover what needs the audit log, a
+//! webhook that hangs, or unusual values.
+//!
 //! Needs helm 4 (`make chart-tools`).
 
 mod cleanup;
@@ -16,7 +19,6 @@ mod installation;
 mod lifecycle;
 mod permissions;
 mod pods;
-mod quickstart;
 
 use std::time::Instant;
 
@@ -24,10 +26,7 @@ use crate::support::env::say;
 use env::InstallEnv;
 use permissions::Account;
 
-tests![
-    quickstart::the_commands_of_the_quickstart_work(),
-    emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
-];
+tests![emergency::the_emergency_stop_takes_the_hints_out_of_effect(),];
 
 #[test]
 fn an_installation_works_from_install_to_uninstall() {

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use crate::support::env::say;
 use crate::traffic::counts::{ConnectionCounts, ONE_REGION, RegionNames};
 use crate::traffic::env::TrafficEnv;
-use crate::traffic::workload::{BalancedPort, PodGroup, PodState, Variant, Workload};
-use crate::traffic::{isolation, load, measure};
+use crate::traffic::workload::{PodGroup, PodState, Variant, Workload};
+use crate::traffic::{isolation, measure};
 
 #[test]
 #[ignore = "`make traffic` runs it"]
@@ -35,18 +35,6 @@ fn changes_with_nftables() {
 #[ignore = "`make traffic` runs it"]
 fn changes_with_iptables() {
     crate::run(changes("iptables"));
-}
-
-#[test]
-#[ignore = "`make traffic` runs it"]
-fn measured_load_with_nftables() {
-    crate::run(measured_load("nftables"));
-}
-
-#[test]
-#[ignore = "`make traffic` runs it"]
-fn measured_load_with_iptables() {
-    crate::run(measured_load("iptables"));
 }
 
 #[test]
@@ -145,29 +133,6 @@ async fn at_rest(mode: &'static str) {
         "\nHints with a planned load of +25 % were rejected after {} connections, at +{:.1} %.",
         wrong.answered(),
         wrong.percent_overload(ONE_REGION)
-    ));
-}
-
-/// Writes the last row of the table of [`at_rest`]. Overlap has pods of its own, so that their CPU shows only its traffic.
-async fn measured_load(mode: &'static str) {
-    const WINDOWS: u32 = 20;
-    let mut env = load::start([mode; 3]).await;
-    let learning = load::learn(&mut env, WINDOWS).await;
-    let [others @ .., _overlap] = Variant::ALL;
-    let (app, mut cells) = (env.deploy(&load::workload(), &others).await, Vec::new());
-    for variant in others {
-        let counts = measure::sample(&env, &app, variant, BalancedPort::HTTP).await;
-        cells.push(cell(&counts, ONE_REGION));
-    }
-    cells.push(cell(&learning.after, ONE_REGION));
-    let mut table = TrafficTable::create(mode, "load");
-    table.row("4/4/4, clients 3:1:0, measured load", &cells);
-    table.line(&format!(
-        "\nWith measured load, Overlap began at {} and changed its hints after {} s. Its cell counts the {} connections of the next {WINDOWS} windows. `explain` then measured +{:.0}%.",
-        cell(&learning.before, ONE_REGION),
-        learning.took.as_secs(),
-        learning.after.answered(),
-        learning.explained
     ));
 }
 

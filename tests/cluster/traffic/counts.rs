@@ -49,13 +49,6 @@ impl ConnectionCounts {
         }
     }
 
-    pub fn merge(&mut self, other: Self) {
-        self.failed += other.failed;
-        for (route, count) in other.answers {
-            *self.answers.entry(route).or_default() += count;
-        }
-    }
-
     pub fn answered(&self) -> u32 {
         self.answers.values().sum()
     }

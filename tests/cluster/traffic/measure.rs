@@ -9,7 +9,6 @@ use serde_json::json;
 use super::bound::{meets_ceiling, share_tolerance};
 use super::counts::{ConnectionCounts, zone_of};
 use super::env::{DeployedApp, TrafficEnv};
-use super::kubelet::RunningPod;
 use super::workload::{BalancedPort, PodState, Variant, Workload};
 use crate::support::kube_proxy::{KubeProxy, Node};
 use crate::support::objects::ZONES;
@@ -98,26 +97,6 @@ pub async fn at_rest(
     })
     .await;
     (address, routes)
-}
-
-/// How many percent the stored hints put on the busiest endpoint above the average, given the true traffic.
-pub async fn planned_overload(
-    env: &TrafficEnv,
-    app: &DeployedApp,
-    service: &str,
-    kube_proxy: &mut KubeProxy,
-) -> f64 {
-    let read = async || allowed_routes(env, app, service, BalancedPort::HTTP, kube_proxy).await;
-    let routes = eventually(&format!("{service} has current hints"), read).await;
-    let share = |pod: &RunningPod| -> f64 {
-        let to_pod = routes.iter().filter(|(_, to)| *to == pod.addresses[0]);
-        to_pod
-            .map(|(zone, _)| route_share(&routes, app.weights, *zone))
-            .sum()
-    };
-    let busiest = app.pods.iter().map(share).fold(0.0, f64::max);
-    let pods = u32::try_from(app.pods.len()).expect("few pods");
-    100.0 * (busiest * f64::from(pods) - 1.0)
 }
 
 struct Meter<'a> {

@@ -6,7 +6,7 @@
 //! zone-c: clients, kube-proxy ─┘
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::{IpAddr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
@@ -27,15 +27,8 @@ pub struct Network {
     pub zones: [Netns; 3],
     /// They keep the namespace of the bridge alive.
     listeners: [TcpListener; 3],
-    server: Arc<Mutex<PodServer>>,
-}
-
-#[derive(Default)]
-struct PodServer {
     /// The server closes connections to other addresses without an answer.
-    serving: BTreeSet<IpAddr>,
-    /// The connections that each address has answered.
-    answered: BTreeMap<IpAddr, u32>,
+    serving: Arc<Mutex<BTreeSet<IpAddr>>>,
 }
 
 impl Network {
@@ -66,37 +59,29 @@ impl Network {
             ));
             zone
         });
-        let server = Arc::default();
+        let serving = Arc::default();
         let listeners = POD_PORTS.map(|port| {
             let listener = pods.enter(|| TcpListener::bind((Ipv6Addr::UNSPECIFIED, port)));
             let listener = listener.expect("the port is free");
-            let (clone, server) = (listener.try_clone(), Arc::clone(&server));
-            std::thread::spawn(move || serve(&clone.expect("a file descriptor"), &server));
+            let clone = listener.try_clone().expect("a file descriptor");
+            let serving = Arc::clone(&serving);
+            std::thread::spawn(move || serve(&clone, &serving));
             listener
         });
         Self {
             zones,
             listeners,
-            server,
+            serving,
         }
     }
 
     pub fn set_serving(&self, addresses: [IpAddr; 2], serves: bool) {
-        let serving = &mut self.server.lock().expect("no thread panicked").serving;
+        let mut serving = self.serving.lock().expect("no thread panicked");
         if serves {
             serving.extend(addresses);
         } else {
             serving.retain(|address| !addresses.contains(address));
         }
-    }
-
-    /// How many connections a pod has answered, as the server counts them.
-    pub fn answered_by(&self, addresses: [IpAddr; 2]) -> u32 {
-        let server = self.server.lock().expect("no thread panicked");
-        addresses
-            .iter()
-            .filter_map(|it| server.answered.get(it))
-            .sum()
     }
 
     /// Opens `total` connections, from each zone in exact proportion to its weight.
@@ -135,12 +120,11 @@ pub fn node_address(zone: usize) -> String {
 }
 
 /// Answers each connection with the address that received it.
-fn serve(listener: &TcpListener, server: &Mutex<PodServer>) {
+fn serve(listener: &TcpListener, serving: &Mutex<BTreeSet<IpAddr>>) {
     for mut stream in listener.incoming().map_while(Result::ok) {
         let address = stream.local_addr().expect("an address").ip().to_canonical();
-        let mut server = server.lock().expect("no thread panicked");
-        if server.serving.contains(&address) {
-            *server.answered.entry(address).or_default() += 1;
+        let serving = serving.lock().expect("no thread panicked");
+        if serving.contains(&address) {
             let _ = stream.write_all(address.to_string().as_bytes());
         }
     }

@@ -114,8 +114,6 @@ pub struct Workload {
     pub regions: RegionNames,
     /// Caller pods per zone. Without callers, each node sends the same traffic.
     pub callers: Option<[u32; 3]>,
-    /// The traffic of each zone, if neither nodes nor callers show it.
-    pub unlisted_clients: Option<[u32; 3]>,
     pub dual_stack: bool,
 }
 
@@ -126,7 +124,6 @@ impl Workload {
             nodes: [1; 3],
             regions: ONE_REGION,
             callers: None,
-            unlisted_clients: None,
             dual_stack: false,
         }
     }
@@ -137,7 +134,7 @@ impl Workload {
 
     /// The traffic that each zone sends.
     pub fn clients(&self) -> [u32; 3] {
-        self.unlisted_clients.or(self.callers).unwrap_or(self.nodes)
+        self.callers.unwrap_or(self.nodes)
     }
 
     pub fn ports(&self) -> BTreeSet<BalancedPort> {

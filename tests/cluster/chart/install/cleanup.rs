@@ -72,7 +72,7 @@ pub async fn uninstalls(env: &InstallEnv) {
 }
 
 /// Waits for the Job, runs its container, and marks it complete. Returns its log and its permissions.
-pub async fn run_job(env: &InstallEnv) -> (String, Account) {
+async fn run_job(env: &InstallEnv) -> (String, Account) {
     let jobs = env.own::<Job>();
     let job = eventually("helm creates the Job", async || {
         jobs.get(JOB).await.map_err(|error| error.to_string())

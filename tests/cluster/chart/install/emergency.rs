@@ -1,6 +1,7 @@
 //! Runs the emergency stop of docs/upgrading.md in bash.
 
 use std::os::unix::fs::symlink;
+use std::process::Command;
 
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
@@ -12,13 +13,13 @@ use super::env::{InstallEnv, NAMESPACE, json_of};
 use super::hints::{add_pods, are_hinted, create_services, write};
 use super::lifecycle::chart_with;
 use super::pods::roll_out;
-use super::quickstart::shell;
-use crate::chart::helm::text;
+use crate::chart::helm::{output_of, text};
 use crate::chart::tools::text_of;
 use crate::support::endpoint::{With as _, ready, uneven};
 use crate::support::objects::{no_selector, service, slice};
+use crate::support::program::{binary, unconfigured};
 use crate::support::wait::eventually;
-use crate::support::{port_forward, slices};
+use crate::support::{control_plane, port_forward, slices};
 
 /// The slices whose hints are another controller's. The webhook's selectors exclude them.
 const FOREIGN: [&str; 2] = ["default/elsewhere", "shop/skipped"];
@@ -35,6 +36,21 @@ fn commands() -> [Vec<String>; 2] {
         let lines = lines.take_while(|line| *line != "```");
         lines.map(str::to_owned).collect()
     })
+}
+
+/// Runs a line of the manual in bash.
+async fn shell(env: &InstallEnv, line: &str) -> Result<String, String> {
+    const PROGRAMS: &str = r#"kubectl() { "$PLANE" kubectl "$@"; }; helm() { "$HELM" "$@"; }; zonewise() { "$BINARY" "$@"; }"#;
+    let mut bash = unconfigured(Command::new("bash"));
+    bash.args(["-c", &format!("{PROGRAMS}; {line}")])
+        .current_dir(&env.dir)
+        .env("HOME", env.dir.path())
+        .env("KUBECONFIG", env.kubeconfig())
+        .env("PLANE", control_plane::program())
+        .env("HELM", env.helm.command(&[]).get_program())
+        .env("BINARY", binary());
+    let output = tokio::task::spawn_blocking(move || bash.output()).await;
+    output_of(&output.expect("the task ends").expect("bash runs"))
 }
 
 /// Returns the last command's standard output and error.
