@@ -61,7 +61,7 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 	demands := flags.String("demands", "30:10:10 10:10:40", "for each phase, the requests a second from each zone")
 	flags.IntVar(&o.minutes, "minutes", 0, fmt.Sprintf("length of a phase (default: the phases share %d)", runMinutes))
 	flags.DurationVar(&o.window, "window", time.Minute, "zonewise's window; the minutes and the lifetimes of pools shrink with it")
-	flags.Float64Var(&o.millicores, "millicores", 6, "CPU of an average pod in the first phase")
+	flags.Float64Var(&o.millicores, "millicores", 10, "CPU of an average pod in the first phase; zonewise takes less than 5 for idle")
 	flags.Float64Var(&o.idleShare, "idle", 0.9, "share of a mostly idle pod's CPU that is not traffic")
 	bias := flags.String("bias", "25:20:-25:5:-20:-5", "how far the idle CPU of each of six pods differs, in percent, by zone")
 	flags.BoolVar(&o.onlyCheck, "check", false, "only check the flags")
