@@ -69,6 +69,7 @@ func run(o options) error {
 		// The reports are complete after each minute, so a run can be read while it goes on, or be ended early.
 		files.writeReports(o, rows, added)
 	}
+	observer.finish()
 	fmt.Printf("\n%s\nThe results are in %s\n", summary(o, rows), o.output)
 	return nil
 }

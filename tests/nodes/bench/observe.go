@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os/exec"
 	"strings"
+	"sync"
 	"time"
 
 	"zonewise.dev/nodes/kube"
@@ -21,6 +22,8 @@ type observer struct {
 	files   files
 	// zoneOf also knows the pods that the autoscaler has removed.
 	zoneOf map[string]string
+	// keeping is locked while keepTheRest runs.
+	keeping sync.Mutex
 }
 
 // measured has the keys of docs/api.md that the rows repeat.
@@ -31,7 +34,7 @@ type measured struct {
 	Hold          struct{ Reason string }
 }
 
-func (o observer) observe(minute int, counts map[string]control.Counts, millicores map[string]float64) ([]row, error) {
+func (o *observer) observe(minute int, counts map[string]control.Counts, millicores map[string]float64) ([]row, error) {
 	now := time.Now().UTC().Truncate(time.Second)
 	raw := fmt.Sprintf("raw/%02d-", minute)
 	var slices kube.List[kube.Slice]
@@ -40,7 +43,15 @@ func (o observer) observe(minute int, counts map[string]control.Counts, millicor
 		return nil, fmt.Errorf("the slices: %w", err)
 	}
 	reports := o.explain(raw + "explain.json")
-	o.keepTheRest(raw)
+	// On a busy machine, these commands can outlast a short window. They must not delay the next minute.
+	if o.keeping.TryLock() {
+		go func() {
+			defer o.keeping.Unlock()
+			o.keepTheRest(raw)
+		}()
+	} else {
+		log.Printf("%s* lacks some files, because those of the minute before are still being read", raw)
+	}
 
 	var rows []row
 	for _, service := range o.options.services {
@@ -77,8 +88,13 @@ func (o observer) observe(minute int, counts map[string]control.Counts, millicor
 	return rows, nil
 }
 
+// finish waits for the files of the last minute.
+func (o *observer) finish() {
+	o.keeping.Lock()
+}
+
 // keep writes what a command prints to a file. A failure costs only that file, so the run goes on.
-func (o observer) keep(file string, command ...string) string {
+func (o *observer) keep(file string, command ...string) string {
 	output, err := kube.Run(command...)
 	// `check` also fails when it has a finding, and then prints it.
 	if err != nil && output == "" {
@@ -89,7 +105,7 @@ func (o observer) keep(file string, command ...string) string {
 	return output
 }
 
-func (o observer) explain(file string) map[string]measured {
+func (o *observer) explain(file string) map[string]measured {
 	var report struct {
 		Services []struct {
 			Name     string
@@ -108,7 +124,7 @@ func (o observer) explain(file string) map[string]measured {
 }
 
 // keepTheRest keeps all other places in which zonewise could hide an overload or blame a zone.
-func (o observer) keepTheRest(raw string) {
+func (o *observer) keepTheRest(raw string) {
 	o.keep(raw+"explain.txt", "zonewise", "explain", "--live", "-n", namespace)
 	o.keep(raw+"check.json", "zonewise", "check", "--namespace", "zonewise", "-o", "json")
 	o.keep("raw/events.json", "kubectl", "get", "events", "-A", "--field-selector", "involvedObject.kind!=Pod", "-o", "json")
@@ -125,7 +141,7 @@ func (o observer) keepTheRest(raw string) {
 }
 
 // keepSummary reads the status API, which listens only on the pod's loopback address.
-func (o observer) keepSummary(file, pod string) error {
+func (o *observer) keepSummary(file, pod string) error {
 	forward := exec.Command("kubectl", "-n", "zonewise", "port-forward", "--address", "127.0.0.1", pod, ":8081")
 	lines, err := forward.StdoutPipe()
 	if err != nil {

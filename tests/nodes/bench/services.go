@@ -43,7 +43,7 @@ var allServices = []service{
 	{name: "autoscaled", title: "Overlap, with an autoscaler", pods: 6, annotations: kube.Overlap, isAutoscaled: true},
 	{name: "idle-even", title: "Overlap, idle pods, even clients", pods: 6, annotations: kube.Overlap, lifetime: 1, isMostlyIdle: true, hasEvenClients: true},
 	{name: "idle-uneven", title: "Overlap, idle pods", pods: 6, annotations: kube.Overlap, lifetime: 1, isMostlyIdle: true},
-	{name: "even-443", title: "Overlap, 4/4/3 pods, even clients", pods: 11, annotations: kube.Overlap, lifetime: 1, hasEvenClients: true},
+	{name: "even-443", title: "Overlap, 4/4/3 pods, even clients", pods: 11, annotations: kube.Overlap, hasEvenClients: true},
 }
 
 // deployment names the pods of the Service.
