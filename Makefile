@@ -54,7 +54,7 @@ CASES = 0.25
 ci: CASES = 1
 endif
 SHELL_SCRIPTS := benches/prometheus.sh fuzz/run tests/count tests/fetch-stores tests/install.sh tests/released/api tests/released/record tests/released/links
-SHELL_SCRIPTS += tests/nodes/prepare $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
+SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 GO_MODULES := tests/controlplane tests/nodes tests/quantities benches/peers
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
@@ -320,14 +320,18 @@ traffic: traffic-tools $(CONTROLPLANE) ## Count real connections through kube-pr
 	@printf '\nThe tables and charts are in %s\n' $(TARGET)/traffic
 
 # Where a run on real nodes keeps its programs, logs and results. Two runs side by side need a folder each.
-NODES_OUTPUT ?= $(TARGET)/$@
+bench-nodes: NODES_OUTPUT ?= $(TARGET)/bench-nodes
+test-nodes node-images: NODES_OUTPUT ?= $(TARGET)/test-nodes
 NODES_FOLDER = $(abspath $(NODES_OUTPUT))
 PREPARE_NODES = tests/nodes/prepare $(NODES_FOLDER) $(HELM) $(or $(NODES_BINARY),$(TARGET)/release/zonewise)
-WITH_NODES = NODES_TOOLS=$(abspath $(CACHE))/nodes NODES_CONTROLPLANE=$(abspath $(CONTROLPLANE)) tests/nodes/cluster/with-nodes $(NODES_FOLDER)
+NODES_ENV = PATH="$(NODES_FOLDER)/bin:$$PATH" NODES_TOOLS=$(abspath $(CACHE))/nodes NODES_CONTROLPLANE=$(abspath $(CONTROLPLANE))
+WITH_NODES = tests/nodes/cluster/with-nodes $(NODES_FOLDER)
+# The program and the chart of the latest release.
+RELEASED_BUILD := $(CACHE)/released/$(RELEASED)
 BENCH_NODES_FLAGS = $(if $(DEMANDS),-demands '$(DEMANDS)') $(if $(SERVICES),-services '$(SERVICES)') \
 	$(if $(MINUTES),-minutes '$(MINUTES)') $(if $(WINDOW_SECONDS),-window '$(WINDOW_SECONDS)s') $(ARGS)
 
-.PHONY: node-tools nodes-binary bench-nodes-flags bench-nodes
+.PHONY: node-tools nodes-binary bench-nodes-flags bench-nodes node-images test-nodes
 node-tools:
 	@tests/nodes/cluster/check-machine
 	@.ci/need ip:iproute2 nft:nftables openssl:openssl
@@ -342,7 +346,23 @@ bench-nodes-flags:
 bench-nodes: node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; 40 minutes)
 	$(call step,the benchmark on real nodes)
 	@$(PREPARE_NODES)
-	@PATH="$(NODES_FOLDER)/bin:$$PATH" $(WITH_NODES) bench -output $(NODES_FOLDER) $(BENCH_NODES_FLAGS)
+	@$(NODES_ENV) $(WITH_NODES) bench -output $(NODES_FOLDER) $(BENCH_NODES_FLAGS)
+
+$(RELEASED_BUILD)/zonewise:
+	$(call step,building the latest release: about 10 minutes the first time)
+	@tests/nodes/build-release $(RELEASED) $(@D)
+
+node-images: nodes-binary $(HELM) $(RELEASED_BUILD)/zonewise ## Write the images of test-nodes, for a cluster of your own
+	@$(PREPARE_NODES)
+	@tests/nodes/cluster/image $(NODES_FOLDER)/images/released.tar registry.example.com/zonewise:released $(RELEASED_BUILD)/zonewise
+
+test-nodes: $(if $(NODES_KUBECONFIG),,node-tools $(CONTROLPLANE)) node-images ## Test the chart and the image on three real nodes (Linux, as root; or NODES_KUBECONFIG)
+	$(call step,on real nodes)
+	@go test -C tests/nodes ./bench
+	@$(NODES_ENV) NODES_RELEASED_CHART=$(abspath $(RELEASED_BUILD))/chart \
+		$(if $(NODES_KUBECONFIG),NODES_KUBECONFIG='$(abspath $(NODES_KUBECONFIG))',$(WITH_NODES)) \
+		go test -C tests/nodes -v -count 1 -timeout 40m -run '/$(TESTS)'
+	@$(if $(NODES_KUBECONFIG)$(TESTS),,$(NODES_ENV) tests/nodes/test-cleanup $(NODES_FOLDER))
 
 simulate-bench: ## Compare hints on random traces with Kubernetes' own (ARGS of `zonewise simulate`, `callers`, `demand` or `day`)
 	@benches/simulate.sh $(ARGS)

@@ -1,0 +1,43 @@
+// Package nodes tests the chart and the image under real kubelets. `make test-nodes` runs it.
+//
+// The tests need a cluster with nodes in zone-a, zone-b and zone-c, and these variables:
+//
+//	NODES_KUBECONFIG      the cluster
+//	NODES_RELEASED_CHART  the chart of the latest release
+//	NODES_KILL            optional: a command that ends the node that its argument names
+//	NODES_IMAGE, NODES_RELEASED_IMAGE, NODES_WORKLOAD_IMAGE  optional: other images than those of `make node-images`
+package nodes
+
+import (
+	"strings"
+	"testing"
+
+	"zonewise.dev/nodes/kube"
+)
+
+func TestOnRealNodes(t *testing.T) {
+	check(t, kube.UseNamedCluster())
+	found := run(t, "kubectl", "get", "namespace", "zonewise", shop, "--ignore-not-found", "-o", "name")
+	if found != "" {
+		t.Fatalf("The tests delete the namespaces that they use, so they refuse a cluster that has %s.", strings.Fields(found))
+	}
+	tests := []struct {
+		name string
+		test func(*testing.T)
+	}{
+		{"quickstart", theQuickstartWorksAsPrinted},
+		{"helm-test", helmTestPasses},
+		{"restart", aRollingRestartLosesNoHint},
+		{"upgrade", anUpgradeKeepsWeightsAndCertificates},
+		{"emergency", theEmergencyStopTakesTheHintsOutOfEffect},
+		{"uninstall", anUninstallLeavesNoHintsAndNoObjects},
+		// This test is the last, because its node stays dead.
+		{"dead-node", anotherReplicaLeadsWhenTheLeadersNodeDies},
+	}
+	for _, it := range tests {
+		t.Run(it.name, func(t *testing.T) {
+			t.Cleanup(func() { removeAll(t) })
+			it.test(t)
+		})
+	}
+}

@@ -1,0 +1,148 @@
+package nodes
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"zonewise.dev/nodes/kube"
+	"zonewise.dev/nodes/workload/control"
+)
+
+// Hints of six pods, as kube.Hints shows them.
+const (
+	inZone   = "a:a,a b:b,b c:c,c"
+	unhinted = "a:-,- b:-,- c:-,-"
+)
+
+// onlyHeuristic opts a Service in, and asks Kubernetes for no hints of its own.
+const onlyHeuristic = "zonewise.dev/heuristic: Overlap"
+
+// create applies manifests in the namespace shop.
+func create(t *testing.T, manifests string) {
+	t.Helper()
+	// A pod is refused until its namespace has the default ServiceAccount.
+	eventually(t, func() error {
+		return kube.Apply(shop, "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n"+manifests)
+	})
+}
+
+// createWeb starts six servers, and a client in each zone.
+func createWeb(t *testing.T, cost time.Duration) {
+	t.Helper()
+	manifests := kube.Servers("web", 6, cost)
+	for _, zone := range zones {
+		manifests += kube.Client(zone)
+	}
+	create(t, manifests)
+	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
+	run(t, "kubectl", "-n", shop, "wait", "--for", "condition=Ready", "pod", "-l", "role=client", "--timeout", patience.String())
+}
+
+// createService selects the servers of createWeb.
+func createService(t *testing.T, name, annotations string) {
+	t.Helper()
+	create(t, fmt.Sprintf(`---
+apiVersion: v1
+kind: Service
+metadata: {name: %s, annotations: {%s}}
+spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}
+`, name, annotations))
+}
+
+func slicesOf(t *testing.T, service string) []kube.Slice {
+	t.Helper()
+	list, err := kube.Get[kube.List[kube.Slice]]("-n", shop, "endpointslices", "-l", "kubernetes.io/service-name="+service)
+	check(t, err)
+	return list.Items
+}
+
+func endpointsOf(t *testing.T, service string) []kube.Endpoint {
+	t.Helper()
+	return kube.Ready(slicesOf(t, service), service)
+}
+
+func awaitHints(t *testing.T, service, wanted string) {
+	t.Helper()
+	eventually(t, func() error {
+		if hints := kube.Hints(endpointsOf(t, service)); hints != wanted {
+			return fmt.Errorf("%s has the hints %q instead of %q", service, hints, wanted)
+		}
+		return nil
+	})
+}
+
+// serving counts the endpoints whose hints name a zone.
+func serving(endpoints []kube.Endpoint, zone string) int {
+	count := 0
+	for _, endpoint := range endpoints {
+		for _, hint := range endpoint.Hints.ForZones {
+			if hint.Name == zone {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// rates maps zones to their requests a second.
+type rates map[string]float64
+
+// traffic is what the clients counted.
+type traffic struct {
+	errors  int
+	total   int
+	crossed int
+	byPod   map[string]int
+}
+
+// call lets the clients of some zones call a Service with new connections. It returns their counts since the last call.
+func call(t *testing.T, service string, from rates) traffic {
+	t.Helper()
+	address := run(t, "kubectl", "-n", shop, "get", "service", service, "-o", "jsonpath={.spec.clusterIP}:80")
+	zoneOf := map[string]string{}
+	for _, endpoint := range endpointsOf(t, service) {
+		zoneOf[endpoint.TargetRef.Name] = endpoint.Zone
+	}
+	counted := traffic{byPod: map[string]int{}}
+	for zone, rate := range from {
+		counts, err := kube.Steer(shop, zone, control.Targets{service: {Address: address, RequestsPerSecond: rate}})
+		check(t, err)
+		counted.errors += counts[service].Errors
+		for pod, answers := range counts[service].Answers {
+			counted.total += answers
+			counted.byPod[pod] += answers
+			if zoneOf[pod] != zone {
+				counted.crossed += answers
+			}
+		}
+	}
+	return counted
+}
+
+// measure counts the requests of the next seconds. All of them must succeed.
+func measure(t *testing.T, service string, from rates, duration time.Duration) (traffic, error) {
+	t.Helper()
+	call(t, service, from)
+	time.Sleep(duration)
+	counted := call(t, service, from)
+	if counted.errors > 0 || counted.total == 0 {
+		return counted, fmt.Errorf("%s answered %d requests, and %d failed", service, counted.total, counted.errors)
+	}
+	return counted, nil
+}
+
+// awaitCrossing waits until the share of the requests that leave their zone is in a range.
+func awaitCrossing(t *testing.T, service string, from rates, least, most float64) {
+	t.Helper()
+	eventually(t, func() error {
+		counted, err := measure(t, service, from, 4*time.Second)
+		if err != nil {
+			return err
+		}
+		if share := float64(counted.crossed) / float64(counted.total); share < least || share > most {
+			return fmt.Errorf("%d of %d requests to %s left their zone", counted.crossed, counted.total, service)
+		}
+		return nil
+	})
+}
