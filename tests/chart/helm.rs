@@ -166,11 +166,17 @@ pub fn text(path: &Path) -> String {
 pub struct Objects(pub Vec<Value>);
 
 impl Objects {
-    /// From YAML documents.
+    /// From YAML documents. A List counts as its items.
     pub fn parse(text: &str) -> Self {
-        let all: Vec<Value> =
+        let documents: Vec<Value> =
             serde_saphyr::from_multiple(text).unwrap_or_else(|error| panic!("{error}:\n{text}"));
-        let mut all: Vec<Value> = all.into_iter().filter(|object| !object.is_null()).collect();
+        let mut all = Vec::new();
+        for document in documents.into_iter().filter(|it| !it.is_null()) {
+            match document["items"].as_array() {
+                Some(items) => all.extend_from_slice(items),
+                None => all.push(document),
+            }
+        }
         all.sort_by_key(|object| {
             (
                 object["kind"].to_string(),

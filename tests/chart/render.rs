@@ -399,6 +399,38 @@ pub fn test_pod(objects: &Objects) -> &Value {
     pod.expect("there is a pod")
 }
 
+/// Helm 3 asks for the logs of a pod with the name of each test hook, after it has applied the delete policies.
+#[test]
+fn every_test_hook_has_the_name_of_a_pod_that_stays() {
+    let chart = super::helm::text(&Release::usual().chart);
+    for values in [
+        "mode=Active",
+        "fullnameOverride=x",
+        "helmTest.serviceAccountName=own",
+    ] {
+        let arguments = [
+            "template",
+            "zonewise",
+            &chart,
+            "--kube-version=1.30.0",
+            "--show-only=templates/tests/check.yaml",
+            "--set",
+            values,
+        ];
+        let text = Helm::four().run(&arguments).expect("the chart renders");
+        let objects = Objects::parse(&text);
+        let pod = &test_pod(&objects)["metadata"];
+        assert_eq!(
+            pod["annotations"]["helm.sh/hook-delete-policy"],
+            "before-hook-creation"
+        );
+        let hooks: Vec<Value> = serde_saphyr::from_multiple(&text).expect("it is YAML");
+        for hook in hooks {
+            assert_eq!(hook["metadata"]["name"], pod["name"], "{values}");
+        }
+    }
+}
+
 #[test]
 fn the_service_does_not_select_the_test_pod() {
     let objects = rendered(&json!({}));

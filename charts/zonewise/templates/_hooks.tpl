@@ -25,9 +25,16 @@ No fullname contains a dot, so a hook can't delete the ServiceAccount of another
 {{- .account | default (printf "%s.%s" (include "zonewise.fullname" .context) .command) -}}
 {{- end -}}
 
+{{- define "zonewise.hookPodName" -}}
+{{- include "zonewise.suffixed" (list (include "zonewise.fullname" .context) .command) -}}
+{{- end -}}
+
 {{/*
 A ServiceAccount with roles that exist only while the hook runs. The templates zonewise.COMMAND.ClusterRole and zonewise.COMMAND.Role
 hold the rules.
+
+Up to Helm 4.2, `helm test --logs` takes the name of every test hook for the name of a pod, and fails if there is none. So these objects
+form one hook, a List with the name of the pod. They repeat its annotations for tools that unpack Lists, such as Kustomize.
 */}}
 {{- define "zonewise.hookAccount" -}}
 {{- if not .account }}
@@ -37,31 +44,36 @@ hold the rules.
 {{- $namespaced := dict "context" .context "command" .command "annotations" $annotations "name" $account "namespace" $namespace }}
 {{- $clusterScoped := set (omit $namespaced "namespace") "name" (printf "%s.%s" $namespace $account) }}
 apiVersion: v1
-kind: ServiceAccount
+kind: List
 metadata:
-  {{- include "zonewise.hookMetadata" $namespaced | nindent 2 }}
-automountServiceAccountToken: false
-{{- range $kind, $metadata := dict "ClusterRole" $clusterScoped "Role" $namespaced }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $kind }}
-metadata:
-  {{- include "zonewise.hookMetadata" $metadata | nindent 2 }}
-{{ include (printf "zonewise.%s.%s" $.command $kind) $.context }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ $kind }}Binding
-metadata:
-  {{- include "zonewise.hookMetadata" $metadata | nindent 2 }}
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: {{ $kind }}
-  name: {{ $metadata.name | quote }}
-subjects:
-  - kind: ServiceAccount
-    name: {{ $account | quote }}
-    namespace: {{ $namespace | quote }}
-{{- end }}
+  name: {{ include "zonewise.hookPodName" . | quote }}
+  annotations:
+    {{- toYaml $annotations | nindent 4 }}
+items:
+  - apiVersion: v1
+    kind: ServiceAccount
+    metadata:
+      {{- include "zonewise.hookMetadata" $namespaced | nindent 6 }}
+    automountServiceAccountToken: false
+  {{- range $kind, $metadata := dict "ClusterRole" $clusterScoped "Role" $namespaced }}
+  - apiVersion: rbac.authorization.k8s.io/v1
+    kind: {{ $kind }}
+    metadata:
+      {{- include "zonewise.hookMetadata" $metadata | nindent 6 }}
+    {{- include (printf "zonewise.%s.%s" $.command $kind) $.context | nindent 4 }}
+  - apiVersion: rbac.authorization.k8s.io/v1
+    kind: {{ $kind }}Binding
+    metadata:
+      {{- include "zonewise.hookMetadata" $metadata | nindent 6 }}
+    roleRef:
+      apiGroup: rbac.authorization.k8s.io
+      kind: {{ $kind }}
+      name: {{ $metadata.name | quote }}
+    subjects:
+      - kind: ServiceAccount
+        name: {{ $account | quote }}
+        namespace: {{ $namespace | quote }}
+  {{- end }}
 ---
 {{- end }}
 {{- end -}}
@@ -71,7 +83,7 @@ The metadata and spec of a hook's pod. Also takes annotations. It ends inside th
 */}}
 {{- define "zonewise.hookPod" -}}
 {{- $values := .context.Values -}}
-{{- $name := include "zonewise.suffixed" (list (include "zonewise.fullname" .context) .command) -}}
+{{- $name := include "zonewise.hookPodName" . -}}
 {{- /* A sidecar would keep the pod from completing. */ -}}
 {{- $labels := dict "sidecar.istio.io/inject" "false" "kuma.io/sidecar-injection" "disabled" -}}
 {{- $annotations := merge (dict "linkerd.io/inject" "disabled") (.annotations | default dict) -}}

@@ -1,6 +1,7 @@
 {{- include "zonewise.upgradeValues" . -}}
 {{- if include "zonewise.hasTest" . }}
-{{- $annotations := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- /* The finished pod stays, because Helm 3 deletes hooks before `helm test --logs` reads their logs. */}}
+{{- $annotations := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
 {{- $hook := dict "context" . "command" "check" "event" "test" "account" .Values.helmTest.serviceAccountName "annotations" $annotations }}
 {{- include "zonewise.hookAccount" $hook }}
 apiVersion: v1

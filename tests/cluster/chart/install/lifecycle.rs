@@ -190,7 +190,8 @@ async fn strip(env: &InstallEnv) {
     );
 }
 
-/// The garbage collector deletes the Secret and the Lease with the Deployment. The Job stays until its TTL ends.
+/// The garbage collector deletes the Secret and the Lease with the Deployment. The Job stays until its TTL ends, and
+/// Helm does not delete the test's pod.
 pub async fn is_uninstalled(env: &mut InstallEnv) {
     upgrade(
         env,
@@ -201,11 +202,11 @@ pub async fn is_uninstalled(env: &mut InstallEnv) {
     env.pods.end();
     env.pods.ended().await;
     let release = Release::usual();
-    eventually("only the Job is left", async || {
+    eventually("only the finished hooks are left", async || {
         let remains = remains(&env.client, &release).await;
         remains
             .iter()
-            .eq(["Job zonewise-cleanup"])
+            .eq(["Job zonewise-cleanup", "Pod zonewise-check"])
             .then_some(())
             .ok_or_else(|| format!("{remains:?}"))
     })
