@@ -359,7 +359,7 @@ fn ports_agree_across_objects() {
     assert_eq!(container["ports"][1]["containerPort"], 9090);
     assert_eq!(
         container["readinessProbe"]["httpGet"],
-        json!({"path": "/readyz", "port": "metrics"})
+        json!({"path": "/readyz?exclude=terminating", "port": "metrics"})
     );
     let ingress =
         json!([{"ports": [{"port": 10250, "protocol": "TCP"}, {"port": 9090, "protocol": "TCP"}]}]);

@@ -117,7 +117,7 @@ spec:
             {{- toYaml .Values.livenessProbe | nindent 12 }}
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?exclude=terminating
               port: metrics
             {{- toYaml .Values.readinessProbe | nindent 12 }}
           {{- with .Values.lifecycle }}

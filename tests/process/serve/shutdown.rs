@@ -3,7 +3,8 @@
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use crate::binary::{Serve, apply, write};
+use crate::binary::{Serve, Setup, apply, write};
+use crate::builders::{Build as _, endpoint, slice};
 use crate::client::{Connection, head, request};
 use crate::cluster::{ZONES, balanced, hinted, review};
 use crate::wait::blocking::until;
@@ -43,6 +44,31 @@ fn after_sigterm_it_keeps_serving_with_connection_close() {
     }
     assert_eq!(serve.get("/healthz").status, 200, "it is alive");
     assert_eq!(serve.get("/metrics").status, 200, "metrics still work");
+}
+
+#[test]
+fn the_probe_of_the_chart_fails_in_a_drain_unless_the_pod_is_terminating() {
+    const PROBE: &str = "/readyz?exclude=terminating";
+    let endpoints = [
+        endpoint("10.0.0.1").of_pod("evicted"),
+        endpoint("10.0.0.2")
+            .of_pod("deleted")
+            .ready(false)
+            .terminating(true),
+    ];
+    let own = slice("zonewise-1", "zonewise", endpoints);
+    for (pod, status) in [("deleted", 200), ("evicted", 503), ("unlisted", 503)] {
+        let serve = Setup::new()
+            .cluster(&format!("{own}\n"))
+            .flag("--own-service", "shop/zonewise")
+            .flag("--replica-name", pod)
+            .flag("--shutdown-delay-duration", "5m")
+            .start();
+        assert_eq!(serve.get(PROBE).status, 200, "{pod}");
+        serve.signal("TERM");
+        wait_until_not_ready(&serve);
+        assert_eq!(serve.get(PROBE).status, status, "{pod}");
+    }
 }
 
 #[test]

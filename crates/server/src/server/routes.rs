@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use axum::Router;
-use axum::extract::{Query, Request, State};
+use axum::extract::{Query, RawQuery, Request, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
@@ -15,6 +15,7 @@ use super::app::App;
 use super::clients;
 use super::request::RequestError;
 use crate::log;
+use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::store::Resource;
 use zonewise_core::webhook::{MUTATE_PATH, VALIDATE_PATH};
 
@@ -36,7 +37,14 @@ pub(crate) async fn healthz() -> &'static str {
 }
 
 /// Ready means that the caches are synced, the certificate is trusted, and shutdown has not begun.
-pub(crate) async fn readyz(State(app): State<App>) -> Response {
+///
+/// The chart probes `?exclude=terminating`, which passes while a deleted pod drains. Kubernetes has already taken that pod
+/// out of its Service, and the kubelet posts a Warning for every failed probe. A pod that stops without being deleted, as in
+/// an eviction by the kubelet, leaves its Service only by failing the probe.
+pub(crate) async fn readyz(State(app): State<App>, RawQuery(query): RawQuery) -> Response {
+    if query.as_deref() == Some("exclude=terminating") && is_terminating(&app) {
+        return "terminating\n".into_response();
+    }
     let waiting: Vec<&str> = Resource::ALL
         .into_iter()
         .filter(|resource| !app.cluster.has_synced(*resource))
@@ -56,6 +64,17 @@ pub(crate) async fn readyz(State(app): State<App>) -> Response {
         return "ok\n".into_response();
     }
     (StatusCode::SERVICE_UNAVAILABLE, text).into_response()
+}
+
+/// Whether the slices of zonewise's own Service list this replica's pod as terminating.
+fn is_terminating(app: &App) -> bool {
+    let own_service = app.settings.own_service.as_deref();
+    let Some(service) = own_service.and_then(|name| app.cluster.service(name)) else {
+        return false;
+    };
+    let pod = PodId::of(&app.settings.replica);
+    let mut endpoints = service.slices.iter().flat_map(|it| it.endpoints.iter());
+    endpoints.any(|it| it.pod == Some(pod) && it.terminating)
 }
 
 async fn not_found() -> (StatusCode, &'static str) {
