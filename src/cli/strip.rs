@@ -2,6 +2,7 @@
 
 pub(super) mod cleanup;
 mod guard;
+mod handover;
 mod leftovers;
 
 use std::io::Write as _;
@@ -23,6 +24,7 @@ use crate::strip::selection::{Selection, StripPlan};
 use crate::strip::write::{self, StripError, StripOutcome};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
+use zonewise_client::removal::Removal;
 use zonewise_core::words;
 
 /// Remove the hints of Services that opted in to zonewise
@@ -34,8 +36,10 @@ use zonewise_core::words;
 /// implementation, opt out, or never opted in.
 ///
 /// It also keeps hints that Kubernetes would write again: the Service opts in only by trafficDistribution, the
-/// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone. That controller also
-/// acts on topology-mode: Auto, so it may restore the hints of such Services.
+/// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone.
+///
+/// Kubernetes then writes its own hints for Services with topology-mode: Auto or a trafficDistribution. strip names them,
+/// with the commands that end this. It also removes zonewise.dev/weights from the slices.
 ///
 /// The installation's settings and selectors apply, even in mode Off. A flag or a variable wins. At the end, strip names
 /// the slices that still have hints which Kubernetes did not ask for.
@@ -126,6 +130,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
             "no opted-in Service has hints"
         };
         print(&format!("{text}{}", kept_suffix(&plan)))?;
+        handover::report(args, &plan);
         report(&plan.leftovers);
         return Ok(());
     }
@@ -138,6 +143,9 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     let mut signals = Signals::new()?;
     let run = StripRun::new(args, &client, &services, &plan);
     let result = run.run(&mut signals).await;
+    if result.is_ok() {
+        handover::report(args, &plan);
+    }
     if args.dry_run || result.is_err() {
         report(&plan.leftovers);
         return result;
@@ -255,6 +263,23 @@ fn kept_suffix(plan: &StripPlan) -> String {
     }
 }
 
+fn describe(removal: &Removal) -> String {
+    let hints = words::count(removal.hinted, "hint");
+    match (removal.hinted, removal.weights) {
+        (0, _) => "its weights".to_owned(),
+        (_, true) => format!("{hints} and its weights"),
+        (_, false) => hints,
+    }
+}
+
+/// A message suffix that names the flags which select the cluster. Empty if there are none.
+fn connection_suffix(args: &StripArgs) -> String {
+    match args.cluster.given_flags() {
+        flags if flags.is_empty() => flags,
+        flags => format!(", with the same {flags}"),
+    }
+}
+
 fn print(text: &str) -> Result<(), Failure> {
     writeln!(std::io::stdout(), "{text}").or_else(super::ignore_closed_pipe)
 }
@@ -296,7 +321,7 @@ fn confirm(plan: &StripPlan, args: &StripArgs) -> Result<(), Failure> {
         "Their Services are opted in to zonewise, but a slice does not record who set its hints."
     };
     interaction::confirm(&format!(
-        "Strip {} of all hints, in about {seconds} s: {}{}?\n{doubt}",
+        "Strip {} of hints and weights, in about {seconds} s: {}{}?\n{doubt}",
         words::count(count, "slice"),
         words::short_list(&names),
         kept_suffix(plan)
@@ -361,12 +386,11 @@ impl<'a> StripRun<'a> {
     ) -> Result<(), Failure> {
         self.bar.inc(1);
         match outcome {
-            Ok(StripOutcome::Stripped(hints)) => {
+            Ok(StripOutcome::Stripped(removal)) => {
                 self.done += 1;
                 let verb = if self.dry_run { "would lose" } else { "lost" };
-                let hints = words::count(hints, "hint");
-                self.bar
-                    .suspend(|| print(&format!("{name} {verb} {hints}")))
+                let line = format!("{name} {verb} {}", describe(&removal));
+                self.bar.suspend(|| print(&line))
             }
             Ok(StripOutcome::Skipped) => {
                 self.skipped += 1;

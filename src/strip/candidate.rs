@@ -1,4 +1,4 @@
-//! A slice with hints, and what they say about their author.
+//! A slice that zonewise may have written, and what its hints say about their author.
 
 use zonewise_client::removal::{Removal, StoredSlice};
 use zonewise_core::cluster::selector::HashedLabels;
@@ -11,11 +11,18 @@ use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::Settings;
 
 /// Returns the patch that removes all hints of a slice, or `None` if it has no hints.
-pub(super) fn removal_of(slice: &StoredSlice) -> Option<Removal> {
+fn removal_of(slice: &StoredSlice) -> Option<Removal> {
     Removal::of(&Decision::bare(Reason::ModeOff), slice)
 }
 
-/// A slice with hints.
+/// Whether `stored`, the result of `removal`, still has something that it removes.
+pub(super) fn is_restored(removal: &Removal, stored: &StoredSlice) -> bool {
+    let has_hints = removal.hinted > 0 && removal_of(stored).is_some();
+    let has_weights = removal.weights && Removal::of_weights(stored).is_some();
+    has_hints || has_weights
+}
+
+/// A slice that zonewise may have written.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Candidate {
     pub namespace: String,
@@ -25,17 +32,22 @@ pub(crate) struct Candidate {
     pub(super) labels: HashedLabels,
     pub(super) has_kubernetes_hints: bool,
     /// Whether Kubernetes' EndpointSlice controller manages the slice. Its other controllers write no hints.
-    is_of_controller: bool,
+    pub(super) is_of_controller: bool,
     /// Whether an endpoint is hinted for a zone other than its own.
     crosses_zones: bool,
-    pub removal: Removal,
+    /// `None` if the slice has no hints.
+    pub(super) hints: Option<Removal>,
+    /// `None` if the slice has no stored weights.
+    pub(super) weights: Option<Removal>,
 }
 
 impl Candidate {
-    /// Returns `None` if the slice has no hints, or if zonewise never hints it.
+    /// Returns `None` if zonewise never hints the slice.
     pub(super) fn of(slice: &StoredSlice, settings: &Settings) -> Option<Self> {
         let record = SliceRecord::read(slice);
-        let removal = removal_of(slice).filter(|_| is_eligible(&record, settings))?;
+        if !is_eligible(&record, settings) {
+            return None;
+        }
         let metadata = slice.metadata();
         let text = |text: Option<&str>| text.unwrap_or_default().to_owned();
         Some(Self {
@@ -46,7 +58,8 @@ impl Candidate {
             is_of_controller: record.manager == Manager::EndpointSliceController,
             crosses_zones: record.endpoints.iter().any(is_hinted_elsewhere),
             labels: record.labels,
-            removal,
+            hints: removal_of(slice),
+            weights: Removal::of_weights(slice),
         })
     }
 

@@ -7,6 +7,7 @@ use kube::Client;
 use super::candidate::Candidate;
 use zonewise_client::api::loader::load;
 use zonewise_client::api::{ApiError, call, objects};
+use zonewise_client::removal::Removal;
 use zonewise_client::webhook_configuration::scope::{NamespaceLabels, Scope, selects};
 use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::cluster::split;
@@ -108,6 +109,22 @@ impl OptIns {
             Strip::NotOurs if slice.is_asked_by_kubernetes(service) => Rule::OfKubernetes,
             Strip::NotOurs if self.claim.leftovers => Rule::Remove,
             Strip::NotOurs => Rule::Leftover,
+        }
+    }
+
+    /// What to remove from a slice; `None` if it stays as it is.
+    pub(super) fn removal(&self, slice: &Candidate, rule: Rule) -> Option<Removal> {
+        // Only zonewise writes weights, so they go whatever the opt-in is. Beyond the selectors, they may be another installation's.
+        let loses_weights = self.claim.leftovers || self.settings_for(slice).is_some();
+        let loses_weights = loses_weights && slice.weights.is_some();
+        match &slice.hints {
+            Some(hints) if rule == Rule::Remove => {
+                let mut removal = hints.clone();
+                removal.weights = loses_weights;
+                Some(removal)
+            }
+            _ if loses_weights => slice.weights.clone(),
+            _ => None,
         }
     }
 

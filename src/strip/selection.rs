@@ -1,6 +1,7 @@
-//! Finds the slices with hints that zonewise may have set.
+//! Finds the slices with hints or weights that zonewise may have set.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use kube::Client;
 use kube::api::ListParams;
@@ -9,6 +10,7 @@ use super::candidate::Candidate;
 use super::opt_ins::{OptIns, Rule};
 use zonewise_client::api::{ApiError, for_each, objects};
 use zonewise_client::removal::StoredSlice;
+use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::wire::Namespace;
 
@@ -58,6 +60,8 @@ pub(crate) struct StripPlan {
     pub leftovers: Vec<String>,
     /// The candidates with such hints.
     pub unasked: Vec<String>,
+    /// The Services that Kubernetes hints once zonewise does not, by `namespace/name`.
+    pub handed_over: BTreeMap<String, Arc<ServiceRecord>>,
 }
 
 impl StripPlan {
@@ -77,24 +81,37 @@ impl StripPlan {
         let labelled = ListParams::default().labels(&scope.labels());
         for_each(&slices, labelled, |slice| {
             let candidate = Candidate::of(&slice.wire, services.settings());
-            let Some(candidate) = candidate.filter(is_selected) else {
-                return;
-            };
-            let service = services.listed(&candidate.service);
-            match services.rule(&candidate, service.as_deref()) {
-                Rule::Remove => {
-                    if !candidate.is_asked_by_kubernetes(service.as_deref()) {
-                        plan.unasked.push(candidate.full_name());
-                    }
-                    plan.candidates.push(candidate);
-                }
-                Rule::LeftToKubernetes => plan.left_to_kubernetes += 1,
-                Rule::Leftover => plan.leftovers.push(candidate.full_name()),
-                Rule::OfKubernetes => {}
+            if let Some(candidate) = candidate.filter(is_selected) {
+                plan.add(candidate, services);
             }
         })
         .await?;
         Ok(plan)
+    }
+
+    fn add(&mut self, slice: Candidate, services: &OptIns) {
+        let service = services.listed(&slice.service);
+        let rule = services.rule(&slice, service.as_deref());
+        if slice.hints.is_some() {
+            match rule {
+                Rule::Remove if !slice.is_asked_by_kubernetes(service.as_deref()) => {
+                    self.unasked.push(slice.full_name());
+                }
+                Rule::LeftToKubernetes => self.left_to_kubernetes += 1,
+                Rule::Leftover => self.leftovers.push(slice.full_name()),
+                Rule::Remove | Rule::OfKubernetes => {}
+            }
+        }
+        if let Some(service) = service
+            && matches!(rule, Rule::Remove | Rule::LeftToKubernetes)
+            && slice.is_of_controller
+            && (service.annotations.says_auto() || service.traffic_distribution.is_some())
+        {
+            self.handed_over.insert(slice.service.clone(), service);
+        }
+        if services.removal(&slice, rule).is_some() {
+            self.candidates.push(slice);
+        }
     }
 }
 
@@ -136,11 +153,15 @@ mod tests {
         builders::endpoint("10.0.0.1").in_zone(zone).hinted([hint])
     }
 
-    fn rule_by(claim: Claim, service: Value, slice: &StoredSlice) -> Rule {
+    fn opt_ins(claim: Claim, service: Value) -> OptIns {
         let mut writer = Writer::new(StoreRules::default());
         writer.apply_service(&serde_json::from_value(service).unwrap());
         let cluster = writer.cluster();
-        let opt_ins = OptIns { claim, cluster };
+        OptIns { claim, cluster }
+    }
+
+    fn rule_by(claim: Claim, service: Value, slice: &StoredSlice) -> Rule {
+        let opt_ins = opt_ins(claim, service);
         let candidate = Candidate::of(slice, opt_ins.settings()).unwrap();
         opt_ins.rule(&candidate, opt_ins.listed(&candidate.service).as_deref())
     }
@@ -280,6 +301,33 @@ mod tests {
                 rule_by(claim, service, &hinted)
             });
             assert_eq!(rules, expected, "{scope} {has_selector}");
+        }
+    }
+
+    #[test]
+    fn kubernetes_takes_over_its_own_slices_of_services_with_a_topology_setting() {
+        let overlap = || builders::service("web").mode("zonewise.dev/Overlap");
+        let hinted = json!([endpoint("a", "b")]);
+        for (service, manager, endpoints, expected) in [
+            (auto(), KUBERNETES, &hinted, true),
+            (auto(), KUBERNETES, &json!([]), true),
+            (
+                overlap().distribution("PreferSameZone"),
+                KUBERNETES,
+                &hinted,
+                true,
+            ),
+            (overlap(), KUBERNETES, &hinted, false),
+            (auto(), "by-hand", &hinted, false),
+            // zonewise never hinted this Service, so nothing changes.
+            (same_zone(), KUBERNETES, &json!([endpoint("a", "a")]), false),
+        ] {
+            let opt_ins = opt_ins(Claim::default(), service.clone());
+            let slice = Candidate::of(&slice(manager, endpoints), opt_ins.settings());
+            let mut plan = StripPlan::default();
+            plan.add(slice.unwrap(), &opt_ins);
+            let is_handed_over = plan.handed_over.contains_key("shop/web");
+            assert_eq!(is_handed_over, expected, "{service} {manager} {endpoints}");
         }
     }
 

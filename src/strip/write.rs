@@ -1,22 +1,21 @@
-//! Removes the hints of one slice.
+//! Removes the hints and the weights of one slice.
 
 use kube::Client;
 
-use super::candidate::{Candidate, removal_of};
-use super::opt_ins::{self, OptIns, Rule};
+use super::candidate::{Candidate, is_restored};
+use super::opt_ins::{self, OptIns};
 use zonewise_client::api::ApiError;
-use zonewise_client::removal;
+use zonewise_client::removal::{self, Removal};
 
 /// Limits the attempts for a slice that other clients keep changing.
 const MAX_ATTEMPTS: usize = 5;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum StripOutcome {
-    /// The number of endpoints that lost their hints.
-    Stripped(usize),
+    Stripped(Removal),
     /// Another client stripped or deleted the slice, or its Service is no longer opted in.
     Skipped,
-    /// The API server's response still has hints, so a webhook restored them.
+    /// The API server's response still has the hints or the weights, so a webhook restored them.
     Restored,
 }
 
@@ -37,7 +36,7 @@ fn advice(error: &ApiError) -> &'static str {
     }
 }
 
-/// Removes the hints of a slice. On a conflict, reads the slice again and retries.
+/// On a conflict, reads the slice again and retries.
 pub(crate) async fn strip(
     client: &Client,
     services: &OptIns,
@@ -51,14 +50,14 @@ pub(crate) async fn strip(
         let service = opt_ins::fetch(client, &current.service).await;
         let service =
             service.map_err(|error| StripError::Service((&*current.service).into(), error))?;
-        if services.rule(current, service.as_ref()) != Rule::Remove {
+        let rule = services.rule(current, service.as_ref());
+        let Some(removal) = services.removal(current, rule) else {
             return Ok(StripOutcome::Skipped);
-        }
-        let removal = &current.removal;
-        let patch = removal.patch(client, namespace, name, dry_run);
-        let failed = match patch.await {
-            Ok(stored) if removal_of(&stored).is_some() => return Ok(StripOutcome::Restored),
-            Ok(_) => return Ok(StripOutcome::Stripped(removal.hinted)),
+        };
+        let patched = removal.patch(client, namespace, name, dry_run).await;
+        let failed = match patched {
+            Ok(stored) if is_restored(&removal, &stored) => return Ok(StripOutcome::Restored),
+            Ok(_) => return Ok(StripOutcome::Stripped(removal)),
             Err(ApiError::NotFound(_)) => return Ok(StripOutcome::Skipped),
             Err(failed @ (ApiError::Conflict(_) | ApiError::Invalid(_))) => failed,
             Err(failed) => return Err(failed.into()),

@@ -26,6 +26,7 @@ tests![run_test:
     platforms::check_finds_a_missing_permission_on_openshift,
     strips::strip_while_active,
     strips::strip_in_mode_off,
+    strips::strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes,
     strips::strip_with_concurrent_writes,
     strips::strip_of_services_that_change,
     strips::strip_with_rejected_writes,

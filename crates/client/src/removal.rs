@@ -1,12 +1,14 @@
-//! Removes the hints of one stored slice: reads the slice, and patches exactly the version that was read.
+//! Removes the hints or the weights of one stored slice: reads the slice, and patches exactly the version that was read.
 //!
 //! The controller and `zonewise strip` share this module. It needs `list` and `patch` on
 //! `endpointslices.discovery.k8s.io`.
 
 use kube::Client;
 use kube::api::{ListParams, Patch, PatchParams};
+use serde_json::{Value, json};
 
 use crate::api::{ApiError, call, objects};
+use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::cluster::wire::{EndpointSlice, Wire as _};
 use zonewise_core::decide::Decision;
 use zonewise_core::patch::patch;
@@ -14,27 +16,55 @@ use zonewise_core::settings::FIELD_MANAGER;
 
 pub type StoredSlice = EndpointSlice<Box<str>>;
 
-/// A patch that removes a slice's hints. It applies to only one resourceVersion.
-#[derive(Debug, PartialEq, Eq)]
+/// A patch that removes a slice's hints, its stored weights, or both. It applies to only one resourceVersion.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Removal {
     version: String,
-    /// A JSON patch that tests `version`. The API server rejects it for other versions: 422, or 409 in a race.
-    patch: Vec<u8>,
+    /// The JSON operations that remove hints.
+    hints: Option<Vec<u8>>,
     /// How many endpoints lose a hint.
     pub hinted: usize,
+    /// Whether the slice loses [`WEIGHTS`].
+    pub weights: bool,
 }
 
 impl Removal {
     /// Builds the patch for a decision without hints. Returns `None` if no endpoint has a hint.
     pub fn of(strip: &Decision, slice: &StoredSlice) -> Option<Self> {
-        let version = version_of(slice);
-        let patch = patch(strip, slice, None, Some(version));
+        let patch = patch(strip, slice, None, None);
         let hinted = patch.changed();
         Some(Self {
-            version: version.to_owned(),
-            patch: patch.finish()?,
+            version: version_of(slice).to_owned(),
+            hints: Some(patch.finish()?),
             hinted,
+            weights: false,
         })
+    }
+
+    /// Builds the patch that removes only the weights, even malformed ones. Returns `None` if the slice has none.
+    pub fn of_weights(slice: &StoredSlice) -> Option<Self> {
+        slice.metadata()?.annotation(WEIGHTS)?;
+        Some(Self {
+            version: version_of(slice).to_owned(),
+            hints: None,
+            hinted: 0,
+            weights: true,
+        })
+    }
+
+    /// The API server rejects the test for other versions: with 422, or 409 in a race.
+    fn operations(&self) -> Value {
+        let mut operations =
+            vec![json!({"op": "test", "path": "/metadata/resourceVersion", "value": self.version})];
+        if let Some(hints) = &self.hints {
+            let hints: Vec<Value> = serde_json::from_slice(hints).expect("it is a JSON patch");
+            operations.extend(hints);
+        }
+        if self.weights {
+            let path = format!("/metadata/annotations/{}", WEIGHTS.replace('/', "~1"));
+            operations.push(json!({"op": "remove", "path": path}));
+        }
+        Value::Array(operations)
     }
 
     /// Whether the patch was built for this version of the slice.
@@ -57,7 +87,7 @@ impl Removal {
             dry_run,
             ..PatchParams::apply(FIELD_MANAGER)
         };
-        let patch = serde_json::from_slice(&self.patch).expect("it is a JSON patch");
+        let patch = serde_json::from_value(self.operations()).expect("it is a JSON patch");
         let patch = Patch::Json::<()>(patch);
         let patched = objects::<StoredSlice>(client, Some(namespace));
         let patched = call(patched.patch(name, &parameters, &patch)).await?;
@@ -83,7 +113,6 @@ pub fn version_of(slice: &StoredSlice) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
     use zonewise_core::planner::reason::Reason;
 
     use super::*;
@@ -105,7 +134,7 @@ mod tests {
         let removal = removal.expect("there are hints");
         assert_eq!(removal.hinted, 2);
         assert_eq!(
-            serde_json::from_slice::<Value>(&removal.patch).unwrap(),
+            removal.operations(),
             json!([
                 {"op": "test", "path": "/metadata/resourceVersion", "value": "7"},
                 {"op": "remove", "path": "/endpoints/0/hints"},

@@ -30,10 +30,7 @@ pub(super) fn report(
         let more = slices.len() - named.len();
         anstream::eprintln!("  and {more} more; the command below lists all with --dry-run");
     }
-    let connection = match args.cluster.given_flags() {
-        flags if flags.is_empty() => flags,
-        flags => format!(", with the same {flags}"),
-    };
+    let connection = super::connection_suffix(args);
     anstream::eprintln!(
         "zonewise may have set them with other settings. Unless another controller needs them, run this{connection}:\n  {}",
         words::printable(&command(scope, ignored_managers))

@@ -5,11 +5,15 @@ use std::process::Command;
 use k8s_openapi::api::admissionregistration::v1::ValidatingWebhookConfiguration;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use kube::api::{Api, DeleteParams, PostParams};
+use kube::ResourceExt as _;
+use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
+use zonewise_core::cluster::annotations::{TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE};
+use zonewise_core::cluster::weights::WEIGHTS;
 
 use super::checks::delete_webhook;
 use super::command::{CommandOutput, run, start, wait};
+use crate::support::control_plane;
 use crate::support::endpoint::{With as _, ready, uneven};
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;
@@ -161,6 +165,69 @@ pub async fn strip_in_mode_off(env: &TestEnv) {
             .contains("there is no Service nothing in namespace strip-off"),
         "{output:?}"
     );
+    ns.delete_pods().await;
+}
+
+pub async fn strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes(env: &TestEnv) {
+    let ns = TestNamespace::begin(env, "strip-handover").await;
+    ns.auto_by_hand("web").await;
+    ns.write("web-1", "web", &uneven()).await;
+    ns.write("web-2", "web", &[]).await;
+    // Kubernetes falls back from each of these settings to the next.
+    let annotations = json!({TOPOLOGY_AWARE_HINTS: "auto", TOPOLOGY_MODE: "Auto"});
+    let annotated = json!({"metadata": {"annotations": annotations}});
+    ns.service(&service("near", &[annotated, traffic("PreferSameZone")]))
+        .await;
+    ns.pods("near", &[("node-a", 2), ("node-b", 2), ("node-c", 2)])
+        .await;
+    ns.slices_with_ready("near", 6).await;
+    without_webhook(&ns, "web").await;
+    let weights = json!({"metadata": {"annotations": {WEIGHTS: "2026-01-01T00:00:00Z zone-a=1"}}});
+    for name in ["web-1", "web-2"] {
+        let patch = Patch::Merge(&weights);
+        let patched = ns
+            .api::<EndpointSlice>()
+            .patch(name, &PatchParams::default(), &patch)
+            .await;
+        assert!(
+            patched
+                .expect("it is patched")
+                .annotations()
+                .contains_key(WEIGHTS)
+        );
+    }
+
+    let output = strip(&ns, &["--yes"]).await;
+    assert_eq!(output.code, Some(0), "{output:?}");
+    let by_hand = ns.slices("web").await;
+    slices::assert_unhinted(&by_hand);
+    for slice in &by_hand {
+        assert_eq!(slice.annotations().get(WEIGHTS), None, "{output:?}");
+    }
+    eventually(
+        "Kubernetes hints the Service",
+        async || match slices::unhinted(&ns.slices("near").await) {
+            Ok(()) => Err("it has no hints".to_owned()),
+            Err(_) => Ok(()),
+        },
+    )
+    .await;
+
+    for arguments in output
+        .err
+        .lines()
+        .filter_map(|it| it.strip_prefix("  kubectl "))
+    {
+        let mut kubectl = Command::new(control_plane::program());
+        kubectl.arg("kubectl").env("KUBECONFIG", env.kubeconfig());
+        kubectl.args(shlex::split(arguments).expect("it is a command line"));
+        let applied = tokio::task::block_in_place(|| kubectl.output()).expect("kubectl runs");
+        assert!(applied.status.success(), "{applied:?}");
+    }
+    eventually("Kubernetes removes its hints", async || {
+        slices::unhinted(&ns.slices("near").await)
+    })
+    .await;
     ns.delete_pods().await;
 }
 
