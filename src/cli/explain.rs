@@ -455,12 +455,19 @@ async fn explain_live(args: &ExplainArgs) -> Result<(), Failure> {
     } else {
         Some(replica.services(&filter, Detail::Full).await?)
     };
-    let explained = if let Some(records) = records.filter(|it| !args.needs_causes(&filter, it)) {
+    let explained = if let Some(mut records) = records.filter(|it| !args.needs_causes(&filter, it))
+    {
+        for record in &mut records {
+            live::explain_unmeasured(&replica.summary.totals, &mut record.row);
+        }
         let report = live::report(replica.summary, records, &filter, args.sort(), |it| &it.row);
         args.show_full(report, &if_empty, basis)
     } else {
         let all = with_all_gains(&filter);
-        let rows = replica.services(&all, Detail::Gains).await?;
+        let mut rows = replica.services(&all, Detail::Gains).await?;
+        for row in &mut rows {
+            live::explain_unmeasured(&replica.summary.totals, row);
+        }
         let report = live::report(replica.summary, rows, &all, args.sort(), |row| row);
         args.show_list(report, &filter, &if_empty, mode, basis)
     };

@@ -7,7 +7,9 @@ use crate::cli::Failure;
 use crate::replicas::live::LiveReplica;
 use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::ReplicaSummary;
-use zonewise_core::report::{Filter, Report, SCHEMA_VERSION, ServiceRow, Sort, Totals};
+use zonewise_core::report::{
+    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServiceRow, Sort, Totals,
+};
 
 /// Returns the names of the requested Services. If a name or namespace is not found, reads all Services to suggest an
 /// alternative.
@@ -36,6 +38,23 @@ async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, 
     Ok(names)
 }
 
+/// Gives a reason to a Service with hints that the leader does not measure, although it measures others. `totals` are the leader's.
+pub(super) fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
+    if totals.measured.is_none() || row.measured.is_some() {
+        return;
+    }
+    let why = match row.category {
+        Category::LeftToKubernetes => "the leader measures only opted-in Services",
+        Category::Hinted => "the leader has no sample",
+        _ => return,
+    };
+    row.measured = Some(Arc::new(MeasuredReport {
+        why: Some(format!("{why}, but explain without --live takes a sample").into()),
+        reason: Some("NotMeasured".into()),
+        ..MeasuredReport::default()
+    }));
+}
+
 pub(super) fn report<S>(
     summary: ReplicaSummary,
     mut services: Vec<S>,
@@ -51,5 +70,48 @@ pub(super) fn report<S>(
         opted_in_services: summary.opted_in_services,
         totals: Totals::of(services.iter().map(row)),
         services,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zonewise_core::cluster::files::Objects;
+    use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::report::{Depth, Reporter};
+    use zonewise_core::settings::Settings;
+
+    use super::*;
+    use crate::builders::{Build as _, service};
+    use crate::cli::render;
+
+    #[test]
+    fn a_dash_beside_measured_loads_has_a_reason() {
+        let mut objects = Objects::read(&["examples/cluster.yaml".into()]).unwrap();
+        let near = service("near").distribution("PreferSameZone");
+        objects
+            .add_text("near".as_ref(), &near.to_string())
+            .unwrap();
+        let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
+        let (cluster, settings) = (writer.cluster(), Settings::default());
+        let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
+        let mut rows = ["shop/near", "shop/web"].map(|name| reporter.rows(name).remove(0));
+        explain_unmeasured(&Totals::of(rows.iter()), &mut rows[0]);
+        assert_eq!(rows[0].measured, None, "the leader measures nothing");
+
+        rows[1].measured = Some(Arc::new(MeasuredReport {
+            worst_overload: Some(0.1),
+            ..MeasuredReport::default()
+        }));
+        let totals = Totals::of(rows.iter());
+        for row in &mut rows {
+            explain_unmeasured(&totals, row);
+        }
+        assert_eq!(rows[1].measured_overload(), Some(0.1));
+        let why = rows[0].measured.as_ref().and_then(|it| it.why.as_deref());
+        let mut out = Vec::new();
+        render::rows(&mut out, &rows, 200).unwrap();
+        let text = String::from_utf8(out).unwrap();
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains(why.unwrap()), "{text}");
     }
 }

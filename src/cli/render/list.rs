@@ -1,6 +1,6 @@
 //! Prints one line for each Service. In a pipe, lines are never cut or wrapped.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io::{self, Write};
 
 use super::placement::sentence;
@@ -68,6 +68,9 @@ pub(in crate::cli) fn rows(
         notes.push("drifted: only a running zonewise writes its decision.".to_owned());
     }
     notes.extend(load_legend(&table));
+    if table.has("MEASURED") {
+        notes.extend(unmeasured(rows));
+    }
     if !hidden.is_empty() {
         notes.push(format!(
             "A wider terminal also shows {}.",
@@ -75,6 +78,26 @@ pub(in crate::cli) fn rows(
         ));
     }
     wrapped(out, DIM, &notes.join(" "))
+}
+
+/// A sentence for each reason why Services with hints have no measured load.
+fn unmeasured(rows: &[ServiceRow]) -> Vec<String> {
+    let mut by_reason: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for row in rows {
+        let has_hints = matches!(row.category, Category::Hinted | Category::LeftToKubernetes);
+        let why = row.measured.as_ref().and_then(|it| it.why.as_deref());
+        if let Some(why) = why
+            && has_hints
+            && row.measured_overload().is_none()
+        {
+            by_reason.entry(why).or_default().insert(service_name(row));
+        }
+    }
+    let sentence = |(why, names): (&str, BTreeSet<String>)| {
+        let names = words::short_list(&Vec::from_iter(names));
+        format!("No measured load for {names}: {why}.")
+    };
+    by_reason.into_iter().map(sentence).collect()
 }
 
 fn load_legend<T>(table: &Table<'_, T>) -> Option<String> {
