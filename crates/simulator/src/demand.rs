@@ -1,5 +1,6 @@
 //! Plays Services whose true traffic is known, and compares weights from capacity with weights from measured load.
 
+mod connections;
 mod day;
 mod outcome;
 mod population;
@@ -42,6 +43,8 @@ pub enum Scenario {
     Moving,
     /// Like callers, but each Service calls a second, which calls a third
     Chain,
+    /// Each Service has two pods in each zone. After an hour like cpu, the clients of all send 3:1:1, then 1:1:3, then 45:8:8
+    Together,
     /// Like cpu, but after half the time the pods of one zone stop working and stay Ready
     DeadZone,
     /// Like dead-zone, but the clients leave that zone too
@@ -62,6 +65,9 @@ pub struct Model {
     pub bias: f64,
     /// The standard deviation of each sample's factor.
     pub noise: f64,
+    /// How many minutes a connection lasts; `None` for the scenario's default.
+    #[serde(rename = "connectionMinutes")]
+    pub connection_minutes: Option<usize>,
     /// Whether to fill [`Outcome::windows`].
     #[serde(skip)]
     pub lists_windows: bool,
@@ -79,7 +85,7 @@ pub fn compare(scenario: Scenario, model: Model, config: &ReplayConfig) -> [Outc
     let chains = model.services.div_ceil(scenario.chain_length());
     let seeds: Vec<u64> = (0..chains).map(|_| random.next()).collect();
     let size = (WINDOWS_PER_CLUSTER / model.windows).min(CHAINS_PER_CLUSTER);
-    let [mut capacity, mut load] = [Tally::new(model), Tally::new(model)];
+    let [mut capacity, mut load] = [(); 2].map(|()| Tally::new(scenario, model));
     for seeds in seeds.chunks(size) {
         let [by_capacity, by_load] = [WeightsFrom::Capacity, WeightsFrom::Load].map(|it| {
             let mut config = config.clone();
@@ -138,6 +144,11 @@ impl Scenario {
     fn chain_length(self) -> usize {
         if self == Self::Chain { 3 } else { 1 }
     }
+
+    /// The day has pools that are recycled each minute. In the other scenarios, each request has a new connection.
+    fn connection_minutes(self) -> usize {
+        usize::from(self == Self::Day)
+    }
 }
 
 /// The first Service gets the scenario's demand. Each other one is called by the pods of the one before.
@@ -159,18 +170,21 @@ impl Chain {
             let day = Day::new(&mut random, model);
             (vec![day.pods(0)], World::Day(day))
         } else {
-            let all = (0..scenario.chain_length()).map(|_| Steady::new(&mut random, model));
+            let all = (0..scenario.chain_length()).map(|_| Steady::new(scenario, &mut random, model));
             let all: Vec<Steady> = all.collect();
             (
                 all.iter().map(Steady::pods).collect(),
                 World::Steady(all, Window::default()),
             )
         };
+        let lifetime = model
+            .connection_minutes
+            .unwrap_or(scenario.connection_minutes());
         Self {
             services: pods
                 .iter()
                 .zip(0..)
-                .map(|(pods, link)| Played::new(seed ^ link, pods, config))
+                .map(|(pods, link)| Played::new(seed ^ link, pods, lifetime, config))
                 .collect(),
             world,
             random,
@@ -212,6 +226,7 @@ mod tests {
             idle: 0.2,
             bias: 0.05,
             noise: 0.1,
+            connection_minutes: None,
             lists_windows: false,
         };
         compare(scenario, model, &ReplayConfig::with_slice_size(100))

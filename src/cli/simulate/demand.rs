@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use clap::builder::RangedU64ValueParser;
 use serde::Serialize;
 
 use crate::cli::render::{self, Output};
@@ -32,6 +33,9 @@ pub(super) struct DemandArgs {
     /// How much a pod's samples differ for the same traffic, as a standard deviation
     #[arg(long, default_value = "0.1", requires = "demand", value_name = "FRACTION", value_parser = values::fraction, allow_negative_numbers = true)]
     noise: f64,
+    /// Minutes that a connection lasts, and so ignores new hints; 1 in the scenario day, otherwise 0
+    #[arg(long, requires = "demand", value_name = "NUMBER", value_parser = RangedU64ValueParser::<usize>::new().range(..=100_000), allow_negative_numbers = true)]
+    connection_minutes: Option<usize>,
     /// Add each window to the JSON, so that `make simulate-bench` can judge other routers on it
     #[arg(long, hide = true, requires = "demand")]
     list_windows: bool,
@@ -74,6 +78,7 @@ pub(super) fn run(
         idle: args.idle,
         bias: args.bias,
         noise: args.noise,
+        connection_minutes: args.connection_minutes,
         lists_windows: args.list_windows,
     };
     let scenarios = args.demand.iter().map(|&scenario| {

@@ -25,9 +25,6 @@ const MOVING: f64 = 0.3;
 const OUTAGES: f64 = 0.2;
 const HOT: f64 = 0.05;
 
-/// The share of the connections that outlive a minute, and so ignore new hints.
-const STICKY: f64 = 0.3;
-
 /// A new pod burns one more unit of CPU, which decays with this many minutes.
 const WARMING: f64 = 1.5;
 
@@ -46,8 +43,8 @@ pub(super) struct Day {
     outage: Option<Outage>,
     model: Model,
     is_hot: bool,
-    /// For each running pod: its lasting factor on the CPU, and its share of each zone's connections.
-    running: BTreeMap<u32, (f64, Demand)>,
+    /// Each running pod's lasting factor on the CPU.
+    biases: BTreeMap<u32, f64>,
 }
 
 impl Day {
@@ -79,7 +76,7 @@ impl Day {
             outage,
             model: Model { idle, ..model },
             is_hot: random.fraction() < HOT,
-            running: BTreeMap::new(),
+            biases: BTreeMap::new(),
         }
     }
 
@@ -110,24 +107,17 @@ impl Day {
             .filter(|it| it.minutes.contains(&minute))
             .map(|it| it.zone);
         let split = service.route(population::shares(demand), dead);
-        self.running.retain(|number, _| split.contains_key(number));
-        let mut free = [1.0; ZONES.len()];
-        for (_, connections) in self.running.values_mut() {
-            for (connections, free) in connections.iter_mut().zip(&mut free) {
-                *connections *= STICKY;
-                *free -= *connections;
-            }
-        }
+        self.biases.retain(|number, _| split.contains_key(number));
         let Model {
             idle, bias, noise, ..
         } = self.model;
         let readings = pods.iter().enumerate().map(|(index, pod)| {
-            let new = || (random.factor(bias), Demand::default());
-            let (bias, connections) = self.running.entry(pod.number).or_insert_with(new);
+            let known = self.biases.entry(pod.number);
+            let bias = known.or_insert_with(|| random.factor(bias));
             let mut work = 0.0;
-            for zone in 0..ZONES.len() {
-                connections[zone] += split[&pod.number][zone] * free[zone];
-                work += connections[zone] * demand[zone] * f64::from(dead != Some(pod.zone));
+            if dead != Some(pod.zone) {
+                let parts = split[&pod.number].iter().zip(demand);
+                work = parts.map(|(part, sent)| part * sent).sum();
             }
             let warming = pod
                 .born

@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::day::WARM_UP;
 use super::population::{Demand, ZONES};
 use super::service::{Played, Truth};
-use super::{Model, float};
+use super::{Model, Scenario, float};
 use zonewise_core::planner::counts::ratio;
 
 /// How many windows pass before the peak is taken, so that it does not show the starting weights.
@@ -19,7 +19,7 @@ pub struct Outcome {
     pub above_20: f64,
     pub above_35: f64,
     pub above_50: f64,
-    /// The mean over the Services.
+    /// The mean over the Services. For the day, this and the next are also means over the windows after the first hour.
     pub in_zone_share: f64,
     /// The mean share of the traffic that reaches the last zone, which is the dead or slow one.
     pub share_into_last_zone: f64,
@@ -71,6 +71,7 @@ impl Member {
 #[derive(Default)]
 pub(super) struct Tally {
     sums: Outcome,
+    is_day: bool,
     windows_above_35: Quotient,
     windows_harmed: Quotient,
     in_zone_of_limit: Quotient,
@@ -95,8 +96,11 @@ impl Quotient {
 }
 
 impl Tally {
-    pub(super) fn new(model: Model) -> Self {
-        let mut tally = Self::default();
+    pub(super) fn new(scenario: Scenario, model: Model) -> Self {
+        let mut tally = Self {
+            is_day: scenario == Scenario::Day,
+            ..Self::default()
+        };
         tally.sums.windows = model.lists_windows.then(Vec::new);
         tally
     }
@@ -111,8 +115,15 @@ impl Tally {
         sums.above_20 += above(&last, 0.2);
         sums.above_35 += above(&last, 0.35);
         sums.above_50 += above(&last, 0.5);
-        sums.in_zone_share += last.in_zone;
-        sums.share_into_last_zone += last.received[ZONES.len() - 1];
+        // A day never comes to rest, so its last window is no result.
+        let results = match service.truths.get(WARM_UP..) {
+            Some(after_warm_up @ [_, ..]) if self.is_day => after_warm_up,
+            _ => std::slice::from_ref(&last),
+        };
+        for truth in results {
+            sums.in_zone_share += truth.in_zone / float(results.len());
+            sums.share_into_last_zone += truth.received[ZONES.len() - 1] / float(results.len());
+        }
         let later = service
             .truths
             .iter()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
+use super::connections::{Connections, Split};
 use super::float;
 use super::population::{Demand, ZONES};
 use crate::ReplayConfig;
@@ -18,6 +19,10 @@ use zonewise_core::planner::heuristic::Heuristic;
 
 pub(super) const WINDOW: SignedDuration = SignedDuration::from_mins(1);
 
+/// As with metrics-server, a sample covers 15 s of the window, and is 15 s old when the leader reads it.
+const SAMPLE: SignedDuration = SignedDuration::from_secs(15);
+const SAMPLE_AGE: SignedDuration = SignedDuration::from_secs(15);
+
 /// The cores of a pod whose CPU is 1.
 const CORES: f64 = 0.25;
 
@@ -27,9 +32,6 @@ pub(super) struct PlacedPod {
     /// An index into [`ZONES`].
     pub zone: usize,
 }
-
-/// For each pod, the share of each zone's new connections that it gets.
-pub(super) type Split = BTreeMap<u32, Demand>;
 
 /// The CPU of a pod in one window.
 pub(super) struct Reading {
@@ -43,9 +45,9 @@ pub(super) struct Played {
     id: u64,
     simulator: Simulator,
     pub tracker: Tracker,
-    /// The endpoints in the last window, and their split.
+    /// The endpoints in the last window.
     endpoints: Vec<SliceEndpoint>,
-    split: Split,
+    connections: Connections,
     /// Of each window.
     pub truths: Vec<Truth>,
     /// The windows in which a pod that was already running had other hints.
@@ -67,7 +69,8 @@ pub(super) struct Truth {
 }
 
 impl Played {
-    pub(super) fn new(id: u64, pods: &[PlacedPod], config: &ReplayConfig) -> Self {
+    /// A connection lasts `lifetime` minutes.
+    pub(super) fn new(id: u64, pods: &[PlacedPod], lifetime: usize, config: &ReplayConfig) -> Self {
         let nodes = ZONES.map(|(zone, cpu)| SimulatedNode {
             node: zone.into(),
             zone: zone.into(),
@@ -91,7 +94,7 @@ impl Played {
             simulator,
             tracker: Tracker::default(),
             endpoints: Vec::new(),
-            split: Split::new(),
+            connections: Connections::new(lifetime),
             truths: Vec::new(),
             plan_changes: 0,
             is_held: false,
@@ -100,12 +103,12 @@ impl Played {
 
     /// Replaces, adds and removes pods one by one.
     pub(super) fn set_pods(&mut self, pods: &[PlacedPod]) {
+        let running = self.connections.newest().expect("a window was played");
         let mut added = pods
             .iter()
-            .filter(|it| !self.split.contains_key(&it.number))
+            .filter(|it| !running.contains_key(&it.number))
             .map(|it| pod(self.id, *it));
-        let gone = self
-            .split
+        let gone = running
             .keys()
             .filter(|old| pods.iter().all(|it| it.number != **old));
         let mut gone = gone.map(|number| name(self.id, *number));
@@ -120,8 +123,10 @@ impl Played {
         }
     }
 
-    /// Begins a window in which the zones send these shares, and records its truth.
-    pub(super) fn route(&mut self, demand: Demand, dead: Option<usize>) -> &Split {
+    /// Begins a window in which the zones send these shares, and records its truth. Returns the connections that are open
+    /// while the pods are sampled.
+    pub(super) fn route(&mut self, demand: Demand, dead: Option<usize>) -> Split {
+        let minute = self.truths.len();
         if !self.simulator.endpoints().eq(&self.endpoints) {
             let endpoints: Vec<SliceEndpoint> = self.simulator.endpoints().cloned().collect();
             let differs = |new: &SliceEndpoint| {
@@ -130,15 +135,18 @@ impl Played {
                     .any(|old| old.ip == new.ip && old.hints != new.hints)
             };
             self.plan_changes += u64::from(endpoints.iter().any(differs));
-            (self.split, self.endpoints) = (split(&endpoints), endpoints);
+            self.connections.route(minute, split(&endpoints));
+            self.endpoints = endpoints;
         }
+        let new_connections = self.connections.newest().expect("a Service has pods");
         let mut truth = Truth {
             demand,
             dead,
             ..Truth::default()
         };
         for endpoint in &self.endpoints {
-            let (home, parts) = (home(endpoint), self.split[&number(endpoint)]);
+            let home = home(endpoint);
+            let parts = new_connections[&number(endpoint)];
             let share: f64 = parts
                 .iter()
                 .zip(demand)
@@ -152,7 +160,8 @@ impl Played {
                 .max(share * float(self.endpoints.len()) - 1.0);
         }
         self.truths.push(truth);
-        &self.split
+        let middle_of_sample = (WINDOW - SAMPLE_AGE - SAMPLE / 2).div_duration_f64(WINDOW);
+        self.connections.open_at(float(minute) + middle_of_sample)
     }
 
     /// Ends the window at `now`, as the leader would.
@@ -160,8 +169,8 @@ impl Played {
         let samples = readings.iter().map(|it| Sample {
             pod: name(self.id, it.pod).into(),
             load: CORES * it.cpu,
-            from: now - WINDOW,
-            to: now,
+            from: now - SAMPLE_AGE - SAMPLE,
+            to: now - SAMPLE_AGE,
             revision: Some(Revision::new("pod", &it.template.to_string())),
         });
         let samples = Samples::new(samples, IDLE_CORES);

@@ -1,11 +1,15 @@
 //! Services whose pods never change. Each scenario shows one effect.
 
+use super::day::WARM_UP;
 use super::population::{self, Demand, ZONES};
 use super::service::{PlacedPod, Played, Reading};
 use super::{Model, Scenario};
 use crate::random::SplitMix64;
 
 const LAST_ZONE: usize = ZONES.len() - 1;
+
+/// The requests of each zone in the phases of [`Scenario::Together`], as in `make bench-nodes`.
+const PHASES: [Demand; 3] = [[30., 10., 10.], [10., 10., 30.], [45., 8., 8.]];
 
 pub(super) struct Steady {
     /// The zone of each pod, and its lasting factor on the CPU.
@@ -14,9 +18,13 @@ pub(super) struct Steady {
 }
 
 impl Steady {
-    pub(super) fn new(random: &mut SplitMix64, model: Model) -> Self {
-        let zones = population::workload(random).into_iter();
+    pub(super) fn new(scenario: Scenario, random: &mut SplitMix64, model: Model) -> Self {
+        let zones = match scenario {
+            Scenario::Together => vec![0, 0, 1, 1, 2, 2],
+            _ => population::workload(random),
+        };
         let pods = zones
+            .into_iter()
             .map(|zone| (zone, random.factor(model.bias)))
             .collect();
         Self { pods, model }
@@ -81,6 +89,10 @@ impl Window {
             }
             Scenario::Moving if moves => population::callers(random),
             Scenario::Callers | Scenario::Chain | Scenario::Moving => self.demand,
+            Scenario::Together if number >= WARM_UP => {
+                let phase = (number - WARM_UP) * PHASES.len() / (windows - WARM_UP);
+                population::shares(PHASES[phase])
+            }
             Scenario::LostZone if is_late => population::without(population::by_cpu(), LAST_ZONE),
             _ => population::by_cpu(),
         };

@@ -1,0 +1,106 @@
+//! The connections that carry a Service's requests. Hints route only new connections, so the load follows them late.
+//!
+//! Every connection lasts equally long, and their ages are spread evenly. Example: with a lifetime of five minutes, a
+//! fifth of the requests follows new hints after one minute.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use super::float;
+use super::population::Demand;
+
+/// For each pod, the share of each zone's connections that it gets.
+pub(super) type Split = BTreeMap<u32, Demand>;
+
+pub(super) struct Connections {
+    /// In minutes. With 0, each request has a connection of its own.
+    lifetime: f64,
+    /// How new connections were split, the newest first, and since which minute. The last is older than every connection.
+    splits: VecDeque<(f64, Split)>,
+}
+
+impl Connections {
+    pub(super) fn new(lifetime: usize) -> Self {
+        Self {
+            lifetime: float(lifetime),
+            splits: VecDeque::new(),
+        }
+    }
+
+    /// From the start of `minute` on, new connections follow `split`.
+    pub(super) fn route(&mut self, minute: usize, split: Split) {
+        let now = float(minute);
+        let oldest_opened = now - self.lifetime;
+        if let Some(last) = self.splits.iter().position(|it| it.0 <= oldest_opened) {
+            self.splits.truncate(last + 1);
+        }
+        let since = if self.splits.is_empty() {
+            f64::NEG_INFINITY
+        } else {
+            now
+        };
+        self.splits.push_front((since, split));
+    }
+
+    /// How new connections are split.
+    pub(super) fn newest(&self) -> Option<&Split> {
+        self.splits.front().map(|(_, split)| split)
+    }
+
+    /// How the connections that are open at `time` are split.
+    pub(super) fn open_at(&self, time: f64) -> Split {
+        let newest = self.newest().cloned().unwrap_or_default();
+        if self.lifetime == 0.0 {
+            return newest;
+        }
+        let mut open: Split = newest.keys().map(|pod| (*pod, Demand::default())).collect();
+        // The connections of a pod that is gone are opened again, like new ones.
+        let mut reopened = Demand::default();
+        let mut until = time;
+        for (since, split) in &self.splits {
+            let from = since.max(time - self.lifetime);
+            let share = (until - from) / self.lifetime;
+            until = from;
+            for (pod, parts) in split {
+                let sums = open.get_mut(pod).unwrap_or(&mut reopened);
+                for (sum, part) in sums.iter_mut().zip(parts) {
+                    *sum += share * part;
+                }
+            }
+        }
+        for (pod, sums) in &mut open {
+            for (zone, sum) in sums.iter_mut().enumerate() {
+                *sum += reopened[zone] * newest[pod][zone];
+            }
+        }
+        open
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// All connections of zone a go to this pod, and all others to pod 0.
+    fn to_pod(pod: u32) -> Split {
+        let mut split = Split::from([(0, [0.0, 1.0, 1.0]), (1, [0.0; 3])]);
+        split.entry(pod).or_default()[0] = 1.0;
+        split
+    }
+
+    #[test]
+    fn connections_follow_new_hints_evenly_over_their_lifetime() {
+        let mut connections = Connections::new(4);
+        connections.route(0, to_pod(0));
+        connections.route(2, to_pod(1));
+        let moved = [2.0, 3.0, 6.0, 9.0].map(|time| connections.open_at(time)[&1][0]);
+        assert_eq!(moved.map(|it| it.to_string()), ["0", "0.25", "1", "1"]);
+    }
+
+    #[test]
+    fn the_connections_of_a_removed_pod_move_at_once() {
+        let mut connections = Connections::new(100);
+        connections.route(0, to_pod(2));
+        connections.route(1, to_pod(1));
+        assert!((connections.open_at(1.5)[&1][0] - 1.0).abs() < 1e-9);
+    }
+}
