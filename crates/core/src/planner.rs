@@ -8,6 +8,7 @@
 //! | [`capacity`] | each zone's capacity, and the nodes that lack a zone or CPU |
 //! | [`regions`] | the region of each zone, and the load of each region |
 //! | [`allocation`] | how many endpoints a zone needs under the overload threshold |
+//! | `floor` | how many endpoints a zone keeps under learned weights |
 //! | [`auto`] | the Auto heuristic: how many endpoints serve each zone |
 //! | [`plan`] | assigns one zone hint to each endpoint |
 //! | [`heuristic`] | the list of heuristics |
@@ -35,6 +36,7 @@ pub mod counts;
 pub mod decimal;
 pub(crate) mod entries;
 pub mod evaluation;
+pub(crate) mod floor;
 pub mod heuristic;
 pub mod keep;
 pub mod kube_proxy;

@@ -7,6 +7,8 @@ use super::heuristics::strategy;
 use super::merge::{Merged, Port};
 use super::overloaded;
 use crate::cluster::slice::{HintSet, SliceRecord};
+use crate::planner::counts::count;
+use crate::planner::evaluation::Evaluation;
 use crate::planner::kube_proxy::follows_hints;
 use crate::planner::zone_set::ZoneSet;
 
@@ -28,7 +30,7 @@ enum Coverage {
     Ambiguous,
 }
 
-/// Whether the ceiling holds on `port` after `write`, whichever duplicates kube-proxy picks.
+/// Whether the ceiling and the floor hold on `port` after `write`, whichever duplicates kube-proxy picks.
 ///
 /// An endpoint is *absent* if kube-proxy picks its unready duplicate. The check runs with all such endpoints, with each
 /// one alone, and with none. To be safe, absent endpoints still count toward the average, which lowers the ceiling.
@@ -129,6 +131,20 @@ fn meets_ceiling(merged: &Merged<'_>, port: &Port<'_>, serving: &[Option<Coverag
     let evaluation = merged.evaluate(port.members.iter().copied().zip(hints.iter().copied()));
     (!rules.names_every_zone || evaluation.names_every_zone())
         && evaluation.holds(rules.heuristic, rules.threshold)
+        && meets_floor(merged, port, &evaluation)
+}
+
+fn meets_floor(merged: &Merged<'_>, port: &Port<'_>, hints: &Evaluation<'_>) -> bool {
+    let floor = &merged.zones.floor;
+    match merged.zones.regions() {
+        Some(regions) if !floor.is_none() => {
+            let members = merged.set.members();
+            let located = port.members.iter().filter_map(|it| members[*it].region);
+            let endpoints = count(located, regions.names.len());
+            floor.holds_in_regions(hints, |region| endpoints[region])
+        }
+        _ => floor.holds(hints),
+    }
 }
 
 /// `None` if the backend has no hint.

@@ -249,6 +249,10 @@ pub(super) fn usable_zones<'a>(
     if zones.weights.iter().all(|weight| *weight == 0) {
         return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
     }
+    let stored = snapshot.weights.as_ref();
+    if stored.is_some_and(|it| params.has_learned(it)) {
+        return Ok(zones.with_floor(params.threshold));
+    }
     Ok(zones)
 }
 

@@ -7,8 +7,10 @@ use super::snapshot::EndpointZone;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::HintSet;
 use crate::cluster::store::MeasuredCapacity;
+use crate::planner::allocation::Threshold;
 use crate::planner::auto::Origin;
 use crate::planner::capacity::Zone;
+use crate::planner::floor::Floor;
 use crate::planner::regions::Regions;
 use crate::planner::zone_set::ZoneSet;
 use crate::planner::zone_weights::ZoneWeights;
@@ -19,6 +21,8 @@ pub struct Zones<'a> {
     capacity: &'a MeasuredCapacity,
     /// Each zone's capacity, or its weight in `zonewise.dev/zone-weights`; 0 for a zone without traffic.
     pub weights: Cow<'a, [u64]>,
+    /// It demands nothing unless the weights are learned.
+    pub(super) floor: Floor,
     /// Set for the zones of one region, which are numbered from 0: the number of each in the cluster, ascending.
     in_cluster: Option<Vec<u16>>,
 }
@@ -38,8 +42,25 @@ impl<'a> Zones<'a> {
         Self {
             capacity,
             weights,
+            floor: Floor::default(),
             in_cluster: None,
         }
+    }
+
+    /// Adds the floor that learned weights need.
+    pub(super) fn with_floor(mut self, threshold: Threshold) -> Self {
+        let capacity = &self.capacity.weights;
+        self.floor = Floor::new(capacity, self.regions(), threshold);
+        // A zone can be newer than the weights. It then uses all endpoints, which is safe in one region. With several, it
+        // needs some weight to be planned within its region.
+        if self.regions().is_some() {
+            for (weight, capacity) in self.weights.to_mut().iter_mut().zip(capacity) {
+                if *weight == 0 && *capacity > 0 {
+                    *weight = 1;
+                }
+            }
+        }
+        self
     }
 
     /// The same zones, with no traffic from those that `is_dropped` marks by number.
@@ -49,6 +70,7 @@ impl<'a> Zones<'a> {
         Self {
             capacity: self.capacity,
             weights: weights.collect(),
+            floor: self.floor.without(is_dropped, self.regions()),
             in_cluster: self.in_cluster.clone(),
         }
     }
@@ -125,6 +147,7 @@ impl<'a> Zones<'a> {
                 .iter()
                 .map(|zone| self.weights[usize::from(*zone)])
                 .collect(),
+            floor: self.floor.of_zones(&numbers),
             in_cluster: Some(numbers),
         };
         numbers.into_iter().map(zones).collect()

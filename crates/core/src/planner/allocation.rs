@@ -7,6 +7,7 @@ use strum::{IntoStaticStr, VariantNames};
 
 use super::counts::{gcd, ratio};
 use super::decimal;
+use super::floor::Floor;
 use super::ranking::Ranking;
 
 /// The overload threshold: how far above the average an endpoint may be loaded, as an exact fraction of the average.
@@ -188,6 +189,16 @@ impl Needs {
     /// # Panics
     /// If all weights are zero.
     pub fn new(weights: &[u64], endpoints: u32, threshold: Threshold) -> Result<Self, Shortfall> {
+        Self::with_floor(weights, endpoints, threshold, &Floor::default())
+    }
+
+    /// Like [`Self::new`], but no zone with weight has a minimum below its floor.
+    pub(super) fn with_floor(
+        weights: &[u64],
+        endpoints: u32,
+        threshold: Threshold,
+        floor: &Floor,
+    ) -> Result<Self, Shortfall> {
         let total: u64 = weights.iter().sum();
         assert!(total > 0, "shares need capacity");
         let short = |kind| Shortfall {
@@ -201,10 +212,12 @@ impl Needs {
         if (endpoints as usize) < zones {
             return Err(short(ShortfallKind::Endpoints));
         }
-        let minimum: Box<[u32]> = weights
-            .iter()
-            .map(|&w| minimum(w, total, endpoints, threshold))
-            .collect();
+        let minimum_of = |zone: usize| match weights[zone] {
+            // No hint names such a zone, so it uses all endpoints.
+            0 => 0,
+            weight => minimum(weight, total, endpoints, threshold).max(floor.of(zone, endpoints)),
+        };
+        let minimum: Box<[u32]> = (0..weights.len()).map(minimum_of).collect();
         let needed: u64 = minimum.iter().map(|&m| u64::from(m)).sum();
         if needed > u64::from(endpoints) {
             return Err(short(ShortfallKind::Minima { needed }));

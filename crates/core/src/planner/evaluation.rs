@@ -209,6 +209,14 @@ impl<'a> Evaluation<'a> {
         self.zones[usize::from(zone)].own
     }
 
+    /// How many endpoints the clients of `zone` use.
+    pub(super) fn serving(&self, zone: usize) -> u32 {
+        match self.zones[zone].named_by {
+            0 => self.endpoints,
+            named_by => named_by,
+        }
+    }
+
     /// Whether the guarantee holds. Auto checks each zone's minimum number of endpoints, as Kubernetes does; the other
     /// heuristics check the loads. After [`Self::with_regions`], all check the loads, and traffic must stay in its region.
     pub fn holds(&self, heuristic: Heuristic, threshold: Threshold) -> bool {

@@ -32,6 +32,7 @@ mod single;
 use super::allocation::Threshold;
 use super::auto::Origin;
 use super::evaluation::Evaluation;
+use super::floor::Floor;
 use super::keep::KeepRules;
 use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
@@ -102,7 +103,7 @@ pub fn plan(
     keep: KeepRules,
     endpoints: &[OverlapEndpoint],
 ) -> Result<Plan, PlanError> {
-    OverlapPlanner::new(weights, threshold, endpoints)?.plan(keep)
+    plan_with(weights, threshold, keep, Limits::default(), endpoints)
 }
 
 /// Like [`plan`], but the hints name every zone with a weight above zero. A zone that no hint names would use endpoints
@@ -116,7 +117,28 @@ pub fn plan_region(
     keep: KeepRules,
     endpoints: &[OverlapEndpoint],
 ) -> Result<Plan, PlanError> {
-    let mut planner = OverlapPlanner::new(weights, threshold, endpoints)?;
-    planner.names_every_zone = true;
-    planner.plan(keep)
+    let limits = Limits {
+        names_every_zone: true,
+        ..Limits::default()
+    };
+    plan_with(weights, threshold, keep, limits, endpoints)
+}
+
+/// What a plan must do besides meeting the ceiling.
+#[derive(Default)]
+pub(crate) struct Limits {
+    /// See [`plan_region`].
+    pub names_every_zone: bool,
+    pub floor: Floor,
+}
+
+/// Like [`plan`], within `limits`.
+pub(crate) fn plan_with(
+    weights: &[u64],
+    threshold: Threshold,
+    keep: KeepRules,
+    limits: Limits,
+    endpoints: &[OverlapEndpoint],
+) -> Result<Plan, PlanError> {
+    OverlapPlanner::new(weights, threshold, limits, endpoints)?.plan(keep)
 }

@@ -10,6 +10,7 @@ use super::allocation::{Needs, Shortfall, Threshold};
 use super::auto::{self, Origin};
 use super::counts::{ROUNDING, count};
 use super::evaluation::quality_of_counts;
+use super::floor::Floor;
 use super::keep::{KeepRules, Quality};
 
 /// The index of the zone that each endpoint serves, in input order.
@@ -95,8 +96,20 @@ impl<'a> Planner<'a> {
         free: &'a [Endpoint],
         fixed: &'a Fixed,
     ) -> Result<Self, Shortfall> {
+        Self::with_floor(weights, threshold, &Floor::default(), keep, free, fixed)
+    }
+
+    /// Like [`Self::new`], but each zone also gets its floor.
+    pub(crate) fn with_floor(
+        weights: &[u64],
+        threshold: Threshold,
+        floor: &Floor,
+        keep: KeepRules,
+        free: &'a [Endpoint],
+        fixed: &'a Fixed,
+    ) -> Result<Self, Shortfall> {
         let endpoints = to_count(free.len()).saturating_add(fixed.count());
-        let needs = Needs::new(weights, endpoints, threshold)?;
+        let needs = Needs::with_floor(weights, endpoints, threshold, floor)?;
         let mut own = vec![0; weights.len()];
         for endpoint in free {
             if let Origin::Zone(zone) = endpoint.origin {

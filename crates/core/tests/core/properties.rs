@@ -16,6 +16,7 @@ mod consumers;
 mod convergence;
 mod decisions;
 mod duplicates;
+mod floor;
 mod isolation;
 mod json;
 mod malformed;

@@ -28,7 +28,9 @@ impl Strategy for Auto {
                 }),
             }
         }
-        let planner = Planner::new(weights, rules.threshold, rules.keep, &free, &fixed);
+        let floor = &area.zones.floor;
+        let planner =
+            Planner::with_floor(weights, rules.threshold, floor, rules.keep, &free, &fixed);
         let best = planner.map_err(Reason::Shortfall)?.plans().next();
         let mut best = best.ok_or(BLOCKED)?.into_iter();
         let hint = |it: &Endpoint<'_>| it.fixed.unwrap_or_else(|| best.next().into());

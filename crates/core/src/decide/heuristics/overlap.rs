@@ -5,7 +5,7 @@ use super::auto::Auto;
 use crate::cluster::slice::HintSet;
 use crate::planner::counts::ROUNDING;
 use crate::planner::evaluation::Evaluation;
-use crate::planner::overlap::{self, OverlapEndpoint, PlanError};
+use crate::planner::overlap::{self, Limits, OverlapEndpoint, PlanError};
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 
@@ -24,7 +24,9 @@ impl Strategy for Overlap {
                 .then_some(hints)
                 .ok_or(Reason::NoBetterThanNone { zoneless: None })
         });
-        if !overlap::can_search(endpoints.len()) {
+        // Above a floor, Auto has few endpoints to move. Only shared endpoints can then carry uneven weights.
+        let needs_search = auto.is_err() && !area.zones.floor.is_none();
+        if !overlap::can_search(endpoints.len()) && !needs_search {
             return auto.or_else(or_evenly);
         }
         if let Ok(hints) = &auto
@@ -57,10 +59,13 @@ impl Strategy for Overlap {
         hints: &Evaluation<'_>,
         port: Option<&str>,
     ) -> Result<(), Reason> {
+        let is_accepted = area.accepts(hints);
+        if is_accepted && area.zones.floor.holds(hints) {
+            return Ok(());
+        }
         match port {
-            _ if area.accepts(hints) => Ok(()),
-            Some(port) => Err(area.port_overloaded(hints, port)),
-            None => Err(area.rules.no_overlap(hints.endpoints() as usize)),
+            Some(port) if !is_accepted => Err(area.port_overloaded(hints, port)),
+            _ => Err(area.rules.no_overlap(hints.endpoints() as usize)),
         }
     }
 
@@ -102,13 +107,18 @@ fn search(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, R
         slice: endpoint.slice,
     };
     let input: Vec<OverlapEndpoint> = endpoints.iter().zip(stored).map(input).collect();
-    let plan = if names_every_zone {
-        overlap::plan_region
-    } else {
-        overlap::plan
+    let limits = Limits {
+        names_every_zone,
+        floor: area.zones.floor.clone(),
     };
     let rules = area.rules;
-    match plan(&area.zones.weights, rules.threshold, rules.keep, &input) {
+    match overlap::plan_with(
+        &area.zones.weights,
+        rules.threshold,
+        rules.keep,
+        limits,
+        &input,
+    ) {
         Ok(plan) => Ok(plan.hints),
         Err(PlanError::TooManyZones { zones }) => Err(Reason::TooManyZones { zones }),
         Err(PlanError::NoBetterThanNone) => Err(Reason::NoBetterThanNone { zoneless: None }),

@@ -15,7 +15,7 @@ use super::assignment::{self, Assignee};
 use super::empty_zones;
 use super::population::{self, Group, MAX_ZONES, Population, UNCOUNTED, ZoneMask};
 use super::search::search;
-use super::{OverlapEndpoint, Plan, PlanError};
+use super::{Limits, OverlapEndpoint, Plan, PlanError};
 
 /// The maximum number of search steps for the fresh plan. Searches that keep the current hints have their own budget,
 /// so they can't use up these steps and change the fresh plan.
@@ -35,7 +35,7 @@ pub(super) struct OverlapPlanner<'a> {
     endpoints: &'a [OverlapEndpoint],
     /// Each endpoint's current hints, restricted to the `counted` zones.
     hints: Vec<ZoneSet>,
-    pub(super) names_every_zone: bool,
+    limits: Limits,
     /// The zones without endpoints that use all endpoints in the fresh plan. Kept hints must do the same.
     shared: ZoneMask,
 }
@@ -73,6 +73,7 @@ impl<'a> OverlapPlanner<'a> {
     pub(super) fn new(
         weights: &'a [u64],
         threshold: Threshold,
+        limits: Limits,
         endpoints: &'a [OverlapEndpoint],
     ) -> Result<Self, PlanError> {
         let numbered = (0..).zip(weights).filter(|(_, weight)| **weight > 0);
@@ -91,7 +92,7 @@ impl<'a> OverlapPlanner<'a> {
         };
         Ok(Self {
             hints: endpoints.iter().map(only_counted).collect(),
-            names_every_zone: false,
+            limits,
             shared: ZoneMask::NONE,
             all_weights: weights,
             counted,
@@ -192,15 +193,16 @@ impl<'a> OverlapPlanner<'a> {
         !self.endpoints[index].fixed
     }
 
-    /// Verifies with [`Evaluation`] that the hints meet the threshold.
+    /// Verifies with [`Evaluation`] that the hints meet the threshold and the limits.
     fn score(&self, hints: Vec<ZoneSet>) -> Option<ScoredHints> {
         let origins = self.endpoints.iter().map(|endpoint| endpoint.origin);
         let endpoints = origins.zip(hints.iter().copied());
         let evaluation = Evaluation::of(self.all_weights, endpoints);
-        let is_named = !self.names_every_zone || evaluation.names_every_zone();
+        let is_named = !self.limits.names_every_zone || evaluation.names_every_zone();
         let masks = || hints.iter().map(|hint| self.mask(*hint));
         let shares = (self.shared.zones()).all(|zone| empty_zones::is_shared(masks(), zone));
-        let meets = is_named && shares && evaluation.meets(self.threshold);
+        let has_floor = self.limits.floor.holds(&evaluation);
+        let meets = is_named && shares && has_floor && evaluation.meets(self.threshold);
         let quality = evaluation.quality();
         meets.then_some(ScoredHints { hints, quality })
     }
@@ -230,16 +232,19 @@ impl<'a> OverlapPlanner<'a> {
             }
         }
         let fixed = population::merge(fixed);
-        Population {
-            shared: self.shared,
-            ..Population::new(
-                &self.weights,
-                self.threshold,
-                free,
-                fixed,
-                self.names_every_zone,
-            )
+        let mut population = Population::new(
+            &self.weights,
+            self.threshold,
+            free,
+            fixed,
+            self.limits.names_every_zone,
+        );
+        population.shared = self.shared;
+        for (minimum, &zone) in population.minimum.iter_mut().zip(&self.counted) {
+            let floor = self.limits.floor.of(zone.into(), population.endpoints);
+            *minimum = floor.max(*minimum);
         }
+        population
     }
 
     /// Assigns the hints in `groups` to the endpoints that match `may_change`. The others keep their hints.

@@ -107,7 +107,7 @@ pub(super) struct Population {
     pub(super) weights: ByZone<u64>,
     /// Each zone's share of the traffic.
     pub(super) shares: ByZone<f64>,
-    /// The fewest endpoints that a zone needs if they serve no other zone.
+    /// The fewest endpoints that a zone needs if they serve no other zone, or its floor if that is higher.
     pub(super) minimum: ByZone<u32>,
     /// The number of free endpoints, by home zone.
     pub(super) free: [u32; MAX_ZONES + 1],
@@ -169,10 +169,13 @@ impl Population {
         self.free[zone] + self.fixed(|group| group.home == zone)
     }
 
-    /// The nearest earlier zone with the same weight and as many free endpoints as `zone`. `None` if any endpoint is
+    /// The nearest earlier zone with the same weight and minimum, and as many free endpoints as `zone`. `None` if any endpoint is
     /// fixed.
     pub(super) fn previous_peer(&self, zone: usize) -> Option<usize> {
-        let signature = |zone: usize| (self.weights[zone], self.free[zone], self.shared.has(zone));
+        let signature = |zone: usize| {
+            let needs = (self.weights[zone], self.minimum[zone]);
+            (needs, self.free[zone], self.shared.has(zone))
+        };
         let mut before = (0..zone).rev();
         before.find(|&other| self.fixed.is_empty() && signature(other) == signature(zone))
     }

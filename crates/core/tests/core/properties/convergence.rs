@@ -19,11 +19,11 @@ use crate::geography::Target;
 use crate::sample::{SERVICE, Sample, Shape};
 use crate::tally::Tally;
 
-struct Run<'a> {
-    sample: Sample,
-    snapshot: Snapshot<'a>,
+pub(super) struct Run<'a> {
+    pub sample: Sample,
+    pub snapshot: Snapshot<'a>,
     /// The writes so far, for the message of a failure.
-    log: Vec<String>,
+    pub log: Vec<String>,
 }
 
 fn run(shape: Shape, seed: u32, check: impl FnOnce(&mut Run<'_>, &mut Dice)) {
@@ -39,7 +39,7 @@ fn run(shape: Shape, seed: u32, check: impl FnOnce(&mut Run<'_>, &mut Dice)) {
 }
 
 impl Run<'_> {
-    fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let Sample {
             objects, geography, ..
         } = &self.sample;
@@ -65,12 +65,12 @@ impl Run<'_> {
         decision.differs(sent)
     }
 
-    fn resubmit(&mut self, index: usize) -> bool {
+    pub fn resubmit(&mut self, index: usize) -> bool {
         self.write(index, &self.sample.slices[index].clone())
     }
 
     /// Resubmits all slices in random orders until nothing changes. Returns the number of rounds with a change.
-    fn settle(&mut self, dice: &mut Dice) -> u32 {
+    pub fn settle(&mut self, dice: &mut Dice) -> u32 {
         let mut order: Vec<usize> = (0..self.sample.slices.len()).collect();
         let rounds = (0..=MAX_ROUNDS).find(|_| {
             dice.shuffle(&mut order);
@@ -104,26 +104,34 @@ impl Run<'_> {
 
     /// Checks each port of a slice, whichever duplicates kube-proxy picks.
     fn check_ceiling(&self, index: usize) {
+        for targets in self.hinted_views(index) {
+            let meets = self.sample.geography.loads(&targets).meets(KUBERNETES);
+            assert!(meets, "{targets:?}: {}", self.describe());
+        }
+    }
+
+    /// The ready endpoints behind each port of a slice, in each view in which kube-proxy follows their hints.
+    pub fn hinted_views(&self, index: usize) -> Vec<Vec<Target>> {
         let Sample {
             objects, geography, ..
         } = &self.sample;
         let target = |&(slice, endpoint): &Position| {
             let hints = self.record((slice, endpoint)).hints.zones();
             let endpoint = &objects.slices[slice]["endpoints"][endpoint];
-            geography.target(endpoint, |zone| hints.contains(&NameHash::of(zone)))
+            let target = geography.target(endpoint, |zone| hints.contains(&NameHash::of(zone)));
+            target.unwrap_or_else(|| panic!("no region: {}", self.describe()))
         };
+        let mut hinted = Vec::new();
         for port in objects.slices[index]["ports"].as_array().expect("a list") {
             for mut view in self.views(&port["name"]) {
                 view.retain(|it| self.record(*it).ready);
                 let is_bare = |it: &Position| self.record(*it).hints == HintSet::Empty;
-                if view.is_empty() || view.iter().any(is_bare) {
-                    continue;
+                if !view.is_empty() && !view.iter().any(is_bare) {
+                    hinted.push(view.iter().map(target).collect());
                 }
-                let targets: Option<Vec<Target>> = view.iter().map(target).collect();
-                let meets = targets.is_some_and(|it| geography.loads(&it).meets(KUBERNETES));
-                assert!(meets, "{view:?} on {port}: {}", self.describe());
             }
         }
+        hinted
     }
 
     /// Every set of endpoints that kube-proxy may see behind a port. It reads the slices in any order, and replaces a
@@ -157,7 +165,7 @@ impl Run<'_> {
             })
     }
 
-    fn is_hinted(&self) -> bool {
+    pub fn is_hinted(&self) -> bool {
         let decisions = decide_all(&self.snapshot, Some(SERVICE), &self.sample.settings);
         decisions.iter().all(|it| it.verdict() == Verdict::Hints)
     }

@@ -1,0 +1,98 @@
+//! The floor: under learned weights, each zone keeps as many endpoints as its capacity would need.
+//!
+//! Learned weights describe the past. Without a floor, a zone with few clients gets a single endpoint, which takes the
+//! whole jump when clients arrive. So a zone with the share `s` of its region's capacity is served by at least
+//! `⌈s · endpoints / (1 + threshold)⌉` endpoints. Whatever the clients then do, no load exceeds `(1 + threshold) / s`
+//! times the average, for the smallest `s`.
+//!
+//! Example: three equal zones and nine endpoints. Each zone keeps `⌈9 / 3 / 1.2⌉ = 3` endpoints. If one zone suddenly sends
+//! all traffic, they carry three times the average. A single endpoint would carry nine times.
+
+use super::allocation::{Threshold, minimum};
+use super::evaluation::Evaluation;
+use super::regions::Regions;
+
+/// The floor of each zone. The default has no zones, and demands nothing.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Floor {
+    zones: Vec<ZoneShare>,
+    threshold: Threshold,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct ZoneShare {
+    capacity: u64,
+    region: usize,
+    region_capacity: u64,
+}
+
+impl Floor {
+    /// `capacity` has an item for each zone. Without `regions`, the cluster is one region.
+    pub(crate) fn new(capacity: &[u64], regions: Option<&Regions>, threshold: Threshold) -> Self {
+        let region_of = |zone: usize| regions.map_or(0, |it| usize::from(it.by_zone[zone]));
+        let mut by_region = vec![0; regions.map_or(1, |it| it.names.len())];
+        for (zone, capacity) in capacity.iter().enumerate() {
+            by_region[region_of(zone)] += capacity;
+        }
+        let share = |zone: usize| ZoneShare {
+            capacity: capacity[zone],
+            region: region_of(zone),
+            region_capacity: by_region[region_of(zone)],
+        };
+        Self {
+            zones: (0..capacity.len()).map(share).collect(),
+            threshold,
+        }
+    }
+
+    /// Whether it demands nothing.
+    pub(crate) fn is_none(&self) -> bool {
+        self.zones.is_empty()
+    }
+
+    /// The floor if the zones that `is_dropped` marks had no capacity.
+    pub(crate) fn without(&self, is_dropped: &[bool], regions: Option<&Regions>) -> Self {
+        let zones = self.zones.iter().zip(is_dropped);
+        let capacity = zones.map(|(zone, is_dropped)| if *is_dropped { 0 } else { zone.capacity });
+        Self::new(&capacity.collect::<Vec<_>>(), regions, self.threshold)
+    }
+
+    /// The floor of these zones alone, numbered from 0.
+    pub(crate) fn of_zones(&self, numbers: &[u16]) -> Self {
+        let zones = numbers
+            .iter()
+            .filter_map(|zone| self.zones.get(usize::from(*zone)));
+        Self {
+            zones: zones.copied().collect(),
+            threshold: self.threshold,
+        }
+    }
+
+    /// The fewest endpoints that must serve `zone`, if its region has `endpoints`.
+    pub(crate) fn of(&self, zone: usize, endpoints: u32) -> u32 {
+        let Some(zone) = self.zones.get(zone) else {
+            return 0;
+        };
+        minimum(
+            zone.capacity,
+            zone.region_capacity,
+            endpoints,
+            self.threshold,
+        )
+    }
+
+    /// Whether the hints of one region's endpoints give each zone its floor.
+    pub(crate) fn holds(&self, hints: &Evaluation<'_>) -> bool {
+        self.holds_in_regions(hints, |_| hints.endpoints())
+    }
+
+    /// Like [`Self::holds`], for hints that span regions. `endpoints_in` counts the endpoints of a region.
+    pub(crate) fn holds_in_regions(
+        &self,
+        hints: &Evaluation<'_>,
+        endpoints_in: impl Fn(usize) -> u32,
+    ) -> bool {
+        let mut zones = self.zones.iter().enumerate();
+        zones.all(|(zone, it)| hints.serving(zone) >= self.of(zone, endpoints_in(it.region)))
+    }
+}
