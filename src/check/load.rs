@@ -103,7 +103,8 @@ fn overloads(load: &LoadSummary) -> Option<Finding> {
     let mut advice = "see zonewise explain --live for each Service".to_owned();
     if load.overloaded.iter().any(|it| !it.follows_load) {
         advice = format!(
-            "{advice}; the weights follow the load with Overlap and {WEIGHTS_FROM}=load, unless the Service has zone-weights"
+            "{advice}; the weights follow the load with Overlap and the chart value weightsFrom=auto, unless the Service has \
+             zone-weights or {WEIGHTS_FROM}=capacity"
         );
     }
     let message = format!("a measured overload lasts: {}", words::short_list(&all));

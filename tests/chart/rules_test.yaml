@@ -453,15 +453,14 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'The busiest pods of shop/web measure 80% above the average.'
-              description: 'The zone weights do not match the demand, so the hints exceed the ceiling. zonewise explain shows the measured demand and the remedy.'
+              description: 'Either the zone weights do not match the demand, or the load does not follow the hints. zonewise explain --live says which.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisemeasuredoverload'
 
-  - name: a zone fails and overloads two Services, one of which stays overloaded after it recovers
+  - name: a failing zone hides no overload
     interval: 1m
     input_series:
       - {series: 'zonewise_load_failing_zone{namespace="zonewise",job="zonewise",pod="a",zone="zone-c"}', values: '1x30 stale'}
       - {series: 'zonewise_service_measured_overload_ratio{namespace="zonewise",job="zonewise",pod="a",service_namespace="shop",service_name="web"}', values: '0.5x60'}
-      - {series: 'zonewise_service_measured_overload_ratio{namespace="zonewise",job="zonewise",pod="a",service_namespace="shop",service_name="cart"}', values: '0.5x32 stale'}
     alert_rule_test:
       - eval_time: 1m
         alertname: ZonewiseZoneFailing
@@ -474,13 +473,11 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'The load of many Services has collapsed in zone-c.'
-              description: 'The pods there are Ready, but do little work. Weights that follow the load send no more traffic into zone-c. If the zone is failing, zonewise isolate zone-c keeps the other zones away from it.'
+              description: 'Either the pods there fail, or their clients have left. Weights that follow the load send no more traffic into zone-c. If the zone is failing, zonewise isolate zone-c keeps the other zones away from it.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisezonefailing'
-      - eval_time: 25m
-        alertname: ZonewiseMeasuredOverload
       - eval_time: 50m
         alertname: ZonewiseZoneFailing
-      - eval_time: 50m
+      - eval_time: 25m
         alertname: ZonewiseMeasuredOverload
         exp_alerts:
           - exp_labels:
@@ -490,7 +487,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'The busiest pods of shop/web measure 50% above the average.'
-              description: 'The zone weights do not match the demand, so the hints exceed the ceiling. zonewise explain shows the measured demand and the remedy.'
+              description: 'Either the zone weights do not match the demand, or the load does not follow the hints. zonewise explain --live says which.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisemeasuredoverload'
 
   - name: metrics-server restarts, and then the permission is missing

@@ -196,6 +196,8 @@ async fn a_zone_that_collapses_in_three_services_holds_the_weights_with_one_even
     report(&api, EVEN);
     let serve = start(&api, &[("--own-service", "zonewise/zonewise")]).await;
     shows(&serve, "summary", "/load/measured", json!(3)).await;
+    // Each of the two namespaces needs five windows to know its usual load.
+    more_lists(&api, 12).await;
 
     report(&api, [150, 150, 10]);
     let why = "/load/overloaded/2/hold/reason";
@@ -236,10 +238,11 @@ async fn a_pause_says_why_and_until_when() {
     }
     let hold = status(&serve, "summary", "/load/holds/0");
     let end: Timestamp = hold["until"].as_str().unwrap().parse().unwrap();
-    assert!(
-        end > Timestamp::now() && hold["message"].to_string().contains("pods in c"),
-        "{hold}"
-    );
+    assert!(end > Timestamp::now(), "{hold}");
+    let overload = status(&serve, "summary", "/load/overloaded/0/overload");
+    assert!(overload.as_f64() > Some(0.4), "{overload}");
+    let record = status(&serve, "services/shop/web", "").to_string();
+    assert!(!record.contains("zonewise isolate"), "{record}");
     assert_eq!(status(&serve, "summary", "/load/failingZones"), json!([]));
     until("one Event", || events(&api).len(), 1).await;
     assert_eq!(
@@ -284,25 +287,21 @@ async fn the_default_needs_no_metrics_api_until_one_has_answered() {
 }
 
 #[tokio::test]
-async fn a_cordoned_zone_gets_an_event_only_once_the_hold_matters() {
+async fn a_cordoned_zone_holds_the_weights_with_one_event_once_they_would_burden_it() {
     let api = cluster();
     let cordoned = node("c", "c", 4).merged(&json!({"spec": {"unschedulable": true}}));
     api.objects.put(Resource::Nodes, cordoned);
     add(&api, "shop/web", "Overlap", "load");
     report(&api, EVEN);
     let serve = start(&api, &[]).await;
-    shows(
-        &serve,
-        "summary",
-        "/load/holds/0/reason",
-        json!("ZoneCordoned"),
-    )
-    .await;
-    more_lists(&api, 2).await;
-    assert_eq!(events(&api), []);
+    shows(&serve, "summary", "/load/measured", json!(1)).await;
+    assert_eq!(status(&serve, "summary", "/load/holds"), json!([]));
 
-    report(&api, SKEWED);
-    more_lists(&api, 8).await;
+    // Only the pods of the cordoned zone could relieve the others.
+    report(&api, [140, 140, 20]);
+    let why = "/load/holds/0/reason";
+    shows(&serve, "summary", why, json!("ZoneCordoned")).await;
+    more_lists(&api, 3).await;
     let kinds: Vec<_> = events(&api).into_iter().map(|(kind, _)| kind).collect();
     assert_eq!(kinds, ["Normal ZoneWeightsHeld"]);
     assert_eq!(weights(&api, "shop/web"), None);

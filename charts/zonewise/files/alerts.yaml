@@ -148,11 +148,9 @@
       Its traffic crosses zones. zonewise explain -A --live --problems shows the Service and the reason.
 - alert: ZonewiseMeasuredOverload
   controller: true
-  # The series is absent after a window without samples. A failing zone overloads many Services, and
-  # ZonewiseZoneFailing reports that once.
+  # The series is absent after a window without samples.
   expr: >-
     max by (namespace, service_namespace, service_name) (last_over_time(zonewise_service_measured_overload_ratio{SELECTOR}[5m]))
-    unless on (namespace) zonewise_load_failing_zone{SELECTOR} == 1
   for: 15m
   labels: {severity: warning}
   annotations:
@@ -160,7 +158,7 @@
       The busiest pods of {{ $labels.service_namespace }}/{{ $labels.service_name }} measure {{ $value | humanizePercentage }} above
       the average.
     description: >-
-      The zone weights do not match the demand, so the hints exceed the ceiling. zonewise explain shows the measured demand and the remedy.
+      Either the zone weights do not match the demand, or the load does not follow the hints. zonewise explain --live says which.
 - alert: ZonewiseZoneFailing
   controller: true
   expr: max by (namespace, zone) (zonewise_load_failing_zone{SELECTOR}) == 1
@@ -169,7 +167,7 @@
   annotations:
     summary: The load of many Services has collapsed in {{ $labels.zone }}.
     description: >-
-      The pods there are Ready, but do little work. Weights that follow the load send no more traffic into {{ $labels.zone }}. If the zone is failing,
+      Either the pods there fail, or their clients have left. Weights that follow the load send no more traffic into {{ $labels.zone }}. If the zone is failing,
       zonewise isolate {{ $labels.zone }} keeps the other zones away from it.
 - alert: ZonewiseLoadSourceFailing
   controller: true

@@ -3,32 +3,40 @@
 //! While hints are in force, an endpoint's load is the sum of `demand(zone) / endpoints(zone)` over the zones that it
 //! serves. zonewise solves this for the demand:
 //!
-//! 1. `layout` finds the zones that each pod serves.
-//! 2. `measurement` selects the samples that can be believed, and `estimator` fits the demand to them.
-//! 3. `quiet` finds pods that do too little work, and `failing` a zone that has such pods in many Services.
-//! 4. `belief` carries an estimate of the demand from window to window, and `learning` decides when it becomes weights.
+//! 1. `layout` finds the zones that each pod serves, and `sampling` selects their current samples.
+//! 2. `measurement` reports the samples, and has `estimator` fit the demand to them, without `outliers`.
+//! 3. `response` checks that the load follows the hints. `fall` and `failing` find a zone whose load fell.
+//! 4. `demand` carries an estimate from window to window, `learning` decides when it becomes weights, and `change` which.
+//! 5. `lasting` tells an overload that deserves an alert from noise.
 //!
 //! [`NamespaceLoad`] runs steps 1 and 2, and a [`Tracker`] adds the others for each window. Nothing here reads a clock.
 
-mod belief;
+mod change;
+mod demand;
 mod effect;
 mod estimator;
 mod failing;
+mod fall;
 mod hold;
+mod lasting;
 mod layout;
 mod learning;
 mod measurement;
 mod namespace;
-mod quiet;
+mod outliers;
+mod response;
+mod sampling;
 mod shares;
 mod silence;
 mod tracker;
 
+pub use self::change::Change;
 pub use self::failing::{FailingZone, ZoneWatch};
 pub use self::hold::Hold;
-pub use self::learning::{Change, Stance, TOLERANCE, WINDOWS};
-pub use self::measurement::{Fit, HotPod, MARGIN, Measurement, Moment, ZoneLoad};
+pub use self::learning::{Stance, TOLERANCE, WINDOWS};
+pub use self::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};
 pub use self::namespace::NamespaceLoad;
+pub use self::sampling::Moment;
 pub(crate) use self::shares::suggested_weights;
 pub use self::silence::Silence;
 pub use self::tracker::{Observation, Tracker, respect_holds};

@@ -170,7 +170,8 @@ impl Chain {
             let day = Day::new(&mut random, model);
             (vec![day.pods(0)], World::Day(day))
         } else {
-            let all = (0..scenario.chain_length()).map(|_| Steady::new(scenario, &mut random, model));
+            let all =
+                (0..scenario.chain_length()).map(|_| Steady::new(scenario, &mut random, model));
             let all: Vec<Steady> = all.collect();
             (
                 all.iter().map(Steady::pods).collect(),

@@ -72,12 +72,6 @@ impl Samples {
         }
     }
 
-    /// The share of an average pod's load that does not depend on traffic. For CPU, it is a guess in the middle of the
-    /// usual 0.2 to 0.5.
-    pub(crate) fn idle_share(&self) -> f64 {
-        if self.idle_below > 0.0 { 0.35 } else { 0.0 }
-    }
-
     /// The sample of a pod.
     pub fn of(&self, pod: PodId) -> Option<&Sample> {
         let index = self.by_pod.binary_search_by_key(&pod, |(id, _)| *id);

@@ -31,14 +31,10 @@ impl<'a> Effect<'a> {
         quality(&self.ports)
     }
 
-    /// The share of the traffic that the pods of `zone` get from the zones that `counts`, on the worst port.
-    pub(super) fn received(&self, zone: usize, counts: impl Fn(usize) -> bool) -> f64 {
+    /// The share of the traffic that the pods of `zone` get, on the worst port.
+    pub(super) fn received(&self, zone: usize) -> f64 {
         let of_port = |port: &PortTraffic| -> f64 {
-            let senders = self
-                .demand
-                .iter()
-                .enumerate()
-                .filter(|(from, _)| counts(*from));
+            let senders = self.demand.iter().enumerate();
             let parts = senders.map(|(from, share)| {
                 let uses_all = port.traffic.modes[from] != TrafficMode::PreferSameZone;
                 let used = port

@@ -1,16 +1,17 @@
-//! Finds a zone that fails as a whole.
+//! Finds a zone that may fail as a whole.
 //!
 //! If a zone's pods are dead and its clients have left, one Service sees idle pods that it could lend to other zones.
-//! It can't tell that from a move of its clients. The cluster can: the same zone goes quiet in most Services at once.
+//! It can't tell that from a move of its clients. But clients rarely leave a zone in most Services at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 
+use super::fall::Fall;
 use super::hold::Hold;
 
-/// A zone fails if it is quiet in at least this many Services, and in half of the measured ones.
+/// A zone counts as failing if its load fell in at least this many Services, and in half of the measured ones.
 const LEAST_SERVICES: usize = 3;
 
 /// After this time, the clients have probably moved for good.
@@ -18,11 +19,10 @@ const LONGEST_HOLD: SignedDuration = SignedDuration::from_hours(3);
 
 /// What the last window of one Service says about the zones.
 #[derive(Debug, Clone)]
-pub(super) struct Testimony {
+pub(super) struct ServiceFall {
     /// Services with the same pods count once.
     pub pod_set: u64,
-    /// The zone whose load collapsed or is suspect, and the fraction of it that remains.
-    pub quiet: Option<(Arc<str>, f64)>,
+    pub fall: Option<Fall>,
 }
 
 /// A zone into which no new weights may send more traffic.
@@ -33,7 +33,7 @@ pub struct FailingZone {
     pub zone: Arc<str>,
     /// When the hold ends, unless the zone's load returns earlier.
     pub until: Timestamp,
-    /// In how many Services the zone was quiet when the hold began.
+    /// In how many Services the zone's load had fallen when the hold began.
     pub services: usize,
     /// The median load of its pods then, as a fraction of that of other pods.
     pub remaining: f64,
@@ -63,26 +63,25 @@ impl ZoneWatch {
         &self.failing
     }
 
-    pub(super) fn count<'a>(&mut self, all: impl Iterator<Item = &'a Testimony>, now: Timestamp) {
+    pub(super) fn count<'a>(&mut self, all: impl Iterator<Item = &'a ServiceFall>, now: Timestamp) {
         let mut measured = BTreeSet::new();
-        let mut quiet: BTreeMap<&Arc<str>, BTreeMap<u64, f64>> = BTreeMap::new();
-        for testimony in all {
-            measured.insert(testimony.pod_set);
-            if let Some((zone, remaining)) = &testimony.quiet {
-                quiet
-                    .entry(zone)
-                    .or_default()
-                    .insert(testimony.pod_set, *remaining);
+        // For each zone: the sets of pods whose load fell there, with the fraction that remains.
+        let mut fallen: BTreeMap<&Arc<str>, BTreeMap<u64, f64>> = BTreeMap::new();
+        for service in all {
+            measured.insert(service.pod_set);
+            if let Some(fall) = &service.fall {
+                let pod_sets = fallen.entry(&fall.zone).or_default();
+                pod_sets.insert(service.pod_set, fall.remaining);
             }
         }
         // A hold ends below a quarter, so that it does not flap around a half. Without samples, it lasts.
         let lasts =
-            |zone: &Arc<str>| 4 * quiet.get(zone).map_or(0, BTreeMap::len) >= measured.len();
+            |zone: &Arc<str>| 4 * fallen.get(zone).map_or(0, BTreeMap::len) >= measured.len();
         let expired = self.failing.extract_if(.., |it| it.until <= now);
         self.expired.extend(expired.map(|it| it.zone));
         self.expired.retain(lasts);
         self.failing.retain(|it| lasts(&it.zone));
-        for (zone, services) in &quiet {
+        for (zone, services) in &fallen {
             let is_known =
                 self.expired.contains(zone) || self.failing.iter().any(|it| it.zone == **zone);
             if !is_known && services.len() >= LEAST_SERVICES.max(measured.len().div_ceil(2)) {

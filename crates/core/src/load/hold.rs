@@ -1,4 +1,4 @@
-//! The states of the cluster in which no weights change.
+//! The states of the cluster that keep weights from changing.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,9 +17,9 @@ pub enum Hold {
     ZoneIsolated(Arc<str>),
     /// All nodes of this zone are NotReady.
     ZoneNotReady(Arc<str>),
-    /// All nodes of this zone are cordoned.
+    /// All nodes of this zone are cordoned, and better weights would send it more traffic.
     ZoneCordoned(Arc<str>),
-    /// This zone seems to fail in the whole cluster, and new weights could send it more traffic.
+    /// The load of this zone fell in many Services, and new weights could send it more traffic.
     ZoneCollapsed {
         /// The zone.
         zone: Arc<str>,
@@ -32,17 +32,16 @@ pub enum Hold {
 }
 
 impl Hold {
-    /// The hold that the nodes or an isolation cause for all Services.
+    /// The hold that the nodes or an isolation cause for all Services. A cordon holds only single changes.
     pub fn of_cluster(capacity: &MeasuredCapacity) -> Option<Self> {
-        let name = |zone: &u16| capacity.capacity.zones[usize::from(*zone)].name.clone();
-        let not_ready = capacity.facts.not_ready_zones.first().cloned();
-        let cordoned = capacity.facts.cordoned_zones.first().map(name);
-        let freeze = capacity.frozen.then_some(Self::Freeze);
-        let isolated = capacity.isolation.zones().next();
-        freeze
-            .or(isolated.map(|(zone, _)| Self::ZoneIsolated(zone.into())))
-            .or(not_ready.map(Self::ZoneNotReady))
-            .or(cordoned.map(Self::ZoneCordoned))
+        if capacity.frozen {
+            return Some(Self::Freeze);
+        }
+        if let Some((zone, _)) = capacity.isolation.zones().next() {
+            return Some(Self::ZoneIsolated(zone.into()));
+        }
+        let not_ready = capacity.facts.not_ready_zones.first()?;
+        Some(Self::ZoneNotReady(not_ready.clone()))
     }
 
     /// The name used in JSON and metrics.
@@ -62,7 +61,7 @@ impl fmt::Display for Hold {
                 let share = words::share(Some(*remaining));
                 write!(
                     f,
-                    "in many Services, the pods in {zone} carry {share} of the load of other pods, which looks like a failing zone"
+                    "in many Services, the load of the pods in {zone} fell to {share} of that of other pods"
                 )
             }
             Self::SharedPods(other) => write!(f, "the pods also serve {other}"),

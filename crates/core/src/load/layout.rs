@@ -99,6 +99,12 @@ impl Layout {
         self.pods.chunk_by(|one, other| one.serves == other.serves)
     }
 
+    /// Splits `items`, one for each pod, as [`Self::peers`] splits the pods.
+    pub(super) fn by_peers<'a, T>(&self, mut items: &'a [T]) -> impl Iterator<Item = &'a [T]> {
+        let sizes = self.peers().map(<[_]>::len);
+        sizes.filter_map(move |size| items.split_off(..size))
+    }
+
     /// The load of each pod if the zones send `demand`.
     pub(super) fn loads(&self, demand: &[f64]) -> Vec<f64> {
         let zones = demand.iter().zip(&self.serving);
@@ -146,4 +152,8 @@ pub(super) fn ports(
 
 pub(super) fn float(count: usize) -> f64 {
     crate::planner::counts::ratio(count as u64, 1)
+}
+
+pub(super) fn mean(values: impl Iterator<Item = f64> + Clone) -> f64 {
+    values.clone().sum::<f64>() / float(values.count())
 }

@@ -7,7 +7,8 @@ use jiff::Timestamp;
 
 use super::failing::{FailingZone, ZoneWatch};
 use super::layout::Layout;
-use super::measurement::{self, Evidence, Measurement, Moment};
+use super::measurement::{self, Evidence, Measurement};
+use super::sampling::Moment;
 use super::shares::in_percent;
 use super::silence::Silence;
 use crate::cluster::samples::Samples;
@@ -30,7 +31,7 @@ pub struct NamespaceLoad<'a> {
 }
 
 /// A Service as it is in the cache.
-pub(super) struct Subject<'a> {
+pub(super) struct CachedService<'a> {
     load: &'a NamespaceLoad<'a>,
     name: &'a str,
     pub now: Timestamp,
@@ -72,16 +73,16 @@ impl<'a> NamespaceLoad<'a> {
     ///
     /// # Errors
     /// The load says nothing.
-    pub fn measure(&self, service: &str, moment: Moment) -> Measurement {
-        let subject = self.subject(service, moment.now);
+    pub fn measure(&self, name: &str, moment: Moment) -> Measurement {
+        let service = self.service(name, moment.now);
         // Later windows correct what leaving pods distort, but a single sample has none.
-        if subject.layouts.is_ok() && subject.has_terminating_endpoints() {
+        if service.layouts.is_ok() && service.has_terminating_endpoints() {
             return Err(Silence::Rollout);
         }
-        subject.evidence(moment.steady_since)?.fit
+        Ok(service.evidence(moment.steady_since)?.fit)
     }
 
-    pub(super) fn subject(&'a self, name: &'a str, now: Timestamp) -> Subject<'a> {
+    pub(super) fn service(&'a self, name: &'a str, now: Timestamp) -> CachedService<'a> {
         let snapshot = Snapshot::take(self.cluster, Some(name));
         let stored = snapshot.service().and_then(|it| it.stored_weights());
         let params = params_for(&snapshot, name, self.settings);
@@ -89,7 +90,7 @@ impl<'a> NamespaceLoad<'a> {
             Some(_) => params_for(&snapshot.with_stored(None), name, self.settings),
             None => params.clone(),
         };
-        Subject {
+        CachedService {
             load: self,
             name,
             now,
@@ -113,7 +114,7 @@ fn shares(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> Vec<f64> {
     weights.iter().map(|it| ratio(*it, total)).collect()
 }
 
-impl<'a> Subject<'a> {
+impl<'a> CachedService<'a> {
     /// Every sample must begin at `since` or later.
     pub(super) fn evidence(&self, since: Option<Timestamp>) -> Result<Evidence<'_>, Silence> {
         let layouts = self.layouts.as_ref().map_err(Clone::clone)?;
@@ -121,8 +122,8 @@ impl<'a> Subject<'a> {
             now: self.now,
             steady_since: since,
         };
-        let zones = (&**self.snapshot.capacity(), &*self.present);
-        measurement::measure(layouts, zones, self.load.samples, moment)
+        let capacity = self.snapshot.capacity();
+        measurement::measure(layouts, capacity, &self.present, self.load.samples, moment)
     }
 
     /// Differs if a pod or a hint differs.
@@ -146,11 +147,9 @@ impl<'a> Subject<'a> {
         &self.snapshot.capacity().capacity.zones
     }
 
-    /// Each failing zone, with its number.
-    pub(super) fn failing_zones(&self) -> impl Iterator<Item = (usize, &'a FailingZone)> {
-        let number = |it: &FailingZone| self.zones().iter().position(|zone| zone.name == it.zone);
-        let failing = self.load.failing.iter();
-        failing.filter_map(move |it| Some((number(it)?, it)))
+    /// The zone with this name, if it fails.
+    pub(super) fn failing(&self, zone: &str) -> Option<&'a FailingZone> {
+        self.load.failing.iter().find(|it| *it.zone == *zone)
     }
 
     pub(super) fn threshold(&self) -> f64 {

@@ -1,14 +1,11 @@
 //! Turns shares of the demand into zone weights.
-//!
-//! Example: the demand is 66 %, 27 % and 7 %. The last share is under 10 % and counts as zero, so that zone uses all
-//! endpoints. The weights become 71 and 29.
 
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::zone_weights::ZoneWeights;
 
-/// The least share that counts among so many zones. A zone with a tiny weight gets one pod, which is overwhelmed when its
-/// demand returns.
-pub(super) fn least_share(zones: f64) -> f64 {
+/// The least share that counts in fixed weights, among so many zones. They have no floor, so a zone with a tiny weight
+/// would get one pod, which is overwhelmed when its demand returns.
+fn least_share(zones: f64) -> f64 {
     (1.0 / (3.0 * zones)).min(0.1)
 }
 
@@ -22,7 +19,7 @@ pub(super) fn unit(values: impl Iterator<Item = f64> + Clone) -> Vec<f64> {
 ///
 /// With several regions, a zone without weight would use the endpoints of all regions. A tiny share is therefore raised
 /// to that limit within its region.
-pub(super) fn without_tiny_shares(demand: &[f64], capacity: &MeasuredCapacity) -> Vec<f64> {
+fn without_tiny_shares(demand: &[f64], capacity: &MeasuredCapacity) -> Vec<f64> {
     let regions = capacity.regions();
     let region = |zone: usize| regions.map_or(0, |it| usize::from(it.by_zone[zone]));
     let mut totals = vec![(0.0, 0.0); regions.map_or(1, |it| it.names.len())];
@@ -56,6 +53,9 @@ pub(super) fn in_percent(shares: &[f64], capacity: &MeasuredCapacity) -> ZoneWei
 }
 
 /// The value of `zonewise.dev/zone-weights` for these shares of the demand, which are in zone order.
+///
+/// Example: the demand is 66 %, 27 % and 7 %. The last share is under 10 % and counts as zero, so that zone uses all
+/// endpoints. The weights become 71 and 29.
 pub(crate) fn suggested_weights(shares: &[f64], capacity: &MeasuredCapacity) -> ZoneWeights {
     in_percent(&without_tiny_shares(shares, capacity), capacity)
 }

@@ -34,7 +34,7 @@ pub enum Silence {
     },
     /// Too many samples are old.
     StaleSamples,
-    /// Of the pods with some hints, half are busy and half are idle.
+    /// An outlier's peers are idle. The load is measured then, and only reports give this as the reason for a missing demand.
     UnevenPeers,
     /// The pods do too little work.
     Idle,

@@ -7,12 +7,14 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::failing::{Testimony, ZoneWatch};
+use super::change::{Change, Outcome};
+use super::failing::{ServiceFall, ZoneWatch};
+use super::fall::UsualLoad;
 use super::hold::Hold;
-use super::learning::{Change, Learner, Stance, Step, Window};
+use super::lasting::OverloadedPods;
+use super::learning::{Learner, Stance, Window};
 use super::measurement::{Evidence, Measurement};
-use super::namespace::{NamespaceLoad, Subject};
-use super::quiet::{Collapse, Quiet, suspect};
+use super::namespace::{CachedService, NamespaceLoad};
 use crate::cluster::samples::Samples;
 use crate::cluster::weights::StoredWeights;
 
@@ -31,6 +33,7 @@ pub struct Tracker {
     /// The end of the last sample that counted.
     counted: Option<Timestamp>,
     is_news: bool,
+    overloaded: OverloadedPods,
     following: Option<Box<Following>>,
 }
 
@@ -39,8 +42,9 @@ pub struct Tracker {
 struct Following {
     origin: u64,
     learner: Learner,
-    collapse: Collapse,
-    testimony: Option<Testimony>,
+    usual: UsualLoad,
+    /// `None` if the last window was not measured.
+    last_window: Option<ServiceFall>,
     is_learned: bool,
 }
 
@@ -58,24 +62,30 @@ pub struct Observation {
 }
 
 impl Tracker {
-    /// Measures `service` (`namespace/name`) at the end of a window. If the source failed, call this without samples.
+    /// Measures the Service `name` (`namespace/name`) at the end of a window. If the source failed, call this without samples.
     pub fn observe(
         &mut self,
         load: &NamespaceLoad<'_>,
-        service: &Arc<str>,
+        name: &Arc<str>,
         now: Timestamp,
     ) -> Observation {
-        let subject = load.subject(service, now);
-        self.notice_weights(&subject);
-        let evidence = subject.evidence(self.replanned_at);
+        let service = load.service(name, now);
+        self.notice_weights(&service);
+        let evidence = service.evidence(self.replanned_at);
         self.is_news = evidence.as_ref().is_ok_and(|it| self.count(it));
-        let (step, hold) = match self.follow(&subject, evidence.as_ref().ok()) {
+        match &evidence {
+            Ok(it) => self
+                .overloaded
+                .observe(it, service.threshold(), self.is_news),
+            Err(_) => self.overloaded.skip(),
+        }
+        let (step, hold) = match self.follow(&service, evidence.as_ref().ok()) {
             Ok(step) => (step, None),
             Err(hold) => (None, Some(hold)),
         };
-        let write = step.as_ref().map(|it| (service.clone(), it.stored.clone()));
+        let write = step.as_ref().map(|it| (name.clone(), it.stored.clone()));
         Observation {
-            measurement: evidence.and_then(|it| it.fit),
+            measurement: evidence.map(|it| it.fit),
             hold,
             writes: write.into_iter().collect(),
             change: step.map(|it| it.change),
@@ -85,6 +95,12 @@ impl Tracker {
     /// Whether the last window had samples that did not mostly repeat earlier ones.
     pub fn has_news(&self) -> bool {
         self.is_news
+    }
+
+    /// The highest overload that one pod has reached in each of the last [`WINDOWS`](super::WINDOWS) measured windows; `None`
+    /// unless that is more than [`MARGIN`](super::MARGIN) above the threshold.
+    pub fn lasting_overload(&self) -> Option<f64> {
+        self.overloaded.lasting()
     }
 
     /// What the loop does; `None` unless the weights follow the load.
@@ -97,20 +113,22 @@ impl Tracker {
         self.following.as_ref().is_some_and(|it| it.is_learned)
     }
 
-    fn notice_weights(&mut self, subject: &Subject<'_>) {
-        let fingerprint = subject.fingerprint();
-        if subject.stored != self.weights && fingerprint != self.fingerprint {
+    fn notice_weights(&mut self, service: &CachedService<'_>) {
+        let fingerprint = service.fingerprint();
+        if service.stored != self.weights && fingerprint != self.fingerprint {
             // The stored time has whole seconds, and may come from another clock.
-            let stored = subject.stored.as_ref().and_then(StoredWeights::timestamp);
-            self.replanned_at = stored.map(|it| it.min(subject.now)).max(self.observed_at);
+            let stored = service.stored.as_ref().and_then(StoredWeights::timestamp);
+            self.replanned_at = stored.map(|it| it.min(service.now)).max(self.observed_at);
         }
-        self.weights.clone_from(&subject.stored);
-        (self.fingerprint, self.observed_at) = (fingerprint, Some(subject.now));
+        self.weights.clone_from(&service.stored);
+        self.fingerprint = fingerprint;
+        self.observed_at = Some(service.now);
     }
 
     /// A source may repeat its samples, or average over several windows. One burst must count once.
     fn count(&mut self, evidence: &Evidence<'_>) -> bool {
-        let (from, to) = (evidence.span.start, evidence.span.end);
+        let from = evidence.span.start;
+        let to = evidence.span.end;
         let is_news = self.counted.is_none_or(|counted| {
             let overlaps = counted.duration_since(from) > to.duration_since(from) / OVERLAP;
             let clock_fell_back = to
@@ -124,39 +142,38 @@ impl Tracker {
         is_news
     }
 
-    fn follow(
-        &mut self,
-        subject: &Subject<'_>,
-        evidence: Option<&Evidence<'_>>,
-    ) -> Result<Option<Step>, Hold> {
-        let Some(origin) = subject.origin() else {
+    fn follow(&mut self, service: &CachedService<'_>, evidence: Option<&Evidence<'_>>) -> Outcome {
+        let Some(origin) = service.origin() else {
             self.following = None;
             return Ok(None);
         };
         let following = self.following.get_or_insert_with(|| {
             Box::new(Following {
                 origin,
-                learner: Learner::new(subject),
-                collapse: Collapse::default(),
-                testimony: None,
+                learner: Learner::new(service),
+                usual: UsualLoad::default(),
+                last_window: None,
                 is_learned: false,
             })
         });
-        following.is_learned = subject.is_learned();
+        following.is_learned = service.is_learned();
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
-        if std::mem::replace(&mut following.origin, origin) != origin {
-            following.learner = Learner::new(subject);
-            following.learner.return_to_start();
+        if following.origin != origin {
+            following.origin = origin;
+            following.learner = Learner::new(service);
+            following.learner.drop_weights();
         }
-        let step = match Hold::of_cluster(subject.snapshot.capacity()) {
-            Some(hold) => {
-                following.testimony = None;
-                Some(following.learner.observe_hold(subject).ok_or(hold)?)
-            }
-            None => following.observe(subject, evidence, self.is_news)?,
-        };
+        let step = following.observe(service, evidence, self.is_news)?;
         if let Some(step) = &step {
             following.is_learned = step.is_learned;
+            // New hints move the load themselves, which is no fall. A fall that has begun goes on.
+            if following
+                .last_window
+                .as_ref()
+                .is_none_or(|it| it.fall.is_none())
+            {
+                following.usual = UsualLoad::default();
+            }
         }
         Ok(step)
     }
@@ -165,40 +182,33 @@ impl Tracker {
 impl Following {
     fn observe(
         &mut self,
-        subject: &Subject<'_>,
+        service: &CachedService<'_>,
         evidence: Option<&Evidence<'_>>,
         is_news: bool,
-    ) -> Result<Option<Step>, Hold> {
-        let suspect = evidence.and_then(suspect);
-        let collapsed = evidence.and_then(|it| {
-            self.collapse
-                .observe(it, &subject.present, &subject.starting)
-        });
-        let quiet = collapsed.or(suspect);
-        let named = |it: Quiet| (subject.zones()[it.zone].name.clone(), it.remaining);
-        self.testimony = evidence.map(|it| Testimony {
-            pod_set: it.layout.pod_set(subject.namespace()),
-            quiet: quiet.map(named),
-        });
-        let failing = subject
-            .failing_zones()
-            .find(|(zone, _)| quiet.is_some_and(|it| it.zone == *zone));
-        let window = match (evidence, suspect) {
-            (None, _) => Window::Silent,
-            _ if !is_news => Window::Repeated,
-            (_, Some(quiet)) => Window::Suspect(quiet),
-            (Some(evidence), None) => match (&evidence.fit, failing) {
-                (Err(_), _) => Window::Silent,
-                (Ok(fit), Some(_)) => Window::Failing(fit),
-                (Ok(_), None) => Window::Trusted {
-                    evidence,
-                    has_collapse: collapsed.is_some(),
-                },
-            },
+    ) -> Outcome {
+        self.last_window = None;
+        if let Some(hold) = Hold::of_cluster(service.snapshot.capacity()) {
+            return self.learner.observe_hold(service, hold);
+        }
+        let Some(evidence) = evidence else {
+            return self.learner.observe(service, Window::Unmeasured);
         };
-        match (self.learner.observe(subject, window), failing) {
-            (Err(failing), _) | (Ok(None), Some((_, failing))) => Err(failing.hold()),
-            (Ok(step), _) => Ok(step),
+        let fall = self.usual.observe(service, evidence);
+        let failing = fall.as_ref().and_then(|it| service.failing(&it.zone));
+        self.last_window = Some(ServiceFall {
+            pod_set: evidence.layout.pod_set(service.namespace()),
+            fall,
+        });
+        let window = if !is_news {
+            Window::Repeated
+        } else if failing.is_some() {
+            Window::ZoneFails(evidence)
+        } else {
+            Window::Measured(evidence)
+        };
+        match (self.learner.observe(service, window)?, failing) {
+            (None, Some(failing)) => Err(failing.hold()),
+            (step, _) => Ok(step),
         }
     }
 }
@@ -206,8 +216,8 @@ impl Following {
 impl ZoneWatch {
     /// Ends a window. `trackers` are those of all Services in the cluster.
     pub fn observe<'a>(&mut self, trackers: impl Iterator<Item = &'a Tracker>, now: Timestamp) {
-        let testimonies = trackers.filter_map(|it| it.following.as_ref()?.testimony.as_ref());
-        self.count(testimonies, now);
+        let measured = trackers.filter_map(|it| it.following.as_ref()?.last_window.as_ref());
+        self.count(measured, now);
     }
 }
 

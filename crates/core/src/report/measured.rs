@@ -9,10 +9,9 @@ use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::gaps;
 use crate::cluster::files::Problem;
-use crate::load::{Fit, Hold, Measurement};
+use crate::load::{Fit, Hold, Measurement, Silence};
 use crate::planner::allocation::Threshold;
 use crate::planner::reason::ReasonName;
-use crate::words;
 
 /// What a [`Reporter`](super::Reporter) knows about the load of a Service.
 #[derive(Debug, Clone, PartialEq)]
@@ -21,7 +20,7 @@ pub struct ServiceLoad {
     pub measurement: Measurement,
     /// Why weights that follow the load stay as they are.
     pub hold: Option<Hold>,
-    /// Whether the samples were read once. Otherwise they are the newest window of the leader.
+    /// Whether the figures rest on one sample: they were read once, or the leader has not seen their overload last.
     pub is_one_sample: bool,
 }
 
@@ -29,11 +28,11 @@ pub struct ServiceLoad {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MeasuredReport {
-    /// The busiest fitted load above the mean of its region.
+    /// The busiest pod's load above the mean of its region.
     pub worst_overload: Option<f64>,
     /// Each zone's share of the demand; `None` if the load says nothing about zones.
     pub weights: Option<Shares>,
-    /// The name of the pod with the highest sample.
+    /// The name of the busiest pod.
     pub hottest_pod: Option<Box<str>>,
     /// Why a figure is missing, as a lowercase clause.
     pub why: Option<Box<str>>,
@@ -41,9 +40,9 @@ pub struct MeasuredReport {
     pub reason: Option<Keyword>,
     /// Whether `worst_overload` exceeds the threshold by more than [`MARGIN`](crate::load::MARGIN).
     pub overloaded: bool,
-    /// How many pods count as the median of the other pods with the same hints.
+    /// How many pods the demand leaves out, because they are far busier than all others with the same hints.
     pub outliers: usize,
-    /// Whether the samples were read once.
+    /// See [`ServiceLoad::is_one_sample`].
     pub one_sample: bool,
     /// Why weights that follow the load stay as they are.
     pub hold: Option<Box<HoldReport>>,
@@ -80,7 +79,7 @@ pub struct MeasuredZone {
     pub share: Option<f64>,
     /// How far the busiest pod that serves the zone would be above the mean, if the weights were right.
     pub planned_overload: Option<f64>,
-    /// How far its fitted load is above the mean.
+    /// How far the load of that pod is above the mean.
     pub overload: f64,
 }
 
@@ -147,19 +146,19 @@ impl MeasuredDetails {
 }
 
 fn about_pods(fit: &Fit) -> String {
-    const OUTLIER: &str = "far above the other pods with the same hints, as with a leader or one gRPC connection. An outlier \
-                           counts as their median, because other weights would not help it.";
-    let load = words::share(Some(1.0 + fit.hottest.overload));
-    let hottest = format!(
-        "The hottest pod is {}, at {load} of the mean.",
-        fit.hottest.name
-    );
-    match (fit.outliers, fit.hottest.is_outlier) {
-        (0, _) => hottest,
-        (1, true) => format!("{hottest} It is an outlier: {OUTLIER}"),
-        (1, false) => format!("{hottest} Another pod is an outlier: {OUTLIER}"),
-        (outliers, _) => format!("{hottest} {outliers} pods are outliers: {OUTLIER}"),
+    let busiest = format!("The busiest pod is {}.", fit.hottest.name);
+    if fit.outliers == 0 {
+        return busiest;
     }
+    let outliers = match fit.outliers {
+        _ if fit.hottest.is_outlier => "It is".into(),
+        1 => "Another pod is".into(),
+        outliers => format!("{outliers} other pods are"),
+    };
+    format!(
+        "{busiest} {outliers} far above all pods with the same hints, as with a leader or one gRPC connection. Hints can't \
+         help such a pod, so the demand leaves it out."
+    )
 }
 
 /// Zones with their shares, from 0 to 1. In JSON, this is an object. A map would take four times the memory.
@@ -210,9 +209,13 @@ impl MeasuredReport {
         if fit.reveals_demand {
             let shares = fit.zones.iter().map(|zone| (zone.name.clone(), zone.share));
             report.weights = Some(Shares(shares.collect()));
+        } else if fit.outliers > 0 {
+            report.why = Some(Silence::UnevenPeers.to_string().into());
+            report.reason = Some(Silence::UnevenPeers.as_str().into());
         } else {
             let why = "all pods have the same hints, so the load says nothing about zones";
-            (report.why, report.reason) = (Some(why.into()), Some("SameHints".into()));
+            report.why = Some(why.into());
+            report.reason = Some("SameHints".into());
         }
         Self {
             worst_overload: Some(fit.worst_overload),

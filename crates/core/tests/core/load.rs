@@ -2,6 +2,7 @@
 
 mod failing;
 mod learning;
+mod response;
 mod world;
 
 use std::path::Path;
@@ -140,27 +141,45 @@ fn a_zone_that_uses_all_pods_keeps_its_share() {
 
 #[test]
 fn equal_hints_reveal_no_demand() {
-    let fit = Scene::new("a>abc b>abc").measure(&[120., 100.]).unwrap();
-    assert!(!fit.reveals_demand && fit.worst_overload < 1e-9, "{fit:?}");
+    let fit = Scene::new("a>abc b>abc").measure(&[120., 80.]).unwrap();
+    assert!(!fit.reveals_demand);
+    assert_fit(&fit, 0.2, &[1. / 3.; 3]);
 }
 
 #[test]
-fn an_outlier_is_reported_and_counts_as_the_median_of_its_peers() {
+fn an_outlier_is_reported_in_full_and_moves_no_demand() {
     let scene = Scene::new("a a a b b c");
     let fit = scene.measure(&[90., 110., 900., 100., 100., 100.]).unwrap();
-    assert_fit(&fit, 0.0, &[3. / 6., 2. / 6., 1. / 6.]);
+    assert_fit(&fit, 20. / 7., &[3. / 6., 2. / 6., 1. / 6.]);
+    assert!((fit.zones[0].overload - 20. / 7.).abs() < 1e-9, "{fit:?}");
     assert_eq!((&*fit.hottest.name, fit.hottest.is_outlier), ("p2", true));
     assert_eq!(fit.outliers, 1);
 }
 
 #[test]
-fn a_pod_is_an_outlier_only_above_one_and_a_half_times_the_median() {
+fn a_pod_is_an_outlier_only_above_one_and_a_half_times_each_peer() {
     let outliers = |pods, loads: &[f64]| Scene::new(pods).measure(loads).unwrap().outliers;
     assert_eq!(outliers("a a b", &[100., 149., 100.]), 0);
     assert_eq!(outliers("a a b", &[100., 151., 100.]), 1);
     assert_eq!(outliers("a a a b", &[10., 100., 100., 100.]), 0);
     assert_eq!(outliers("a a a a b", &[10., 100., 100., 100., 100.]), 0);
-    assert_eq!(outliers("a a a a b", &[100., 100., 400., 400., 100.]), 2);
+    assert_eq!(outliers("a a a a b", &[100., 100., 400., 400., 100.]), 0);
+}
+
+#[test]
+fn two_busy_pods_beside_lent_pods_without_connections_are_an_overload() {
+    let scene = Scene::new("a a b>a c>a b c");
+    let fit = scene.measure(&[220., 220., 40., 40., 40., 40.]).unwrap();
+    assert!((fit.worst_overload - 1.2).abs() < 1e-9, "{fit:?}");
+}
+
+#[test]
+fn a_busy_pod_among_idle_ones_is_an_overload_that_reveals_no_demand() {
+    for (loads, overload) in [([200., 0., 100., 100.], 1.0), ([97., 1., 1., 1.], 2.88)] {
+        let fit = Scene::new("a a b c").measure(&loads).unwrap();
+        assert!(!fit.reveals_demand);
+        assert_fit(&fit, overload, &[1. / 3.; 3]);
+    }
 }
 
 #[test]
@@ -178,7 +197,7 @@ fn each_region_has_its_own_mean() {
     }
     let fit = scene.measure(&[120., 80., 800.]).unwrap();
     assert_fit(&fit, 0.2, &[0.12, 0.08, 0.8]);
-    assert!(fit.hottest.overload.abs() < 1e-9, "{fit:?}");
+    assert_eq!(&*fit.hottest.name, "p0");
     let idle_region = scene.measure(&[3., 1., 100.]).unwrap();
     assert!(idle_region.worst_overload < 1e-9, "{idle_region:?}");
 }
@@ -200,10 +219,6 @@ fn the_load_says_nothing_rather_than_something_false() {
         Some(Silence::NoHints)
     );
     assert_eq!(silence("a b c", &[9., 1., 1.]), Some(Silence::Idle));
-    assert_eq!(
-        silence("a a b c", &[200., 0., 100., 100.]),
-        Some(Silence::UnevenPeers)
-    );
     assert_eq!(silence("a a b c", &[12., 7., 200., 100.]), None);
     assert_eq!(silence("a b c", &[0., 0., 0.]), Some(Silence::Idle));
     assert_eq!(silence("a b x", &[90.; 3]), Some(Silence::UncountedZone));

@@ -142,12 +142,12 @@ fn the_hints_of_kubernetes_reveal_the_demand() {
 }
 
 #[test]
-fn an_outlier_is_named_but_overloads_no_zone() {
+fn an_outlier_is_named_with_its_true_load() {
     let objects = even(&json!({}));
     let mut metrics = metrics(&objects, [1.0; 3]);
     metrics[5]["containers"][0]["usage"]["cpu"] = "2".into();
     let measured = measured(&objects, &metrics);
-    assert_near(&measured["worstOverload"], 0.0);
+    assert_near(&measured["worstOverload"], 77.0 / 19.0);
     assert_eq!(measured["hottestPod"], "web-6");
     assert_eq!(
         (&measured["outliers"], &measured["hottestIsOutlier"]),

@@ -6,13 +6,13 @@
 //!              └─────▶ proposals ─▶ drift controller ─▶ zonewise.dev/weights
 //! ```
 
+mod gaps;
 mod history;
 pub(crate) mod metrics;
 mod notices;
 pub(crate) mod proposals;
 mod state;
 pub(crate) mod store;
-mod streaks;
 mod summary;
 mod targets;
 

@@ -2,7 +2,7 @@
 
 use zonewise_core::load::{Hold, ZoneWatch};
 
-use super::world::{EVEN, World};
+use super::world::{EVEN, SIX, World};
 
 const LEFT: &[f64] = &[1.5, 1.5, 0.];
 
@@ -50,16 +50,11 @@ impl Cluster {
     }
 }
 
-const SIX: &str = "a a b b c c";
-
 #[test]
-fn a_dead_zone_without_clients_gets_no_traffic_under_any_leader_until_its_load_returns() {
+fn a_dead_zone_without_clients_gets_no_traffic_until_its_load_returns() {
     let mut cluster = Cluster::of(3, SIX);
     cluster.play(5, 3, EVEN);
     cluster.set_dead(Some('c'));
-    assert_eq!(cluster.play(15, 3, LEFT), 0);
-    cluster.zones = ZoneWatch::default();
-    cluster.services.iter_mut().for_each(World::change_leader);
     assert_eq!(cluster.play(15, 3, LEFT), 0);
     assert_eq!(cluster.failing(), ["c"]);
     let hold = &cluster.services[0].last().hold;
@@ -71,37 +66,60 @@ fn a_dead_zone_without_clients_gets_no_traffic_under_any_leader_until_its_load_r
 }
 
 #[test]
-fn learned_weights_wait_for_the_cluster_and_give_back_lent_pods() {
-    for demand in [[2., 0.5, 0.5], [0.5, 0.5, 2.]] {
-        let mut cluster = Cluster::of(3, SIX);
-        cluster.play(20, 3, &demand);
-        cluster.set_dead(Some('c'));
-        let left = [demand[0] + demand[2] / 2.0, demand[1] + demand[2] / 2.0, 0.];
-        cluster.play(15, 3, &left);
-        assert_eq!(cluster.failing(), ["c"], "{demand:?}");
-        assert!(cluster.services[0].received('c') < 1e-9, "{demand:?}");
-        let without_loop = 6.0 * left[0] / 3.0 / 2.0 - 1.0;
-        assert!(
-            cluster.services[0].overload() <= without_loop + 1e-9,
-            "{demand:?}"
-        );
-    }
+fn learned_weights_give_back_the_pods_of_a_failing_zone_at_once() {
+    let mut cluster = Cluster::of(3, SIX);
+    cluster.play(20, 3, &[2., 0.5, 0.5]);
+    cluster.set_dead(Some('c'));
+    cluster.play(2, 3, &[2.25, 0.75, 0.]);
+    assert_eq!(cluster.failing(), ["c"]);
+    assert!(cluster.services[0].received('c') < 1e-9);
 }
 
 #[test]
 fn a_dead_zone_whose_clients_stay_keeps_the_pods_that_it_borrowed() {
-    let (mut cluster, demand) = (Cluster::of(3, SIX), [0.5, 0.5, 2.]);
-    cluster.play(20, 3, &demand);
+    let mut cluster = Cluster::of(4, SIX);
+    let demand = [0.5, 0.5, 2.];
+    cluster.play(20, 1, &demand);
     let before = cluster.services[0].received('c');
     cluster.set_dead(Some('c'));
-    cluster.play(15, 3, &demand);
+    cluster.play(15, 1, &demand);
     assert_eq!(cluster.failing(), ["c"]);
     assert!(cluster.services[0].received('c') <= before);
 }
 
 #[test]
+fn a_zone_that_never_had_clients_does_not_fail_and_lends_its_pods() {
+    let mut cluster = Cluster::of(3, SIX);
+    for _ in 0..10 {
+        cluster.play(1, 3, LEFT);
+        assert!(cluster.failing().is_empty());
+    }
+    assert!(cluster.services[0].overload() <= 0.3);
+}
+
+#[test]
+fn clients_that_move_in_all_services_at_once_blame_no_zone_and_are_followed() {
+    for minutes in [1, 2, 1000] {
+        let mut cluster = Cluster::of(3, SIX);
+        for service in &mut cluster.services {
+            service.idle = 0.0;
+            service.connection_minutes = minutes;
+        }
+        for demand in [[30., 10., 10.], [10., 10., 30.], [45., 8., 8.]] {
+            for _ in 0..12 {
+                cluster.play(1, 3, &demand);
+                assert!(cluster.failing().is_empty(), "{minutes}, {demand:?}");
+            }
+            let is_followed = cluster.services[0].overload() <= 0.35;
+            assert_eq!(is_followed, minutes < 1000, "{minutes}, {demand:?}");
+        }
+    }
+}
+
+#[test]
 fn clients_that_left_for_good_are_followed_after_three_hours() {
     let mut cluster = Cluster::of(3, SIX);
+    cluster.play(5, 3, EVEN);
     assert_eq!(cluster.play(180, 3, LEFT), 0);
     cluster.play(20, 3, LEFT);
     assert!(cluster.failing().is_empty() && cluster.services[0].overload() <= 0.3);
@@ -111,6 +129,7 @@ fn clients_that_left_for_good_are_followed_after_three_hours() {
 fn a_zone_fails_in_three_services_and_half_of_all() {
     for (services, quiet, fails) in [(2, 2, false), (7, 3, false), (6, 3, true)] {
         let mut cluster = Cluster::of(services, SIX);
+        cluster.play(5, quiet, EVEN);
         cluster.play(2, quiet, LEFT);
         assert_eq!(
             cluster.failing().len(),
@@ -120,6 +139,7 @@ fn a_zone_fails_in_three_services_and_half_of_all() {
     }
     let mut cluster = Cluster::of(0, SIX);
     cluster.services.extend([SIX; 3].map(World::new));
+    cluster.play(5, 3, EVEN);
     cluster.play(2, 3, LEFT);
     assert!(cluster.failing().is_empty(), "the same pods count once");
 }

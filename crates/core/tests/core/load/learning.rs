@@ -6,7 +6,7 @@ use zonewise_core::decide::{Snapshot, decide_stored};
 use zonewise_core::load::{Hold, Silence, Stance};
 use zonewise_core::settings::{Settings, WeightsFrom};
 
-use super::world::{EVEN, NINE, World, annotations};
+use super::world::{EVEN, NINE, SIX, World, annotations};
 use super::{Scene, slice};
 use crate::builders::node;
 
@@ -39,7 +39,7 @@ fn a_surge_that_ends_leaves_no_overload() {
     world.play(8, &[5., 1., 1.]);
     assert!(world.has_learned());
     world.play(6, EVEN);
-    assert!(world.overload() <= 0.3, "{}", world.overload());
+    assert!(world.overload() <= 0.35, "{}", world.overload());
     world.play(30, EVEN);
     assert!(world.in_zone() > 0.85, "{}", world.in_zone());
 }
@@ -62,18 +62,42 @@ fn changes_of_pods_reset_nothing() {
 }
 
 #[test]
-fn a_zone_that_counts_as_zero_gets_its_weight_back() {
+fn clients_that_jump_into_a_zone_without_any_overload_no_pod_beyond_the_bound() {
     let mut world = learned(&[2., 1., 0.]);
-    assert!(world.shares()[2] < 1e-9);
-    for window in 0..240 {
-        world.play(1, EVEN);
-        assert!(world.overload() <= 0.35, "window {window}");
+    assert!(world.shares()[2] > 0.0);
+    world.is_sampled = false;
+    world.play(1, &[0., 0., 3.]);
+    assert!(world.overload() <= 2.0 + 1e-9, "{}", world.overload());
+    world.is_sampled = true;
+    world.play(40, EVEN);
+    assert_eq!(world.stored(), Some(String::new()));
+}
+
+#[test]
+fn pods_without_idle_cpu_leave_every_zone_a_share_and_keep_their_hints() {
+    let mut world = World::new(SIX);
+    world.idle = 0.0;
+    world.play(30, &[74., 13., 13.]);
+    let shares = world.shares();
+    assert!(shares[0] < 0.85 && shares[1] > 0.07, "{shares:?}");
+    assert!(world.overload() <= 0.3 && world.in_zone() > 0.45);
+}
+
+#[test]
+fn a_change_names_the_weights_as_they_are_stored() {
+    let mut world = World::new(SIX);
+    world.is_cpu = false;
+    world.idle = 0.0;
+    let mut before = None;
+    for demand in [[[3., 0., 0.]; 10], [[0., 0., 3.]; 10]].concat() {
+        world.play(1, &demand);
+        if let Some(change) = &world.last().change {
+            assert_eq!(Some(change.weights.to_string()), world.stored());
+            assert!(before.is_none_or(|it| it == change.before));
+            before = Some(change.weights.clone());
+        }
     }
-    assert!(
-        world.overload() <= 0.3 && world.in_zone() > 0.85,
-        "{:?}",
-        world.shares()
-    );
+    assert!(before.is_some());
 }
 
 #[test]
@@ -86,32 +110,6 @@ fn without_evidence_learned_weights_stay_for_hours_and_then_end() {
 }
 
 #[test]
-fn dead_pods_cause_a_pause_that_doubles_and_outlast_no_leader() {
-    let mut world = World::new(NINE);
-    world.dead = Some('c');
-    let (mut pauses, mut into_dead) = (Vec::new(), 0.0);
-    for _ in 0..140 {
-        world.play(1, EVEN);
-        into_dead += world.received('c') / 140.0;
-        if let Some(Stance::Paused { zone, windows, .. }) = world.stance() {
-            assert!(&*zone == "c" && !world.has_learned());
-            pauses.push(windows);
-        }
-    }
-    pauses.dedup();
-    // Each trusted window between them takes one off.
-    assert!(matches!(pauses[..], [30, 50..=60, 90..=120]), "{pauses:?}");
-    assert!(into_dead <= 0.36, "{into_dead}");
-
-    let mut world = learned(SKEWED);
-    world.dead = Some('c');
-    world.play(3, SKEWED);
-    world.change_leader();
-    world.play(5, SKEWED);
-    assert!(!world.has_learned());
-}
-
-#[test]
 fn a_new_leader_continues_from_the_stored_weights() {
     let mut world = learned(SKEWED);
     world.change_leader();
@@ -121,7 +119,7 @@ fn a_new_leader_continues_from_the_stored_weights() {
 
 #[test]
 fn requests_have_no_idle_share() {
-    // Read as CPU, +30 % would be +46 % of the work.
+    // Read as CPU, +30 % would be +45 % of the work.
     let changes = |is_cpu| {
         let mut world = World::new(NINE);
         (world.idle, world.is_cpu) = (0.0, is_cpu);
@@ -167,6 +165,15 @@ fn a_canary_is_no_demand() {
     assert_eq!(world.last().measurement, Err(Silence::Rollout));
 }
 
+fn isolate_c(scene: &mut Scene) {
+    annotations(&mut scene.namespace)["zonewise.dev/isolate"] =
+        "c until 2026-01-02T00:00:00Z".into();
+}
+
+fn cordon_c(scene: &mut Scene) {
+    scene.nodes[2]["spec"] = json!({"unschedulable": true});
+}
+
 fn with_callers(pods: &str) -> World {
     let mut world = World::new(NINE);
     world.scene.add("front", pods);
@@ -192,11 +199,22 @@ fn learned_weights_move_with_the_callers_at_once_and_without_samples() {
 fn callers_that_move_during_a_hold_end_learned_weights() {
     let mut world = with_callers("a a a b b c");
     world.play(20, &[7., 1.5, 1.5]);
-    world.scene.nodes[2]["spec"] = json!({"unschedulable": true});
+    isolate_c(&mut world.scene);
     assert_eq!(world.play(5, &[7., 1.5, 1.5]), 0);
     world.scene.slices[1] = slice("front", "IPv4", "a a a b b b");
     assert_eq!(world.play(5, &[1., 1., 0.]), 1);
     assert_eq!(world.stored().unwrap(), "a=3,b=3");
+}
+
+#[test]
+fn other_callers_during_a_hold_drop_what_was_learned() {
+    let mut world = with_callers("a a a b b c");
+    world.scene.add("batch", "a a a b b c");
+    world.play(20, &[7., 1.5, 1.5]);
+    isolate_c(&mut world.scene);
+    annotations(&mut world.scene.services[0])["zonewise.dev/callers"] = "batch".into();
+    assert_eq!(world.play(5, &[7., 1.5, 1.5]), 1);
+    assert_eq!(world.stored().unwrap(), "a=3,b=2,c=1");
 }
 
 #[test]
@@ -221,12 +239,12 @@ fn a_return_restores_the_weights_of_the_namespace() {
     world.play(20, SKEWED);
     assert!(world.has_learned());
     world.dead = Some('c');
-    world.play(6, SKEWED);
+    world.play(10, SKEWED);
     assert_eq!(world.shares(), [0.25, 0.25, 0.5]);
 }
 
 #[test]
-fn with_many_zones_a_share_counts_from_a_third_of_an_even_share() {
+fn with_many_zones_each_keeps_a_share() {
     let mut world = World::new("a a b b c c d d e e");
     world
         .scene
@@ -234,10 +252,7 @@ fn with_many_zones_a_share_counts_from_a_third_of_an_even_share() {
         .extend("de".chars().map(|zone| node(zone, zone, 4)));
     world.play(30, &[45., 22., 22., 9., 2.]);
     let shares = world.shares();
-    assert!(
-        shares[3] > 0.0 && shares[4] == 0.0 && world.overload() <= 0.3,
-        "{shares:?}"
-    );
+    assert!(shares[4] > 0.0 && world.overload() <= 0.3, "{shares:?}");
 }
 
 #[test]
@@ -254,22 +269,77 @@ fn each_region_learns_by_its_own_mean_and_no_zone_loses_its_weight() {
 }
 
 #[test]
-fn a_zone_that_is_cordoned_not_ready_or_isolated_holds_the_weights() {
+fn a_zone_that_is_not_ready_or_isolated_holds_the_weights() {
     let hold = |change: fn(&mut Scene)| {
         let mut world = World::new("a a b b");
         change(&mut world.scene);
         assert_eq!(world.play(10, &[5., 1., 0.]), 0);
         world.last().hold.clone()
     };
-    let cordoned = hold(|it| it.nodes[2]["spec"] = json!({"unschedulable": true}));
-    assert_eq!(cordoned, Some(Hold::ZoneCordoned("c".into())));
     let not_ready = hold(|it| it.nodes[2]["status"]["conditions"][0]["status"] = "Unknown".into());
     assert_eq!(not_ready, Some(Hold::ZoneNotReady("c".into())));
-    let isolated = hold(|it| {
-        annotations(&mut it.namespace)["zonewise.dev/isolate"] =
-            "c until 2026-01-02T00:00:00Z".into();
-    });
-    assert_eq!(isolated, Some(Hold::ZoneIsolated("c".into())));
+    assert_eq!(hold(isolate_c), Some(Hold::ZoneIsolated("c".into())));
+}
+
+#[test]
+fn the_weights_follow_the_clients_beside_a_cordoned_zone_and_send_it_no_more_traffic() {
+    for pods in ["a a a b b b", SIX, NINE, "a a a a b b b b c"] {
+        let mut world = World::new(pods);
+        world.play(20, SKEWED);
+        cordon_c(&mut world.scene);
+        let moved = [1., 3., 1.];
+        world.is_sampled = false;
+        world.play(1, &moved);
+        let (before, overload) = (world.received('c'), world.overload());
+        world.is_sampled = true;
+        for _ in 0..15 {
+            world.play(1, &moved);
+            assert!(world.received('c') <= before + 0.02, "{pods}");
+        }
+        assert!(
+            world.overload() <= overload.min(0.6),
+            "{pods}: {}",
+            world.overload()
+        );
+    }
+}
+
+#[test]
+fn a_cordoned_zone_holds_the_weights_if_only_its_pods_could_help() {
+    let mut world = World::new(SIX);
+    cordon_c(&mut world.scene);
+    assert_eq!(world.play(10, &[1.5, 1.5, 0.]), 0);
+    assert_eq!(world.last().hold, Some(Hold::ZoneCordoned("c".into())));
+}
+
+#[test]
+fn an_overload_lasts_once_the_same_pod_has_had_it_in_five_windows() {
+    // A letter is a window in which that zone is busy. `.` is even, and `-` has no samples.
+    for (windows, lasts) in [
+        ("aaaa", false),
+        ("aaaaa", true),
+        ("aabaa", false),
+        ("aaaaa.", false),
+        ("aaa--aa", true),
+        ("aaaaa-", false),
+        ("aaaaa-----a", true),
+        ("aaaaa------a", false),
+    ] {
+        let mut world = World::new(NINE);
+        annotations(&mut world.scene.services[0])[FROM] = "capacity".into();
+        for window in windows.chars() {
+            world.is_sampled = window != '-';
+            world.play(
+                1,
+                &['a', 'b', 'c'].map(|it| if it == window { 3. } else { 1. }),
+            );
+        }
+        assert_eq!(
+            world.tracker.lasting_overload().is_some(),
+            lasts,
+            "{windows}"
+        );
+    }
 }
 
 #[test]

@@ -13,6 +13,7 @@ use zonewise_core::settings::Settings;
 use super::{MINUTE, Scene, slice};
 
 pub const NINE: &str = "a a a b b b c c c";
+pub const SIX: &str = "a a b b c c";
 pub const EVEN: &[f64] = &[1., 1., 1.];
 
 pub struct World {
@@ -28,6 +29,12 @@ pub struct World {
     pub has_canary: bool,
     /// A sample is the mean of so many windows.
     pub sample_minutes: usize,
+    /// Connections follow new hints evenly over so many windows.
+    pub connection_minutes: usize,
+    /// The factor on the load of each of the first pods.
+    pub bias: Vec<f64>,
+    /// In each window, each pod's share of each zone's new connections.
+    splits: Vec<Vec<Vec<f64>>>,
     /// Each pod's load in each window.
     loads: Vec<Vec<f64>>,
     demand: Vec<f64>,
@@ -55,6 +62,9 @@ impl World {
             is_sampled: true,
             has_canary: false,
             sample_minutes: 1,
+            connection_minutes: 1,
+            bias: Vec::new(),
+            splits: Vec::new(),
             loads: Vec::new(),
             demand: Vec::new(),
             weights: Vec::new(),
@@ -64,6 +74,7 @@ impl World {
 
     pub fn set_pods(&mut self, pods: &str) {
         self.scene.slices[0]["endpoints"] = slice("web", "IPv4", pods)["endpoints"].take();
+        self.splits.clear();
     }
 
     pub fn change_leader(&mut self) {
@@ -107,13 +118,34 @@ impl World {
         self.weights = decision.weights();
     }
 
+    /// Each pod's load, from the connections that are open.
+    fn load(&mut self) -> Vec<f64> {
+        let pods = self.endpoints().len();
+        let of_pod = |pod: usize| {
+            let zones = ('a'..='z').take(self.demand.len());
+            zones.map(|zone| self.part(zone, |it| it == pod)).collect()
+        };
+        self.splits.push((0..pods).map(of_pod).collect());
+        let scale = (1.0 - self.idle) * float(pods) / float(self.demand.len());
+        let load = |pod: usize| {
+            let mut work = 0.0;
+            for age in 1..=self.connection_minutes {
+                let split = &self.splits[self.splits.len().saturating_sub(age)];
+                let sent = split[pod].iter().zip(&self.demand);
+                work += sent.map(|(part, demand)| part * demand).sum::<f64>();
+            }
+            if Some(self.home(pod)) == self.dead {
+                work = 0.0;
+            }
+            let bias = self.bias.get(pod).unwrap_or(&1.0);
+            bias * (self.idle + scale * work / float(self.connection_minutes))
+        };
+        (0..pods).map(load).collect()
+    }
+
     fn sample(&mut self) -> Samples {
-        let pods = self.endpoints().iter().enumerate();
-        let scale = (1.0 - self.idle) * float(pods.len()) / float(self.demand.len());
-        let work =
-            |(index, _)| self.sent(|pod, _| pod == index && Some(self.home(pod)) != self.dead);
-        self.loads
-            .push(pods.map(|pod| self.idle + scale * work(pod)).collect());
+        let loads = self.load();
+        self.loads.push(loads);
         let recent = &self.loads[self.loads.len().saturating_sub(self.sample_minutes)..];
         let pods = self
             .endpoints()
@@ -149,25 +181,24 @@ impl World {
             .unwrap()
     }
 
-    /// The traffic of the pairs of a pod and a client zone that `counts`, by kube-proxy's rule.
+    /// The share of the new connections from `zone` that go to the pods that `counts`, by kube-proxy's rule.
+    fn part(&self, zone: char, counts: impl Fn(usize) -> bool) -> f64 {
+        let names_zone = |pod: &usize| {
+            let hints = self.endpoints()[*pod]["hints"]["forZones"].as_array();
+            hints.unwrap().contains(&json!({"name": zone}))
+        };
+        let all = 0..self.endpoints().len();
+        let mut used: Vec<usize> = all.clone().filter(names_zone).collect();
+        if used.is_empty() {
+            used = all.collect();
+        }
+        float(used.iter().filter(|pod| counts(**pod)).count()) / float(used.len())
+    }
+
+    /// The new traffic of the pairs of a pod and a client zone that `counts`.
     fn sent(&self, counts: impl Fn(usize, char) -> bool) -> f64 {
-        let parts = ('a'..='z').zip(&self.demand).map(|(zone, demand)| {
-            let hints = |pod: usize| {
-                self.endpoints()[pod]["hints"]["forZones"]
-                    .as_array()
-                    .unwrap()
-            };
-            let all = 0..self.endpoints().len();
-            let mut used: Vec<usize> = all
-                .clone()
-                .filter(|pod| hints(*pod).contains(&json!({"name": zone})))
-                .collect();
-            if used.is_empty() {
-                used = all.collect();
-            }
-            demand * float(used.iter().filter(|pod| counts(**pod, zone)).count())
-                / float(used.len())
-        });
+        let zones = ('a'..='z').zip(&self.demand);
+        let parts = zones.map(|(zone, demand)| demand * self.part(zone, |pod| counts(pod, zone)));
         parts.sum()
     }
 

@@ -5,18 +5,19 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::gaps::Gaps;
 use super::notices;
 use super::proposals::Proposal;
 use super::state::{LoopState, Restraint};
 use super::store::Entry;
-use super::streaks::Streaks;
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Snapshot;
 use zonewise_core::decide::policy::Policy;
-use zonewise_core::load::{Hold, NamespaceLoad, Stance, Tracker, ZoneWatch};
+use zonewise_core::load::{Hold, NamespaceLoad, Stance, TOLERANCE, Tracker, ZoneWatch};
+use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::report::ServiceLoad;
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
@@ -33,7 +34,7 @@ struct ServiceHistory {
     /// Endpoints that are not pods never have samples, which is no fault of the source.
     has_pods: bool,
     tracker: Tracker,
-    streaks: Streaks,
+    gaps: Gaps,
     paused_until: Option<Timestamp>,
     /// The name of the present hold or pause, once it has an Event.
     announced: Option<&'static str>,
@@ -91,8 +92,8 @@ impl NamespaceHistory {
     /// What the samples reveal about their source. `remedy` is its advice for missing or stale samples.
     pub(super) fn defect(&self, remedy: &str) -> Option<SourceError> {
         let with_pods = || self.0.iter().filter(|it| it.has_pods);
-        let cause = with_pods().filter_map(|it| it.streaks.defect()).min()?;
-        let affected = with_pods().filter(|it| it.streaks.defect() == Some(cause));
+        let cause = with_pods().filter_map(|it| it.gaps.defect()).min()?;
+        let affected = with_pods().filter(|it| it.gaps.defect() == Some(cause));
         let names = words::short_list(&affected.map(|it| &it.name).collect::<Vec<_>>());
         let symptom = match cause {
             Cause::Stale => "are stale",
@@ -135,77 +136,98 @@ impl ServiceHistory {
         let threshold = params.map_or(window.settings.threshold, |it| it.threshold);
 
         let observation = self.tracker.observe(load, &self.name, window.now);
-        let has_news = self.tracker.has_news();
-        self.streaks
-            .observe(&observation.measurement, has_news, threshold);
+        self.gaps.observe(&observation.measurement);
+        let is_overloaded = matches!(&observation.measurement, Ok(fit) if fit.exceeds(threshold));
         let is_learned = if is_active {
             self.tracker.has_learned()
         } else {
             had_learned
         };
-        let change = observation
-            .change
-            .zip(observation.writes.into_iter().next());
-        let proposal = change
-            .filter(|_| is_active)
-            .map(|(change, (_, weights))| Proposal {
+        let mut proposal = None;
+        if is_active
+            && let Some(change) = &observation.change
+            && let Some((_, weights)) = observation.writes.into_iter().next()
+        {
+            proposal = Some(Proposal {
                 weights,
                 is_learned,
-                message: notices::describe(&change, is_learned),
+                message: notices::describe(change, is_learned),
                 needs_event: is_learned != had_learned,
             });
-        let restraint = self.restraint(window, is_active);
-        // Nobody needs to act on an overload that the loop tolerates.
-        let is_lasting = self.streaks.is_lasting() && restraint != Some(Restraint::WithinTolerance);
+        }
+        let mut restraint = self.pause(window);
+        if restraint.is_none() && is_overloaded {
+            restraint = self.restraint(threshold, is_active);
+        }
+        let lasts = self.tracker.lasting_overload().is_some();
         let entry = Entry {
             load: ServiceLoad {
                 measurement: observation.measurement,
                 hold: observation.hold,
-                is_one_sample: false,
+                is_one_sample: is_overloaded && !lasts,
             },
-            state: self.tracker.stance().map(|stance| LoopState {
-                suspicion: stance.suspicion(),
+            // Nobody needs to act on an overload that the loop tolerates.
+            is_lasting: lasts && restraint != Some(Restraint::WithinTolerance),
+            state: self.tracker.stance().map(|_| LoopState {
                 is_learned,
                 restraint,
             }),
-            is_lasting,
         };
         Outcome {
             service: self.name.clone(),
-            announces_hold: is_active && self.announces(entry.load.hold.as_ref()),
+            announces_hold: is_active && self.announces(entry.load.hold.as_ref(), is_overloaded),
             entry,
             proposal,
         }
     }
 
-    fn restraint(&mut self, window: &Window<'_>, is_active: bool) -> Option<Restraint> {
-        let paused_until = self.paused_until.take();
-        match self.tracker.stance()? {
-            Stance::Paused { zone, windows, .. } => {
-                let length = window.length * u32::try_from(*windows).ok()?;
-                self.paused_until = paused_until.or(window.now.checked_add(length).ok());
-                let (zone, until) = (zone.clone(), self.paused_until?);
-                Some(Restraint::Paused { zone, until })
+    /// The present pause. Its end is fixed when it begins.
+    fn pause(&mut self, window: &Window<'_>) -> Option<Restraint> {
+        let Some(Stance::Paused { windows, .. }) = self.tracker.stance() else {
+            self.paused_until = None;
+            return None;
+        };
+        if self.paused_until.is_none() {
+            let length = window.length * u32::try_from(*windows).ok()?;
+            self.paused_until = window.now.checked_add(length).ok();
+        }
+        self.paused_until.map(Restraint::Paused)
+    }
+
+    /// Why the weights of an overloaded Service stay; `None` if the loop corrects them, or the overload is new.
+    fn restraint(&self, threshold: Threshold, is_active: bool) -> Option<Restraint> {
+        let stance = self.tracker.stance()?;
+        if !is_active {
+            return Some(Restraint::ModeObserve);
+        }
+        match stance {
+            Stance::Doubting { .. } => Some(Restraint::Suspect),
+            Stance::Content => {
+                // The estimate sees no need for other weights. So a higher overload is one that hints do not explain.
+                if self.tracker.lasting_overload()? > threshold.as_fraction() + TOLERANCE {
+                    return Some(Restraint::Suspect);
+                }
+                Some(Restraint::WithinTolerance)
             }
-            _ if !self.streaks.is_overloaded() => None,
-            _ if !is_active => Some(Restraint::ModeObserve),
-            Stance::Doubting { zone, .. } => Some(Restraint::Suspect(zone.clone())),
-            Stance::Content if self.streaks.is_lasting() => Some(Restraint::WithinTolerance),
             _ => None,
         }
     }
 
-    /// A hold or a pause gets one Event, and none while the Service is not overloaded: a freeze or a cordon would otherwise
-    /// cause an Event for every Service. A failing zone has one Event for the whole cluster.
-    fn announces(&mut self, hold: Option<&Hold>) -> bool {
+    /// A hold or a pause gets one Event, and none while the Service is not overloaded: a freeze would otherwise cause an
+    /// Event for every Service. A failing zone has one Event for the whole cluster.
+    fn announces(&mut self, hold: Option<&Hold>, is_overloaded: bool) -> bool {
         let name = match hold {
             Some(Hold::ZoneCollapsed { .. }) => None,
             Some(hold) => Some(hold.as_str()),
             None => self.paused_until.map(|_| "Paused"),
         };
-        self.announced.take_if(|it| Some(*it) != name);
-        name.is_some()
-            && self.streaks.is_overloaded()
-            && std::mem::replace(&mut self.announced, name).is_none()
+        if self.announced != name {
+            self.announced = None;
+        }
+        if name.is_none() || !is_overloaded || self.announced.is_some() {
+            return false;
+        }
+        self.announced = name;
+        true
     }
 }

@@ -74,7 +74,7 @@ fn encode_zones(
 ) -> fmt::Result {
     let failing = Descriptor {
         name: "zonewise_load_failing_zone",
-        help: "1 for a zone whose pods do far less work than other pods in at least three measured Services that follow their load, and in half of them",
+        help: "1 for a zone whose load fell far below that of the other zones in at least three measured Services that follow their load, and in half of them",
     };
     let (capacity, fails) = (cluster.capacity(), |zone: &str| {
         loads.failing_zones.iter().any(|it| *it.zone == *zone)
@@ -99,7 +99,7 @@ fn count<'a>(names: impl Iterator<Item = &'a str>, always: &'a str) -> BTreeMap<
 fn encode_overloads(encoder: &mut DescriptorEncoder<'_>, all: &[(&Arc<str>, f64)]) -> fmt::Result {
     let count = Descriptor {
         name: "zonewise_load_overloaded_services",
-        help: "Services with a lasting overload: five measured windows in a row more than 5 points above the threshold",
+        help: "Services with a lasting overload: one pod more than 5 points above the threshold in five measured windows in a row",
     };
     gauge(encoder, count, number(all.len() as u64))?;
     let (name, help) = (

@@ -31,8 +31,9 @@ pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: Hold
 pub(super) fn failing_zone(events: &Events, namespace: Option<&str>, failing: &FailingZone) {
     let (zone, until) = (&failing.zone, failing.until);
     let message = format!(
-        "In {}, the pods in {zone} do far less work than other pods. No new weights send more traffic there until its load \
-         returns, or until {until:.0}. If these pods fail, run `zonewise isolate {zone} --for 1h`.",
+        "In {}, the load of the pods in {zone} fell far below that of other pods. Either they fail, or their clients have left. \
+         No new weights send more traffic there until its load returns, or until {until:.0}. If these pods fail, run \
+         `zonewise isolate {zone} --for 1h`.",
         words::count(failing.services, "Service"),
     );
     log::warn!(zone = &**zone, "{message}");

@@ -1,7 +1,6 @@
 //! What the loop does about one Service, in the words of all reports.
 
 use std::fmt;
-use std::sync::Arc;
 
 use jiff::Timestamp;
 use strum::IntoStaticStr;
@@ -14,35 +13,34 @@ use zonewise_core::report::HoldReport;
 pub(super) struct LoopState {
     pub is_learned: bool,
     pub restraint: Option<Restraint>,
-    /// Keeps advice from taking the pods of a suspect zone for spare capacity.
-    pub suspicion: Option<Hold>,
 }
 
 /// Why the weights stay, if no [`Hold`] says so. All but a pause are reported only beside an overload. It displays as a
 /// lowercase clause.
 #[derive(Debug, Clone, PartialEq, IntoStaticStr)]
 pub(super) enum Restraint {
-    Paused { zone: Arc<str>, until: Timestamp },
-    Suspect(Arc<str>),
+    /// The load did not follow the hints for long, so the starting weights apply until this time.
+    Paused(Timestamp),
+    /// The load does not follow the hints.
+    Suspect,
     WithinTolerance,
     ModeObserve,
 }
 
 impl fmt::Display for Restraint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const QUIET: &str = "do far less work than other pods with the same clients";
+        // One Service can't tell these causes apart, so the message names no zone.
+        const CAUSE: &str = "the load does not follow the hints, as with long-lived connections, or pods whose CPU is not traffic \
+                             or that do no work";
         match self {
-            Self::Paused { zone, until } => write!(
+            Self::Paused(until) => write!(
                 f,
-                "the Service's pods in {zone} {QUIET}, so the loop pauses on the starting weights until {until:.0}"
+                "{CAUSE}; other hints can't help, so the starting weights apply until {until:.0}"
             ),
-            Self::Suspect(zone) => write!(
-                f,
-                "the Service's pods in {zone} {QUIET}, so this window says nothing about demand"
-            ),
-            Self::WithinTolerance => f.write_str(
-                "by the estimate over the last windows, the overload is within what the loop tolerates",
-            ),
+            Self::Suspect => f.write_str(CAUSE),
+            Self::WithinTolerance => {
+                f.write_str("the lasting overload is within what the loop tolerates")
+            }
             Self::ModeObserve => f.write_str("mode Observe changes nothing"),
         }
     }
@@ -51,7 +49,7 @@ impl fmt::Display for Restraint {
 impl LoopState {
     pub(super) fn paused_until(&self) -> Option<Timestamp> {
         match self.restraint {
-            Some(Restraint::Paused { until, .. }) => Some(until),
+            Some(Restraint::Paused(until)) => Some(until),
             _ => None,
         }
     }

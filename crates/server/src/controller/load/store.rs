@@ -82,13 +82,7 @@ impl LoadStore {
 
     /// The load of the Service `namespace/name`, if something measures it.
     pub(crate) fn get(&self, service: &str) -> Option<ServiceLoad> {
-        let loads = self.loads();
-        let Entry { load, state, .. } = &**loads.services.get(service)?;
-        let suspicion = state.as_ref().and_then(|it| it.suspicion.clone());
-        Some(ServiceLoad {
-            hold: suspicion.or_else(|| load.hold.clone()),
-            ..load.clone()
-        })
+        Some(self.loads().services.get(service)?.load.clone())
     }
 
     /// Adds why the weights stay. [`ServiceLoad`] has only some of the reasons.
@@ -147,7 +141,8 @@ impl LoadStore {
 
     pub(super) fn begin_window(&self, window: Duration, wanted: usize) {
         let mut loads = self.loads();
-        (loads.window, loads.wanted) = (Some(window), wanted);
+        loads.window = Some(window);
+        loads.wanted = wanted;
     }
 
     /// Forgets the results of a leader's term.

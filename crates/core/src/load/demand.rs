@@ -7,37 +7,44 @@ use std::sync::Arc;
 use super::estimator::{Peers, Prior, estimate};
 use super::layout::float;
 use super::measurement::Evidence;
-use super::shares::{least_share, unit};
+use super::shares::unit;
 use crate::planner::capacity::Zone;
 
 /// How far each window moves the estimate toward the starting weights.
 const FADE: f64 = 0.01;
 
 /// The last estimate weighs as much as the samples of this many pods in each zone.
-const INERTIA: f64 = 10.0 / 3.0;
+const INERTIA: f64 = 2.5;
 
 /// The estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
-const NEAR: f64 = 0.1;
+pub(super) const NEAR: f64 = 0.1;
+
+/// A share up to this is near any starting share, also one of zero.
+const SMALL: f64 = 0.02;
+
+/// Idle CPU hides a part of each difference in traffic. How much is unknown, but no pod uses less than its idle CPU. The
+/// estimate takes this fraction of the least busy pods' CPU for idle.
+const IDLE_OF_LEAST: f64 = 0.4;
 
 /// No share becomes quite zero, so that a zone that uses all pods can get its demand back.
 const TRACE: f64 = 1e-6;
 
 /// In zone order.
 #[derive(Debug, Default)]
-pub(super) struct Belief(Box<[ZoneBelief]>);
+pub(super) struct Demand(Box<[ZoneShare]>);
 
 #[derive(Debug)]
-struct ZoneBelief {
+struct ZoneShare {
     name: Arc<str>,
     starting: f64,
     share: f64,
 }
 
-impl Belief {
+impl Demand {
     /// Begins with `shares`. Both slices are in zone order.
     pub(super) fn new(zones: &[Zone], starting: &[f64], shares: &[f64]) -> Self {
         let zones = zones.iter().zip(starting).zip(shares);
-        let zones = zones.map(|((zone, starting), share)| ZoneBelief {
+        let zones = zones.map(|((zone, starting), share)| ZoneShare {
             name: zone.name.clone(),
             starting: *starting,
             share: *share,
@@ -52,16 +59,17 @@ impl Belief {
     /// Adopts the present zones and starting weights. A new zone gets its starting share. If `shifts`, each share moves as
     /// far as its starting share did. Returns whether any moved.
     pub(super) fn follow(&mut self, zones: &[Zone], starting: &[f64], shifts: bool) -> bool {
-        let known: BTreeMap<&str, &ZoneBelief> = self.0.iter().map(|it| (&*it.name, it)).collect();
+        let known: BTreeMap<&str, &ZoneShare> = self.0.iter().map(|it| (&*it.name, it)).collect();
         let mut has_moved = false;
-        let shares = zones.iter().zip(starting).map(|(zone, starting)| {
-            known.get(&*zone.name).map_or(*starting, |known| {
-                let shift = f64::from(shifts) * (starting - known.starting);
-                has_moved |= shift.abs() > TRACE;
-                known.share + shift
-            })
-        });
-        let shares: Vec<f64> = shares.collect();
+        let mut shares = starting.to_vec();
+        for (zone, share) in zones.iter().zip(&mut shares) {
+            let Some(known) = known.get(&*zone.name) else {
+                continue;
+            };
+            let shift = if shifts { *share - known.starting } else { 0.0 };
+            has_moved |= shift.abs() > TRACE;
+            *share = known.share + shift;
+        }
         *self = Self::new(zones, starting, &shares);
         self.set(self.shares());
         has_moved
@@ -89,7 +97,7 @@ impl Belief {
         }
     }
 
-    /// Takes one damped least-squares step. With ten pods in each zone, it goes three quarters of the way.
+    /// Takes one damped least-squares step. With ten pods in each zone, it goes four fifths of the way.
     pub(super) fn learn(&mut self, evidence: &Evidence<'_>) {
         let layout = evidence.layout;
         let served = layout.serving.iter().filter(|pods| **pods > 0).count();
@@ -105,14 +113,7 @@ impl Belief {
     }
 
     pub(super) fn is_near_start(&self) -> bool {
-        let tiny = least_share(float(self.0.len()));
-        let limit = |starting: f64| {
-            if starting > 0.0 {
-                starting * (1.0 + NEAR)
-            } else {
-                tiny
-            }
-        };
+        let limit = |starting: f64| SMALL.max(starting * (1.0 + NEAR));
         self.0.iter().all(|zone| zone.share <= limit(zone.starting))
     }
 
@@ -123,21 +124,20 @@ impl Belief {
     }
 }
 
-/// The loads without their idle part, which is a share of the mean load of the region. A result can be negative.
+/// The loads without their idle part. Regions differ in their load, so each has an idle part of its own.
 fn work(evidence: &Evidence<'_>) -> Vec<Peers> {
-    let groups = || evidence.layout.peers().zip(&evidence.peers);
-    let mut regions: BTreeMap<Option<u16>, (f64, f64)> = BTreeMap::new();
-    for (pods, peers) in groups() {
-        let (sum, count) = regions.entry(pods[0].region).or_default();
-        *sum += peers.load * float(pods.len());
-        *count += float(pods.len());
+    if !evidence.is_cpu {
+        return evidence.peers.clone();
     }
-    let work = groups().map(|(pods, peers)| {
-        let (sum, count) = regions[&pods[0].region];
-        Peers {
-            load: peers.load - evidence.idle_share * sum / count,
-            ..*peers
-        }
+    let groups = || evidence.layout.peers().zip(&evidence.peers);
+    let mut least: BTreeMap<Option<u16>, f64> = BTreeMap::new();
+    for (pods, peers) in groups() {
+        let known = least.entry(pods[0].region).or_insert(peers.load);
+        *known = known.min(peers.load);
+    }
+    let work = groups().map(|(pods, peers)| Peers {
+        load: peers.load - IDLE_OF_LEAST * least[&pods[0].region],
+        ..*peers
     });
     work.collect()
 }

@@ -1,0 +1,42 @@
+//! Keeps one busy pod from moving the weights. Pods with the same hints get the same traffic, so a pod far above all its
+//! peers has a cause of its own, such as leadership or one gRPC connection.
+
+use super::layout::mean;
+
+/// An outlier is above this multiple of each of its peers.
+const OUTLIER: f64 = 1.5;
+
+/// The loads of some peers, with an outlier replaced by the mean of the others. So 100, 120 and 400 count as 100, 120 and
+/// 110. Two busy pods are no outliers: 100, 400 and 400 stay as they are.
+pub(super) fn replace(loads: &[Option<f64>]) -> Vec<Option<f64>> {
+    let mut typical = loads.to_vec();
+    let Some((outlier, others)) = find(loads) else {
+        return typical;
+    };
+    for load in typical.iter_mut().flatten() {
+        if *load >= outlier {
+            *load = mean(others.iter().copied());
+        }
+    }
+    typical
+}
+
+/// Whether one of two peers is busy and the other does next to nothing. Nothing then shows which is typical, and
+/// believing the idle one would erase its zone's demand. `level` is the Service's mean load.
+pub(super) fn is_undecided(loads: &[Option<f64>], level: f64) -> bool {
+    match find(loads) {
+        Some((outlier, others)) => others.len() == 1 && outlier > level && others[0] < level / 10.0,
+        None => false,
+    }
+}
+
+/// The load of the outlier, and those of the other pods.
+fn find(loads: &[Option<f64>]) -> Option<(f64, Vec<f64>)> {
+    let mut others: Vec<f64> = loads.iter().flatten().copied().collect();
+    others.sort_unstable_by(f64::total_cmp);
+    let highest = others.pop()?;
+    if highest > OUTLIER * others.last()? {
+        return Some((highest, others));
+    }
+    None
+}
