@@ -428,17 +428,7 @@ async fn explain_live(args: &ExplainArgs) -> Result<(), Failure> {
     let known = live::known_names(&replica, &args.services, &filter).await?;
     let if_empty = services::empty_message(&filter, &known, true);
     let (mode, warnings) = (replica.summary.mode, replica.warnings());
-    if let Some(problem) = replica
-        .summary
-        .load
-        .as_ref()
-        .and_then(|it| it.problem.as_ref())
-    {
-        anstream::eprintln!(
-            "warning: measuring fails: {}",
-            words::printable(&problem.message)
-        );
-    }
+    live::warn_of_failing_load(&replica.summary);
     let traffic = replica.summary.traffic.as_ref();
     if let Some(warning) = traffic.and_then(TrafficSummary::warning) {
         anstream::eprintln!("warning: {}", words::printable(&warning));

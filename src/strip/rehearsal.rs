@@ -22,7 +22,10 @@ pub(crate) async fn rehearse(
     plan: &StripPlan,
 ) -> Result<(), Obstacle> {
     let mut failed = Vec::new();
-    for candidate in plan.candidates.iter().take(MAX_DRY_RUNS) {
+    // Slices with hints go first. One that has only weights may belong to a Service that the webhook leaves alone.
+    let mut candidates: Vec<_> = plan.candidates.iter().collect();
+    candidates.sort_by_key(|it| it.hints.is_none());
+    for candidate in candidates.into_iter().take(MAX_DRY_RUNS) {
         match write::strip(client, services, candidate, true).await {
             Ok(StripOutcome::Skipped) => {}
             Ok(StripOutcome::Stripped(_)) => return Ok(()),

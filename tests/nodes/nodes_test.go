@@ -19,7 +19,8 @@ func TestOnRealNodes(t *testing.T) {
 	check(t, kube.UseNamedCluster())
 	found := run(t, "kubectl", "get", "namespace", "zonewise", shop, "--ignore-not-found", "-o", "name")
 	if found != "" {
-		t.Fatalf("The tests delete the namespaces that they use, so they refuse a cluster that has %s.", strings.Fields(found))
+		t.Fatalf("The tests delete the namespaces that they use, so they refuse a cluster that has %s. "+
+			"After an interrupted run, use `helm -n zonewise uninstall zonewise`, and delete those namespaces.", strings.Fields(found))
 	}
 	tests := []struct {
 		name string

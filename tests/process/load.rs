@@ -242,7 +242,11 @@ async fn a_pause_says_why_and_until_when() {
     let overload = status(&serve, "summary", "/load/overloaded/0/overload");
     assert!(overload.as_f64() > Some(0.4), "{overload}");
     let record = status(&serve, "services/shop/web", "").to_string();
-    assert!(!record.contains("zonewise isolate"), "{record}");
+    for advice in ["zonewise isolate", "zone-weights="] {
+        assert!(!record.contains(advice), "{record}");
+    }
+    let demand = status(&serve, "services/shop/web", "/services/0/measured/weights");
+    assert_eq!(demand, Value::Null);
     assert_eq!(status(&serve, "summary", "/load/failingZones"), json!([]));
     until("one Event", || events(&api).len(), 1).await;
     assert_eq!(

@@ -10,6 +10,7 @@ use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_core::report::{
     Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServiceRow, Sort, Totals,
 };
+use zonewise_core::words;
 
 /// Returns the names of the requested Services. If a name or namespace is not found, reads all Services to suggest an
 /// alternative.
@@ -29,6 +30,15 @@ pub(super) async fn known_names(
         args.check_exist(filter, &known)?;
     }
     Ok(known)
+}
+
+pub(super) fn warn_of_failing_load(summary: &ReplicaSummary) {
+    if let Some(load) = &summary.load
+        && let Some(problem) = &load.problem
+    {
+        let cause = words::printable(&problem.message);
+        anstream::eprintln!("warning: measuring fails: {cause}");
+    }
 }
 
 async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, Failure> {

@@ -106,6 +106,14 @@ impl<'a> Trial<'a> {
         }
     }
 
+    /// The same trial in another state of the cluster.
+    pub(crate) fn in_snapshot(&self, snapshot: &'a Snapshot<'a>) -> Self {
+        Self {
+            snapshot,
+            ..self.clone()
+        }
+    }
+
     fn with_same_ports(&self, ports: usize) -> impl Iterator<Item = &SliceRecord> {
         self.port_sets[ports]
             .iter()

@@ -24,8 +24,8 @@ pub const WINDOWS: usize = 5;
 /// The loop leaves the starting weights once an overload lasts more than this above the threshold.
 pub const TOLERANCE: f64 = 0.15;
 
-/// They also change after so many windows in which the estimate would keep this much more traffic in its zone, or is near
-/// the starting weights.
+/// Learned weights are replaced after so many windows in which the estimate would keep this much more traffic in its zone.
+/// They end after as many windows in which the estimate is near the starting weights.
 const GAIN: f64 = 0.1;
 const GAIN_WINDOWS: usize = 10;
 
@@ -74,8 +74,13 @@ pub enum Stance {
 }
 
 impl Stance {
-    /// The zone with the least load while the load does not follow the hints. One Service can't show that a zone fails, so
-    /// zonewise does not report this.
+    /// Whether the load follows the hints, as far as the loop knows.
+    pub(super) fn follows_hints(&self) -> bool {
+        !matches!(self, Self::Doubting { .. } | Self::Paused { .. })
+    }
+
+    /// The zone with the least load while the load does not follow the hints. Use only the fields of the result: one Service
+    /// can't show that a zone fails, so its text is wrong here.
     pub fn suspicion(&self) -> Option<Hold> {
         let (Self::Doubting { zone, remaining }
         | Self::Paused {
@@ -191,6 +196,7 @@ impl Learner {
                 return self.raise_doubt(service, lag);
             }
             self.doubt = self.doubt.saturating_sub(1);
+            self.stance = Stance::Content;
         }
 
         // 3 and 4. Learn, and judge the weights. Without news, only learned weights can have to change.

@@ -31,8 +31,8 @@ pub type Measurement = Result<Fit, Silence>;
 pub struct Fit {
     /// How far the busiest pod's sample exceeds the mean of its region: 0.2 is 20 %.
     pub worst_overload: f64,
-    /// Whether the shares in `zones` come from the load. They do not if all pods have the same hints, or if an outlier's
-    /// peers are idle.
+    /// Whether the shares in `zones` come from the load. They do not if all pods have the same hints, if an outlier's
+    /// peers are idle, or if a [`Tracker`](super::Tracker) finds that the load does not follow the hints.
     pub reveals_demand: bool,
     /// Each zone with capacity, in zone order.
     pub zones: Box<[ZoneLoad]>,
@@ -164,8 +164,8 @@ fn measure_layout<'a>(
 
     // 3. Report the samples themselves, outliers included.
     let overloads = overloads(layout, &loads, idle_below);
-    let sampled = (0..samples.len()).filter_map(|pod| Some((pod, samples[pod]?, overloads[pod]?)));
-    let busiest = sampled.max_by(|one, other| one.2.total_cmp(&other.2));
+    let pods = (0..samples.len()).filter_map(|pod| Some((pod, samples[pod]?, overloads[pod]?)));
+    let busiest = pods.max_by(|one, other| one.2.total_cmp(&other.2));
     let (pod, sample, overload) = busiest.expect("some pod has load");
     let oldest = samples.iter().flatten().min_by_key(|it| it.to);
     let oldest = oldest.expect("some pod has load");

@@ -46,6 +46,8 @@ struct Following {
     /// `None` if the last window was not measured.
     last_window: Option<ServiceFall>,
     is_learned: bool,
+    /// The cordon that held the last change that was due.
+    cordon: Option<Hold>,
 }
 
 /// The result of one window.
@@ -84,8 +86,15 @@ impl Tracker {
             Err(hold) => (None, Some(hold)),
         };
         let write = step.as_ref().map(|it| (name.clone(), it.stored.clone()));
+        let mut measurement = evidence.map(|it| it.fit);
+        // The fit would take pods that do no work for spare capacity, and so would advice that relies on it.
+        if let Ok(fit) = &mut measurement
+            && self.stance().is_some_and(|it| !it.follows_hints())
+        {
+            fit.reveals_demand = false;
+        }
         Observation {
-            measurement: evidence.map(|it| it.fit),
+            measurement,
             hold,
             writes: write.into_iter().collect(),
             change: step.map(|it| it.change),
@@ -97,8 +106,8 @@ impl Tracker {
         self.is_news
     }
 
-    /// The highest overload that one pod has reached in each of the last [`WINDOWS`](super::WINDOWS) measured windows; `None`
-    /// unless that is more than [`MARGIN`](super::MARGIN) above the threshold.
+    /// The overload that each of the last [`WINDOWS`](super::WINDOWS) measured windows has reached; `None` unless that is
+    /// more than [`MARGIN`](super::MARGIN) above the threshold. An overload that noise could cause must be that of one pod.
     pub fn lasting_overload(&self) -> Option<f64> {
         self.overloaded.lasting()
     }
@@ -154,6 +163,7 @@ impl Tracker {
                 usual: UsualLoad::default(),
                 last_window: None,
                 is_learned: false,
+                cordon: None,
             })
         });
         following.is_learned = service.is_learned();
@@ -163,7 +173,17 @@ impl Tracker {
             following.learner = Learner::new(service);
             following.learner.drop_weights();
         }
-        let step = following.observe(service, evidence, self.is_news)?;
+        let outcome = following.observe(service, evidence, self.is_news);
+        // Only a window with news judges the weights. In between, a cordon goes on holding them.
+        let cordoned = &service.snapshot.capacity().facts.cordoned_zones;
+        match &outcome {
+            Err(hold @ Hold::ZoneCordoned(_)) => following.cordon = Some(hold.clone()),
+            Ok(None) if !self.is_news && !cordoned.is_empty() => {
+                return following.cordon.clone().map_or(Ok(None), Err);
+            }
+            _ => following.cordon = None,
+        }
+        let step = outcome?;
         if let Some(step) = &step {
             following.is_learned = step.is_learned;
             // New hints move the load themselves, which is no fall. A fall that has begun goes on.

@@ -38,7 +38,7 @@ use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
 
 /// Whether Overlap searches for a plan with this many endpoints. For more, it uses Auto, which is faster and reaches nearly the
-/// same in-zone share.
+/// same in-zone share. Only if Auto has no plan above a floor does it search at any size.
 pub fn can_search(endpoints: usize) -> bool {
     endpoints <= 1000
 }

@@ -43,7 +43,7 @@ pub(super) struct Advice<'a> {
     /// The planned result of the decided hints.
     current: Option<Quality>,
     is_overloaded: bool,
-    /// The zone whose pods look dead. The load then shows no demand.
+    /// The zone whose load fell in many Services. The load then shows no demand.
     failing_zone: Option<Arc<str>>,
     /// Whether the only measurement, if any, is one sample. Idle CPU, a CPU limit and a canary all distort that.
     is_weak: bool,

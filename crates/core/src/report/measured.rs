@@ -20,7 +20,7 @@ pub struct ServiceLoad {
     pub measurement: Measurement,
     /// Why weights that follow the load stay as they are.
     pub hold: Option<Hold>,
-    /// Whether the figures rest on one sample: they were read once, or the leader has not seen their overload last.
+    /// Whether the samples were read once. Otherwise they are the newest window of the leader.
     pub is_one_sample: bool,
 }
 
@@ -42,7 +42,7 @@ pub struct MeasuredReport {
     pub overloaded: bool,
     /// How many pods the demand leaves out, because they are far busier than all others with the same hints.
     pub outliers: usize,
-    /// See [`ServiceLoad::is_one_sample`].
+    /// Whether the samples were read once.
     pub one_sample: bool,
     /// Why weights that follow the load stay as they are.
     pub hold: Option<Box<HoldReport>>,
@@ -87,7 +87,7 @@ pub struct MeasuredZone {
 pub(super) struct Measured {
     pub report: MeasuredReport,
     pub fit: Option<Fit>,
-    /// The zone whose pods look dead.
+    /// The zone whose load fell in many Services.
     pub failing_zone: Option<Arc<str>>,
 }
 
@@ -209,13 +209,10 @@ impl MeasuredReport {
         if fit.reveals_demand {
             let shares = fit.zones.iter().map(|zone| (zone.name.clone(), zone.share));
             report.weights = Some(Shares(shares.collect()));
-        } else if fit.outliers > 0 {
-            report.why = Some(Silence::UnevenPeers.to_string().into());
-            report.reason = Some(Silence::UnevenPeers.as_str().into());
         } else {
-            let why = "all pods have the same hints, so the load says nothing about zones";
+            let (reason, why) = why_no_demand(fit);
+            report.reason = Some(reason.into());
             report.why = Some(why.into());
-            report.reason = Some("SameHints".into());
         }
         Self {
             worst_overload: Some(fit.worst_overload),
@@ -225,4 +222,18 @@ impl MeasuredReport {
             ..report
         }
     }
+}
+
+/// The name of the reason for which a fit reveals no demand, and that reason as a lowercase clause.
+fn why_no_demand(fit: &Fit) -> (&'static str, String) {
+    // With the same hints, the clients of every zone use the busiest pod.
+    if fit.zones.iter().all(|it| it.overload >= fit.worst_overload) {
+        let why = "all pods have the same hints, so the load says nothing about zones";
+        return ("SameHints", why.into());
+    }
+    if fit.outliers > 0 {
+        let uneven = Silence::UnevenPeers;
+        return (uneven.as_str(), uneven.to_string());
+    }
+    ("NotFollowed", "the load does not follow the hints".into())
 }

@@ -96,9 +96,9 @@ pub(super) static RULES: &[Rule] = {
          the cluster IP stays on its node and gains nothing from hints. To use hints, set either policy to Cluster.".into()
     })),
     rule(Blocks, "PodsInCordonedZone", "pods still run in a cordoned zone", pods_in_cordoned_zone),
-    rule(Blocks, FAILING_ZONE, "the pods of a zone look dead", |it| it.failing_zone.as_ref().map(|zone| format!(
-        "The pods in {zone} do far less work than others, so the load does not show the demand, and other weights could send \
-         them more traffic. Check those pods. If the whole zone fails, run zonewise isolate {}.", quoted(zone)
+    rule(Blocks, FAILING_ZONE, "the load of a zone fell", |it| it.failing_zone.as_ref().map(|zone| format!(
+        "In many Services, the load of the pods in {zone} fell. Either they fail, or their clients have left, and other weights \
+         could send them more traffic. Check those pods. If the whole zone fails, run zonewise isolate {}.", quoted(zone)
     ))),
     rule(Futile, "OnePod", "hints can't help one pod", |it| (it.ready == 1 && allows_hints(it)).then(|| {
         "All clients use the only ready pod, whatever the hints say. To keep more traffic in its zone, run the clients there.".into()

@@ -8,10 +8,13 @@
 //! hints give +168%, and Overlap would lend most endpoints to zone a. By untainted CPU, the load is even, and those
 //! hints would break the limit. So that demand objects to Overlap.
 
+use jiff::Timestamp;
+
 use super::demand::{Demand, Source, is_overload};
 use super::suggestion::{Change, Kind, Pods, Suggestion, Weights};
 use crate::advice::trial::{Settled, Trial};
 use crate::cluster::slice::SliceRecord;
+use crate::cluster::weights::StoredWeights;
 use crate::load::{MARGIN, TOLERANCE};
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
@@ -134,8 +137,10 @@ impl<'a> Judge<'a> {
         if load.outcome(self.run, &planned.slices)?.worst_overload <= bound {
             return None;
         }
-        let learned = Change::default().with_weights(Weights::Pinned(load.weights()));
-        self.settle(&learned.apply(trial))
+        // Fixed weights would plan without the floor, and promise too much traffic in zone.
+        let learned = StoredWeights::learned(None, Timestamp::UNIX_EPOCH, &load.weights());
+        let snapshot = self.run.snapshot.with_stored(learned);
+        self.settle(&trial.in_snapshot(&snapshot))
     }
 
     /// Whether a step that answers the first demand must keep the limit under `source` too. A guess must not leave a measured

@@ -309,16 +309,21 @@ fn a_cordoned_zone_holds_the_weights_if_only_its_pods_could_help() {
     let mut world = World::new(SIX);
     cordon_c(&mut world.scene);
     assert_eq!(world.play(10, &[1.5, 1.5, 0.]), 0);
-    assert_eq!(world.last().hold, Some(Hold::ZoneCordoned("c".into())));
+    for is_sampled in [true, false] {
+        world.is_sampled = is_sampled;
+        world.play(1, &[1.5, 1.5, 0.]);
+        assert_eq!(world.last().hold, Some(Hold::ZoneCordoned("c".into())));
+    }
 }
 
 #[test]
 fn an_overload_lasts_once_the_same_pod_has_had_it_in_five_windows() {
-    // A letter is a window in which that zone is busy. `.` is even, and `-` has no samples.
+    // A letter is a window in which that zone is busy, and a capital one very busy. `.` is even, and `-` has no samples.
     for (windows, lasts) in [
         ("aaaa", false),
         ("aaaaa", true),
         ("aabaa", false),
+        ("AABAA", true),
         ("aaaaa.", false),
         ("aaa--aa", true),
         ("aaaaa-", false),
@@ -329,10 +334,10 @@ fn an_overload_lasts_once_the_same_pod_has_had_it_in_five_windows() {
         annotations(&mut world.scene.services[0])[FROM] = "capacity".into();
         for window in windows.chars() {
             world.is_sampled = window != '-';
-            world.play(
-                1,
-                &['a', 'b', 'c'].map(|it| if it == window { 3. } else { 1. }),
-            );
+            let busy = if window.is_uppercase() { 9. } else { 3. };
+            let is_busy = |zone: char| window.eq_ignore_ascii_case(&zone);
+            let demand = ['a', 'b', 'c'].map(|zone| if is_busy(zone) { busy } else { 1. });
+            world.play(1, &demand);
         }
         assert_eq!(
             world.tracker.lasting_overload().is_some(),

@@ -164,7 +164,7 @@ impl ServiceHistory {
             load: ServiceLoad {
                 measurement: observation.measurement,
                 hold: observation.hold,
-                is_one_sample: is_overloaded && !lasts,
+                is_one_sample: false,
             },
             // Nobody needs to act on an overload that the loop tolerates.
             is_lasting: lasts && restraint != Some(Restraint::WithinTolerance),

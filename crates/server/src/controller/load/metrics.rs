@@ -99,7 +99,7 @@ fn count<'a>(names: impl Iterator<Item = &'a str>, always: &'a str) -> BTreeMap<
 fn encode_overloads(encoder: &mut DescriptorEncoder<'_>, all: &[(&Arc<str>, f64)]) -> fmt::Result {
     let count = Descriptor {
         name: "zonewise_load_overloaded_services",
-        help: "Services with a lasting overload: one pod more than 5 points above the threshold in five measured windows in a row",
+        help: "Services with a lasting overload: five measured windows in a row more than 5 points above the threshold",
     };
     gauge(encoder, count, number(all.len() as u64))?;
     let (name, help) = (
