@@ -219,8 +219,8 @@ fn float(count: usize) -> f64 {
 mod tests {
     use super::*;
 
-    fn play(scenario: Scenario, services: usize, windows: usize) -> [Outcome; 2] {
-        let model = Model {
+    fn model(services: usize, windows: usize) -> Model {
+        Model {
             seed: 1,
             services,
             windows,
@@ -229,8 +229,12 @@ mod tests {
             noise: 0.1,
             connection_minutes: None,
             lists_windows: false,
-        };
-        compare(scenario, model, &ReplayConfig::with_slice_size(100))
+        }
+    }
+
+    fn play(scenario: Scenario, services: usize, windows: usize) -> [Outcome; 2] {
+        let config = ReplayConfig::with_slice_size(100);
+        compare(scenario, model(services, windows), &config)
     }
 
     #[test]
@@ -245,6 +249,32 @@ mod tests {
     fn zones_that_are_quiet_in_different_services_hold_nothing() {
         let [_, load] = play(Scenario::Chain, 150, 3);
         assert!(load.held < 0.01, "{}", load.held);
+    }
+
+    #[test]
+    fn pools_follow_clients_that_move_in_all_services_at_once() {
+        let [_, load] = compare(
+            Scenario::Together,
+            Model {
+                idle: 0.0,
+                connection_minutes: Some(1),
+                ..model(20, 105)
+            },
+            &ReplayConfig::with_slice_size(100),
+        );
+        assert!(load.above_35 <= 0.05 && load.held == 0.0, "{load:?}");
+        assert!(load.peak_overload <= 2.0 + 1e-9, "{load:?}");
+    }
+
+    #[test]
+    fn mostly_idle_pods_that_differ_are_rarely_overloaded() {
+        let model = Model {
+            idle: 0.9,
+            bias: 0.25,
+            ..model(60, 200)
+        };
+        let [_, load] = compare(Scenario::Cpu, model, &ReplayConfig::with_slice_size(100));
+        assert!(load.windows_above_35.unwrap() <= 0.02, "{load:?}");
     }
 
     #[test]

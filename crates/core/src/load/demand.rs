@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::estimator::{Peers, Prior, estimate};
-use super::layout::float;
+use super::layout::{Layout, float};
 use super::measurement::Evidence;
 use super::shares::unit;
 use crate::planner::capacity::Zone;
@@ -15,6 +15,11 @@ const FADE: f64 = 0.01;
 
 /// The last estimate weighs as much as the samples of this many pods in each zone.
 const INERTIA: f64 = 2.5;
+
+/// If it misses some pods' work by more than this fraction of the average, the clients have moved. It then weighs almost
+/// nothing, because the steps in between would only lead to plans for a demand that never existed.
+const SURPRISE: f64 = 0.5;
+const INERTIA_AFTER_MOVE: f64 = 0.1;
 
 /// The estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
 pub(super) const NEAR: f64 = 0.1;
@@ -102,11 +107,18 @@ impl Demand {
         let layout = evidence.layout;
         let served = layout.serving.iter().filter(|pods| **pods > 0).count();
         let zones = float(served.max(self.0.len().min(3)));
-        let prior = Prior {
-            shares: &self.shares(),
-            pull: INERTIA * zones * zones / float(layout.pods.len()),
+        let shares = self.shares();
+        let work = work(evidence);
+        let inertia = if largest_miss(layout, &work, &shares) > SURPRISE {
+            INERTIA_AFTER_MOVE
+        } else {
+            INERTIA
         };
-        let demand = estimate(layout, &work(evidence), prior);
+        let prior = Prior {
+            shares: &shares,
+            pull: inertia * zones * zones / float(layout.pods.len()),
+        };
+        let demand = estimate(layout, &work, prior);
         if demand.iter().sum::<f64>() > 0.0 {
             self.set(unit(demand.into_iter()));
         }
@@ -122,6 +134,16 @@ impl Demand {
             zone.share = share;
         }
     }
+}
+
+/// The most by which `shares` miss the `work` of a group of peers, as a fraction of the average.
+fn largest_miss(layout: &Layout, work: &[Peers], shares: &[f64]) -> f64 {
+    let groups = layout.peers().zip(work);
+    let total: f64 = groups.map(|(pods, it)| it.load * float(pods.len())).sum();
+    let expected = layout.loads(shares);
+    let groups = layout.by_peers(&expected).zip(work);
+    let misses = groups.map(|(expected, it)| (it.load / total - expected[0]).abs());
+    misses.fold(0.0, f64::max) * float(layout.pods.len())
 }
 
 /// The loads without their idle part. Regions differ in their load, so each has an idle part of its own.

@@ -52,6 +52,16 @@ fn the_weights_follow_clients_that_move() {
 }
 
 #[test]
+fn a_move_is_followed_in_one_step_although_most_pods_serve_several_zones() {
+    let mut world = World::new(SIX);
+    world.idle = 0.0;
+    world.play(20, SKEWED);
+    world.play(2, &[1., 1., 3.]);
+    assert!(world.overload() <= 0.3, "{}", world.overload());
+    assert!(world.shares()[2] > 0.5, "{:?}", world.shares());
+}
+
+#[test]
 fn changes_of_pods_reset_nothing() {
     let mut world = World::new(NINE);
     for pods in [NINE, "a a a b b b c c c c", "a a a b b b c c"].repeat(3) {
