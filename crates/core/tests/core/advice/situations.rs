@@ -186,12 +186,15 @@ fn every_step_that_pins_weights_warns_of_it() {
 }
 
 #[test]
-fn a_step_says_what_its_pods_wait_for() {
+fn no_pods_are_advised_that_the_floor_would_lend_to_other_zones() {
     let hot = Scene::new(&EVEN, &[3, 3, 3], "Following")
         .under(&[3, 1, 1], Seen::Window)
         .record();
-    let step = hot.load_remedies.iter().find(|it| it.kind == "Pods");
-    assert_names(&step.unwrap().message, &["Until the leader"]);
+    assert!(!load_steps(&hot).contains(&"Pods"));
+}
+
+#[test]
+fn a_step_says_what_its_pods_wait_for() {
     let mut stateful = Scene::new(&EVEN, &[4, 1, 1], "Overlap");
     for (number, endpoint) in stateful.endpoints().iter_mut().enumerate() {
         endpoint["targetRef"]["name"] = format!("db-{number}").into();

@@ -294,7 +294,10 @@ fn a_zone_that_is_not_ready_or_isolated_holds_the_weights() {
 #[test]
 fn the_weights_follow_the_clients_beside_a_cordoned_zone_and_send_it_no_more_traffic() {
     for pods in ["a a a b b b", SIX, NINE, "a a a a b b b b c"] {
+        // The loop spares the zone by its estimate. With requests instead of CPU, that is exact.
         let mut world = World::new(pods);
+        world.is_cpu = false;
+        world.idle = 0.0;
         world.play(20, SKEWED);
         cordon_c(&mut world.scene);
         let moved = [1., 3., 1.];
@@ -304,7 +307,8 @@ fn the_weights_follow_the_clients_beside_a_cordoned_zone_and_send_it_no_more_tra
         world.is_sampled = true;
         for _ in 0..15 {
             world.play(1, &moved);
-            assert!(world.received('c') <= before + 0.02, "{pods}");
+            let after = world.received('c');
+            assert!(after <= before + 0.02, "{pods}: {before} to {after}");
         }
         assert!(
             world.overload() <= overload.min(0.6),
