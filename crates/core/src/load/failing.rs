@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::fall::Fall;
 use super::hold::Hold;
 
 /// A zone counts as failing if its load fell in at least this many Services, and in half of the measured ones.
@@ -16,6 +15,14 @@ const LEAST_SERVICES: usize = 3;
 
 /// After this time, the clients have probably moved for good.
 const LONGEST_HOLD: SignedDuration = SignedDuration::from_hours(3);
+
+/// A zone whose load fell.
+#[derive(Debug, Clone)]
+pub(super) struct Fall {
+    pub zone: Arc<str>,
+    /// Its load as a fraction of that of the next zone.
+    pub remaining: f64,
+}
 
 /// What the last window of one Service says about the zones.
 #[derive(Debug, Clone)]

@@ -1,11 +1,12 @@
 //! Notices that the load of one zone's pods falls far below that of the others. Either these pods fail, or the zone's
 //! clients have left. One Service can't tell which.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::demand::NEAR;
-use super::learning::WINDOWS;
+use super::failing::Fall;
+use super::lasting::WINDOWS;
+use super::levels::{ZoneLevel, levels, quietest};
 use super::measurement::Evidence;
 use super::namespace::CachedService;
 
@@ -19,28 +20,12 @@ const BELOW_USUAL: f64 = 0.75;
 /// How far each window moves the usual load.
 const ADAPTION: f64 = 0.2;
 
-/// A zone whose load fell.
-#[derive(Debug, Clone)]
-pub(super) struct Fall {
-    pub zone: Arc<str>,
-    /// Its load as a fraction of that of the next zone.
-    pub remaining: f64,
-}
-
 /// The mean load of each zone's pods in recent windows. A new leader has none.
 #[derive(Debug, Default)]
 pub(super) struct UsualLoad {
     zones: Box<[(Arc<str>, f64)]>,
     /// The windows since the last change of the weights. In the first few, the load still moves, and is not usual yet.
     windows: usize,
-}
-
-/// The mean load of the pods in one zone.
-#[derive(Clone, Copy)]
-pub(super) struct ZoneLevel {
-    pub zone: usize,
-    region: Option<u16>,
-    load: f64,
 }
 
 impl UsualLoad {
@@ -87,36 +72,4 @@ impl UsualLoad {
         let (_, usual) = self.zones.iter().find(|(name, _)| **name == *zone)?;
         Some(*usual)
     }
-}
-
-/// The zones with sampled pods, by region and then by rising load.
-pub(super) fn levels(evidence: &Evidence<'_>) -> Vec<ZoneLevel> {
-    let mut sums: BTreeMap<(Option<u16>, usize), (f64, f64)> = BTreeMap::new();
-    for (pod, load) in evidence.layout.pods.iter().zip(&evidence.loads) {
-        if let Some((zone, load)) = pod.home.zip(*load) {
-            let (sum, pods) = sums.entry((pod.region, zone)).or_default();
-            *sum += load;
-            *pods += 1.0;
-        }
-    }
-    let levels = sums.into_iter().map(|((region, zone), (sum, pods))| {
-        let load = sum / pods;
-        ZoneLevel { zone, region, load }
-    });
-    let mut levels: Vec<ZoneLevel> = levels.collect();
-    levels.sort_by(|one, other| {
-        let by_region = one.region.cmp(&other.region);
-        by_region.then(one.load.total_cmp(&other.load))
-    });
-    levels
-}
-
-/// The zone that is furthest below all others of its region, and its load as a fraction of that of the next.
-pub(super) fn quietest(levels: &[ZoneLevel]) -> Option<(ZoneLevel, f64)> {
-    let regions = levels.chunk_by(|one, other| one.region == other.region);
-    let lowest = regions.filter_map(|zones| match zones {
-        [lowest, next, ..] if next.load > 0.0 => Some((*lowest, lowest.load / next.load)),
-        _ => None,
-    });
-    lowest.min_by(|one, other| one.1.total_cmp(&other.1))
 }

@@ -1,9 +1,11 @@
 //! Tells a lasting overload from noise. Among many pods, some sample is always high. So it must be the same pod each
 //! time, unless the overload is far beyond noise.
 
-use super::learning::WINDOWS;
 use super::measurement::{Evidence, MARGIN};
 use crate::cluster::pod_id::PodId;
+
+/// How many windows make an overload last. With fewer, noise adds up to changes over a day.
+pub const WINDOWS: usize = 5;
 
 /// Noise does not put a pod this far above the threshold in window after window. A busy connection that moves does.
 const FAR: f64 = 0.5;

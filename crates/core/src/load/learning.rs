@@ -13,13 +13,11 @@ use std::sync::Arc;
 use super::change::{Comparison, Outcome};
 use super::demand::Demand;
 use super::hold::Hold;
+use super::lasting::WINDOWS;
 use super::measurement::{Evidence, MARGIN};
 use super::namespace::CachedService;
 use super::response::{self, Lag, Trial};
 use crate::planner::keep::Quality;
-
-/// How many windows make an overload last. With fewer, noise adds up to changes over a day.
-pub const WINDOWS: usize = 5;
 
 /// The loop leaves the starting weights once an overload lasts more than this above the threshold.
 pub const TOLERANCE: f64 = 0.15;

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::fall;
 use super::layout::{Pod, float, mean};
+use super::levels::{levels, quietest};
 use super::measurement::Evidence;
 use crate::cluster::pod_id::PodId;
 
@@ -128,7 +128,7 @@ impl Trial {
         if variance < LEAST_PLAN.powi(2) || covariance >= LEAST_EFFECT * variance {
             return None;
         }
-        let (quietest, remaining) = fall::quietest(&fall::levels(evidence))?;
+        let (quietest, remaining) = quietest(&levels(evidence))?;
         Some(Lag {
             zone: quietest.zone,
             remaining,

@@ -7,7 +7,6 @@ use strum::{IntoStaticStr, VariantNames};
 
 use super::counts::{gcd, ratio};
 use super::decimal;
-use super::floor::Floor;
 use super::ranking::Ranking;
 
 /// The overload threshold: how far above the average an endpoint may be loaded, as an exact fraction of the average.
@@ -189,7 +188,7 @@ impl Needs {
     /// # Panics
     /// If all weights are zero.
     pub fn new(weights: &[u64], endpoints: u32, threshold: Threshold) -> Result<Self, Shortfall> {
-        Self::with_floor(weights, endpoints, threshold, &Floor::default())
+        Self::with_floor(weights, endpoints, threshold, |_| 0)
     }
 
     /// Like [`Self::new`], but no zone with weight has a minimum below its floor.
@@ -197,7 +196,7 @@ impl Needs {
         weights: &[u64],
         endpoints: u32,
         threshold: Threshold,
-        floor: &Floor,
+        floor_of: impl Fn(usize) -> u32,
     ) -> Result<Self, Shortfall> {
         let total: u64 = weights.iter().sum();
         assert!(total > 0, "shares need capacity");
@@ -215,7 +214,7 @@ impl Needs {
         let minimum_of = |zone: usize| match weights[zone] {
             // No hint names such a zone, so it uses all endpoints.
             0 => 0,
-            weight => minimum(weight, total, endpoints, threshold).max(floor.of(zone, endpoints)),
+            weight => minimum(weight, total, endpoints, threshold).max(floor_of(zone)),
         };
         let minimum: Box<[u32]> = (0..weights.len()).map(minimum_of).collect();
         let needed: u64 = minimum.iter().map(|&m| u64::from(m)).sum();

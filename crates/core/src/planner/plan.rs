@@ -109,7 +109,8 @@ impl<'a> Planner<'a> {
         fixed: &'a Fixed,
     ) -> Result<Self, Shortfall> {
         let endpoints = to_count(free.len()).saturating_add(fixed.count());
-        let needs = Needs::with_floor(weights, endpoints, threshold, floor)?;
+        let floor_of = |zone| floor.of(zone, endpoints);
+        let needs = Needs::with_floor(weights, endpoints, threshold, floor_of)?;
         let mut own = vec![0; weights.len()];
         for endpoint in free {
             if let Origin::Zone(zone) = endpoint.origin {
