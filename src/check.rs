@@ -126,7 +126,7 @@ pub(crate) async fn run(
     let proxies = proxies::check(client, &groups, &opt_ins, &cluster.capacity).await;
     checks.extend(proxies.map(|finding| ("proxies", finding)));
     if !options.pre {
-        let openshift = openshift::check(client, &groups, namespace, &installation.selector).await;
+        let openshift = openshift::check(client, &groups, installation).await;
         checks.extend(openshift.map(|finding| ("openshift", finding)));
         let lease = lease::check(client, namespace, &options.lease_name).await;
         checks.push(("lease", lease));

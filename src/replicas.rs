@@ -6,6 +6,7 @@ pub(crate) mod installed;
 pub(crate) mod live;
 
 use std::collections::BTreeSet;
+use std::fmt::Debug;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -17,7 +18,7 @@ use hyper::{Request, Response, StatusCode, header};
 use hyper_util::rt::TokioIo;
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 use kube::api::ListParams;
-use kube::{Api, Client, ResourceExt as _};
+use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::io::DuplexStream;
@@ -30,6 +31,8 @@ use zonewise_client::status_api::summary::ReplicaIdentity;
 use zonewise_core::words;
 
 pub(crate) const DEFAULT_SELECTOR: &str = "app.kubernetes.io/name=zonewise";
+/// The chart sets this label whatever its name is. An alias or `nameOverride` changes the one above.
+const ANY_NAME_SELECTOR: &str = "zonewise.dev/part=server";
 const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -49,8 +52,7 @@ pub(crate) enum ReplicaError {
     #[error("can't {action}: {source}")]
     Call { action: String, source: ApiError },
     #[error(
-        "namespace {namespace} has no pod with {selector}; pass --zonewise-namespace, or --zonewise-selector if you set \
-         nameOverride"
+        "namespace {namespace} has no pod with {selector}; pass --zonewise-namespace or --zonewise-selector"
     )]
     NoPod { namespace: String, selector: String },
     #[error(
@@ -128,13 +130,24 @@ impl Installation {
 
     /// Includes the pods that are not ready.
     pub(crate) async fn pods(&self, client: &Client) -> Result<Vec<Pod>, ReplicaError> {
-        let (namespace, selector) = (&self.namespace, &self.selector);
-        let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
-        let mut pods = Vec::new();
-        let selected = ListParams::default().labels(selector);
-        let listed = for_each(&api, selected, |pod| pods.push(pod)).await;
-        listed.map_err(|error| refused(format!("list pods in namespace {namespace}"), error))?;
-        Ok(pods)
+        let namespace = &self.namespace;
+        let listed = self.list(Api::namespaced(client.clone(), namespace)).await;
+        listed.map_err(|error| refused(format!("list pods in namespace {namespace}"), error))
+    }
+
+    /// The objects that the selector matches. If the default matches none, those of a chart with another name.
+    pub(crate) async fn list<K>(&self, api: Api<K>) -> Result<Vec<K>, ApiError>
+    where
+        K: Resource + Clone + Debug + DeserializeOwned,
+    {
+        let mut all = Vec::new();
+        let selected = ListParams::default().labels(&self.selector);
+        for_each(&api, selected, |object| all.push(object)).await?;
+        if all.is_empty() && self.selector == DEFAULT_SELECTOR {
+            let selected = ListParams::default().labels(ANY_NAME_SELECTOR);
+            for_each(&api, selected, |object| all.push(object)).await?;
+        }
+        Ok(all)
     }
 
     /// Returns at least one replica.

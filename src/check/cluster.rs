@@ -261,10 +261,21 @@ impl ClusterState {
             );
         }
         let services = count_and_list(&names);
-        warning(
+        let taken_over = warning(
             format!("an installation takes over the hints of {services}"),
             "preview the changes with zonewise explain -A, or install with mode: Observe first",
-        )
+        );
+        let losing = self.names(|row| is_managed(row) && row.loses_by_decision());
+        if losing.is_empty() {
+            return taken_over;
+        }
+        taken_over.and(warning(
+            format!(
+                "more traffic then crosses zones for {}",
+                count_and_list(&losing)
+            ),
+            "before you install, apply the patch of zonewise explain NAMESPACE/NAME -o patch for each, which prevents or limits that",
+        ))
     }
 
     /// Checks which opted-in Services get hints, and which slices have drifted.

@@ -11,7 +11,9 @@ use zonewise_core::words;
 /// `load` is `None` if the replica has no controller. The result is `None` if no Service is opted in.
 pub(super) fn of_replica(load: Option<&LoadSummary>, opted_in: usize) -> Option<Finding> {
     let why = match load {
-        Some(_) => "the chart value measureLoad turns measuring on",
+        Some(_) => {
+            "the load loop is off; turn it on with the chart values measureLoad=true,weightsFrom=auto"
+        }
         None => "the replicas run no controller",
     };
     load.and_then(check)

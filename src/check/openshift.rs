@@ -7,12 +7,13 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview};
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{ListParams, PostParams};
+use kube::api::PostParams;
 use kube::{Api, Client};
 
 use super::api_groups::ApiGroups;
 use super::report::{Finding, ok, warning};
-use zonewise_client::api::{ApiError, call, for_each};
+use crate::replicas::Installation;
+use zonewise_client::api::{ApiError, call};
 
 const NEEDS: &str = "OpenShift requires permission to create endpointslices/restricted";
 
@@ -20,27 +21,25 @@ const NEEDS: &str = "OpenShift requires permission to create endpointslices/rest
 pub(super) async fn check(
     client: &Client,
     groups: &ApiGroups,
-    namespace: &str,
-    selector: &str,
+    installation: &Installation,
 ) -> Option<Finding> {
     if !groups.has("security.openshift.io") {
         return None;
     }
-    let finding = check_replicas(client, namespace, selector).await;
+    let finding = check_replicas(client, installation).await;
     Some(finding.unwrap_or_else(|error| ok(format!("{NEEDS}; not checked: {error}"))))
 }
 
-async fn check_replicas(
-    client: &Client,
-    namespace: &str,
-    selector: &str,
-) -> Result<Finding, ApiError> {
-    let mut accounts = BTreeSet::new();
-    let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
-    let listed = for_each(&pods, ListParams::default().labels(selector), |pod| {
-        accounts.extend(pod.spec.and_then(|spec| spec.service_account_name));
-    });
-    listed.await?;
+async fn check_replicas(client: &Client, installation: &Installation) -> Result<Finding, ApiError> {
+    let Installation {
+        namespace,
+        selector,
+    } = installation;
+    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
+    let pods = installation.list(api).await?.into_iter();
+    let accounts: BTreeSet<_> = pods
+        .filter_map(|it| it.spec?.service_account_name)
+        .collect();
     if accounts.is_empty() {
         return Ok(ok(format!(
             "{NEEDS}; not checked: no pod with {selector} in namespace {namespace}"

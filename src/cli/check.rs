@@ -7,7 +7,7 @@ use kube::Client;
 
 use super::connect::ClusterArgs;
 use super::decisions::DecisionArgs;
-use super::installed::Learned;
+use super::installed::{Learned, is_given};
 use super::render::{self, Cell, Column, Indent, Output, Table};
 use super::{Failure, values};
 use crate::check::report::{CheckReport, Line, NamedFinding, Status, failures};
@@ -95,11 +95,16 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
         own_service: args.decisions.own_service().map(str::to_owned),
     };
     let mut installation = search.installation.clone();
+    let mut lease_name = args.lease_name.clone();
     // If the search fails, `rules` repeats it and says why.
-    if search.is_anywhere
-        && !args.pre
+    if !args.pre
         && let Ok(Some(found)) = search.run(&connected.client).await
     {
+        if !is_given("lease_name")
+            && let Some(name) = found.flag("lease-name")
+        {
+            name.clone_into(&mut lease_name);
+        }
         installation.namespace = found.namespace;
     }
     let options = Options {
@@ -108,7 +113,7 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
         installation,
         namespace: namespace.clone(),
         webhook_configuration: args.webhook_configuration.clone(),
-        lease_name: args.lease_name.clone(),
+        lease_name,
     };
     let rules = async |scope: Option<&Scope>| rules(args, &connected.client, &search, scope).await;
     let waiting = |problem: &str| anstream::eprintln!("waiting for {problem}");

@@ -1,54 +1,41 @@
 //! `zonewise demo`.
 
 mod sample_bytes;
+mod server;
 
-use std::io::Write;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
-use axum::http::{Request, header};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use clap::builder::BoolishValueParser;
 use jiff::Timestamp;
 use json_patch::Patch;
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::pem::PemObject as _;
 use serde_json::{Value, json};
 
+use self::server::DemoServer;
 use super::files::{self, FileArgs};
-use super::{Failure, Signals, render};
-use zonewise_client::certs;
-use zonewise_client::certs::serving::{self, ServingCertificate};
-use zonewise_core::cluster::files::{Input, typed_slice};
+use super::{Failure, render};
+use zonewise_core::cluster::files::{Input, Objects, typed_slice};
 use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::decide::Verdict;
 use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::report::{
-    Category, Depth, Filter, Report, Reporter, Savings, ServiceRow, Sort, SourceObjects, Totals,
+    Depth, Filter, Report, Reporter, Savings, ServicePatch, ServiceRow, Sort, SourceObjects,
     TrafficTable, measure_once, slice_name,
 };
 use zonewise_core::settings::{Mode, Settings};
-use zonewise_core::words::{self, with_causes};
-use zonewise_server::app;
-use zonewise_server::app::running::Running;
-use zonewise_server::config::{
-    BodyLimits, CertificateSource, Config, Limits, ServerConfig, Source, StatusApi, StatusConfig,
-    Timeouts,
-};
+use zonewise_core::words;
 use zonewise_server::file_sync;
 use zonewise_server::status::StatusState;
 
 /// Run a demo without a cluster
 ///
-/// Starts the webhook server on loopback with an in-memory certificate and a sample cluster. Sends it each
-/// EndpointSlice as an API server would, applies the patches, and shows each decision and its reason. Then serves the
-/// status page until Ctrl-C.
+/// Shows a sample cluster before its first opt-in, and what its Services would gain. Then opts them in, starts the
+/// webhook on loopback, and sends it each EndpointSlice as an API server would. Serves the status page until Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise demo
+  zonewise demo --port 9000
   zonewise demo --once -f cluster.yaml
 
 Exit status:
@@ -59,17 +46,18 @@ pub(super) struct DemoArgs {
     /// Exit after the report instead of continuing to serve
     #[arg(long, value_parser = BoolishValueParser::new())]
     once: bool,
+    /// Port of the status page on loopback; without it, 8081 or else a free one
+    #[arg(long)]
+    port: Option<u16>,
     #[command(flatten)]
     files: FileArgs,
 }
 
-const SAMPLE: &str = include_str!("../../examples/cluster.yaml");
-const SAMPLE_LOAD: &str = include_str!("../../examples/measured-load.yaml");
+const SAMPLE: &str = include_str!("../../examples/demo.yaml");
 
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     if args.files.is_empty() {
-        let text = format!("{SAMPLE}---\n{SAMPLE_LOAD}");
-        let input = Input::parse(Path::new("examples"), &text)?;
+        let input = Input::parse(Path::new("examples/demo.yaml"), SAMPLE)?;
         return super::block_on(run_demo(args, &input));
     }
     let input = args.files.read(None)?;
@@ -78,23 +66,35 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
 }
 
 async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
-    let objects = &input.objects;
+    // 1. Look at the cluster as it is. Only the sample has bytes.
+    let is_sample = args.files.is_empty();
+    let traffic = is_sample.then(|| sample_bytes::table(&input.objects));
+    let before = report(input, traffic.as_ref());
+
+    // 2. Opt in the sample's gains. A user's files keep their own annotations.
+    let mut objects = input.objects.clone();
+    if is_sample {
+        apply_gains(&mut objects, &before.services);
+    }
+
+    // 3. Send each slice to the webhook.
     let mut writer = objects.load(StoreRules::default(), Timestamp::now());
-    let settings = Settings::default();
-    let slices = &objects.slices;
-    let (cluster, all) = (writer.cluster(), Filter::default());
-    // The webhook takes the files for a whole cluster. Only the printed report accounts for what they lack.
-    let plan = Report::new(&cluster, &settings, objects, &all);
-    let demo = DemoServer::start(
-        unpatched_state(input, args.files.is_empty()),
-        &writer,
-        settings,
-    )?;
-    let patched = submit_all(&plan, slices, &demo, &mut writer).await?;
-    let traffic = args.files.is_empty().then(|| sample_bytes::table(objects));
-    show(&report(input), traffic.as_ref(), &demo).or_else(super::ignore_closed_pipe)?;
+    let demo = DemoServer::start(page_state(input, traffic), &writer, args.port)?;
+    let patched = submit_all(&objects, &demo, &mut writer).await?;
+
+    let out = &mut anstream::stdout();
     if !args.once {
-        demo.wait_for_exit(patched.or(slices.first())).await?;
+        let printed = writeln!(out, "Status page: {}\n", demo.page_url());
+        printed.or_else(super::ignore_closed_pipe)?;
+    }
+    show_cluster(out, &before, is_sample).or_else(super::ignore_closed_pipe)?;
+    if is_sample {
+        show_patches(out, &patched).or_else(super::ignore_closed_pipe)?;
+    }
+    show_proof(out, objects.slices.len(), &demo).or_else(super::ignore_closed_pipe)?;
+    if !args.once {
+        let slice = patched.first().map(|it| it.slice);
+        demo.wait_for_exit(slice.or(objects.slices.first())).await?;
     }
     Ok(())
 }
@@ -108,40 +108,74 @@ fn preview_settings() -> Settings {
     }
 }
 
-fn report(input: &Input) -> Report {
+fn report(input: &Input, traffic: Option<&TrafficTable>) -> Report<ServicePatch> {
     let writer = input.objects.load(StoreRules::default(), Timestamp::now());
-    let (cluster, settings) = (writer.cluster(), preview_settings());
+    let cluster = writer.cluster();
+    let settings = preview_settings();
     let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
     let reporter = Reporter {
         source: Some(&SourceObjects::of_files(input)),
         loads: &|service| loads.get(service).cloned(),
+        traffic,
         ..Reporter::new(&cluster, &settings, Depth::Remedies)
     };
-    reporter.full(&Filter::default(), Sort::Name)
+    reporter.patch_list(&Filter::default(), Sort::Problems)
 }
 
-/// Submits the slices in the report's order, because each result depends on the earlier ones. Returns the first patched
-/// slice.
+fn page_state(input: &Input, traffic: Option<TrafficTable>) -> Arc<StatusState> {
+    let unpatched = input.objects.load(StoreRules::default(), Timestamp::now());
+    let state = StatusState::new(unpatched.cluster(), Arc::new(preview_settings()));
+    file_sync::measure(&state, input.sampling.as_ref());
+    if let Some(traffic) = traffic {
+        state.set_sample_traffic(traffic);
+    }
+    state
+}
+
+/// Does what the printed commands do.
+fn apply_gains(objects: &mut Objects, patches: &[ServicePatch]) {
+    let gains = patches.iter().filter(|it| it.row.would_gain());
+    for patch in gains {
+        let Some(step) = &patch.step else { continue };
+        for service in &mut objects.services {
+            if service["metadata"]["name"] == *patch.row.name {
+                let change = json!({"metadata": {"annotations": step.annotations}});
+                json_patch::merge(service, &change);
+            }
+        }
+    }
+}
+
+/// A slice as it was, and the webhook's first patch for it.
+struct Patched<'a> {
+    slice: &'a Value,
+    patch: Patch,
+}
+
+/// Submits the slices in the order of the plan, because each result depends on the earlier ones. Fails unless they end as
+/// planned.
 async fn submit_all<'a>(
-    report: &Report,
-    slices: &'a [Value],
+    objects: &'a Objects,
     demo: &DemoServer,
     writer: &mut Writer,
-) -> Result<Option<&'a Value>, Failure> {
-    let (mut patched, mut wrong) = (None, Vec::new());
-    for service in &report.services {
-        let input = service.input_indexes.iter().map(|index| &slices[*index]);
-        let stored = settle(input.clone().cloned().collect(), demo, writer).await?;
+) -> Result<Vec<Patched<'a>>, Failure> {
+    // The webhook takes the files for a whole cluster. Only the printed report accounts for what they lack.
+    let settings = Settings::default();
+    let plan = Report::new(&writer.cluster(), &settings, objects, &Filter::default());
+    let mut patched = Vec::new();
+    let mut wrong = Vec::new();
+    for service in &plan.services {
+        let indexes = service.input_indexes.iter();
+        let slices: Vec<&Value> = indexes.map(|index| &objects.slices[*index]).collect();
+        let stored = settle(&slices, demo, writer, &mut patched).await?;
         // Only the controller removes stale hints, and the demo has no controller.
         let is_untouched =
             service.row.decision == Verdict::Untouched && service.row.opt_in.is_none();
         let is_applied = service.row.mode == Mode::Active && !is_untouched;
-        for ((slice, stored), planned) in input.zip(&stored).zip(&service.stored) {
-            if stored != if is_applied { planned } else { slice } {
+        for ((slice, stored), planned) in slices.into_iter().zip(&stored).zip(&service.stored) {
+            let expected = if is_applied { planned } else { slice };
+            if stored != expected {
                 wrong.push(slice_name(slice));
-            }
-            if stored != slice {
-                patched.get_or_insert(slice);
             }
         }
     }
@@ -154,260 +188,87 @@ async fn submit_all<'a>(
     )))
 }
 
-/// Submits the slices of one Service until they stop changing.
-async fn settle(
-    mut slices: Vec<Value>,
+/// Submits the slices of one Service until they stop changing, and returns them as they are then stored.
+async fn settle<'a>(
+    slices: &[&'a Value],
     demo: &DemoServer,
     writer: &mut Writer,
+    patched: &mut Vec<Patched<'a>>,
 ) -> Result<Vec<Value>, Failure> {
+    let mut all: Vec<Value> = slices.iter().copied().cloned().collect();
     let mut rounds = Rounds::default();
     while rounds
         .needs_another()
         .map_err(|error| Failure::Failed(error.into()))?
     {
-        for slice in &mut slices {
-            let stored = demo.write(slice).await?;
+        for (stored, slice) in all.iter_mut().zip(slices.iter().copied()) {
+            let before = stored.clone();
+            let patch = demo.patch_for(stored).await?;
+            json_patch::patch(stored, &patch)?;
             // Update the cache as the watch would.
-            writer.apply_slice(&typed_slice(&stored).unwrap_or_default());
-            if stored != *slice {
-                *slice = stored;
-                rounds.note_change();
+            writer.apply_slice(&typed_slice(stored).unwrap_or_default());
+            if *stored == before {
+                continue;
+            }
+            rounds.note_change();
+            if before == *slice {
+                patched.push(Patched { slice, patch });
             }
         }
     }
-    Ok(slices)
+    Ok(all)
 }
 
-/// Prints the zones and the list. Then shows three Services in detail: one stripped, one hinted, one overloaded.
-/// Only the sample cluster has `traffic`.
-fn show(report: &Report, traffic: Option<&TrafficTable>, demo: &DemoServer) -> std::io::Result<()> {
-    let mut out = anstream::stdout().lock();
-    let services = || report.services.iter();
-    let mut rows: Vec<_> = services().map(|service| service.row.clone()).collect();
-    rows.sort_by(|a, b| Sort::Problems.compare(a, b));
-    render::capacity(&mut out, &report.capacity)?;
-    writeln!(out)?;
-    render::rows(&mut out, &rows, render::width())?;
-    render::totals(
-        &mut out,
-        &report.totals,
-        Savings::default(),
-        render::width(),
-    )?;
-    for category in [Category::Stripped, Category::Hinted] {
-        let is_example = |row: &ServiceRow| row.category == category && !row.is_overloaded();
-        if let Some(service) = services().find(|service| is_example(&service.row)) {
-            writeln!(out)?;
-            render::service(&mut out, service, &report.capacity)?;
-        }
-    }
-    if let Some(service) = services().find(|service| service.row.is_overloaded()) {
-        writeln!(out)?;
-        if traffic.is_some() {
-            let text = "A plan is only as true as its weights. This Service has sample data for its pods' CPU:";
-            render::wrapped(&mut out, render::BOLD, text)?;
-        }
-        render::service(&mut out, service, &report.capacity)?;
-    }
-    if let Some(traffic) = traffic {
-        show_savings(&mut out, &rows, traffic)?;
-    }
-    let slices = services().map(|service| service.stored.len()).sum();
-    let verb = if slices == 1 { "was" } else { "were" };
-    writeln!(out)?;
-    let text = format!(
-        "{} {verb} sent to https://localhost:{}/mutate, certificate verified, and patched as planned.",
-        words::count(slices, "slice"),
-        demo.app.addresses.webhook.port()
-    );
-    render::wrapped(&mut out, render::PLAIN, &text)
-}
-
-/// Prints the gains that would save most, and the costs of all Services.
-fn show_savings(
+/// Prints the list of Services, and their gains.
+fn show_cluster(
     out: &mut impl Write,
-    rows: &[ServiceRow],
-    traffic: &TrafficTable,
-) -> std::io::Result<()> {
-    let rows = rows.iter().map(|row| row.with_traffic(Some(traffic)));
-    let mut rows: Vec<_> = rows.collect();
-    let totals = Totals::of(rows.iter());
+    report: &Report<ServicePatch>,
+    is_sample: bool,
+) -> io::Result<()> {
+    let mut rows: Vec<ServiceRow> = report.services.iter().map(|it| it.row.clone()).collect();
+    if is_sample {
+        let text = "A cluster with three equal zones, before its first opt-in. Its load and bytes are sample data.";
+        render::wrapped(out, render::BOLD, text)?;
+    } else {
+        render::capacity(out, &report.capacity)?;
+    }
+    writeln!(out)?;
+    // The gains show the bytes. Here they would push the reasons aside.
+    let plain: Vec<_> = rows.iter().map(|row| row.with_traffic(None)).collect();
+    render::rows(out, &plain, render::width())?;
+    render::totals(out, &report.totals, Savings::default(), render::width())?;
     rows.retain(ServiceRow::would_gain);
+    if rows.is_empty() {
+        return Ok(());
+    }
     rows.sort_by(|a, b| Sort::Gain.compare(a, b));
     writeln!(out)?;
-    let text = "What would save most, with sample data for the bytes:";
+    let text = "What would gain, as `zonewise explain -A --gains` shows it:";
     render::wrapped(out, render::BOLD, text)?;
-    render::gain_rows(out, &rows, render::width())?;
-    if let Some(traffic) = &totals.traffic {
-        let savings = Savings::of(rows.iter().map(|row| (row, None)));
-        writeln!(out)?;
-        render::headline(out, &totals, savings, render::width())?;
-        render::traffic_method(out, traffic, Some("assumed"), render::width())?;
-    }
-    let text = "In the demo, sample data stands in for measured bytes. For your own figures, run `zonewise explain -A --gains --prometheus-url URL`.";
-    render::wrapped(out, render::YELLOW, text)
+    render::gain_rows(out, &rows, render::width())
 }
 
-struct DemoServer {
-    app: Running,
-    ca: String,
-    client: kube::Client,
-}
-
-impl DemoServer {
-    fn start(
-        shown: Arc<StatusState>,
-        writer: &Writer,
-        settings: Settings,
-    ) -> Result<Self, Failure> {
-        let names = ["localhost".to_owned(), Ipv4Addr::LOCALHOST.to_string()];
-        let bundle = certs::generate(&names, time::Duration::DAY)?;
-        let chain = serving::chain(bundle.certificate.as_bytes())?;
-        let key = serving::private_key(bundle.key.as_bytes())?;
-        let certificate = ServingCertificate::new(chain, key)?;
-        let free_port = (Ipv4Addr::LOCALHOST, 0).into();
-        let config = Config {
-            source: Source::Cache(writer.cluster()),
-            settings,
-            certificate: CertificateSource::Fixed(certificate),
-            servers: ServerConfig {
-                clients: None,
-                webhook_address: free_port,
-                metrics_address: free_port,
-                limits: LIMITS,
-            },
-            bodies: BodyLimits::new(16 << 20, 64 << 20, Duration::from_secs(10)),
-            status: StatusConfig {
-                api: StatusApi::OnLoopback,
-                service_metrics: 0,
-                traffic: None,
-                instead: Some(shown),
-            },
-        };
-        let app = app::build(config)?;
-        Ok(Self {
-            client: client_with_ca(&bundle.ca, app.addresses.webhook)?,
-            ca: bundle.ca,
-            app,
-        })
-    }
-
-    /// Writes a slice as the API server would: calls the webhook and applies its patch.
-    async fn write(&self, slice: &Value) -> Result<Value, Failure> {
-        let answer = self.post(&review(slice)).await?;
-        let response = &answer["response"];
-        if response["allowed"] != true {
-            let name = slice_name(slice);
-            return Err(Failure::failed(format!("{name}: not allowed: {answer}")));
+fn show_patches(out: &mut impl Write, patched: &[Patched<'_>]) -> io::Result<()> {
+    writeln!(out)?;
+    let text = "After these commands, the webhook patches each slice with these hints:";
+    render::wrapped(out, render::BOLD, text)?;
+    for Patched { slice, patch } in patched {
+        writeln!(out, "{}", slice_name(slice))?;
+        for operation in json!(patch).as_array().into_iter().flatten() {
+            let [op, path] = ["op", "path"].map(|key| operation[key].as_str().unwrap_or_default());
+            writeln!(out, "  {op} {path} {}", operation["value"])?;
         }
-        let mut stored = slice.clone();
-        if let Some(patch) = response["patch"].as_str() {
-            let patch = STANDARD.decode(patch)?;
-            let patch: Patch = serde_json::from_slice(&patch)?;
-            json_patch::patch(&mut stored, &patch)?;
-        }
-        Ok(stored)
     }
-
-    async fn post(&self, review: &Value) -> Result<Value, Failure> {
-        let request = Request::post("/mutate?timeout=1s")
-            .header(header::CONTENT_TYPE, "application/json")
-            .body(review.to_string().into_bytes())?;
-        self.client.request(request).await.map_err(|error| {
-            Failure::usage(format!(
-                "calling the webhook failed: {}",
-                with_causes(&error)
-            ))
-        })
-    }
-
-    /// Prints how to send `slice` with curl, then waits for Ctrl-C or SIGTERM.
-    async fn wait_for_exit(&self, slice: Option<&Value>) -> Result<(), Failure> {
-        // Install the handlers first: an unhandled signal would leave the files behind.
-        let mut signals = Signals::new()?;
-        let dir = tempfile::tempdir()?;
-        write_files(dir.path(), &self.ca, slice)?;
-        let text = self.instructions(dir.path());
-        write!(std::io::stdout(), "{text}").or_else(super::ignore_closed_pipe)?;
-        signals.next().await;
-        Ok(())
-    }
-
-    fn instructions(&self, dir: &Path) -> String {
-        let addresses = self.app.addresses;
-        format!(
-            "
-Try it by hand; the pipeline decodes the base64 patch:
-  curl --silent --cacert {} \\
-    -H 'Content-Type: application/json' --data @{} \\
-    'https://localhost:{}/mutate?timeout=1s' |
-    jq -r '.response.patch // empty' | base64 -d | jq -c '.[]'
-  curl http://{}/metrics
-  curl http://{status}/api/v1/services
-
-Status page: http://{status}/
-Press Ctrl-C to exit.
-",
-            dir.join("ca.crt").display(),
-            dir.join("review.json").display(),
-            addresses.webhook.port(),
-            addresses.metrics,
-            status = addresses.status.expect("the status API is on")
-        )
-    }
+    Ok(())
 }
 
-const LIMITS: Limits = Limits {
-    timeouts: Timeouts {
-        first_request: Duration::from_secs(10),
-        request: Duration::from_secs(10),
-        idle: Duration::from_secs(150),
-        age: Duration::from_mins(5),
-    },
-    connections: 100,
-};
-
-fn unpatched_state(input: &Input, is_sample: bool) -> Arc<StatusState> {
-    let unpatched = input.objects.load(StoreRules::default(), Timestamp::now());
-    let state = StatusState::new(unpatched.cluster(), Arc::new(preview_settings()));
-    file_sync::measure(&state, input.sampling.as_ref());
-    if is_sample {
-        state.set_sample_traffic(sample_bytes::table(&input.objects));
-    }
-    state
-}
-
-/// Trusts only this CA, as the API server does.
-fn client_with_ca(ca: &str, webhook: SocketAddr) -> Result<kube::Client, Failure> {
-    let url = format!("https://localhost:{}", webhook.port());
-    let mut config = kube::Config::new(url.parse()?);
-    let ca = CertificateDer::from_pem_slice(ca.as_bytes())?;
-    config.root_cert = Some(vec![ca.to_vec()]);
-    Ok(kube::Client::try_from(config)?)
-}
-
-/// The AdmissionReview for an update that changes nothing.
-fn review(slice: &Value) -> Value {
-    json!({
-        "apiVersion": "admission.k8s.io/v1",
-        "kind": "AdmissionReview",
-        "request": {
-            "uid": format!("demo-{}", slice_name(slice)),
-            "kind": {"group": "discovery.k8s.io", "version": "v1", "kind": "EndpointSlice"},
-            "resource": {"group": "discovery.k8s.io", "version": "v1", "resource": "endpointslices"},
-            "name": slice_name(slice),
-            "namespace": slice.pointer("/metadata/namespace"),
-            "operation": "UPDATE",
-            "object": slice,
-            "oldObject": slice,
-            "dryRun": false,
-        },
-    })
-}
-
-/// Writes the files for the curl example.
-fn write_files(dir: &Path, ca: &str, slice: Option<&Value>) -> std::io::Result<()> {
-    std::fs::write(dir.join("ca.crt"), ca)?;
-    let review = review(slice.unwrap_or(&Value::Null));
-    std::fs::write(dir.join("review.json"), review.to_string())
+fn show_proof(out: &mut impl Write, slices: usize, demo: &DemoServer) -> io::Result<()> {
+    let verb = if slices == 1 { "was" } else { "were" };
+    let text = format!(
+        "{} {verb} sent to {}, certificate verified, and patched as planned.",
+        words::count(slices, "slice"),
+        demo.webhook_url()
+    );
+    writeln!(out)?;
+    render::wrapped(out, render::PLAIN, &text)
 }

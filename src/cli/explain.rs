@@ -8,6 +8,7 @@ mod listing;
 mod live;
 mod metrics;
 mod patch;
+mod routes;
 mod services;
 
 use std::io::{self, Write};
@@ -21,6 +22,7 @@ use self::bytes::ByteStatus;
 use self::fail_on::{Basis, FailOn};
 use self::input::InputReport;
 use self::listing::Listing;
+use self::patch::PatchFile;
 use self::services::ServiceArgs;
 use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
@@ -38,10 +40,11 @@ use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::files::{Input, Objects};
 use zonewise_core::cluster::sampling::SteadySlice;
+use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::report::{
-    Depth, Filter, Report, Reporter, Savings, ServiceReport, ServiceRow, Sort, SourceObjects,
-    Totals, measure_once,
+    CapacityReport, Depth, Filter, Report, Reporter, Savings, ServicePatch, ServiceReport,
+    ServiceRow, Sort, SourceObjects, Totals, measure_once,
 };
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
@@ -116,7 +119,7 @@ enum ExplainOutput {
     Yaml,
     /// The EndpointSlices as they would be stored, in YAML
     Slices,
-    /// With --gains: each command as a partial Service, in a patch file for Kustomize
+    /// With --gains or names: the wanted annotations of each Service, in a patch file for Kustomize
     Patch,
 }
 
@@ -138,6 +141,27 @@ impl ExplainArgs {
         filter.gains && self.is_text() && !records.iter().any(|it| it.row.would_gain())
     }
 
+    fn show(
+        &self,
+        reporter: &Reporter<'_>,
+        filter: &Filter,
+        if_empty: &str,
+        basis: Basis,
+    ) -> Result<(), Failure> {
+        if let ExplainOutput::Patch = self.output {
+            let report = reporter.patch_list(&with_all_gains(filter), self.sort());
+            return self.show_patch(&report, filter, if_empty, &basis);
+        }
+        if !self.is_list(filter) {
+            let report = reporter.full(filter, self.sort());
+            if !self.needs_causes(filter, &report.services) {
+                return self.show_full(report, if_empty, basis);
+            }
+        }
+        let report = reporter.list(&with_all_gains(filter), self.sort());
+        self.show_list(report, filter, if_empty, reporter.settings.mode, basis)
+    }
+
     /// `report` has the rows of [`with_all_gains`].
     fn show_list(
         &self,
@@ -157,30 +181,43 @@ impl ExplainArgs {
             .bytes
             .map(|it| it.with_rows(report.services.iter(), &report.totals));
         let rest = self.services.cut(&mut report.services, |row| row);
-        let explain_absent = || {
-            let out = &mut anstream::stderr();
-            if filter.gains && report.services.is_empty() {
-                render::no_gains(out, &others, &report.capacity)?;
-            }
-            render::withheld(out, &others)
-        };
-        if let ExplainOutput::Patch = self.output {
-            if report.services.is_empty() {
-                anstream::eprintln!("{}", words::printable(if_empty));
-                explain_absent().or_else(super::ignore_closed_pipe)?;
-            }
-            let are_named = !filter.names.is_empty();
-            let printed = patch::print(&mut io::stdout().lock(), &report.services, are_named);
-            return printed.or_else(super::ignore_closed_pipe);
-        }
         print_list(&report, savings(&basis), filter.gains, if_empty, mode)
             .or_else(super::ignore_closed_pipe)?;
+        let selected = report.services.iter().chain(&rest).chain(&others);
+        render::losses(&mut anstream::stdout(), selected).or_else(super::ignore_closed_pipe)?;
         self.show_bytes(&report.totals, basis.bytes.as_ref())?;
-        explain_absent().or_else(super::ignore_closed_pipe)?;
+        let has_no_gain = filter.gains && report.services.is_empty();
+        explain_absent(&others, &report.capacity, has_no_gain)?;
         if filter.gains && !report.services.is_empty() {
             self.cluster.warn_about_commands();
         }
         fail_on::check(&self.fail_on, report.services.iter().chain(&rest), &basis)
+    }
+
+    /// `report` has the rows of [`with_all_gains`].
+    fn show_patch(
+        &self,
+        report: &Report<ServicePatch>,
+        filter: &Filter,
+        if_empty: &str,
+        basis: &Basis,
+    ) -> Result<(), Failure> {
+        let file = PatchFile::new(
+            &report.services,
+            !filter.names.is_empty(),
+            self.services.limit(),
+        );
+        let printed = file.print(&mut io::stdout().lock());
+        printed.or_else(super::ignore_closed_pipe)?;
+        let rows: Vec<ServiceRow> = report.services.iter().map(|it| it.row.clone()).collect();
+        let has_no_gain = !file.has_steps() && !rows.iter().any(ServiceRow::would_gain);
+        if has_no_gain && (filter.gains || rows.is_empty()) {
+            anstream::eprintln!("{}", words::printable(if_empty));
+        }
+        explain_absent(&rows, &report.capacity, has_no_gain)?;
+        let printed = file.print_notes(&mut anstream::stderr());
+        printed.or_else(super::ignore_closed_pipe)?;
+        fail_on::check(&self.fail_on, rows.iter(), basis)
     }
 
     /// Ends a text with where its bytes come from, or with how to get bytes.
@@ -230,6 +267,20 @@ impl ExplainArgs {
     }
 }
 
+/// Says on standard error why these Services are not among the gains. Unless there is no gain at all, it names only those
+/// whose advice a doubt withholds.
+fn explain_absent(
+    rows: &[ServiceRow],
+    capacity: &CapacityReport,
+    has_no_gain: bool,
+) -> Result<(), Failure> {
+    let out = &mut anstream::stderr();
+    if has_no_gain {
+        render::no_gains(out, rows, capacity).or_else(super::ignore_closed_pipe)?;
+    }
+    render::withheld(out, rows).or_else(super::ignore_closed_pipe)
+}
+
 fn savings(basis: &Basis) -> Savings {
     basis
         .bytes
@@ -250,8 +301,10 @@ pub(super) fn run(mut args: ExplainArgs) -> Result<(), Failure> {
     let names = args.files.take_names(services::is_name);
     args.services.add_names(names);
     let args = &args;
-    if matches!(args.output, ExplainOutput::Patch) && !args.services.wants_gains() {
-        return Err(Failure::usage("-o patch prints the gains; add --gains"));
+    if matches!(args.output, ExplainOutput::Patch) && !args.services.selects_patches() {
+        return Err(Failure::usage(
+            "-o patch prints the gains; add --gains, or name a Service",
+        ));
     }
     if args.live {
         return super::block_on(explain_live(args));
@@ -270,6 +323,7 @@ pub(super) fn run(mut args: ExplainArgs) -> Result<(), Failure> {
             own_namespace: rules.own_namespace.clone().unwrap_or_default(),
             cluster: input.objects.load(rules, Timestamp::now()).cluster(),
             objects: &input.objects,
+            proxied: &input.proxied,
             steady: input
                 .objects
                 .slices
@@ -297,7 +351,9 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         let filter = args.services.filter(Some(namespace), Some(&known));
         filter.ok().filter(|filter| !args.is_list(filter))
     };
-    let listing = Listing::read(&connection, &mut writer, shown).await?;
+    let mut listing = Listing::read(&connection, &mut writer, shown).await?;
+    let namespace = args.services.namespace().unwrap_or(&connection.namespace);
+    routes::read(&connection.client, namespace, &mut listing.proxied).await;
     learned.announce();
     learned.warn_if_absent(&args.replicas.zonewise_namespace);
     let view = View {
@@ -305,6 +361,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         own_namespace,
         cluster: writer.cluster(),
         objects: &listing.objects,
+        proxied: &listing.proxied,
         steady: listing.steady,
         settings: decisions.settings(),
         scopes: learned.scopes_or_warn(&connection.client, None).await,
@@ -318,6 +375,7 @@ struct View<'a> {
     own_namespace: String,
     cluster: Arc<Cluster>,
     objects: &'a Objects,
+    proxied: &'a ProxiedServices,
     steady: Vec<SteadySlice>,
     settings: Settings,
     /// The webhook's selectors; empty if they are unknown.
@@ -357,11 +415,14 @@ async fn explain(
         ExplainOutput::Slices => Depth::Remedies,
         _ => Depth::TradeOffs,
     };
-    let source = files.map_or_else(|| SourceObjects::new(objects), SourceObjects::of_files);
     let needs_load = depth == Depth::TradeOffs || args.fail_on.contains(&FailOn::Overload);
     let sampling = match load_source(args, origin, sources.iter().flatten().next()) {
         Some(it) if needs_load => metrics::read(&*it, &cluster, &filter, view.steady).await,
         _ => files.and_then(|input| input.sampling.clone()),
+    };
+    let source = match files {
+        Some(input) => SourceObjects::of_files(input),
+        None => SourceObjects::new(objects).with_signs(view.proxied, sampling.as_ref()),
     };
     let loads = measure_once(&cluster, &settings, sampling.as_ref());
     let (traffic, status) = bytes::read(sources, &cluster, &settings, args.price.price()).await;
@@ -385,12 +446,7 @@ async fn explain(
         },
         has_zones: !capacity.zones.is_empty(),
     };
-    let full = (!args.is_list(&filter)).then(|| reporter.full(&filter, args.sort()));
-    if let Some(report) = full.filter(|it| !args.needs_causes(&filter, &it.services)) {
-        return args.show_full(report, &if_empty, basis);
-    }
-    let report = reporter.list(&with_all_gains(&filter), args.sort());
-    args.show_list(report, &filter, &if_empty, settings.mode, basis)
+    args.show(&reporter, &filter, &if_empty, basis)
 }
 
 /// `None` for files without a load query: their PodMetrics are the samples.
@@ -408,7 +464,8 @@ fn load_source(
         return None;
     };
     let client = connection.client.clone();
-    Some(Box::new(MetricsApi::new(client, args.metrics_timeout)))
+    let api = MetricsApi::new(client, args.metrics_timeout);
+    Some(Box::new(api.with_signs()))
 }
 
 async fn explain_live(args: &ExplainArgs) -> Result<(), Failure> {
@@ -427,7 +484,7 @@ async fn explain_live(args: &ExplainArgs) -> Result<(), Failure> {
     let replica = LiveReplica::find(&args.replicas.installation(), &connection.client).await?;
     let known = live::known_names(&replica, &args.services, &filter).await?;
     let if_empty = services::empty_message(&filter, &known, true);
-    let (mode, warnings) = (replica.summary.mode, replica.warnings());
+    let warnings = replica.warnings();
     live::warn_of_failing_load(&replica.summary);
     let traffic = replica.summary.traffic.as_ref();
     if let Some(warning) = traffic.and_then(TrafficSummary::warning) {
@@ -440,31 +497,43 @@ async fn explain_live(args: &ExplainArgs) -> Result<(), Failure> {
         mistakes: Vec::new(),
         has_zones: !replica.summary.capacity.zones.is_empty(),
     };
-    let records = if args.is_list(&filter) {
-        None
-    } else {
-        Some(replica.services(&filter, Detail::Full).await?)
-    };
-    let explained = if let Some(mut records) = records.filter(|it| !args.needs_causes(&filter, it))
-    {
-        for record in &mut records {
-            live::explain_unmeasured(&replica.summary.totals, &mut record.row);
-        }
-        let report = live::report(replica.summary, records, &filter, args.sort(), |it| &it.row);
-        args.show_full(report, &if_empty, basis)
-    } else {
-        let all = with_all_gains(&filter);
-        let mut rows = replica.services(&all, Detail::Gains).await?;
-        for row in &mut rows {
-            live::explain_unmeasured(&replica.summary.totals, row);
-        }
-        let report = live::report(replica.summary, rows, &all, args.sort(), |row| row);
-        args.show_list(report, &filter, &if_empty, mode, basis)
-    };
+    let explained = show_live(args, replica, &filter, &if_empty, basis).await;
     for (problem, advice) in warnings {
         anstream::eprintln!("warning: {}; {advice}", words::printable(&problem));
     }
     explained
+}
+
+async fn show_live(
+    args: &ExplainArgs,
+    replica: LiveReplica,
+    filter: &Filter,
+    if_empty: &str,
+    basis: Basis,
+) -> Result<(), Failure> {
+    let all = with_all_gains(filter);
+    if let ExplainOutput::Patch = args.output {
+        let patches: Vec<ServicePatch> = replica.services(&all, Detail::Patches).await?;
+        let report = live::report(replica.summary, patches, &all, args.sort(), |it| &it.row);
+        return args.show_patch(&report, filter, if_empty, &basis);
+    }
+    if !args.is_list(filter) {
+        let mut records = replica.services(filter, Detail::Full).await?;
+        if !args.needs_causes(filter, &records) {
+            for record in &mut records {
+                live::explain_unmeasured(&replica.summary.totals, &mut record.row);
+            }
+            let report = live::report(replica.summary, records, filter, args.sort(), |it| &it.row);
+            return args.show_full(report, if_empty, basis);
+        }
+    }
+    let mut rows = replica.services(&all, Detail::Gains).await?;
+    for row in &mut rows {
+        live::explain_unmeasured(&replica.summary.totals, row);
+    }
+    let mode = replica.summary.mode;
+    let report = live::report(replica.summary, rows, &all, args.sort(), |row| row);
+    args.show_list(report, filter, if_empty, mode, basis)
 }
 
 fn print_list(

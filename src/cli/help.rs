@@ -30,6 +30,7 @@ const SERVE: &[Brief] = &[
 ];
 const DEMO: &[Brief] = &[
     ("once", "Exit after the report"),
+    ("port", "Port of the status page"),
     ("file", "Use these files or folders, not the sample cluster"),
 ];
 const EXPLAIN: &[Brief] = &[

@@ -17,11 +17,11 @@ use std::sync::LazyLock;
 use anstyle::{AnsiColor, Color, Style};
 use serde::Serialize;
 
-pub(super) use self::list::{gain, gain_notes, gain_rows, gains, list, rows};
+pub(super) use self::list::{gain_notes, gain_rows, gains, list, losses, rows};
 pub(super) use self::no_gain::{no_gains, withheld};
 pub(super) use self::service::service;
 pub(super) use self::table::{Cell, Column, Table, UNLIMITED};
-pub(super) use self::totals::{headline, totals};
+pub(super) use self::totals::totals;
 pub(super) use self::traffic::{how_to_get_bytes, method as traffic_method, without_bytes};
 use zonewise_core::decide::Verdict;
 use zonewise_core::planner::capacity::Measure;
@@ -211,7 +211,7 @@ pub(super) struct Figures {
 }
 
 /// Each figure is `33%`, or `33% → 83%` if new hints change it.
-fn figures(now: QualityReport, after: QualityReport, changes: bool) -> Figures {
+pub(super) fn figures(now: QualityReport, after: QualityReport, changes: bool) -> Figures {
     let change = |[now, after]: [String; 2]| {
         if changes && now != after {
             format!("{now} → {after}")

@@ -35,7 +35,7 @@ pub(crate) async fn check_running(
     match call(leases.get(lease)).await {
         Err(ApiError::NotFound(_)) => bail!(
             "zonewise does not run in namespace {namespace}: it has no pod with {selector}, and no Lease {lease}; pass \
-             --zonewise-namespace, or --zonewise-selector if you set nameOverride"
+             --zonewise-namespace or --zonewise-selector"
         ),
         _ => Ok(()),
     }

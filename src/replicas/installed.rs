@@ -1,17 +1,15 @@
 //! Reads an installation's flags and selectors. Its Deployment has them even in mode Off, without pods and webhooks.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Debug;
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{Container, Namespace, Pod, PodSpec, Service};
 use kube::api::{ListParams, ObjectMeta};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
 use super::{INSTANCE_LABEL, Installation, container_of};
-use zonewise_client::api::{ApiError, call, for_each};
+use zonewise_client::api::{ApiError, call};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{self, Kind};
 use zonewise_core::cluster::split;
@@ -102,12 +100,15 @@ impl Search {
     }
 
     async fn anywhere(&self, client: &Client) -> Result<Option<Installed>, SearchError> {
-        match self.list(Api::all(client.clone())).await {
+        match self.installation.list(Api::all(client.clone())).await {
             Ok(all) if !all.is_empty() => self.only_deployment(&all).map(Some),
             Ok(_) | Err(ApiError::NotFound(_)) => Ok(None),
             // A user of `explain` may list all Services, and zonewise's own shows where it is installed.
             Err(ApiError::Forbidden(_)) => {
-                let services = self.list(Api::<Service>::all(client.clone())).await;
+                let services = self
+                    .installation
+                    .list(Api::<Service>::all(client.clone()))
+                    .await;
                 let services = services.unwrap_or_default();
                 let namespaces: BTreeSet<_> =
                     services.iter().filter_map(Service::namespace).collect();
@@ -127,7 +128,11 @@ impl Search {
         client: &Client,
         namespace: &str,
     ) -> Result<Option<Installed>, SearchError> {
-        let refusal = match self.list(Api::namespaced(client.clone(), namespace)).await {
+        let refusal = match self
+            .installation
+            .list(Api::namespaced(client.clone(), namespace))
+            .await
+        {
             Ok(all) if !all.is_empty() => return self.only_deployment(&all).map(Some),
             Ok(_) | Err(ApiError::NotFound(_)) => None,
             Err(ApiError::Forbidden(_)) => Some(SearchError::Forbidden(namespace.to_owned())),
@@ -136,7 +141,10 @@ impl Search {
                 return Err(SearchError::List { namespace, source });
             }
         };
-        let pods = self.list(Api::namespaced(client.clone(), namespace)).await;
+        let pods = self
+            .installation
+            .list(Api::namespaced(client.clone(), namespace))
+            .await;
         if let Some(installed) = self.newest_pod(&pods.unwrap_or_default())? {
             return Ok(Some(installed));
         }
@@ -144,16 +152,6 @@ impl Search {
             Some(refusal) if may_exist(client, namespace).await => Err(refusal),
             _ => Ok(None),
         }
-    }
-
-    async fn list<K>(&self, api: Api<K>) -> Result<Vec<K>, ApiError>
-    where
-        K: Resource + Clone + Debug + DeserializeOwned,
-    {
-        let mut all = Vec::new();
-        let selected = ListParams::default().labels(&self.installation.selector);
-        for_each(&api, selected, |object| all.push(object)).await?;
-        Ok(all)
     }
 
     fn only_deployment(&self, all: &[Deployment]) -> Result<Installed, SearchError> {

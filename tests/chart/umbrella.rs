@@ -51,6 +51,14 @@ fn any_alias_that_helm_accepts_gives_names_that_kubernetes_accepts(helm: &Helm) 
         let objects = helm.objects(&release, &json!({alias: {"mode": "Observe"}}));
         let webhook = objects.the("MutatingWebhookConfiguration");
         assert_eq!(webhook["metadata"]["name"], format!("platform.{name}"));
+        let deployment = objects.the("Deployment");
+        for object in [
+            deployment,
+            &deployment["spec"]["template"],
+            objects.the("Service"),
+        ] {
+            assert_eq!(object["metadata"]["labels"]["zonewise.dev/part"], "server");
+        }
         for kind in ["Service", "Deployment", "ServiceAccount"] {
             assert_eq!(
                 objects.the(kind)["metadata"]["name"],

@@ -10,10 +10,12 @@ import { OVERLAP, node, nodes, service, slice } from "./objects.js";
 import { threeZones } from "./three-zones.js";
 
 const browser = startBrowser();
-const sample = await demo();
-after(() => Promise.all([browser.quit(), sample.stop()]));
-
 const SAMPLE_FILES = "examples/cluster.yaml,examples/measured-load.yaml";
+// The examples have the odd cases, and only the demo's own cluster has bytes.
+const sample = await demo("-f", SAMPLE_FILES);
+const priced = await demo();
+after(() => Promise.all([browser.quit(), sample.stop(), priced.stop()]));
+
 const NAMES = ".services tbody th";
 const inPage = (script, ...args) => browser.executeScript(script, ...args);
 const texts = (css) => inPage((css) => [...document.querySelectorAll(css)].map((it) => it.innerText.replace(/\s+/g, " ").trim()), css);
@@ -73,24 +75,34 @@ afterEach(async () => {
   assert.deepEqual((await logs()).filter((line) => !/^http:\/\/127\.0\.0\.1:\d+\/api\/v1\/\S+ - Failed to load/.test(line)), []);
 });
 
-test("the demo shows the totals, problems first, the zones and who would gain", async () => {
-  await open(sample);
+test("the demo's page has the figures that it prints", async () => {
+  await open(priced);
   const printed = run(["demo", "--once"]).replace(/\s+/g, " ");
-  const [, inZone, shares] = printed.match(/by bytes: (\d+%) now, (.*? without hints)/);
+  const [, inZone, shares] = printed.match(/by bytes: (\d+%) now, (.*?) Measured/);
   const [, cost, costs, saved] = printed.match(/Cost a month: (\S+) now, (.*?); present hints save (\S+)/);
   await shows(".totals .value", [inZone, "1", cost]);
-  await shows(".totals p", [shares, "of 1 measured Service, in one sample", "The busiest pod is 80% above average.", costs, `Present hints save ${saved} against no hints.`]);
+  await shows(".totals p", [shares, "of 1 measured Service, in one sample", "The busiest pod is 102% above average.", costs, `Present hints save ${saved} against no hints.`]);
+  await shows(".gains a", ["shop/web", "shop/search"]);
+  await audit();
+  await click("shop/payments");
+  await shows(".card h2", /Where the pods run\nWhat to do/);
+  await shows(".remedies .effect", ["In zone 100% → 67% Busiest +100% → even"]);
+  await shows(".over", /^202%, over the ceiling: the busiest pod that serves zone-c$/m);
+  await audit();
+});
+
+test("the list shows problems first, the zones and who would gain", async () => {
+  await open(sample);
   await shows(".services tbody tr:is(:nth-child(2), :nth-child(3)) .decision", ["Would be stripped zonewise's Auto", "No hints zonewise's Auto"]);
-  await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% even – needs 2 more pods, or Overlap \(65% in zone\)$/);
-  await shows(".gains li", /^shop\/cart 2 endpoints Saves \$1,183 a month, at 120 MB\/s In zone 38% → 75% Busiest even The present hints keep 75% in zone; the gain counts from 38%. Switch to Overlap.$/m);
-  await shows(".gains a", /^shop\/cart\nshop\/blog\nshop\/web\n/);
+  await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even needs 2 more pods, or Overlap \(65% in zone\)$/);
+  await shows(".gains a", /^shop\/search\nshop\/web\nshop\/blog\n/);
   await shows(".zones li:first-child", ["zone-a 16 CPU · 2 nodes 50%"]);
   await click("5 nodes left out");
   await shows("details li", /^Not ready: worker-c3$/m);
   await audit();
 });
 
-test("every Service of the demo has a complete view", async () => {
+test("every Service of the examples has a complete view", async () => {
   await open(sample);
   await shows(NAMES, /checkout/);
   for (const link of await inPage((css) => [...document.querySelectorAll(css)].map((it) => it.href), `${NAMES} a`)) {
@@ -250,8 +262,8 @@ test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
 test("uneven pods are a gain, with steps to move them", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [4, 1, 1], { mode: OVERLAP })]));
   await shows(".totals .value", ["33%", "Not measured", "Not measured"]);
-  await shows(".totals p", ["67% as decided, 100% possible"]);
-  await shows(".gains li", /67% → 100%.*4\/1\/1 to 2\/2\/2/);
+  await shows(".totals p", ["100% possible; 67% as decided"]);
+  await shows(".gains li", /33% → 100%.*4\/1\/1 to 2\/2\/2/);
   await click("shop/web");
   await shows(".placement tbody tr", ["zone-a 4 2", "zone-b 1 2", "zone-c 1 2"]);
   await shows(".snippet", /matchLabelKeys/);
@@ -264,10 +276,10 @@ test("equal figures and zeros are left out, and the page says why nothing would 
   await shows(".totals > :first-child dd", ["33%", ""]);
   await shows(".tabs a", ["All", "Problems", "Would gain"]);
   await audit();
-  await open(sample);
-  const { totals } = await (await fetch(`${sample.url}api/v1/summary`)).json();
+  await open(priced);
+  const { totals } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   const stages = (figure) => ({ withoutHints: figure, now: figure, after: figure, possible: figure });
-  const traffic = { ...totals.traffic, inZoneShare: stages(1), monthlyCost: stages(0), monthlySaving: 0, placementSaving: 0 };
+  const traffic = { ...totals.traffic, inZoneShare: stages(1), monthlyCost: stages(0), monthlySavingFromNow: 0, placementSaving: 0 };
   await answerWith({ totals: { ...totals, traffic, measured: { ...totals.measured, overloaded: 0 } }, traffic: { state: "Ok" } });
   await shows(".totals .value", ["100%", "None", "None"]);
   assert.doesNotMatch((await texts(".totals, .basis")).join(), /\$0\.00|as decided|[Pp]ossible|without hints/);
@@ -301,10 +313,10 @@ test("a doubt withholds a gain, and a Service says what happens if zonewise is d
   await shows(".outage", /zonewise is down/);
 });
 
-test("the demo has a Service whose plan is even and whose measured load is not", async () => {
+test("the examples have a Service whose plan is even and whose measured load is not", async () => {
   await open(sample);
   await click("Measured");
-  await shows(".services tbody tr:first-child", ["shop/payments Would be hinted Overlap 8 100% even +80% overloaded"]);
+  await shows(".services tbody tr:first-child", ["shop/payments Would be hinted Overlap 8 100% +84% even overloaded"]);
   await click("shop/payments");
   await shows(".demand tbody tr", ["zone-a 50% 30% 100% 60%", "zone-b 25% 45% 100% 180%", "zone-c 25% 25% 100% 100%"]);
   const [{ loadRemedies }] = JSON.parse(run(["explain", "-ojson", "-f", SAMPLE_FILES, "payments"])).services;
@@ -330,24 +342,32 @@ test("the page says why nothing is measured, and why weights stay", async () => 
 
 test("the demo labels its costs as sample data, and ranks gains by dollars", async () => {
   const dollars = (text) => Number(text.match(/\$([\d,.]+)/)[1].replaceAll(",", ""));
-  await open(sample);
-  await shows(".basis", /^Possible saving: \S+ a month( off the \S+ as decided)?, \S+ of it by moving pods/);
-  const { totals: { traffic: { monthlyCost, monthlySaving } } } = await (await fetch(`${sample.url}api/v1/summary`)).json();
+  await open(priced);
+  await shows(".basis", /^Possible saving: \S+ a month/);
+  const { totals: { traffic: { monthlyCost, monthlySavingFromNow } } } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   const shown = (await texts(".totals > :last-child .value, .basis")).map(dollars);
-  assert.deepEqual(shown, [monthlyCost.now, monthlySaving].map(Math.round));
+  assert.deepEqual(shown, [monthlyCost.now, monthlySavingFromNow].map(Math.round));
   await shows(".totals .badge", /Sample data/);
-  await shows(".gains .saving", /^(Saves .*\n?){4}$/);
+  await shows(".gains .saving", /^(Saves .*\n?){2}$/);
   const savings = (await texts(".gains .saving")).map(dollars);
   assert.deepEqual(savings, savings.toSorted((a, b) => b - a));
 });
 
 test("a dual-stack Service shows its saving once", async () => {
-  const { services: [row] } = await (await fetch(`${sample.url}api/v1/services?gains=true&sort=gain`)).json();
-  await open(sample, "services/shop/web");
+  const { services: [row] } = await (await fetch(`${priced.url}api/v1/services?gains=true&sort=gain`)).json();
+  await open(priced, "services/shop/web");
   await shows("h1", ["shop/web"]);
   await answerWith({ services: [row, { ...row, addressType: "IPv6" }] });
   await inPage(() => void (location.hash = "#/"));
   await shows(".gains .saving", /^Saves [^\n]*$/);
+});
+
+test("half a dollar is rounded as in the terminal", async () => {
+  const { totals } = await (await fetch(`${priced.url}api/v1/summary`)).json();
+  await open(priced);
+  const monthlyCost = { ...totals.traffic.monthlyCost, now: 12.5 };
+  await answerWith({ totals: { ...totals, traffic: { ...totals.traffic, monthlyCost } } });
+  await shows(".totals > :last-child .value", ["$12"]);
 });
 
 test("a dual-stack Service shows its command once without bytes", async () => {
@@ -362,7 +382,7 @@ test("a dual-stack Service shows its command once without bytes", async () => {
 test("a Service shows its bytes, what limits them, and the demand of each zone", async () => {
   const { services: [record] } = await (await fetch(`${sample.url}api/v1/services/shop/payments`)).json();
   const traffic = {
-    bytesPerSecond: 12_340_000, upperBound: true, pricePerGb: 0.02, monthlySaving: 1234.4, placementSaving: 0.424,
+    bytesPerSecond: 12_340_000, upperBound: true, pricePerGb: 0.02, monthlySavingFromNow: 1234.4, placementSaving: 0.424,
     monthlyCost: { withoutHints: 2000, now: 1500, after: 1500, possible: 265.6 }, pods: { ready: 8, measured: 6 }, sharedWith: ["<i>"],
   };
   const remedy = { message: "Set the weights.", commands: ["kubectl annotate"], inZoneShare: 0.8, worstOverload: 0.1 };

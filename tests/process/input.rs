@@ -8,6 +8,7 @@ mod gate;
 mod limits;
 mod lists;
 mod metrics;
+mod patch;
 
 use std::process::Output;
 

@@ -41,6 +41,13 @@ app.kubernetes.io/name: {{ include "zonewise.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
+{{/*
+The commands find the server by this label if an alias or nameOverride changes its name.
+*/}}
+{{- define "zonewise.serverLabels" -}}
+zonewise.dev/part: server
+{{- end -}}
+
 {{- define "zonewise.chartLabels" -}}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
@@ -50,7 +57,7 @@ helm.sh/chart: {{ printf "%s-%s" (include "zonewise.chartName" .) .Chart.Version
 {{- define "zonewise.podLabels" -}}
 {{- $own := include "zonewise.selectorLabels" . | fromYaml -}}
 {{- $version := dict "app.kubernetes.io/version" .Chart.AppVersion -}}
-{{- merge $own .Values.podLabels .Values.commonLabels $version | toYaml -}}
+{{- merge $own (include "zonewise.serverLabels" . | fromYaml) .Values.podLabels .Values.commonLabels $version | toYaml -}}
 {{- end -}}
 
 {{- define "zonewise.podAnnotations" -}}

@@ -8,7 +8,7 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.fullname" .) "namespace" (include "zonewise.namespace" .) "annotations" $annotations) | nindent 2 }}
+  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.fullname" .) "namespace" (include "zonewise.namespace" .) "labels" (include "zonewise.serverLabels" . | fromYaml) "annotations" $annotations) | nindent 2 }}
 spec:
   replicas: {{ include "zonewise.isOn" . | empty | ternary 0 (int64 .Values.replicaCount) }}
   revisionHistoryLimit: {{ int64 .Values.revisionHistoryLimit }}

@@ -30,6 +30,7 @@ pub mod samples;
 pub mod sampling;
 pub mod selector;
 pub mod service;
+pub mod signs;
 pub mod slice;
 pub mod slices;
 pub mod store;

@@ -18,6 +18,7 @@ mod node_notes;
 mod notes;
 mod one_sample;
 mod outage;
+mod patch;
 mod regions;
 mod routing;
 mod row;
@@ -35,8 +36,8 @@ use serde::{Deserialize, Serialize};
 
 use self::advice::Measurements;
 pub use self::advice::output::{
-    DemandReport, DemandZone, DoubtReport, EndpointsBehind, Gain, LoadRemedy, Placement,
-    PlacementStep, RemedyReport, TradeOffReport, ZonePods,
+    AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, Gain, LoadRemedy,
+    PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
 };
 pub use self::capacity::{
     CapacityReport, IgnoredNodeReport, InsufficientNodeReport, ZoneCapacityReport,
@@ -53,6 +54,7 @@ pub use self::measured::{
 };
 pub use self::one_sample::{ServiceLoads, measure_once};
 pub use self::outage::OutageReport;
+pub use self::patch::ServicePatch;
 pub use self::regions::{RegionReport, RegionalReport};
 pub use self::routing::{EndpointLoad, PortGroupReport, RoutingReport, ZoneFlow};
 pub use self::row::{Category, RowDetails, ServiceRow};
@@ -170,10 +172,26 @@ impl<'a> Reporter<'a> {
         })
     }
 
-    /// Like [`Self::rows`], with full records.
+    /// Like [`Self::rows`], with full records. They take a measured load for one sample.
     pub fn records(&self, service: &str) -> Vec<ServiceReport> {
+        self.build_records(service, false)
+    }
+
+    /// Like [`Self::records`], for a Service whose measured overload has lasted. They may advise fixed weights or more pods.
+    pub fn records_of_lasting_overload(&self, service: &str) -> Vec<ServiceReport> {
+        self.build_records(service, true)
+    }
+
+    /// Like [`Self::rows`], with the annotations for a patch.
+    pub fn patches(&self, service: &str) -> Vec<ServicePatch> {
         self.by_address_type(service, |run| {
-            let mut report = self.analyze(run, self.depth).into_report(run);
+            self.analyze(run, Depth::Remedies).into_patch(run)
+        })
+    }
+
+    fn build_records(&self, service: &str, lasts: bool) -> Vec<ServiceReport> {
+        self.by_address_type(service, |run| {
+            let mut report = self.analyze(run, self.depth).into_report(run, lasts);
             if let Some(source) = self.source {
                 source.complete(&mut report, run, self.cluster);
             }
@@ -189,6 +207,11 @@ impl<'a> Reporter<'a> {
     /// The full records of all matching Services.
     pub fn full(&self, filter: &Filter, sort: Sort) -> Report {
         self.report(filter, sort, Self::records, |record| &record.row)
+    }
+
+    /// The patches of all matching Services.
+    pub fn patch_list(&self, filter: &Filter, sort: Sort) -> Report<ServicePatch> {
+        self.report(filter, sort, Self::patches, |patch| &patch.row)
     }
 
     /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.
@@ -210,6 +233,8 @@ impl<'a> Reporter<'a> {
             load: (self.loads)(run.service).map(|load| Measured::new(run, load, gap)),
             clients: self.traffic.and_then(|table| table.clients(run.service)),
             has_own_bytes: bytes.is_some_and(|it| it.pods.is_none()),
+            signs: self.source.map(|it| it.signs(run)).unwrap_or_default(),
+            lacks_slice: gap == Some(Problem::OtherVersion),
         };
         let mut analysis = ServiceAnalysis::new(run, measurements, depth);
         if self.traffic.is_some() {

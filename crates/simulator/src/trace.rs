@@ -57,7 +57,12 @@ pub fn read(file: &str, mut lines: impl BufRead) -> Result<Vec<Trace>, TraceErro
     let mut number = 0;
     let mut read_all = || {
         while let Some(line) = next_line(&mut lines, &mut number)? {
-            reader.read_line(&line)?;
+            // A file may end its lines with a carriage return alone.
+            let parts = line.trim_end_matches(['\r', '\n']).split('\r');
+            for (index, part) in parts.enumerate() {
+                number += usize::from(index > 0);
+                reader.read_line(part.trim_start_matches('\u{feff}'))?;
+            }
         }
         reader.finish()
     };
@@ -83,8 +88,8 @@ fn next_line(lines: &mut impl BufRead, number: &mut usize) -> Result<Option<Stri
         Ok(bytes) if bytes as u64 == MAX_LINE_BYTES => {
             invalid("", format!("is longer than {} MiB", MAX_LINE_BYTES >> 20))
         }
-        Ok(_) => match str::from_utf8(decode::without_marks(&line)) {
-            Ok(line) => Ok(Some(line.to_owned())),
+        Ok(_) => match String::from_utf8(line) {
+            Ok(line) => Ok(Some(line)),
             Err(_) => invalid("", "can't be read: it is not UTF-8"),
         },
         Err(error) => invalid("", format!("can't be read: {error}")),
@@ -101,6 +106,9 @@ impl TraceReader {
     fn read_line(&mut self, line: &str) -> Result<(), FieldError> {
         if line.trim().is_empty() {
             return Ok(());
+        }
+        if let Err(error) = decode::check_density(line.as_bytes()) {
+            return invalid("", format!("can't be read: {error}"));
         }
         let value: serde_json::Value = match serde_json::from_str(line) {
             Ok(value) => value,
@@ -242,6 +250,17 @@ mod tests {
         let mut written = Vec::new();
         write(&mut written, &traces[0]).unwrap();
         assert_eq!(String::from_utf8(written).unwrap(), text);
+    }
+
+    #[test]
+    fn every_kind_of_line_end_gives_the_same_trace_and_line_numbers() {
+        let clean = read("a.jsonl", [HEADER, START].join("\n").as_bytes()).unwrap();
+        for end in ["\r", "\r\n", "\r\r\n"] {
+            let text = format!("{HEADER}{end}\u{feff}{START}{end}");
+            assert_eq!(read("a.jsonl", text.as_bytes()).unwrap(), clean, "{end:?}");
+            let error = read("a.jsonl", (text + "{").as_bytes()).unwrap_err();
+            assert_eq!(error.line, 3, "{end:?}");
+        }
     }
 
     #[test]

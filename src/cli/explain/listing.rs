@@ -8,6 +8,7 @@ use crate::cli::connect::{ApiConnection, list_failure};
 use zonewise_client::api::loader::{Listed, load};
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::sampling::SteadySlice;
+use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
@@ -21,6 +22,7 @@ pub(super) struct Listing {
     /// slices that the output shows.
     pub objects: Objects,
     pub steady: Vec<SteadySlice>,
+    pub proxied: ProxiedServices,
 }
 
 impl Listing {
@@ -54,7 +56,10 @@ impl Listing {
                 }
             }
             Resource::Namespaces => self.objects.namespaces.push(head()),
-            Resource::Services => self.objects.services.extend(topology_metadata(&head())),
+            Resource::Services => {
+                self.objects.services.extend(topology_metadata(&head()));
+                self.proxied.add_service(&object.read());
+            }
             Resource::EndpointSlices => {
                 let mut slice: Value = object.read();
                 self.steady.extend(SteadySlice::read(&slice));

@@ -121,6 +121,7 @@ mod tests {
         let mut out = Vec::new();
         render::rows(&mut out, &rows, 200).unwrap();
         let text = String::from_utf8(out).unwrap();
+        let text = anstream::adapter::strip_str(&text).to_string();
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains(why.unwrap()), "{text}");
     }

@@ -1,72 +1,194 @@
-//! `-o patch`: the commands of `--gains` as a patch file for Kustomize.
+//! `-o patch`: the wanted annotations of the selected Services, as a patch file for Kustomize.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use serde_json::json;
 
-use crate::cli::render::{Figures, gain, gain_notes};
-use zonewise_core::report::ServiceRow;
+use crate::cli::render::{self, Figures};
+use zonewise_core::report::{AnnotationValues, PatchStep, ServicePatch, ServiceRow};
 use zonewise_core::words::{self, printable};
 
 /// Kustomize applies patches before it sets the namespace, and matches them by name and namespace.
-const HEADING: &str = "# Kustomize finds no match for a Service whose own manifest has no namespace: delete that line from its patch.\n";
+const HEADING: &str = "\
+# Each Service below must be in the kustomization, or its build fails. Narrow the selection with -n, -l or names.
+# Kustomize finds no match for a Service whose own manifest has no namespace: delete that line from its patch.
+";
 
-/// Prints a partial Service for each row with a command. Says on standard error which rows have none. Unless the
-/// Services `are_named`, leaves out those whose traffic may bypass hints.
-pub(super) fn print(out: &mut impl Write, rows: &[ServiceRow], are_named: bool) -> io::Result<()> {
-    let (with_command, without): (Vec<_>, Vec<_>) =
-        rows.iter().partition(|row| row.overlap_command().is_some());
-    // Both address types of a Service share its annotations.
-    let (mut seen, mut doubted) = (HashSet::new(), Vec::new());
-    let mut heading = Some(HEADING);
-    for row in with_command {
-        if !seen.insert(row.key()) {
-            continue;
+/// One Service of the file.
+pub(super) struct Entry<'a> {
+    patch: &'a ServicePatch,
+    /// `None` if the file only repeats the Service's opt-in.
+    step: Option<&'a PatchStep>,
+}
+
+impl Entry<'_> {
+    fn annotations(&self) -> AnnotationValues {
+        let mut annotations = self.patch.own_opt_in.clone();
+        if let Some(step) = self.step {
+            annotations.extend(step.annotations.clone());
         }
-        if row.may_bypass_hints() && !are_named {
-            doubted.push(row.key());
-        } else {
-            out.write_all(heading.take().unwrap_or_default().as_bytes())?;
-            manifest(out, row)?;
-        }
+        annotations
     }
-    let moving = without.into_iter().map(ServiceRow::key);
-    let moving: Vec<_> = moving.filter(|name| seen.insert(name.clone())).collect();
-    for (names, why) in [
-        (
-            doubted,
-            "Traffic may bypass hints; to get a patch, name the Service",
-        ),
-        (moving, "Only moving pods helps, which no annotation does"),
-    ] {
-        if !names.is_empty() {
-            let names = printable(&words::short_list(&names));
-            anstream::eprintln!("Left out {names}. {why}.");
+}
+
+/// The contents of the file, and the Services that it leaves out.
+#[derive(Default)]
+pub(super) struct PatchFile<'a> {
+    entries: Vec<Entry<'a>>,
+    /// Those whose traffic may bypass hints.
+    doubted: BTreeSet<String>,
+    /// Those that lose traffic in zone by the decision, and less of it with the step.
+    losing: BTreeSet<String>,
+    /// Those whose step answers another problem.
+    costly: BTreeSet<String>,
+    /// Those that gain only by moving pods.
+    moving: BTreeSet<String>,
+}
+
+impl<'a> PatchFile<'a> {
+    /// Takes at most `limit` steps. Unless the Services `are_named`, it takes only gains that are not doubted.
+    pub(super) fn new(patches: &'a [ServicePatch], are_named: bool, limit: Option<usize>) -> Self {
+        let mut file = Self::default();
+        // Both address types of a Service share its annotations.
+        let mut written = BTreeSet::new();
+        for patch in patches {
+            let row = &patch.row;
+            let Some(step) = &patch.step else {
+                if row.would_gain() {
+                    file.moving.insert(row.key());
+                }
+                continue;
+            };
+            let is_gain = row.overlap_command().is_some();
+            if !are_named && !is_gain && row.loses_by_decision() {
+                file.losing.insert(row.key());
+            } else if !are_named && !is_gain {
+                file.costly.insert(row.key());
+            } else if !are_named && row.may_bypass_hints() {
+                file.doubted.insert(row.key());
+            } else if limit.is_none_or(|it| written.len() < it) && written.insert(row.key()) {
+                let step = Some(step);
+                file.entries.push(Entry { patch, step });
+            }
+        }
+        for names in [&mut file.moving, &mut file.losing, &mut file.costly] {
+            names.retain(|name| !written.contains(name));
+        }
+        // Applying a file without an earlier opt-in would remove it.
+        for patch in patches {
+            if !patch.own_opt_in.is_empty() && written.insert(patch.row.key()) {
+                file.entries.push(Entry { patch, step: None });
+            }
+        }
+        // Kustomize refuses an empty file.
+        if file.entries.is_empty()
+            && let Some(patch) = patches.iter().find(|it| !it.row.name.is_empty())
+        {
+            file.entries.push(Entry { patch, step: None });
+        }
+        file
+    }
+
+    /// Whether applying the file changes a Service.
+    pub(super) fn has_steps(&self) -> bool {
+        self.entries.iter().any(|it| it.step.is_some())
+    }
+
+    pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {
+        if !self.entries.is_empty() {
+            out.write_all(HEADING.as_bytes())?;
+        }
+        for entry in &self.entries {
+            manifest(out, entry)?;
+        }
+        Ok(())
+    }
+
+    /// Says what the file leaves out, and whether it changes nothing.
+    pub(super) fn print_notes(&self, out: &mut impl Write) -> io::Result<()> {
+        for (names, why) in [
+            (
+                &self.doubted,
+                "Traffic may bypass hints; to get a patch, name the Service",
+            ),
+            (
+                &self.losing,
+                "With zonewise, less traffic stays in zone than today, and Overlap only limits that; to get a patch, name the \
+                 Service",
+            ),
+            (
+                &self.costly,
+                "A step answers a problem, but is no gain; to get a patch, name the Service",
+            ),
+            (
+                &self.moving,
+                "Only moving pods helps, which no annotation does",
+            ),
+        ] {
+            if !names.is_empty() {
+                let names = printable(&words::short_list(&Vec::from_iter(names)));
+                writeln!(out, "No step for {names}. {why}.")?;
+            }
+        }
+        let Some(first) = self.entries.first() else {
+            return Ok(());
+        };
+        if self.has_steps() {
+            return Ok(());
+        }
+        if first.patch.own_opt_in.is_empty() {
+            let name = printable(&first.patch.row.key());
+            return writeln!(
+                out,
+                "There is nothing to write. Kustomize refuses an empty file, so the patch only names {name}."
+            );
+        }
+        writeln!(out, "The patch only repeats the present opt-ins.")
+    }
+}
+
+fn manifest(out: &mut impl Write, entry: &Entry<'_>) -> io::Result<()> {
+    let row = &entry.patch.row;
+    writeln!(out, "---")?;
+    for comment in comments(row, entry.step) {
+        // YAML also ends a comment at Unicode's line separators.
+        let comment = printable(&comment).replace(['\u{2028}', '\u{2029}'], " ");
+        writeln!(out, "# {comment}")?;
+    }
+    // JSON's strings are valid YAML, and no parser takes them for numbers or booleans.
+    writeln!(out, "apiVersion: v1\nkind: Service\nmetadata:")?;
+    writeln!(out, "  name: {}", json!(row.name))?;
+    writeln!(out, "  namespace: {}", json!(row.namespace))?;
+    let annotations = entry.annotations();
+    if !annotations.is_empty() {
+        writeln!(out, "  annotations:")?;
+    }
+    for (key, value) in annotations {
+        // In a strategic merge patch, null removes the key.
+        match value {
+            Some(value) => writeln!(out, "    {key}: {}", json!(value))?,
+            None => writeln!(
+                out,
+                "    {key}: null # Remove it from the manifest too: a later patch file lacks this line."
+            )?,
         }
     }
     Ok(())
 }
 
-fn manifest(out: &mut impl Write, row: &ServiceRow) -> io::Result<()> {
-    let Figures { in_zone, busiest } = gain(row);
-    let figures = format!("{}: in zone {in_zone}, busiest {busiest}", row.key());
-    // YAML also ends a comment at Unicode's line separators.
-    let comment = |text: &str| printable(text).replace(['\u{2028}', '\u{2029}'], " ");
-    writeln!(out, "---\n# {}", comment(&figures))?;
-    for note in gain_notes(row) {
-        writeln!(out, "# Note: {}.", comment(&note))?;
+fn comments(row: &ServiceRow, step: Option<&PatchStep>) -> Vec<String> {
+    let name = row.key();
+    let Some(step) = step else {
+        return vec![format!("{name}: no change")];
+    };
+    if step.result.in_zone_share.is_none() {
+        return vec![format!(
+            "{name}: for the load loop, against a measured overload; it can cost traffic in zone"
+        )];
     }
-    // JSON's strings are valid YAML, and no parser takes them for numbers or booleans.
-    let (name, namespace) = (json!(row.name), json!(row.namespace));
-    writeln!(out, "apiVersion: v1\nkind: Service\nmetadata:")?;
-    writeln!(
-        out,
-        "  name: {name}\n  namespace: {namespace}\n  annotations:"
-    )?;
-    for (key, value) in row.gain_annotations() {
-        // In a strategic merge patch, null removes the key.
-        writeln!(out, "    {key}: {}", json!(value))?;
-    }
-    Ok(())
+    let Figures { in_zone, busiest } = render::figures(row.now, step.result, true);
+    let mut comments = vec![format!("{name}: in zone {in_zone}, busiest {busiest}")];
+    comments.extend(render::gain_notes(row).map(|note| format!("Note: {note}.")));
+    comments
 }

@@ -42,8 +42,13 @@ pub(super) struct ServiceArgs {
 }
 
 impl ServiceArgs {
-    pub(super) fn wants_gains(&self) -> bool {
-        self.gains
+    /// Whether the user has asked for gains or named Services. Only then does a patch hold what they expect.
+    pub(super) fn selects_patches(&self) -> bool {
+        self.gains || !self.names.is_empty()
+    }
+
+    pub(super) fn limit(&self) -> Option<usize> {
+        self.limit
     }
 
     pub(super) fn sort(&self) -> Option<Sort> {

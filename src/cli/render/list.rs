@@ -11,14 +11,11 @@ use super::{
     service_name, totals, traffic, wrapped,
 };
 use zonewise_core::decide::Verdict;
-use zonewise_core::load::TOLERANCE;
 use zonewise_core::report::{Category, Report, Savings, ServiceRow};
 use zonewise_core::words;
 
 const NONE_OPTED_IN: &str =
     "No Service is opted in. `zonewise explain -A --gains` shows which would gain.";
-
-const CHECK_DEMAND: &str = "A gain assumes the present weights, unless its command sets others. `zonewise explain NAMESPACE/NAME` compares them with the zones of the clients.";
 
 /// Prints the rows, the totals and the findings about nodes.
 pub(in crate::cli) fn list(
@@ -33,6 +30,33 @@ pub(in crate::cli) fn list(
         wrapped(out, YELLOW, NONE_OPTED_IN)?;
     }
     node_problems(out, &report.capacity, Indent::NONE)
+}
+
+/// Warns of the Services whose cost rises once zonewise writes its decisions.
+pub(in crate::cli) fn losses<'a>(
+    out: &mut impl Write,
+    rows: impl Iterator<Item = &'a ServiceRow>,
+) -> io::Result<()> {
+    // Both address types of a Service have its whole cost.
+    let mut prices = BTreeMap::new();
+    for row in rows.filter(|row| row.loses_by_decision()) {
+        let price = row
+            .after
+            .in_zone_share
+            .and_then(|it| traffic::price_of(row, it));
+        prices.insert(service_name(row), price.unwrap_or(0.0));
+    }
+    if prices.is_empty() {
+        return Ok(());
+    }
+    let names = words::short_list(&Vec::from_iter(prices.keys()));
+    let price = traffic::amount(Some(prices.values().sum()));
+    let price = price.map(|it| format!(", for {it} a month"));
+    let text = format!(
+        "Warning: once zonewise is active, more traffic crosses zones for {names}{}. `zonewise explain NAMESPACE/NAME` shows what prevents or limits that.",
+        price.unwrap_or_default()
+    );
+    wrapped(out, YELLOW, &text)
 }
 
 /// Prints the table. To leave space for the WHY column, it hides OPT-IN first and BUSIEST second. Then it moves bytes
@@ -62,7 +86,7 @@ pub(in crate::cli) fn rows(
     table.print(out, width)?;
     let mut notes = Vec::new();
     if rows.iter().any(|row| row.changes) {
-        notes.push("An arrow means now → as zonewise decides.".to_owned());
+        notes.push("An arrow means: with the stored hints → as zonewise decides.".to_owned());
     }
     if rows.iter().any(|row| row.drifted) {
         notes.push("drifted: only a running zonewise writes its decision.".to_owned());
@@ -101,10 +125,13 @@ fn unmeasured(rows: &[ServiceRow]) -> Vec<String> {
 }
 
 fn load_legend<T>(table: &Table<'_, T>) -> Option<String> {
-    let mut shown = vec!["BUSIEST", "MEASURED"];
-    shown.retain(|heading| table.has(heading));
-    let shown = shown.join(", ");
-    (!shown.is_empty()).then(|| format!("{shown}: the busiest pod's load above the average."))
+    let columns = match (table.has("MEASURED"), table.has("BUSIEST")) {
+        (true, true) => "MEASURED, BUSIEST: the busiest pod's measured and planned",
+        (true, false) => "MEASURED: the busiest pod's",
+        (false, true) => "BUSIEST: the busiest pod's planned",
+        (false, false) => return None,
+    };
+    Some(format!("{columns} load above the average."))
 }
 
 /// Every column that some row has a figure for.
@@ -116,14 +143,14 @@ fn list_table(rows: &[ServiceRow]) -> Table<'_, ServiceRow> {
             row.requested.as_deref().map_or("-", heuristic)
         })
         .with(Column::left("DECISION"), decision_cell)
-        .with(Column::left("IN ZONE"), |row| planned(row).in_zone)
-        .with(Column::left("BUSIEST"), |row| planned(row).busiest);
+        .with(Column::left("IN ZONE"), |row| planned(row).in_zone);
     if rows.iter().any(|row| row.measured_overload().is_some()) {
         table = table.with(Column::left("MEASURED"), |row| {
             let style = if row.is_overloaded() { RED } else { PLAIN };
             Cell::styled(style, words::busiest(row.measured_overload()))
         });
     }
+    table = table.with(Column::left("BUSIEST"), |row| planned(row).busiest);
     if rows.iter().any(|row| row.traffic.is_some()) {
         table = table.with(Column::left("BYTES"), bytes);
     }
@@ -187,19 +214,6 @@ pub(in crate::cli) fn gains(
         DIM,
         "The totals cover only the Services that would gain.",
     )?;
-    // Without bytes, the totals say that the figures are planned.
-    if report.totals.traffic.is_some() {
-        let text = format!(
-            "The loads are planned, unless a measurement shows which zones send the traffic. With metrics-server, weights that \
-             follow the load correct a pod that stays over {} points above its threshold.",
-            words::in_percent(TOLERANCE)
-        );
-        wrapped(out, DIM, &text)?;
-    }
-    let mut traffic = report.services.iter().flat_map(|row| &row.traffic);
-    if traffic.any(|it| it.has_client_zones) {
-        wrapped(out, YELLOW, CHECK_DEMAND)?;
-    }
     node_problems(out, &report.capacity, Indent::NONE)
 }
 
@@ -224,9 +238,9 @@ pub(in crate::cli) fn gain_rows(
     if rows.iter().any(|row| row.traffic.is_some()) {
         table = table.with(Column::left("BYTES"), |row| bold(bytes(row)));
     }
-    if rows.iter().any(|row| first_saving(row).is_some()) {
+    if rows.iter().any(|row| traffic::first_saving(row).is_some()) {
         table = table.with(Column::left("SAVES/MO"), |row| {
-            bold(or_dash(first_saving(row)))
+            bold(or_dash(traffic::first_saving(row)))
         });
     }
     let fits = table.fits(width);
@@ -237,7 +251,7 @@ pub(in crate::cli) fn gain_rows(
     table.print_with(out, width, |out, row| {
         if row.traffic.is_some() && !fits {
             let bytes = bytes(row);
-            let text = match first_saving(row) {
+            let text = match traffic::first_saving(row) {
                 Some(saving) => format!("Saves {saving} a month, at {bytes}."),
                 None => format!("Moves {bytes}."),
             };
@@ -249,30 +263,13 @@ pub(in crate::cli) fn gain_rows(
     wrapped(
         out,
         DIM,
-        &format!(
-            "An arrow leads from zonewise's decision to the result of a row's first step. {loads}"
-        ),
+        &format!("An arrow means: with the stored hints → after the first step. {loads}"),
     )
 }
 
-/// The saving of a row's first step: its command, or else moving pods.
-fn first_saving(row: &ServiceRow) -> Option<String> {
-    match row.overlap_command() {
-        Some(_) => traffic::command_saving(row),
-        None => traffic::placement_saving(row),
-    }
-}
-
-/// The figures of the first step.
-pub(in crate::cli) fn gain(row: &ServiceRow) -> Figures {
-    let first = row.overlap_command().and(row.with_overlap());
-    let result = first.or_else(|| row.possible()).unwrap_or(row.after);
-    // The gain of an overloaded Service assumes the measured demand.
-    let mut start = row.after;
-    if row.is_overloaded() {
-        start.worst_overload = row.measured_overload();
-    }
-    figures(start, result, true)
+/// The planned figures, from now to the result of the first step.
+fn gain(row: &ServiceRow) -> Figures {
+    figures(row.now, row.first_gain().unwrap_or(row.now), true)
 }
 
 fn gain_steps(out: &mut impl Write, row: &ServiceRow, width: usize) -> io::Result<()> {
@@ -281,7 +278,7 @@ fn gain_steps(out: &mut impl Write, row: &ServiceRow, width: usize) -> io::Resul
     }
     let report = row.traffic.as_deref();
     if let Some(placement) = &row.placement {
-        let saves = traffic::placement_saving(row);
+        let saves = traffic::further_saving(row);
         let saves = saves.map_or_else(String::new, |it| format!(", and save {it} more a month"));
         let text = match row.overlap_command() {
             Some(_) => format!("A further step: {}{saves}.", placement.summary),
@@ -302,11 +299,14 @@ pub(in crate::cli) fn gain_notes(row: &ServiceRow) -> impl Iterator<Item = Strin
     lost_by_decision(row).into_iter().chain(doubts)
 }
 
-/// A gain counts from the decision. If the stored hints keep more in zone, it is smaller against today.
 fn lost_by_decision(row: &ServiceRow) -> Option<String> {
-    let [now, after] = [row.now, row.after].map(|it| words::share(it.in_zone_share));
-    (row.now.in_zone_share > row.after.in_zone_share && now != after)
-        .then(|| format!("the present hints keep {now} in zone; the gain counts from {after}"))
+    if !row.loses_by_decision() {
+        return None;
+    }
+    let decided = words::share(row.after.in_zone_share);
+    Some(format!(
+        "without this step, zonewise would keep only {decided} in zone"
+    ))
 }
 
 fn name(row: &ServiceRow) -> String {
@@ -335,7 +335,7 @@ mod tests {
         let (cluster, settings) = (writer.cluster(), Settings::default());
         let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
         let note = |service| lost_by_decision(&reporter.rows(service)[0]);
-        assert!(note("shop/cart").is_some_and(|it| it.contains("75%") && it.contains("38%")));
+        assert!(note("shop/cart").is_some_and(|it| it.contains("38%")));
         assert_eq!([note("shop/blog"), note("shop/search")], [None, None]);
     }
 

@@ -10,7 +10,7 @@ pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Res
     let indent = Indent::BLOCK;
     if let Some(measured) = &service.row.measured {
         if let Some(details) = &measured.details {
-            figures(out, service, measured, details)?;
+            figures(out, measured, details)?;
         }
         if let Some(why) = &measured.why {
             let subject = measured.worst_overload.map_or("load", |_| "demand");
@@ -31,17 +31,24 @@ pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Res
         }
     }
     if service.row.is_overloaded() && service.load_remedies.len() > 1 {
-        paragraph(out, PLAIN, indent, "To end the overload, choose one:")?;
+        paragraph(out, PLAIN, indent, "Against the overload, choose one:")?;
     }
-    let mut remedies = service.load_remedies.iter();
-    remedies.try_for_each(|remedy| step(out, remedy))
+    for remedy in &service.load_remedies {
+        step(out, remedy)?;
+    }
+    Ok(())
 }
 
 pub(super) fn step(out: &mut impl Write, remedy: &LoadRemedy) -> io::Result<()> {
-    let result = remedy.result.in_zone_share.map(|in_zone| {
-        let (in_zone, load) = (share(Some(in_zone)), busiest(remedy.result.worst_overload));
-        format!(" Result: in zone {in_zone}, busiest {load}, under the measured demand.")
-    });
+    // The loop's result rests on a demand that may be wrong, so only the JSON has it.
+    let mut result = None;
+    if !remedy.is_conditional() && remedy.result.in_zone_share.is_some() {
+        let in_zone = share(remedy.result.in_zone_share);
+        let load = busiest(remedy.result.worst_overload);
+        result = Some(format!(
+            " Result: in zone {in_zone}, busiest {load}, under the measured demand."
+        ));
+    }
     let text = format!("{}{}", remedy.message, result.unwrap_or_default());
     paragraph(out, PLAIN, Indent::BULLET, &text)?;
     for line in &remedy.commands {
@@ -59,27 +66,30 @@ pub(super) fn source(is_one_sample: bool) -> &'static str {
     }
 }
 
+/// Prints the measured load of the busiest pod, if there is one.
+pub(super) fn headline(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+    let Some(measured) = &service.row.measured else {
+        return Ok(());
+    };
+    if measured.worst_overload.is_none() {
+        return Ok(());
+    }
+    let source = source(measured.one_sample);
+    let load = busiest(measured.worst_overload);
+    let text = format!("Measured in {source}: busiest {load}");
+    if !measured.overloaded {
+        return paragraph(out, BOLD, Indent::BLOCK, &format!("{text}."));
+    }
+    let threshold = in_percent(service.threshold);
+    let text = format!("{text}, above the threshold of {threshold}%.");
+    paragraph(out, RED, Indent::BLOCK, &text)
+}
+
 fn figures(
     out: &mut impl Write,
-    service: &ServiceReport,
     measured: &MeasuredReport,
     details: &MeasuredDetails,
 ) -> io::Result<()> {
-    let (style, verdict) = if measured.overloaded {
-        (
-            RED,
-            format!(
-                ", above the threshold of {}%",
-                in_percent(service.threshold)
-            ),
-        )
-    } else {
-        (BOLD, String::new())
-    };
-    let source = source(measured.one_sample);
-    let load = busiest(measured.worst_overload);
-    let text = format!("Measured in {source}: busiest {load}{verdict}.");
-    paragraph(out, style, Indent::BLOCK, &text)?;
     let load = |overload: Option<f64>| share(overload.map(|overload| 1.0 + overload));
     Table::of(&details.zones)
         .indented()

@@ -66,12 +66,15 @@ fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
         _ if row.ready_endpoints == 0 => "no endpoint is ready",
         _ if !capacity.usable => "the nodes allow no hints",
         _ if !capacity.isolated_zones.is_empty() => "a zone is isolated",
+        _ if row.is_overloaded() || row.lacks_ceiling() => {
+            "it has an overload; `zonewise explain NAMESPACE/NAME` shows the ways out"
+        }
         _ => match (doubt, in_zone.as_deref()) {
             (Some(doubt), _) => &doubt.summary,
             (_, None) => "the share of traffic in zone is unknown",
             (_, Some("100%")) => "the decision already keeps all traffic in zone",
             _ if row.ready_endpoints == 1 => "one pod serves all zones, whatever the hints",
-            _ => "under the ceiling, neither beats what zonewise decides now",
+            _ => "no step keeps more traffic in zone under the ceiling",
         },
     }
 }

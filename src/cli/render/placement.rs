@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
-use super::{BOLD, CYAN, Indent, PLAIN, paragraph};
+use super::{BOLD, CYAN, Indent, PLAIN, paragraph, traffic};
 use zonewise_core::report::{Placement, ServiceReport};
-use zonewise_core::words::{busiest, printable, share};
+use zonewise_core::words::printable;
 
 /// The summary with a capital letter.
 pub(super) fn sentence(placement: &Placement) -> String {
@@ -19,12 +19,8 @@ pub(super) fn placement(out: &mut impl Write, service: &ServiceReport) -> io::Re
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
     }
     for step in &service.placement_steps {
-        let in_zone = share(step.result.in_zone_share);
-        let load = busiest(step.result.worst_overload);
-        let text = format!(
-            "{} Result: in zone {in_zone}, busiest {load}.",
-            step.message
-        );
+        let result = traffic::change(&service.row, step.result, "");
+        let text = format!("{} Result: {result}.", step.message);
         paragraph(out, PLAIN, Indent::BULLET, &text)?;
         for line in step.snippet.iter().flat_map(|snippet| snippet.lines()) {
             let line = printable(line);

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use super::measured::measured;
+use super::measured::{self, measured};
 use super::placement::placement;
 use super::{
     BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, Table, YELLOW, command, decision,
@@ -54,9 +54,15 @@ pub(in crate::cli) fn service(
             measured(out, service)?;
         }
         traffic::service(out, service)?;
+        // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
+        if row.lacks_ceiling() {
+            placement(out, service)?;
+        }
         remedies(out, service)?;
         trade_offs(out, service)?;
-        placement(out, service)?;
+        if !row.lacks_ceiling() {
+            placement(out, service)?;
+        }
         if let Some(demand) = &service.demand {
             traffic::demand(out, demand)?;
         }
@@ -66,10 +72,12 @@ pub(in crate::cli) fn service(
     paragraph(out, DIM, Indent::BLOCK, if_down)
 }
 
-/// Prints the effect of the decision, the opt-in, and whether the decision is applied.
+/// Prints the measured load, the effect of the decision, the opt-in, and whether the decision is applied.
 fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
-    let effect = effect(row, row.now, row.after).map(|effect| format!("Traffic {effect}."));
+    measured::headline(out, service)?;
+    let scope = scope(service);
+    let effect = effect(row, row.now, row.after).map(|it| format!("Planned: {it}{scope}."));
     let opt_in = row.heuristic.as_ref().zip(row.opt_in.as_ref());
     let threshold = in_percent(service.threshold);
     let opt_in = opt_in.map(|(name, source)| {
@@ -97,6 +105,14 @@ fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
         _ => "",
     };
     paragraph(out, YELLOW, Indent::BLOCK, pending)
+}
+
+/// What the busiest pod is compared with. While hints keep regions apart, each has its own average.
+fn scope(service: &ServiceReport) -> &'static str {
+    if service.regional.is_some() && service.zones.iter().any(|it| it.hinted > 0) {
+        return " in its region";
+    }
+    ""
 }
 
 /// `None` if the traffic is unknown.
@@ -182,16 +198,16 @@ fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
 }
 
 fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
-    let mut prefix = match service.row.decision {
+    let row = &service.row;
+    let mut prefix = match row.decision {
+        _ if row.lacks_ceiling() && !service.placement_steps.is_empty() => "Or",
+        _ if row.lacks_ceiling() => "To end the overload,",
         Verdict::Hints => "To keep more in zone,",
         Verdict::Untouched => "To opt in,",
         Verdict::Strip | Verdict::Kept => "To get hints,",
     };
-    // The part on demand ends with its command.
-    let by_demand = service.demand.as_ref().and_then(|it| it.remedy.as_ref());
-    let comes_later = |remedy: &RemedyReport| matches!(remedy, RemedyReport::Overlap { command, .. } if by_demand.is_some_and(|it| it.commands.contains(command)));
-    for remedy in advised(service).filter(|it| !comes_later(it)) {
-        let text = format!("{prefix} {}", describe_remedy(remedy));
+    for remedy in advised(service) {
+        let text = format!("{prefix} {}", describe_remedy(service, remedy));
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
         if let RemedyReport::Threshold { command: line, .. }
         | RemedyReport::Overlap { command: line, .. } = remedy
@@ -214,13 +230,13 @@ fn advised(service: &ServiceReport) -> impl Iterator<Item = &RemedyReport> {
     all.filter(move |it| !(is_doubted && matches!(it, RemedyReport::Threshold { .. })))
 }
 
-fn describe_remedy(remedy: &RemedyReport) -> String {
+fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
     let effect = |in_zone, overload| {
-        format!(
-            "in zone {}, busiest {}",
-            share(Some(in_zone)),
-            busiest(Some(overload))
-        )
+        let result = QualityReport {
+            in_zone_share: Some(in_zone),
+            worst_overload: Some(overload),
+        };
+        traffic::change(&service.row, result, scope(service))
     };
     match remedy {
         RemedyReport::Endpoints {

@@ -1,25 +1,33 @@
-//! Writes one figure at each stage: now, as decided, and with the advice.
+//! Writes one figure at each stage: now, with the advice, and as decided.
 
 use zonewise_core::report::Stages;
 
-/// As in `44% now, 71% as decided, 82% possible; 35% without hints`. Leaves out a stage that reads like the one before
-/// it, and the last one if it reads like the first. `None` if the present figure is unknown.
+/// As in `44% now, 82% possible; 71% as decided; 35% without hints`. Leaves out a stage that reads like an earlier one.
+/// `None` if the present figure is unknown.
 pub(super) fn stages(figures: Stages, format: fn(f64) -> String) -> Option<String> {
     let now = format(figures.now?);
-    let (mut parts, mut last) = (vec![format!("{now} now")], now.clone());
-    for (figure, when) in [
-        (figures.after, "as decided"),
-        (figures.possible, "possible"),
+    let mut text = format!("{now} now");
+    let mut shown = vec![now];
+    // Without a gain, the possible figure equals the decided one, and is shown only as that.
+    let decided = figures.after.map(format);
+    let possible = figures.possible.map(format);
+    for (figure, separator, when) in [
+        (
+            possible.filter(|it| Some(it) != decided.as_ref()),
+            ",",
+            "possible",
+        ),
+        (decided.clone(), ";", "as decided"),
+        (figures.without_hints.map(format), ";", "without hints"),
     ] {
-        if let Some(figure) = figure.map(format).filter(|it| *it != last) {
-            parts.push(format!("{figure} {when}"));
-            last = figure;
+        if let Some(figure) = figure
+            && !shown.contains(&figure)
+        {
+            text = format!("{text}{separator} {figure} {when}");
+            shown.push(figure);
         }
     }
-    let without = figures.without_hints.map(format);
-    let without = without.filter(|it| *it != now && *it != last);
-    let without = without.map(|it| format!("; {it} without hints"));
-    Some(parts.join(", ") + &without.unwrap_or_default())
+    Some(text)
 }
 
 #[cfg(test)]
@@ -39,15 +47,16 @@ mod tests {
     }
 
     #[test]
-    fn a_stage_that_reads_like_its_neighbor_is_left_out() {
+    fn a_stage_that_reads_like_an_earlier_one_is_left_out() {
         for (figures, expected) in [
             ([0.331, 0.332, 0.333, 0.334], "33% now"),
             ([0.33, 0.33, 0.33, 0.9], "33% now, 90% possible"),
             ([0.33, 0.9, 0.9, 0.9], "90% now; 33% without hints"),
-            ([0.33, 0.9, 0.33, 0.33], "90% now, 33% as decided"),
+            ([0.33, 0.9, 0.33, 0.33], "90% now; 33% as decided"),
+            ([0.3, 0.9, 0.3, 0.9], "90% now; 30% as decided"),
             (
-                [0.3, 0.9, 0.3, 0.9],
-                "90% now, 30% as decided, 90% possible; 30% without hints",
+                [0.4, 0.4, 0.7, 0.8],
+                "40% now, 80% possible; 70% as decided",
             ),
         ] {
             assert_eq!(stages(of(figures), |it| share(Some(it))).unwrap(), expected);

@@ -32,7 +32,7 @@ pub(in crate::cli) fn totals(
 }
 
 /// Prints those of the three figures that are known.
-pub(in crate::cli) fn headline(
+fn headline(
     out: &mut impl Write,
     totals: &Totals,
     savings: Savings,

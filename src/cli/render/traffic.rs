@@ -5,12 +5,15 @@ use std::io::{self, Write};
 
 use super::measured::step;
 use super::stages::stages;
-use super::{BOLD, Column, DIM, Indent, PLAIN, Table, YELLOW, lines, paragraph, width, wrapped};
+use super::{
+    BOLD, Column, DIM, Figures, Indent, PLAIN, Table, YELLOW, figures, lines, paragraph, width,
+    wrapped,
+};
 use zonewise_core::report::{
     DemandReport, QualityReport, Savings, ServiceReport, ServiceRow, Stages, TrafficReport,
     TrafficTotals,
 };
-use zonewise_core::words::{self, busiest, byte_rate, dollars, share};
+use zonewise_core::words::{self, busiest, byte_rate, dollars, in_percent, share};
 
 /// For a report without a source of bytes.
 pub(in crate::cli) fn how_to_get_bytes(out: &mut impl Write) -> io::Result<()> {
@@ -64,23 +67,57 @@ pub(super) fn cost(row: &ServiceRow) -> Option<String> {
     (now > 0.0 || !row.may_bypass_hints()).then(|| dollars(now))
 }
 
-/// What the step between two stages saves in a month, if anything. If the traffic may bypass hints, the amount is marked.
-fn saved(row: &ServiceRow, step: fn(Stages) -> Option<f64>) -> Option<String> {
+/// What a `step` saves in a month. If the traffic may bypass hints, the amount is marked.
+fn saved(row: &ServiceRow, step: impl Fn(Stages) -> Option<f64>) -> Option<String> {
     let costs = costs(row)?;
-    let Some(followed) = row.cost_if_followed() else {
-        return amount(step(costs));
-    };
-    Some(format!("maybe {}", amount(Some(step(followed)?.max(0.0)))?))
+    match row.cost_if_followed() {
+        Some(followed) => Some(format!("maybe {}", amount(step(followed))?)),
+        None if row.may_bypass_hints() => None,
+        // A step that only prevents a loss saves nothing, and says so.
+        None => Some(amount(step(costs)).unwrap_or_else(|| "$0".to_owned())),
+    }
 }
 
-/// What the row's command saves. `None` if the row shows no dollars.
-pub(super) fn command_saving(row: &ServiceRow) -> Option<String> {
-    saved(row, |it| Some(it.after? - it.with_overlap?))
+/// The fall of today's cost by the first step of the row's gain. `None` if the row shows no dollars.
+pub(super) fn first_saving(row: &ServiceRow) -> Option<String> {
+    saved(row, |it| it.first_saving(row))
 }
 
-/// What moving pods adds to that.
-pub(super) fn placement_saving(row: &ServiceRow) -> Option<String> {
+/// What moving pods adds to the saving of the row's command.
+pub(super) fn further_saving(row: &ServiceRow) -> Option<String> {
     saved(row, |it| Some(it.with_overlap? - it.possible?))
+}
+
+/// How much more a month costs if the row keeps only `in_zone` of its traffic in zone. `None` without dollars.
+pub(super) fn price_of(row: &ServiceRow, in_zone: f64) -> Option<f64> {
+    if row.may_bypass_hints() {
+        return None;
+    }
+    let crossing = 1.0 - row.without_hints.in_zone_share?;
+    let of_all_bytes = costs(row)?.without_hints? / crossing;
+    let price = of_all_bytes * (row.now.in_zone_share? - in_zone);
+    price.is_finite().then_some(price)
+}
+
+/// The planned figures from now to a result, and the price if less traffic stays in its zone. `scope` follows the load.
+pub(super) fn change(row: &ServiceRow, result: QualityReport, scope: &str) -> String {
+    let Figures { in_zone, busiest } = figures(row.now, result, true);
+    let text = format!("in zone {in_zone}, busiest {busiest}{scope}");
+    let Some((now, then)) = row.now.in_zone_share.zip(result.in_zone_share) else {
+        return text;
+    };
+    // The difference is that of the printed shares.
+    let points = in_percent(now).round_ties_even() - in_percent(then).round_ties_even();
+    if points < 1.0 {
+        return text;
+    }
+    let unit = if points < 2.0 { "point" } else { "points" };
+    let price = amount(price_of(row, then));
+    let price = price.map(|it| format!(", or {it} a month"));
+    format!(
+        "{text}; it costs {points} {unit}{}",
+        price.unwrap_or_default()
+    )
 }
 
 /// Why a row's bytes are incomplete, or not its own, as lowercase clauses.
@@ -93,7 +130,7 @@ pub(super) fn caveats(traffic: &TrafficReport) -> Vec<String> {
 }
 
 /// `None` for less than a cent.
-fn amount(figure: Option<f64>) -> Option<String> {
+pub(super) fn amount(figure: Option<f64>) -> Option<String> {
     figure.filter(|it| it.abs() >= 0.005).map(dollars)
 }
 
@@ -102,13 +139,17 @@ fn cost_line(costs: Stages) -> Option<String> {
     Some(format!("Cost a month: {}", stages(costs, format)?))
 }
 
-/// The clause for the `part` of a `saving` that needs moved pods.
-fn by_moving(saving: &str, part: Option<String>) -> String {
-    match part {
+/// The fall of the cost from now, and the part of it that needs moved pods. `None` unless it falls.
+fn saving_line(costs: Stages) -> Option<String> {
+    let saving = costs.saving().filter(|it| *it > 0.0)?;
+    let all = amount(Some(saving))?;
+    let by_moving = (costs.with_overlap? - costs.possible?).min(saving);
+    let part = match amount(Some(by_moving)) {
         None => String::new(),
-        Some(part) if part == saving => ", all of it by moving pods".to_owned(),
+        Some(part) if part == all => ", all of it by moving pods".to_owned(),
         Some(part) => format!(", {part} of it by moving pods"),
-    }
+    };
+    Some(format!("Possible saving: {all} a month{part}"))
 }
 
 /// The lines of the totals: what the traffic costs, and what can be saved. At a price of zero, there are only bytes.
@@ -145,18 +186,13 @@ pub(super) fn money(totals: &TrafficTotals, savings: Savings) -> Vec<String> {
 fn possible_saving(totals: &TrafficTotals, savings: Savings) -> Option<String> {
     const BYPASS: &str = "where traffic may bypass hints";
     let doubted = amount(savings.doubted_saving);
-    let Some(saving) = amount(totals.monthly_saving) else {
-        return doubted.map(|it| format!("Possible saving: maybe {it} a month, {BYPASS}"));
-    };
-    let cost = totals.monthly_cost;
-    let decided = amount(cost.after).filter(|it| Some(it) != amount(cost.now).as_ref());
-    let parts = [
-        decided.map(|it| format!(" off the {it} as decided")),
-        Some(by_moving(&saving, amount(totals.placement_saving))),
-        doubted.map(|it| format!("; maybe {it} more {BYPASS}")),
-    ];
-    let parts: String = parts.into_iter().flatten().collect();
-    Some(format!("Possible saving: {saving} a month{parts}"))
+    match (saving_line(totals.monthly_cost), doubted) {
+        (Some(line), Some(doubted)) => Some(format!("{line}; maybe {doubted} more {BYPASS}")),
+        (None, Some(doubted)) => Some(format!(
+            "Possible saving: maybe {doubted} a month, {BYPASS}"
+        )),
+        (line, None) => line,
+    }
 }
 
 /// Says how the figures come about, and which bytes they lack.
@@ -209,19 +245,21 @@ pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Resu
     if let Some(line) = cost(row).and_then(|_| cost_line(costs)) {
         print(line)?;
     }
-    let all = saved(row, |it| Some(it.after? - it.possible?)).filter(|_| row.would_gain());
-    let placement = placement_saving(row).filter(|_| row.placement.is_some());
-    all.map_or(Ok(()), |all| {
-        let placement = by_moving(&all, placement);
-        print(format!("Possible saving: {all} a month{placement}"))
-    })
+    if !row.would_gain() {
+        return Ok(());
+    }
+    let line = match row.cost_if_followed() {
+        Some(_) => saved(row, Stages::saving).map(|it| format!("Possible saving: {it} a month")),
+        None => saving_line(costs),
+    };
+    line.map_or(Ok(()), print)
 }
 
 /// Comes last in the long form, because it can overrule the advice that assumes the weights.
 pub(super) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<()> {
     let indent = Indent::BLOCK;
     if demand.remedy.is_some() {
-        let text = "The planned figures assume the weights, but the clients differ from them. Prefer the step below.";
+        let text = "The planned figures assume the weights, but the clients differ from them.";
         paragraph(out, YELLOW, indent, text)?;
     }
     if demand.zones.iter().any(|zone| zone.share.is_some()) {

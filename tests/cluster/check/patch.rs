@@ -33,7 +33,7 @@ fn a_manifest_without_a_namespace_needs_a_patch_without_one() {
     let dir = folder.path();
     let write = |name: &str, text: &str| std::fs::write(dir.join(name), text).unwrap();
     write("cluster.yaml", &text_of("examples/cluster.yaml"));
-    let patch = explain(dir, "-n shop --gains --limit 1 -o patch -f cluster.yaml");
+    let patch = explain(dir, "shop/blog -o patch -f cluster.yaml");
     let name = patch.lines().find_map(|line| line.strip_prefix("  name: "));
     let service = format!(
         "{{apiVersion: v1, kind: Service, metadata: {{name: {}}}}}",
@@ -44,7 +44,7 @@ fn a_manifest_without_a_namespace_needs_a_patch_without_one() {
     write("kustomization.yaml", &kustomization.to_string());
     write("hints.yaml", &patch);
     assert!(kustomize(dir).unwrap_err().contains("no matches"));
-    assert!(patch.lines().next().unwrap().contains("delete that line"));
+    assert!(patch.contains("delete that line"));
     write("hints.yaml", &patch.replace("  namespace: \"shop\"\n", ""));
     assert!(kustomize(dir).unwrap().contains("zonewise.dev/"));
 }
@@ -67,7 +67,7 @@ fn kustomize_applies_the_patch_and_each_service_gets_its_gain() {
     let mut patched = 0;
     for (before, after) in before.iter().zip(&after) {
         let name = [&before["namespace"], &before["name"]].map(|it| it.as_str().unwrap());
-        if !patch.contains(&format!("# {}: ", name.join("/"))) {
+        if !patch.contains(&format!("# {}: in zone", name.join("/"))) {
             assert_eq!(after["after"], before["after"], "{name:?}");
         } else if before["gain"]["command"].is_string() {
             patched += 1;
@@ -78,4 +78,32 @@ fn kustomize_applies_the_patch_and_each_service_gets_its_gain() {
         }
     }
     assert!(patched >= 2, "{patch}");
+}
+
+#[test]
+fn a_file_that_is_written_again_keeps_its_services_and_is_never_empty() {
+    let folder = folder();
+    let dir = folder.path();
+    let write = |name: &str, text: &str| std::fs::write(dir.join(name), text).unwrap();
+    let sample = text_of("examples/demo.yaml");
+    let (objects, _metrics) = sample.split_once("---\napiVersion: metrics").unwrap();
+    write("cluster.yaml", objects);
+    let kustomization = json!({"resources": ["cluster.yaml"], "patches": [{"path": "hints.yaml"}]});
+    write("kustomization.yaml", &kustomization.to_string());
+    write("built.yaml", objects);
+    // Each round reads what the last one has built, and its patch applies to the original manifests. With the default
+    // mode, nothing gains.
+    for (selection, opted_in) in [
+        ("--default-mode Overlap", [false, false, false]),
+        ("shop/web", [false, false, true]),
+        ("-A", [false, true, true]),
+        ("-A", [false, true, true]),
+    ] {
+        let patch = explain(dir, &format!("--gains -o patch {selection} -f built.yaml"));
+        write("hints.yaml", &patch);
+        write("built.yaml", &kustomize(dir).unwrap());
+        let all = services(dir, "-o json -f built.yaml");
+        let found: Vec<bool> = all.iter().map(|it| it["heuristic"] == "Overlap").collect();
+        assert_eq!(found, opted_in, "{patch}");
+    }
 }

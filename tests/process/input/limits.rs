@@ -73,6 +73,14 @@ fn a_large_file_is_refused_before_it_is_read() {
 }
 
 #[test]
+fn a_file_of_tiny_values_is_refused_before_it_is_parsed() {
+    let folder = Folder::with("a", format!("[{}0]", "0,".repeat(1_000_000)));
+    for command in ["explain -f a", "simulate --trace a"] {
+        assert!(refusal(&folder, command).contains("500000"), "{command}");
+    }
+}
+
+#[test]
 #[ignore = "decompresses 1 GiB"]
 fn a_large_content_of_gzip_is_refused_before_it_is_stored() {
     let folder = Folder::with("a", gzip(vec![b' '; 1 << 20]).repeat(2048));

@@ -133,13 +133,13 @@ fn a_patch_gives_the_figures_in_its_comment() {
     let percent = |key: &str| (100.0 * after[key].as_f64().unwrap()).round();
     let figures = row(&patch, "# shop/cart");
     assert!(
-        figures.contains(&format!("→ {}%,", percent("inZoneShare"))),
+        figures.contains(&format!("in zone {}%,", percent("inZoneShare"))),
         "{figures}"
     );
     assert!(
-        percent("worstOverload") == 0.0 && figures.ends_with("busiest even"),
+        percent("worstOverload") == 0.0 && figures.ends_with("→ even"),
         "{figures}"
     );
     // The stored hints keep more in zone than zonewise's decision does.
-    assert!(row(&patch, "# Note").contains("75%"), "{patch}");
+    assert!(row(&patch, "# Note").contains("38%"), "{patch}");
 }

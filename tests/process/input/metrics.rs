@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
-use crate::binary::{Setup, replace, run, stderr, stdout};
+use crate::binary::{Setup, replace, stderr, stdout};
 use crate::dumps::{Folder, documents, hinted, is_doubled, metrics, old, raw};
 use crate::program::zonewise;
 use crate::wait::blocking::until;
@@ -76,15 +76,14 @@ fn the_list_has_the_measured_column_only_with_metrics_and_fits_a_terminal() {
             "shop/payments",
             "Hints",
             "100%",
+            "+84%",
             "even",
-            "+80%",
             "overloaded"
         ]
     );
     assert!(list(&format!("{both} --problems")).contains("shop/payments"));
     let long = list(&format!("{both} payments --mode Observe"));
-    let (long, _nodes) = long.split_once("\nNodes\n").unwrap();
-    assert!(long.contains("+80%") && stdout(&run(&["demo", "--once"])).contains(long));
+    assert!(long.contains("+84%"), "{long}");
 }
 
 fn api_server(path: &str, metrics: Fault) -> FixedServer {
@@ -193,4 +192,56 @@ fn serve_follows_the_metrics_in_its_files() {
     until("nothing is measured", || {
         list("")["services"][0]["measured"].is_null()
     });
+}
+
+#[tokio::test]
+async fn explain_reads_the_routes_and_sidecars_that_the_user_may_list() {
+    const INGRESSES: &str = "/apis/networking.k8s.io/v1/ingresses";
+    const OWN_INGRESSES: &str = "/apis/networking.k8s.io/v1/namespaces/shop/ingresses";
+    const ROUTES: &str = "/apis/gateway.networking.k8s.io/v1/httproutes";
+    let metadata = json!({"name": "edge", "namespace": "shop"});
+    let ingress =
+        [json!({"metadata": metadata, "spec": {"defaultBackend": {"service": {"name": "web"}}}})];
+    let route =
+        [json!({"metadata": metadata, "spec": {"rules": [{"backendRefs": [{"name": "web"}]}]}})];
+    let refusal =
+        json!({"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden"});
+    let forbidden =
+        || without_metrics().with_fault(INGRESSES, Fault::Answer(403, refusal.to_string()));
+    let mut meshed = metrics(100, &jiff::Timestamp::now().to_string());
+    let sidecar = json!({"name": "istio-proxy", "usage": {"cpu": "1m"}});
+    meshed[0]["containers"]
+        .as_array_mut()
+        .unwrap()
+        .push(sidecar);
+    for (server, expected) in [
+        (forbidden(), None),
+        (
+            without_metrics().with_list(INGRESSES, &ingress),
+            Some("RouteBackend"),
+        ),
+        (
+            forbidden().with_list(OWN_INGRESSES, &ingress),
+            Some("RouteBackend"),
+        ),
+        (
+            without_metrics().with_list(ROUTES, &route),
+            Some("RouteBackend"),
+        ),
+        (
+            without_metrics().with(IN_SHOP, &raw(&meshed)),
+            Some("IstioMesh"),
+        ),
+    ] {
+        let (output, report) = explain(&server.start(), "-n shop").await;
+        assert_eq!(
+            report["services"][0]["doubts"][0]["kind"].as_str(),
+            expected
+        );
+        assert!(
+            !stderr(&output).contains("ingresses"),
+            "{}",
+            stderr(&output)
+        );
+    }
 }

@@ -5,9 +5,10 @@ use serde_json::{Value, json};
 use super::company::{Company, Hints, Kind};
 use super::{Report, Shop};
 use crate::binary::stdout;
+use crate::builders::{Build as _, endpoint, service, slice};
 use crate::cluster::ZONES;
 use crate::program::folder;
-use crate::prometheus_server::Prometheus;
+use crate::prometheus_server::{FUTURE, Prometheus, Series, cadvisor};
 
 fn shop(objects: &[Value]) -> Shop {
     let shop = Shop(folder());
@@ -96,7 +97,11 @@ fn the_bill_and_the_saving_are_near_the_truth() {
             report(&shop, &server, &name, &[]),
             report(&shop, &server, &name, &["--gains"]),
         );
-        for key in ["/monthlySaving", "/monthlyCost/now"] {
+        for key in [
+            "/monthlySaving",
+            "/monthlySavingFromNow",
+            "/monthlyCost/now",
+        ] {
             let rows = all
                 .rows()
                 .iter()
@@ -127,7 +132,7 @@ fn the_bill_and_the_saving_are_near_the_truth() {
         }
         let bill = company.bill(&company.first_hints());
         let saving = bill - company.bill(&hints(&objects));
-        let promised = all.total("/monthlySaving") - all.total("/placementSaving");
+        let promised = all.total("/monthlySavingFromNow") - all.total("/placementSaving");
         let shown = [all.total("/monthlyCost/now") / bill, promised / saving];
         println!(
             "company {name}: of the truth, the bill is {:.2} and the saving {:.2}",
@@ -237,7 +242,7 @@ fn a_reader_moves_no_service_of_a_cluster_that_mostly_sends() {
 }
 
 #[test]
-fn the_list_marks_doubted_savings_and_names_what_savings_count_from() {
+fn the_list_marks_doubted_savings_and_warns_of_a_loss() {
     let company = chain(Some(Kind::Worker));
     let Some(server) = Prometheus::with(&company.series("a")).start() else {
         return;
@@ -269,8 +274,58 @@ fn the_list_marks_doubted_savings_and_names_what_savings_count_from() {
     for endpoint in endpoints {
         endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
     }
-    let text = print(&objects);
-    assert!(text.contains("a month off the $701 as decided"), "{text}");
+    // Overlap would keep less in zone than these hints do, so api1 is no gain.
+    assert!(!print(&objects).contains("svc/api1"));
+    let list = shop(&objects).explain(&["--prometheus-url", server.url()]);
+    let list = stdout(&list)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    assert!(
+        list.contains("zones for shop/api1, for $350 a month"),
+        "{list}"
+    );
+}
+
+#[test]
+fn pods_on_the_host_network_change_no_cost_even_if_their_interfaces_are_dropped() {
+    // The cluster sends far more than it receives. A node's counters would lift that cap.
+    let mut company = Company::empty();
+    let [web, api] = [Kind::Api; 2].map(|kind| company.add(kind, &ZONES));
+    company.call(web, api, 10e6);
+    company.outside(web, [0.0, 100e6]);
+    let mut series = Vec::new();
+    for cluster in ["raw", "by-endpoint", "by-info", "unknown"] {
+        series.extend(company.series(cluster));
+        if cluster != "raw" {
+            let counters = cadvisor("shop", "agent-x2k9p", 100e6).into_iter();
+            series.extend(counters.map(|it| it.label("cluster", cluster).between(2400, FUTURE)));
+        }
+    }
+    let labels = [
+        ("namespace", "shop"),
+        ("pod", "agent-x2k9p"),
+        ("host_network", "true"),
+    ];
+    let info = Series::gauge("kube_pod_info", &labels, 1.0);
+    series.push(info.label("cluster", "by-info").between(2400, FUTURE));
+    let Some(server) = Prometheus::with(&series).start() else {
+        return;
+    };
+    let cost = |cluster, objects: &[Value]| {
+        report(&shop(objects), &server, cluster, &[]).total("/monthlyCost/now")
+    };
+    let plain = company.objects("aws");
+    let mut exposed = plain.clone();
+    exposed[0]["status"]["addresses"] = json!([{"type": "InternalIP", "address": "192.0.2.1"}]);
+    let on_host = endpoint("192.0.2.1")
+        .in_zone(ZONES[0])
+        .of_pod("agent-x2k9p");
+    exposed.extend([service("agent"), slice("agent", "agent", [on_host])]);
+    let raw = cost("raw", &plain);
+    assert!((cost("by-endpoint", &exposed) - raw).abs() < 1.0);
+    assert!((cost("by-info", &plain) - raw).abs() < 1.0);
+    assert!(cost("unknown", &plain) > 2.0 * raw);
 }
 
 #[test]

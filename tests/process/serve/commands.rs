@@ -411,38 +411,36 @@ fn narrow_list(arguments: &str) -> String {
 }
 
 #[test]
-fn the_example_works_with_explain_and_demo() {
-    let explained =
-        narrow_list("-f examples/cluster.yaml,examples/measured-load.yaml --mode Observe");
-    let (explained, _) = explained.split_once("The mode is").unwrap();
+fn the_demo_shows_the_list_of_explain_and_real_patches_on_one_page() {
+    let explained = narrow_list("-f examples/demo.yaml --mode Observe");
+    let (rows, _) = explained.split_once("\n\n").unwrap();
     let played = run(&["demo", "--once"]);
     let played = assert_success(&played);
-    let (zones, sent) = played
-        .split_once(explained)
-        .expect("the demo shows the list of its example");
-    assert_fits_a_terminal(played);
-    assert!(
-        sent.contains("slices were sent to https://localhost:"),
-        "{sent}"
-    );
-    assert!(explained.contains("shop/web"), "{explained}");
-    for part in ZONES {
-        assert!(zones.contains(part), "{part:?} in {zones}");
-    }
+    assert!(played.contains(rows), "{rows}\nis not in\n{played}");
+    assert!(played.lines().count() <= 52, "{played}");
+    // The Services that gain have three and five pods.
+    assert_eq!(played.matches("add /endpoints/").count(), 8, "{played}");
 }
 
 #[test]
 fn the_demo_prices_its_sample_but_no_other_cluster() {
     let played = run(&["demo", "--once"]);
     let (_, money) = assert_success(&played).split_once("SAVES/MO\n").unwrap();
-    // Half of 120 MB/s are 157,680 GB a month. Overlap keeps 75% instead of 37.5% in zone, at $0.02 a GB.
+    // Half of 60 MB/s are 78,840 GB a month. Two thirds of them stop crossing zones, at $0.02 a GB.
     let first = money.lines().next().unwrap();
     assert!(
-        first.starts_with("shop/cart ") && first.ends_with("$1,183"),
+        first.starts_with("shop/web ") && first.ends_with("$1,051"),
         "{first}"
     );
     let played = run(&["demo", "--once", "-f", "examples/cluster.yaml"]);
     assert!(!assert_success(&played).contains('$'));
+}
+
+#[test]
+fn the_demo_names_a_port_that_is_in_use() {
+    let taken = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let port = taken.local_addr().unwrap().port().to_string();
+    assert_failure(&run(&["demo", "--port", &port]), 2, &[&port]);
 }
 
 #[test]
@@ -455,7 +453,7 @@ fn the_readme_shows_the_savings_that_the_demo_prints() {
     let played = played.unwrap();
     let mut rest = assert_success(&played);
     let parts: Vec<_> = sample.split("…").map(str::trim).collect();
-    assert!(parts.len() > 2, "{sample}");
+    assert!(parts[0].lines().count() > 2, "{sample}");
     for part in parts {
         let at = rest
             .find(part)
@@ -479,7 +477,7 @@ fn the_sample_names_exclusions_with_correct_plurals() {
         "worker-c3 (NotReady)",
         "worker-new (Settling: new, and still without zone or CPU)",
         "2 ready endpoints for 3 zones, and each zone needs one of its own.",
-        "add 2 ready endpoints (in zone 100%, busiest +17%): 1 in zone-a, 1 in zone-c.",
+        "add 2 ready endpoints (in zone 35% → 100%, busiest even → +17%): 1 in zone-a, 1 in zone-c.",
         "zone-a borrows from zone-b (17%), zone-c (17%).",
         "Endpoints 10.1.0.66, 10.1.0.67, 10.1.0.68 have no known zone",
     ] {

@@ -47,7 +47,7 @@ fn with_feed(hints: &[&str]) -> String {
 #[test]
 fn a_limit_shortens_the_list_but_not_the_totals_or_the_check() {
     let input = example();
-    assert_eq!(listed(&input, "--gains --limit 2"), "blog web");
+    assert_eq!(listed(&input, "--gains --limit 2"), "search web");
     let report = explain(&input, "--gains --limit 1 -o json");
     let report: Value = serde_json::from_str(assert_success(&report)).unwrap();
     assert_eq!(report["services"].as_array().unwrap().len(), 1);
@@ -66,10 +66,10 @@ fn the_list_has_one_line_per_service_and_arrows_only_for_changes() {
     for line in [
         "NAMESPACE/NAME OPT-IN DECISION IN ZONE BUSIEST WHY",
         "shop/checkout zonewise's Auto No hints 35% even needs 2 more pods, or Overlap (65% in zone)",
-        "shop/cart zonewise's Auto Strip 75% → 38% +25% → even drifted; needs 2 more pods, or Overlap (75% in zone)",
+        "shop/cart zonewise's Auto Strip 75% → 38% +25% → even drifted; less stays in zone; needs 2 more pods, or Overlap (75% in zone)",
         "shop/web IPv6 zonewise's Auto Hints 33% → 83% even drifted; moving pods from 4/4/4 to 6/3/3 per zone would keep 100% in zone",
         "shop/blog - - 33% even Overlap would keep 62% in zone (busiest pod 12% above average)",
-        "shop/feed PreferSameZone - 100% +50% left to Kubernetes; Overlap would keep 58% in zone (even load)",
+        "shop/feed PreferSameZone - 100% +50% left to Kubernetes; planned overload; try 1 more pod (100% in zone), or Overlap (58% in zone)",
     ] {
         assert!(lines.iter().any(|own| own == line), "{line} in {lines:#?}");
     }
@@ -99,13 +99,13 @@ fn flags_select_and_order_services() {
     for (arguments, expected) in [
         (
             "--problems",
-            "cart checkout console partners orders api search web web legacy",
+            "cart checkout console partners orders api search web web feed legacy",
         ),
         (
             "--problems --mode Observe",
-            "cart checkout console partners orders",
+            "cart checkout console partners orders feed",
         ),
-        ("--gains", "blog web search checkout cart feed"),
+        ("--gains", "search web blog checkout cart"),
         ("-l team=news", "feed"),
         ("-l team!=news shop/feed svc/api", "api"),
         ("--sort name cart api", "api cart"),
@@ -115,7 +115,7 @@ fn flags_select_and_order_services() {
     ] {
         assert_eq!(listed(&input, arguments), expected, "{arguments}");
     }
-    let command = "  kubectl annotate --overwrite -n shop svc/blog service.kubernetes.io/topology-mode=Auto zonewise.dev/heuristic=Overlap zonewise.dev/weights-from=load\n";
+    let command = "  kubectl annotate --overwrite -n shop svc/blog service.kubernetes.io/topology-mode=Auto zonewise.dev/heuristic=Overlap\n";
     assert!(stdout(&explain(&input, "--gains")).contains(command));
     assert_eq!(
         stderr(&explain(&input, "-l a=b")),
@@ -168,7 +168,7 @@ fn only_a_service_with_stored_hints_would_be_stripped() {
 
 #[test]
 fn an_empty_list_of_gains_says_why_for_each_service() {
-    for form in ["table", "wide", "patch"] {
+    for form in ["table", "wide"] {
         let output = explain(
             &example(),
             &format!("--gains -o {form} api legacy database orders"),

@@ -45,7 +45,7 @@ pub async fn list(
     client: &Client,
     resource: Resource,
     namespace: Option<&str>,
-    mut each: impl FnMut(&Listed),
+    each: impl FnMut(&Listed),
 ) -> Result<(), ApiError> {
     let kind = match resource {
         Resource::Nodes => ApiResource::erase::<core::Node>(&()),
@@ -53,9 +53,19 @@ pub async fn list(
         Resource::Services => ApiResource::erase::<core::Service>(&()),
         Resource::EndpointSlices => ApiResource::erase::<EndpointSlice>(&()),
     };
+    list_kind(client, &kind, namespace, each).await
+}
+
+/// Like [`list`], for any kind.
+pub async fn list_kind(
+    client: &Client,
+    kind: &ApiResource,
+    namespace: Option<&str>,
+    mut each: impl FnMut(&Listed),
+) -> Result<(), ApiError> {
     let api: Api<Listed> = match namespace {
-        Some(namespace) => Api::namespaced_with(client.clone(), namespace, &kind),
-        None => Api::all_with(client.clone(), &kind),
+        Some(namespace) => Api::namespaced_with(client.clone(), namespace, kind),
+        None => Api::all_with(client.clone(), kind),
     };
     for_each(&api, ListParams::default(), |object| each(&object)).await
 }

@@ -23,6 +23,8 @@ pub(super) struct Workloads<'a> {
     /// The bytes of the pods that no serving pod stands for, such as those of Jobs. It is the largest sum of any window, so
     /// that neither a Job that has ended nor a new client is missing.
     rest: Flow,
+    /// The workloads on the host network. Their counters are those of their nodes, so they count nowhere.
+    on_host: BTreeSet<(&'a str, Workload<'a>)>,
 }
 
 #[derive(Default)]
@@ -71,8 +73,17 @@ impl<'a> Workloads<'a> {
         serving: &ServingPods,
     ) -> Self {
         let (mut all, mut rest) = (BTreeMap::<_, Members<'_>>::new(), Flow::default());
+        let mut on_host = BTreeSet::new();
+        for pod in each(recent) {
+            if serving.is_on_host(pod.namespace, PodId::of(pod.pod)) {
+                on_host.insert((pod.namespace, Workload::of(pod.pod)));
+            }
+        }
         let mut add_running = |namespace, pod, recent: Option<Flow>| {
             let workload = Workload::of(pod);
+            if on_host.contains(&(namespace, workload)) {
+                return;
+            }
             let members = all.entry((namespace, workload)).or_default();
             if serving.contains(namespace, PodId::of(pod)) {
                 let average = recent;
@@ -97,7 +108,11 @@ impl<'a> Workloads<'a> {
                 members.window = members.window.max(Duration::from_secs_f64(age.value));
             }
         }
-        Self { serving: all, rest }
+        Self {
+            serving: all,
+            rest,
+            on_host,
+        }
     }
 
     /// The windows to read, longest first. If there are too many, some workloads get the shortest.
@@ -130,6 +145,9 @@ impl<'a> Workloads<'a> {
             value: rate,
         } in each(rates)
         {
+            if self.on_host.contains(&(namespace, Workload::of(pod))) {
+                continue;
+            }
             let as_rest = Some(rate).filter(|it| !it.only_reads()).unwrap_or_default();
             match self.serving.get_mut(&(namespace, Workload::of(pod))) {
                 Some(members) if members.others.contains(pod) => rest += as_rest,

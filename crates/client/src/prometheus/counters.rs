@@ -89,6 +89,9 @@ fn both_directions(of_interfaces: impl Fn(&str) -> String) -> String {
     sums.join(" or ")
 }
 
+/// Many stores drop the interfaces that give a node away. The series of kube-state-metrics still do.
 fn without_host_network(pods: &str) -> String {
-    format!("({pods}) unless on(namespace,pod) {RECEIVED}{NODE_SERIES}")
+    const ON_HOST: &str = r#"kube_pod_info{host_network="true",$matchers}"#;
+    let unless = "unless on(namespace,pod)";
+    format!("({pods}) {unless} {RECEIVED}{NODE_SERIES} {unless} {ON_HOST}")
 }

@@ -9,14 +9,16 @@ use futures::future::BoxFuture;
 use futures::{AsyncBufRead, FutureExt as _};
 use kube::Client;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams, Resource as _};
+use serde::Deserialize as _;
+use serde_json::Value;
 use tokio::time::Instant;
 
 use super::item_stream;
 use super::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use crate::api::ApiError;
 use crate::duration::HumanDuration;
-use zonewise_core::cluster::pod_metrics::{self, IDLE_CORES};
-use zonewise_core::cluster::samples::{Sample, Samples};
+use zonewise_core::cluster::pod_metrics::{self, Usages};
+use zonewise_core::cluster::signs::PodSign;
 use zonewise_core::cluster::wire::{PodMetrics, Wire as _};
 use zonewise_core::words::{for_log, with_causes};
 
@@ -38,6 +40,7 @@ type Item = PodMetrics<Box<str>>;
 pub struct MetricsApi {
     client: Client,
     timeout: Duration,
+    reads_signs: bool,
     fell_back_at: Mutex<Option<Instant>>,
 }
 
@@ -46,8 +49,16 @@ impl MetricsApi {
         Self {
             client,
             timeout,
+            reads_signs: false,
             fell_back_at: Mutex::default(),
         }
+    }
+
+    /// Also reads what the items show about sidecars and DaemonSets. That is slower, and the leader has no use for it.
+    #[must_use]
+    pub fn with_signs(mut self) -> Self {
+        self.reads_signs = true;
+        self
     }
 
     /// Starts the list in the newest version that the server has.
@@ -92,10 +103,16 @@ impl MetricsApi {
     async fn list(&self, namespace: Option<&str>) -> Result<SamplesByNamespace, SourceError> {
         let body = self.open(namespace).await;
         let body = body.map_err(|error| refused(&error))?;
-        let found = item_stream::fold(body, Found::default(), Found::add).await;
+        let found = if self.reads_signs {
+            item_stream::fold(body, Found::default(), Found::add_with_signs).await
+        } else {
+            item_stream::fold(body, Found::default(), Found::add).await
+        };
         let found = found.map_err(|error| unreadable(&error))?.by_namespace;
-        let samples = |(namespace, all)| (namespace, Samples::new(all, IDLE_CORES));
-        Ok(found.into_iter().map(samples).collect())
+        Ok(found
+            .into_iter()
+            .map(|(name, it)| (name, it.into()))
+            .collect())
     }
 }
 
@@ -125,7 +142,7 @@ impl SampleSource for MetricsApi {
 
 #[derive(Default)]
 struct Found {
-    by_namespace: BTreeMap<Box<str>, Vec<Sample>>,
+    by_namespace: BTreeMap<Box<str>, Usages>,
     pods: usize,
 }
 
@@ -142,8 +159,18 @@ impl Found {
         if let Some((namespace, sample)) = namespace.zip(pod_metrics::sample(&item))
             && namespace.len().max(sample.pod.len()) <= MAX_NAME_BYTES
         {
-            let samples = self.by_namespace.entry(namespace.into()).or_default();
-            samples.push(sample);
+            let usages = self.by_namespace.entry(namespace.into()).or_default();
+            usages.samples.push(sample);
+        }
+        Ok(())
+    }
+
+    #[expect(clippy::needless_pass_by_value, reason = "the parser gives it away")]
+    fn add_with_signs(&mut self, item: Value) -> io::Result<()> {
+        self.add(Item::deserialize(&item)?)?;
+        let namespace = item["metadata"]["namespace"].as_str().unwrap_or_default();
+        if let Some(usages) = self.by_namespace.get_mut(namespace) {
+            usages.signs.extend(PodSign::read(&item));
         }
         Ok(())
     }

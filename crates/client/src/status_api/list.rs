@@ -17,6 +17,8 @@ pub enum Detail {
     Gains,
     /// Full records.
     Full,
+    /// The rows, with the annotations for a patch.
+    Patches,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

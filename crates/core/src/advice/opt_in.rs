@@ -9,6 +9,9 @@ use crate::cluster::annotations::{
 use crate::cluster::service::ServiceRecord;
 use crate::planner::heuristic::Heuristic;
 
+/// The key of an annotation, and its new value. `None` removes it.
+pub(crate) type AnnotationChange = (&'static str, Option<String>);
+
 /// A change to the annotations of a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OptInChange {
@@ -52,20 +55,20 @@ impl OptInChange {
         }
     }
 
-    /// The arguments of `kubectl annotate` for a Service with these `annotations`.
-    pub fn arguments(self, annotations: &Annotations) -> String {
-        let mut arguments = match self.mode {
+    /// What to set on a Service with these `annotations`.
+    pub fn values(self, annotations: &Annotations) -> Vec<AnnotationChange> {
+        let mut values = match self.mode {
             ModeChange::Keep => Vec::new(),
-            ModeChange::SetAuto => vec![format!("{TOPOLOGY_MODE}=Auto")],
-            ModeChange::Remove => vec![format!("{TOPOLOGY_MODE}-")],
+            ModeChange::SetAuto => vec![(TOPOLOGY_MODE, Some("Auto".to_owned()))],
+            ModeChange::Remove => vec![(TOPOLOGY_MODE, None)],
         };
-        arguments.push(format!("{HEURISTIC}={}", self.heuristic.as_str()));
+        values.push((HEURISTIC, Some(self.heuristic.as_str().to_owned())));
         // The deprecated annotation takes precedence, and the API server rejects different values of the two.
         if self.mode != ModeChange::Keep
             && let Some((AnnotationKey::TopologyAwareHints, _)) = annotations.topology_mode
         {
-            arguments.push(format!("{TOPOLOGY_AWARE_HINTS}-"));
+            values.push((TOPOLOGY_AWARE_HINTS, None));
         }
-        arguments.join(" ")
+        values
     }
 }

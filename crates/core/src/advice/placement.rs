@@ -2,12 +2,15 @@
 
 use std::cmp::Reverse;
 
-use crate::planner::allocation::{Threshold, neediest_zones};
+use crate::planner::allocation::{Threshold, neediest_zone, neediest_zones};
 use crate::planner::counts::{ROUNDING, ratio};
-use crate::planner::regions::Regions;
+use crate::planner::regions::{RegionLimit, Regions};
 
 /// The limit on [`even_spreads`], each of which costs a plan. Six zones have at most 20.
 const MAX_SPREADS: usize = 20;
+
+/// The limit on pods to add, unless the Service has more already.
+const MAX_ADDED: u32 = 100;
 
 /// The ways to place `pods` by `weights`, without repetition. Neither is always better: for weights 8/1/1 and six pods,
 /// 5/1/0 is closest to the weights, but 4/1/1 keeps all traffic in its zone.
@@ -77,7 +80,6 @@ pub(crate) fn more_for_own_zones(
     regions: Option<&Regions>,
     threshold: Threshold,
 ) -> Option<Vec<u32>> {
-    const MAX_ADDED: u32 = 100;
     let region = |zone: usize| regions.map_or(0, |it| usize::from(it.by_zone[zone]));
     let mut totals = vec![(0, 0); regions.map_or(1, |it| it.names.len())];
     for zone in 0..pods.len() {
@@ -97,6 +99,33 @@ pub(crate) fn more_for_own_zones(
         }
         more[busiest] += 1;
         totals[region(busiest)].1 += 1;
+    }
+    None
+}
+
+/// The pods of each zone once the fewest are added with which no region exceeds `limit`. `None` if that takes too many.
+pub(crate) fn more_for_regions(
+    weights: &[u64],
+    pods: &[u32],
+    regions: &Regions,
+    limit: RegionLimit,
+) -> Option<Vec<u32>> {
+    let mut grown = pods.to_vec();
+    for _ in 0..=MAX_ADDED {
+        let zones = regions.by_zone.iter().zip(&grown);
+        let of_pods = zones.flat_map(|(region, pods)| std::iter::repeat_n(*region, *pods as usize));
+        let loads = regions.loads(weights, of_pods);
+        let Some(overloaded) = loads.iter().position(|it| it.exceeds(limit)) else {
+            return Some(grown);
+        };
+        let mut own_weights = weights.to_vec();
+        for (weight, region) in own_weights.iter_mut().zip(&regions.by_zone) {
+            if usize::from(*region) != overloaded {
+                *weight = 0;
+            }
+        }
+        let zone = neediest_zone(&own_weights, &grown);
+        grown[zone] += 1;
     }
     None
 }

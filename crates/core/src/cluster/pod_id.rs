@@ -3,11 +3,14 @@
 use std::hash::BuildHasher as _;
 use std::num::NonZeroU16;
 
-/// A 47-bit hash of a pod's name, and one bit for the kind of name. It fits into the padding of an endpoint record.
+/// A 46-bit hash of a pod's name, and two bits for the kind of name. It fits into the padding of an endpoint record.
 ///
-/// IDs are compared only within a namespace. Among 10,000 pods, the chance of a collision is four in 10^7.
+/// IDs are compared only within a namespace. Among 10,000 pods, the chance of a collision is seven in 10^7.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PodId(NonZeroU16, u16, u16);
+
+const NUMBERED: u16 = 1;
+const HAS_TEMPLATE_HASH: u16 = 2;
 
 impl PodId {
     /// Hashes `name`.
@@ -16,15 +19,32 @@ impl PodId {
         #[expect(clippy::cast_possible_truncation, reason = "it selects 16 bits")]
         let part = |shift: u32| (hash >> shift) as u16;
         let first = NonZeroU16::new(part(0)).unwrap_or(NonZeroU16::MIN);
-        let suffix = name.rsplit_once('-').map_or("", |(_, suffix)| suffix);
+        let (workload, suffix) = name.rsplit_once('-').unwrap_or_default();
+        let mut last = part(32) & !(NUMBERED | HAS_TEMPLATE_HASH);
         // The random suffix of other pods has five characters, which can all be digits.
-        let is_numbered =
-            (1..5).contains(&suffix.len()) && suffix.bytes().all(|it| it.is_ascii_digit());
-        Self(first, part(16), (part(32) & !1) | u16::from(is_numbered))
+        if (1..5).contains(&suffix.len()) && suffix.bytes().all(|it| it.is_ascii_digit()) {
+            last |= NUMBERED;
+        }
+        if ends_in_template_hash(workload) {
+            last |= HAS_TEMPLATE_HASH;
+        }
+        Self(first, part(16), last)
     }
 
     /// Whether the name ends in an ordinal, as in a StatefulSet: `db-0`.
     pub(crate) fn is_numbered(self) -> bool {
-        self.2 & 1 == 1
+        self.2 & NUMBERED != 0
     }
+
+    /// Whether the name has neither an ordinal nor the hash of a Deployment's template, as in a DaemonSet: `agent-x2k9p`.
+    pub(crate) fn may_be_daemon(self) -> bool {
+        self.2 & (NUMBERED | HAS_TEMPLATE_HASH) == 0
+    }
+}
+
+/// Kubernetes writes the hash as a 32-bit number, with one of ten characters for each digit.
+fn ends_in_template_hash(workload: &str) -> bool {
+    let is_digit = |byte: &u8| matches!(byte, b'4'..=b'9' | b'b'..=b'd' | b'f');
+    let digits = workload.bytes().rev().take_while(is_digit);
+    digits.count() >= 6
 }

@@ -3,12 +3,29 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::loose::WireText;
-use super::samples::{Revision, Sample};
+use super::pod_id::PodId;
+use super::samples::{Revision, Sample, Samples};
+use super::signs::PodSign;
 use super::wire::{Metadata, PodMetrics, Wire as _};
 use crate::planner::quantity::parse_cores;
 
 /// Below 5 millicores, probes and runtimes use as much CPU as requests do.
 pub const IDLE_CORES: f64 = 0.005;
+
+/// What the PodMetrics of one namespace say, while they are being read.
+#[derive(Debug, Default)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct Usages {
+    pub samples: Vec<Sample>,
+    pub signs: Vec<(PodId, PodSign)>,
+}
+
+impl From<Usages> for Samples {
+    fn from(usages: Usages) -> Self {
+        Self::new(usages.samples, IDLE_CORES).with_signs(usages.signs)
+    }
+}
 
 /// The CPU cores that all containers of the pod use. `None` if a field is absent or invalid: after a counter falls,
 /// metrics-server sends no containers and no timestamp.
@@ -34,16 +51,18 @@ pub fn sample<T: WireText>(wire: &PodMetrics<T>) -> Option<Sample> {
 }
 
 /// PodMetrics have the pod's labels but not its owner, so the workload's name comes from the pod's: `web-HASH-x7k2p`
-/// for a Deployment or an Argo Rollout, `db-0` for a StatefulSet.
+/// for a Deployment or an Argo Rollout, `db-0` for a StatefulSet, `web-x7k2p` for a DaemonSet or a CloneSet.
 fn revision<T: WireText>(pod: &str, metadata: &Metadata<T>) -> Option<Revision> {
     let labels = ["pod-template-hash", "rollouts-pod-template-hash"];
-    match labels.into_iter().find_map(|key| metadata.label(key)) {
-        Some(hash) => Some(Revision::new(before_hash(pod, hash)?, hash)),
-        None => Some(Revision::new(
-            pod.rsplit_once('-')?.0,
-            metadata.label("controller-revision-hash")?,
-        )),
+    let hash = labels.into_iter().find_map(|key| metadata.label(key));
+    if let Some(hash) = hash
+        && let Some(workload) = before_hash(pod, hash)
+    {
+        return Some(Revision::new(workload, hash));
     }
+    // The pods of a CloneSet have both labels, and no hash in their names.
+    let template = metadata.label("controller-revision-hash").or(hash)?;
+    Some(Revision::new(pod.rsplit_once('-')?.0, template))
 }
 
 /// The part of a pod's name before `-HASH-`. The API server cuts a name at 58 characters before it adds five random ones,
@@ -94,6 +113,18 @@ mod tests {
             json!({"window": "soon"}),
         ] {
             assert_eq!(read("web", &json!({}), &changes), None, "{changes}");
+        }
+    }
+
+    #[test]
+    fn a_clone_set_with_two_templates_is_a_rollout() {
+        let revision = |(name, hash): (&str, &str)| {
+            let labels = json!({"pod-template-hash": hash, "controller-revision-hash": format!("web-{hash}")});
+            read(name, &labels, &json!({})).unwrap().revision.unwrap()
+        };
+        for (second, is_mixed) in [("2c", true), ("1f", false)] {
+            let pods = [("web-abcde", "1f"), ("web-fghij", second)].map(revision);
+            assert_eq!(Revision::are_mixed(pods.into_iter()), is_mixed);
         }
     }
 

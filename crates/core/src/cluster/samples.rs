@@ -5,6 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::pod_id::PodId;
+use super::signs::PodSign;
 
 /// The load of one pod during an interval.
 #[derive(Debug, Clone, PartialEq)]
@@ -51,6 +52,8 @@ impl Revision {
 pub struct Samples {
     /// Sorted by ID.
     by_pod: Box<[(PodId, Sample)]>,
+    /// Sorted.
+    signs: Box<[(PodId, PodSign)]>,
     /// Pods with a lower average load are nearly idle. It is 0 if the load is pure work, such as requests, and not CPU.
     pub idle_below: f64,
 }
@@ -68,8 +71,21 @@ impl Samples {
         by_pod.dedup_by_key(|(id, _)| *id);
         Self {
             by_pod: by_pod.into(),
+            signs: Box::default(),
             idle_below,
         }
+    }
+
+    /// Adds what the source shows about the pods besides their load.
+    #[must_use]
+    pub fn with_signs(mut self, mut signs: Vec<(PodId, PodSign)>) -> Self {
+        signs.sort_unstable();
+        self.signs = signs.into();
+        self
+    }
+
+    pub(crate) fn has_sign(&self, pod: PodId, sign: PodSign) -> bool {
+        self.signs.binary_search(&(pod, sign)).is_ok()
     }
 
     /// The sample of a pod.

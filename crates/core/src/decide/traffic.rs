@@ -6,8 +6,9 @@ use super::snapshot::Snapshot;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::{PortKey, SliceRecord};
+use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
-use crate::planner::kube_proxy::{RoutedEndpoint, Traffic};
+use crate::planner::kube_proxy::{RoutedEndpoint, Traffic, TrafficMode};
 
 /// Ports with the same endpoints, and where their traffic goes.
 #[derive(Debug)]
@@ -20,6 +21,21 @@ pub struct PortTraffic {
     pub pods: Vec<Option<PodId>>,
     /// The resulting load and in-zone share.
     pub traffic: Traffic,
+}
+
+impl PortTraffic {
+    /// The share of all traffic that the pods of `zone` get. `demand` has each zone's share.
+    pub(crate) fn received(&self, demand: &[f64], zone: usize) -> f64 {
+        let mut received = 0.0;
+        for (from, share) in demand.iter().enumerate() {
+            let uses_all = self.traffic.modes[from] != TrafficMode::PreferSameZone;
+            let endpoints = self.endpoints.iter();
+            let used = endpoints.filter(|it| uses_all || it.hints.contains(&from));
+            let inside = used.clone().filter(|it| it.zone == Some(zone));
+            received += share * ratio(inside.count() as u64, used.count() as u64);
+        }
+        received
+    }
 }
 
 /// Computes the traffic of each port group (ports with the same endpoints). All `slices` belong to one Service and have

@@ -1,10 +1,9 @@
 //! What a Service's hints do under some demand.
 
-use super::layout::{ADDRESS_TYPES, float, ports};
+use super::layout::{ADDRESS_TYPES, ports};
 use crate::decide::Snapshot;
 use crate::decide::traffic::{PortTraffic, quality};
 use crate::planner::keep::Quality;
-use crate::planner::kube_proxy::TrafficMode;
 
 /// The traffic of every port of every address type.
 pub(super) struct Effect<'a> {
@@ -33,19 +32,7 @@ impl<'a> Effect<'a> {
 
     /// The share of the traffic that the pods of `zone` get, on the worst port.
     pub(super) fn received(&self, zone: usize) -> f64 {
-        let of_port = |port: &PortTraffic| -> f64 {
-            let senders = self.demand.iter().enumerate();
-            let parts = senders.map(|(from, share)| {
-                let uses_all = port.traffic.modes[from] != TrafficMode::PreferSameZone;
-                let used = port
-                    .endpoints
-                    .iter()
-                    .filter(|it| uses_all || it.hints.contains(&from));
-                let inside = used.clone().filter(|it| it.zone == Some(zone));
-                share * float(inside.count()) / float(used.count())
-            });
-            parts.sum()
-        };
-        self.ports.iter().map(of_port).fold(0.0, f64::max)
+        let by_port = self.ports.iter().map(|it| it.received(self.demand, zone));
+        by_port.fold(0.0, f64::max)
     }
 }

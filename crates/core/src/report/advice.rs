@@ -1,21 +1,32 @@
 //! The advice for one Service. Rows, full records, totals and metrics all read this one result.
 //!
-//! [`Advice::new`] collects the known `demand`s, lets `propose` find changes, and has the `judge` try each under all
-//! demands. The `findings` then name facts and withhold suggestions. `output` maps the result to the released structs.
+//! Four rules shape it:
+//!
+//! 1. Every figure counts from now, which is with the stored hints.
+//! 2. A gain keeps more traffic in its zone. A change that trades locality for a ceiling answers only a problem.
+//! 3. One sample makes no promise.
+//! 4. A figure is planned or measured, and is compared only with its like. A suggestion is planned; a step is measured.
+//!
+//! [`Advice::new`] collects the known `demand`s, and `propose` tries changes, which the `judge` accepts or rejects. The
+//! `findings` then name facts and withhold suggestions. `steps` answer measurements. `output` fills the released structs.
 
 mod demand;
 mod findings;
-mod judge;
+pub(super) mod judge;
 pub(super) mod output;
+mod overload;
 mod propose;
+mod steps;
 mod suggestion;
 
 use std::sync::Arc;
 
-use self::demand::{Clients, Demand, MIN_COVERAGE, Source};
+use self::demand::{Clients, Demand, MIN_COVERAGE};
 use self::findings::{Finding, RULES, Severity};
-use self::judge::Judge;
-use self::propose::may_have_remedy;
+use self::judge::{Source, Verdict, is_overload};
+use self::overload::{Overload, overloaded_region};
+use self::propose::{Proposer, may_have_remedy};
+use self::steps::Step;
 use self::suggestion::{Kind, Suggestion};
 use super::Depth;
 use super::dry_run::DryRun;
@@ -24,8 +35,16 @@ use super::measured::Measured;
 use crate::advice::remedy::{self, TradeOff};
 use crate::cluster::byte_rates::ServiceRate;
 use crate::cluster::store::Bypass;
-use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
+use crate::planner::regions::RegionLoad;
+
+/// What routes and PodMetrics show about one Service. The cache has neither.
+#[derive(Debug, Clone, Default)]
+pub(super) struct ServiceSigns {
+    pub bypass: Option<Bypass>,
+    pub has_sidecars: bool,
+    pub is_daemon_set: bool,
+}
 
 /// What is known about a Service beyond the cache.
 #[derive(Default)]
@@ -35,28 +54,34 @@ pub(super) struct Measurements<'a> {
     pub clients: Option<&'a ServiceRate>,
     /// Whether bytes are measured for the Service itself, and not for its pods.
     pub has_own_bytes: bool,
+    pub signs: ServiceSigns,
+    /// Whether the files hold a slice of the Service that could not be read.
+    pub lacks_slice: bool,
 }
 
 pub(super) struct Advice<'a> {
     run: &'a DryRun<'a>,
     ready: usize,
-    /// The planned result of the decided hints.
-    current: Option<Quality>,
-    is_overloaded: bool,
+    overload: Overload,
+    overloaded_region: Option<RegionLoad>,
     /// The zone whose load fell in many Services. The load then shows no demand.
     failing_zone: Option<Arc<str>>,
-    /// Whether the only measurement, if any, is one sample. Idle CPU, a CPU limit and a canary all distort that.
-    is_weak: bool,
+    is_one_sample: bool,
+    signs: ServiceSigns,
     bypass: Option<Bypass>,
     clients: Option<Clients>,
-    /// The measured demands, the most telling first, and then the guesses from the nodes.
+    /// The demand that the pods' load shows.
+    load: Option<Demand>,
+    /// The demands that can reject a suggestion: the measured ones, and then the guesses from the nodes.
     demands: Vec<Demand>,
-    judge: Option<Judge<'a>>,
+    proposer: Option<Proposer<'a>>,
     /// The recommended opt-in if it gives hints, whatever its verdict.
     overlap: Option<Suggestion>,
     suggestions: Vec<Suggestion>,
-    /// For each rejected change, the demand that speaks against it and the result there.
-    objections: Vec<(Kind, Source, Quality)>,
+    rejected: Vec<Suggestion>,
+    /// The steps that the load calls for, and the one that the bytes call for.
+    steps: Vec<Step>,
+    step_by_bytes: Option<Step>,
     findings: Vec<Finding>,
 }
 
@@ -72,32 +97,43 @@ impl<'a> Advice<'a> {
         let mut advice = Self {
             run,
             ready: after.ready,
-            current: after.quality(),
-            is_overloaded: load.is_some_and(|it| it.report.overloaded),
+            overload: Overload::None,
+            overloaded_region: None,
             failing_zone: load.and_then(|it| it.failing_zone.clone()),
-            is_weak: true,
+            is_one_sample: load.is_some_and(|it| it.report.one_sample),
+            signs: measurements.signs.clone(),
             bypass: None,
             clients: measurements.clients.map(|rate| Clients::new(run, rate)),
+            load: None,
             demands: Vec::new(),
-            judge: None,
+            proposer: None,
             overlap: None,
             suggestions: Vec::new(),
-            objections: Vec::new(),
+            rejected: Vec::new(),
+            steps: Vec::new(),
+            step_by_bytes: None,
             findings: Vec::new(),
         };
-        if run.gap.is_some() || after.ready == 0 {
+        if run.gap.is_some() || measurements.lacks_slice || after.ready == 0 {
             return advice;
         }
+        advice.overload = Overload::of(run, now, after, load);
+        advice.overloaded_region = overloaded_region(run, after);
+        if !measurements.has_own_bytes {
+            let cached = run.cluster.bypass(run.service);
+            advice.bypass = cached.or(advice.signs.bypass.clone());
+        }
         let plans = depth >= Depth::Remedies;
-        advice.bypass = (!measurements.has_own_bytes)
-            .then(|| run.cluster.bypass(run.service))
-            .flatten();
         if plans {
-            advice.collect_demands(load, now);
-            advice.judge = advice
-                .current
-                .and_then(|it| Judge::new(run, it, &advice.demands));
-            advice.propose();
+            advice.collect_demands(load);
+        }
+        if plans && let Some(decided) = after.quality() {
+            // Stored node hints have no figures.
+            let now = now.quality().unwrap_or(decided);
+            advice.proposer = Proposer::new(run, now, decided, &advice.demands);
+            advice.overlap = advice.proposer.as_ref().and_then(Proposer::overlap);
+            let tried = advice.propose().into_iter();
+            (advice.rejected, advice.suggestions) = tried.partition(Suggestion::is_rejected);
         }
         if run.overall.params.is_some()
             || run.may_opt_in()
@@ -111,90 +147,78 @@ impl<'a> Advice<'a> {
         advice
     }
 
-    fn collect_demands(&mut self, load: Option<&Measured>, now: &ServiceFigures) {
-        let fit = load
-            .and_then(|it| it.fit.as_ref())
-            .filter(|_| self.failing_zone.is_none());
-        let is_one_sample = load.is_some_and(|it| it.report.one_sample);
-        let mut demands = fit.map_or_else(Vec::new, |fit| {
-            Demand::of_load(self.run, fit, now, is_one_sample)
-        });
-        let clients = self
-            .clients
-            .as_ref()
-            .filter(|it| it.coverage >= MIN_COVERAGE);
-        let bytes = clients.and_then(|it| it.demand.clone());
-        self.is_weak = bytes.is_none() && (demands.is_empty() || is_one_sample);
-        // Bytes cover a longer time than the load does, but an overload needs an answer now.
-        let place = if self.is_overloaded { demands.len() } else { 0 };
-        demands.splice(place..place, bytes);
-        demands.extend(Demand::of_nodes(self.run, self.is_weak));
-        self.demands = demands;
-    }
-
-    /// Tries the changes that give hints or keep more traffic in its zone, and keeps those that no demand objects to.
-    fn propose(&mut self) {
-        let Some(judge) = &self.judge else { return };
-        self.overlap = judge.overlap();
-        if !judge.takes_advice() {
-            return;
-        }
-        let mut tried = Vec::new();
-        if !self.is_overloaded {
-            tried.extend(judge.pods_or_threshold());
-        }
-        // A Service that has hints needs a gain. For another, the hints or the ceiling are one.
-        let needs_hints = self.run.overall.reason.is_some();
-        let overlap = self.overlap.clone();
-        tried.extend(overlap.filter(|it| needs_hints || it.helps || it.objection.is_some()));
-        let is_rejected = |it: &Suggestion| it.kind == Kind::Overlap && it.objection.is_some();
-        let pinned = self.pinned_by_bytes(judge, tried.iter().any(is_rejected));
-        if let Some(pinned) = pinned
-            .as_ref()
-            .filter(|it| it.helps && it.planned.has_hints)
-            && let Some(overlap) = tried.iter_mut().find(|it| is_rejected(it))
+    fn collect_demands(&mut self, load: Option<&Measured>) {
+        if self.failing_zone.is_none()
+            && let Some(fit) = load.and_then(|it| it.fit.as_ref())
         {
-            *overlap = Suggestion {
-                kind: Kind::Overlap,
-                ..pinned.clone()
-            };
+            self.load = Demand::of_load(self.run, fit);
         }
-        self.accept(tried);
-        self.suggestions.extend(pinned);
-        let listed = self.listed().filter(|it| it.is_by_measurement);
-        // Pods that are placed by the weights do not fit a gain that replaces the weights.
-        if let (Some(judge), Some(start), None) = (&self.judge, self.before_moving(), listed) {
-            let mut moves = judge.moves(start, self.listed().map(|it| &it.change));
-            let best = moves.iter().position(|it| it.objection.is_none());
-            moves.truncate(best.map_or(1, |index| index + 1));
-            self.accept(moves);
+        self.demands.extend(self.bytes().cloned());
+        // A load that agrees with the plan is too noisy to speak against it.
+        if self.overload != Overload::Planned {
+            let differing = self.load.clone().filter(|it| it.differs);
+            self.demands.extend(differing);
         }
+        let guesses = Demand::of_nodes(self.run, self.is_weak());
+        self.demands.extend(guesses);
     }
 
-    fn accept(&mut self, tried: Vec<Suggestion>) {
-        for suggestion in tried {
-            match suggestion.objection {
-                Some((source, result)) => self.objections.push((suggestion.kind, source, result)),
-                None => self.suggestions.push(suggestion),
-            }
+    /// The demand that the clients' bytes show, if enough of them come from known zones.
+    fn bytes(&self) -> Option<&Demand> {
+        let clients = self.clients.as_ref()?;
+        if clients.coverage < MIN_COVERAGE {
+            return None;
         }
+        clients.demand.as_ref()
     }
 
-    /// The weights of the clients' bytes, if they beat the decided hints or the opt-in. They would end learning.
-    fn pinned_by_bytes(&self, judge: &Judge<'_>, is_overlap_rejected: bool) -> Option<Suggestion> {
-        let bytes = self.measured().filter(|it| it.source == Source::Bytes)?;
-        let is_needed = !judge.learns() && (bytes.differs || is_overlap_rejected);
-        let pinned = is_needed.then(|| judge.pinned(bytes))??;
-        let overlap = self
-            .overlap
-            .as_ref()
-            .filter(|it| it.helps || is_overlap_rejected);
-        let mut others = bytes
-            .decided
-            .into_iter()
-            .chain(overlap.and_then(|it| it.measured));
-        let result = pinned.measured?;
-        others.any(|it| judge.is_gain(it, result)).then_some(pinned)
+    /// Whether the only measurement, if any, is one sample. Idle CPU, a CPU limit and a canary all distort that.
+    fn is_weak(&self) -> bool {
+        self.bytes().is_none() && (self.load.is_none() || self.is_one_sample)
+    }
+
+    /// Whether the hints of Kubernetes overload a pod or a region by the weights.
+    pub fn needs_ceiling(&self) -> bool {
+        let is_planned = self.overload == Overload::Planned && self.run.is_left_to_kubernetes();
+        is_planned || self.has_overloaded_region()
+    }
+
+    /// Tries the changes that give hints, keep more traffic in its zone, or end a planned overload.
+    fn propose(&self) -> Vec<Suggestion> {
+        let Some(proposer) = &self.proposer else {
+            return Vec::new();
+        };
+        if !proposer.takes_advice() || self.overload == Overload::Unexplained {
+            return Vec::new();
+        }
+        let overlap = self.overlap.as_ref().filter(|it| self.has_use_for(it));
+        let gain = overlap.filter(|it| it.verdict == Verdict::Gain);
+
+        // Keep the placements up to the best one that is not rejected. Without one, keep the first for its doubt.
+        let mut moves = proposer.moves(gain);
+        let best = moves.iter().position(|it| !it.is_rejected());
+        moves.truncate(best.map_or(1, |index| index + 1));
+        let has_safe_move = best.is_some_and(|index| !moves[index].change.concentrates());
+
+        // Other pods keep both locality and the ceiling, so they come before Overlap.
+        let mut tried: Vec<Suggestion> = proposer.pods_or_threshold().collect();
+        if self.needs_ceiling() && !has_safe_move {
+            tried.extend(proposer.pods_for_own_zones());
+        }
+        tried.extend(overlap.cloned());
+        tried.extend(moves);
+        tried
+    }
+
+    fn has_use_for(&self, overlap: &Suggestion) -> bool {
+        if overlap.planned.beats_decision() || self.needs_ceiling() {
+            return true;
+        }
+        if self.run.may_opt_in() {
+            return !overlap.planned.loses_locality();
+        }
+        // The Service is opted in, so any hints are better than none.
+        self.run.overall.reason.is_some()
     }
 
     fn find(&mut self, is_wanted: impl Fn(Severity) -> bool) {
@@ -216,49 +240,84 @@ impl<'a> Advice<'a> {
         }
     }
 
-    /// Adds the steps and the notes that only a full record has.
-    pub fn complete(&mut self) {
-        if let Some(judge) = &self.judge {
-            let moved = self.of(&[Kind::Move]).next().zip(self.before_moving());
-            let mut steps = Vec::from_iter(moved.and_then(|(it, start)| judge.spread(it, start)));
-            let has_load = self.demand_of(Source::Load).is_some();
-            match self.measured() {
-                Some(demand) if self.is_overloaded => steps.extend(judge.against_overload(demand)),
-                Some(demand) if judge.takes_advice() => {
-                    steps.extend(judge.for_hot_zones(demand, has_load));
+    /// Adds the steps and the notes that only a full record has. `lasts` if the leader has seen the overload last.
+    pub fn complete(&mut self, lasts: bool) {
+        if let Some(proposer) = &self.proposer {
+            let moved = self.of(Kind::Move);
+            let spread = moved.and_then(|it| proposer.spread(it, self.listed()));
+            self.suggestions.extend(spread);
+            if !self.is_blocked() {
+                self.steps = self.steps_by_load(proposer, lasts);
+                // The steps by the load answer an overload that lasts, and the bytes may be older than it.
+                if !(lasts && self.overload == Overload::Unexplained) && proposer.takes_advice() {
+                    let more_pods = self.pods_by_bytes(proposer);
+                    self.steps.extend(more_pods);
+                    self.step_by_bytes = self.weights_by_bytes(proposer);
                 }
-                _ => {}
             }
-            let overlap = self
-                .overlap
-                .as_ref()
-                .filter(|it| it.holds && !self.is_overloaded);
-            steps.extend(
-                overlap
-                    .filter(|_| judge.wants_to_learn())
-                    .map(|it| Suggestion {
-                        kind: Kind::StartLearning,
-                        ..it.clone()
-                    }),
-            );
-            steps.retain(|step| !self.findings.iter().any(|it| (it.rule.withholds)(step)));
-            self.suggestions.extend(steps);
         }
         self.find(|it| it == Severity::Note);
     }
 
-    fn of(&self, kinds: &'static [Kind]) -> impl Iterator<Item = &Suggestion> {
-        self.suggestions
-            .iter()
-            .filter(|it| kinds.contains(&it.kind))
+    /// Any one of these steps is enough.
+    fn steps_by_load(&self, proposer: &Proposer<'_>, lasts: bool) -> Vec<Step> {
+        match (self.overload, &self.load) {
+            (Overload::None, _) => Vec::from_iter(proposer.start_learning()),
+            (Overload::Planned, _)
+                if !is_overload(proposer.decided.worst_overload, self.run.threshold()) =>
+            {
+                vec![Step::decision()]
+            }
+            (Overload::Unexplained, Some(load)) => {
+                let mut steps = Vec::from_iter(proposer.follow_load(load, self.is_one_sample));
+                steps.extend(proposer.list_callers(load));
+                if lasts && self.may_add_pods() {
+                    steps.extend(proposer.add_pods(load));
+                }
+                if lasts && load.differs {
+                    steps.extend(proposer.fix_weights(load, &self.measured()));
+                }
+                steps
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn pods_by_bytes(&self, proposer: &Proposer<'_>) -> Option<Step> {
+        let bytes = self.bytes()?;
+        if !bytes.differs || !self.may_add_pods() {
+            return None;
+        }
+        proposer.add_pods(bytes)
+    }
+
+    fn weights_by_bytes(&self, proposer: &Proposer<'_>) -> Option<Step> {
+        let bytes = self.bytes()?;
+        let is_overlap_rejected = self.overlap.as_ref().is_some_and(Suggestion::is_rejected);
+        if !bytes.differs && !is_overlap_rejected {
+            return None;
+        }
+        // Fixed weights would end learning. They are not worth it if plain Overlap gains under these bytes too.
+        if proposer.learns() || self.listed().is_some() {
+            return None;
+        }
+        proposer.fix_weights(bytes, &self.measured())
+    }
+
+    fn measured(&self) -> Vec<&Demand> {
+        self.load.iter().chain(self.bytes()).collect()
+    }
+
+    fn may_add_pods(&self) -> bool {
+        !findings::is_daemon_set(self)
+    }
+
+    fn of(&self, kind: Kind) -> Option<&Suggestion> {
+        self.suggestions.iter().find(|it| it.kind == kind)
     }
 
     fn demand_of(&self, source: Source) -> Option<&Demand> {
         self.demands.iter().find(|it| it.source == source)
-    }
-
-    fn measured(&self) -> Option<&Demand> {
-        self.demands.first().filter(|it| it.source.is_measured())
     }
 
     fn has(&self, severity: Severity) -> bool {
@@ -267,67 +326,69 @@ impl<'a> Advice<'a> {
 
     /// A higher threshold allows more load than the plan knows of, so it needs more than a plan and more than one sample.
     fn is_advised(&self, suggestion: &Suggestion) -> bool {
-        suggestion.kind != Kind::Threshold || !self.is_weak
+        suggestion.kind != Kind::Threshold || !self.is_weak()
     }
 
     fn has_advice(&self) -> bool {
-        let mut all = self.of(&[Kind::Endpoints, Kind::Threshold, Kind::Overlap, Kind::Move]);
-        all.any(|it| self.is_advised(it))
+        self.suggestions.iter().any(|it| self.is_advised(it))
     }
 
     fn is_withheld(&self) -> bool {
         self.findings.iter().any(|it| it.withholds_all)
     }
 
-    /// The changes that give hints, or better hints. An overloaded Service has its steps instead.
+    /// The suggestions that move no pods.
     fn for_hints(&self) -> impl Iterator<Item = &Suggestion> {
-        let all = self.of(&[Kind::Endpoints, Kind::Threshold, Kind::Overlap]);
-        all.filter(|_| !self.is_overloaded)
+        let all = self.suggestions.iter();
+        all.filter(|it| !matches!(it.kind, Kind::Move | Kind::Spread))
     }
 
     /// The command that a list of gains shows.
     fn listed(&self) -> Option<&Suggestion> {
-        self.of(&[Kind::Overlap]).find(|it| it.helps)
+        self.of(Kind::Overlap)
+            .filter(|it| it.verdict == Verdict::Gain)
     }
 
-    /// The placement that a list of gains shows. One that costs availability is no gain.
+    /// The placement, unless it costs availability.
+    fn safe_move(&self) -> Option<&Suggestion> {
+        self.of(Kind::Move).filter(|it| !it.change.concentrates())
+    }
+
+    /// The placement that a list of gains shows.
     fn listed_move(&self) -> Option<&Suggestion> {
-        self.of(&[Kind::Move]).find(|it| !it.change.concentrates())
+        self.safe_move().filter(|it| it.verdict == Verdict::Gain)
     }
 
-    fn before_moving(&self) -> Option<Quality> {
-        self.listed().map(|it| it.outcome).or(self.current)
-    }
-
-    /// The result with Overlap, even if that is no gain.
-    fn with_overlap(&self) -> Option<Quality> {
-        let judge = self
-            .judge
-            .as_ref()
-            .filter(|_| !self.is_withheld() && !self.is_overloaded)?;
-        if judge.uses_overlap() {
-            return self.current.filter(|_| self.run.overall.reason.is_none());
+    /// The proposer, unless a doubt or a measurement speaks against all planned figures.
+    fn trusted_proposer(&self) -> Option<&Proposer<'a>> {
+        if self.is_withheld() || self.overload == Overload::Unexplained {
+            return None;
         }
-        let overlap = self.overlap.as_ref().filter(|it| it.objection.is_none());
-        overlap.map(|it| it.outcome)
+        self.proposer.as_ref()
     }
 
     /// The planned result at each threshold, and the present one. Empty if no threshold could help.
     fn thresholds(&self) -> (Vec<TradeOff>, Option<TradeOff>) {
-        let (reason, threshold) = (self.run.overall.reason.as_ref(), self.run.threshold());
-        let may_help = reason.is_none_or(|it| may_have_remedy(it) && !self.is_futile());
-        let judge = self.judge.as_ref();
-        let Some(judge) = judge.filter(|_| may_help && !self.is_withheld() && !self.is_overloaded)
-        else {
+        let Some(proposer) = self.trusted_proposer() else {
             return (Vec::new(), None);
         };
-        let current = reason
-            .is_none()
-            .then(|| TradeOff::current(&judge.trial, judge.current, threshold));
-        (
-            remedy::trade_offs(&judge.trial, current, threshold),
-            current,
-        )
+        let threshold = self.run.threshold();
+        let current = match &self.run.overall.reason {
+            None => Some(TradeOff::current(
+                &proposer.trial,
+                proposer.decided,
+                threshold,
+            )),
+            Some(reason) if may_have_remedy(reason) && !self.is_futile() => None,
+            Some(_) => return (Vec::new(), None),
+        };
+        let points = remedy::trade_offs(&proposer.trial, current, threshold);
+        (points, current)
+    }
+
+    /// Whether hints can't help the Service, or a doubt speaks against all advice.
+    pub fn is_blocked(&self) -> bool {
+        self.has(Severity::Blocks) || self.is_futile()
     }
 
     /// Whether hints can't help the Service.
@@ -335,54 +396,56 @@ impl<'a> Advice<'a> {
         self.has(Severity::Futile)
     }
 
-    /// Whether the general advice in the message of a reason could mislead.
-    pub fn overrules_reason(&self) -> bool {
-        let mut remedies = self.for_hints();
-        self.is_overloaded
-            || self.is_withheld()
-            || self.is_futile()
-            || !self.objections.is_empty()
-            || remedies.any(|it| it.is_by_measurement)
+    /// Whether Overlap was tried, and is advised.
+    pub fn offers_overlap(&self) -> bool {
+        self.of(Kind::Overlap).is_some()
     }
 
     /// The most important finding in a few words.
     pub fn brief_finding(&self) -> Option<&'static str> {
-        let shown = self
-            .findings
-            .iter()
-            .filter(|it| it.rule.severity != Severity::Caveat);
+        let findings = self.findings.iter();
+        let shown = findings.filter(|it| it.rule.severity != Severity::Caveat);
         Some(shown.min_by_key(|it| !it.withholds_all)?.rule.summary)
     }
 
     /// The advice in a few words. `needs_hints` if the Service is opted in and gets none.
     pub fn brief(&self, needs_hints: bool) -> Option<String> {
-        let advised: Vec<_> = self.for_hints().filter(|it| self.is_advised(it)).collect();
-        let moved = self.listed_move().filter(|_| !self.is_overloaded);
-        // Moving pods gives more than Overlap alone. If it needs Overlap, that comes first.
-        if let Some(moved) = moved.filter(|it| it.change.opt_in.is_none() || advised.is_empty()) {
-            return Some(moved.brief(false));
+        let mut advised: Vec<_> = self.for_hints().filter(|it| self.is_advised(it)).collect();
+        if self.needs_ceiling() {
+            let ways = self.safe_move().into_iter().chain(advised);
+            let ways: Vec<String> = ways.map(Suggestion::with_share).collect();
+            return (!ways.is_empty()).then(|| format!("try {}", ways.join(", or ")));
         }
-        Some(match advised[..] {
-            [only] if needs_hints => format!("needs {}", only.brief(true)),
-            [first, .., last] if needs_hints => {
-                format!("needs {}, or {}", first.brief(true), last.brief(true))
-            }
-            _ => advised.last()?.brief(false),
-        })
+        if !needs_hints {
+            advised.retain(|it| it.planned.beats_decision());
+        }
+        // Moving pods gives more than Overlap alone. If it needs Overlap, that comes first.
+        if let Some(moved) = self.listed_move()
+            && (moved.change.opt_in.is_none() || advised.is_empty())
+        {
+            return Some(moved.summary());
+        }
+        if !needs_hints {
+            return Some(advised.last()?.summary());
+        }
+        // The share of more pods is left out, because the line is long enough.
+        let need = |it: &Suggestion| match it.kind {
+            Kind::Endpoints => it.name(),
+            _ => it.with_share(),
+        };
+        match advised[..] {
+            [] => None,
+            [only] => Some(format!("needs {}", need(only))),
+            [first, .., last] => Some(format!("needs {}, or {}", need(first), need(last))),
+        }
     }
-}
 
-impl output::DoubtReport {
-    pub(super) fn is_about_failing_zone(&self) -> bool {
-        self.kind == findings::FAILING_ZONE
+    pub fn has_overloaded_region(&self) -> bool {
+        self.overloaded_region.is_some()
     }
 
-    pub(super) fn is_about_bypass(&self) -> bool {
-        findings::severity(&self.kind) == Some(Severity::Bypass)
-    }
-
-    /// Whether it only explains why the remedy with a higher threshold is not advised.
-    pub fn is_about_threshold(&self) -> bool {
-        findings::severity(&self.kind) == Some(Severity::Caveat)
+    /// The sentence about a region that has too few pods.
+    pub fn about_region(&self) -> Option<String> {
+        findings::overloaded_region(self)
     }
 }

@@ -20,8 +20,6 @@ pub(super) fn quoted(word: &str) -> String {
 }
 
 /// The annotations that a command of [`annotate`] sets. It removes those without a value.
-///
-/// A row that was read from a replica has only the command.
 pub(super) fn annotations(command: &str) -> Vec<(String, Option<String>)> {
     let words = shlex::split(command).unwrap_or_default().into_iter();
     let changes = words.skip_while(|word| !word.starts_with("svc/")).skip(1);

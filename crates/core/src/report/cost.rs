@@ -24,6 +24,15 @@ impl Stages {
         (row.category != Category::Ineligible).then(|| in_zone.map(rest))
     }
 
+    /// The fall of this figure from now to the result of the first step of the gain of `row`.
+    pub fn first_saving(self, row: &ServiceRow) -> Option<f64> {
+        let result = match row.overlap_command() {
+            Some(_) => self.with_overlap?,
+            None => self.possible?,
+        };
+        Some(self.now? - result)
+    }
+
     fn map(self, change: impl Fn(f64) -> f64) -> Self {
         self.zip(self, |figure, _| change(figure))
     }
@@ -39,12 +48,12 @@ impl Stages {
         }
     }
 
-    /// What every gain takes off this figure.
-    fn saving(self) -> Option<f64> {
+    /// What every gain takes off this figure as decided. Only released JSON keys count so.
+    fn saving_from_decision(self) -> Option<f64> {
         Some(self.after? - self.possible?)
     }
 
-    /// What moving pods adds to that.
+    /// What moving pods adds to the other gains.
     fn placement_saving(self) -> Option<f64> {
         Some(self.with_overlap? - self.possible?)
     }
@@ -75,7 +84,7 @@ impl ServiceBytes {
         let monthly_cost = crossing.map(|share| all * share);
         TrafficReport {
             monthly_cost,
-            monthly_saving: monthly_cost.saving().unwrap_or(0.0),
+            monthly_saving: monthly_cost.saving_from_decision().unwrap_or(0.0),
             placement_saving: monthly_cost.placement_saving().unwrap_or(0.0),
             ..self.report.clone()
         }
@@ -110,23 +119,20 @@ impl ServiceRow {
         Some(crossing.map(|share| all * share))
     }
 
-    /// Dollars a month that the first step of the gain saves: its command, or else moving pods. `None` without bytes.
+    /// Dollars a month by which the first step of the gain lowers today's cost. `None` without bytes.
     pub(super) fn first_saving(&self) -> Option<f64> {
         let cost = self.traffic.as_ref()?.monthly_cost;
-        let result = self
-            .overlap_command()
-            .map_or(cost.possible, |_| cost.with_overlap);
-        Some(cost.after.zip(result).map_or(0.0, |(a, b)| a - b))
+        Some(cost.first_saving(self).unwrap_or(0.0))
     }
 
-    /// The measured bytes a second, times the share that the listed gain keeps from crossing zones. `None` without bytes.
+    /// The measured bytes a second, times the share by which the listed gain lowers the traffic across zones. `None` without
+    /// bytes.
     pub fn saved_bytes(&self) -> Option<f64> {
         let bytes = self.traffic.as_ref()?.bytes_per_second;
-        Some(
-            bytes
-                * Stages::crossing(self)
-                    .and_then(Stages::saving)
-                    .unwrap_or(0.0),
-        )
+        if !self.would_gain() {
+            return Some(0.0);
+        }
+        let share = Stages::crossing(self).and_then(Stages::saving);
+        Some(bytes * share.unwrap_or(0.0))
     }
 }

@@ -142,6 +142,11 @@ impl<'a> DryRun<'a> {
         )
     }
 
+    /// Whether Kubernetes writes hints that keep all traffic in its zone.
+    pub fn is_left_to_kubernetes(&self) -> bool {
+        self.overall.reason == Some(Reason::LeftToKubernetes)
+    }
+
     pub fn weights(&self) -> Vec<u64> {
         match &self.params {
             Some(params) => params.zones(self.snapshot.capacity()).weights.into_owned(),
@@ -178,7 +183,9 @@ mod tests {
             let mut run = DryRun::new(&reporter, &snapshot, "", (AddressType::Ipv4, Vec::new()));
             assert!(run.is_settled);
             run.is_settled = is_settled;
-            let report = reporter.analyze(&run, Depth::Remedies).into_report(&run);
+            let report = reporter
+                .analyze(&run, Depth::Remedies)
+                .into_report(&run, false);
             let has_note = report.notes.concat().contains(&Unsettled.to_string());
             assert_eq!([report.row.problem, has_note], [!is_settled; 2]);
         }

@@ -120,8 +120,12 @@ impl Measured {
 }
 
 impl MeasuredDetails {
-    /// `now` has the figures of the stored hints.
-    pub(super) fn new(fit: &Fit, now: &ServiceFigures) -> Self {
+    /// `now` has the figures of the stored hints. `is_doubtful` if the sample shows an overload that may not last.
+    pub(super) fn new(fit: &Fit, now: &ServiceFigures, is_doubtful: bool) -> Self {
+        let mut message = about_pods(fit);
+        if is_doubtful {
+            message += " One sample can't tell uneven clients from failing pods, one busy connection or idle CPU.";
+        }
         let ports = now.ports().into_iter().find(|it| it.ready_endpoints > 0);
         let planned = ports.map(|ports| ports.zones).unwrap_or_default();
         let zones = fit.zones.iter().enumerate().map(|(index, zone)| {
@@ -140,7 +144,7 @@ impl MeasuredDetails {
             hottest_overload: fit.hottest.overload,
             hottest_is_outlier: fit.hottest.is_outlier,
             sampled_at: fit.sampled_at.to_string(),
-            message: about_pods(fit),
+            message,
         }
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::advice::Advice;
+use super::advice::judge::MIN_CHANGE;
 use super::advice::output::{DoubtReport, Gain, Placement};
 use super::dry_run::DryRun;
 use super::figures::{QualityReport, ServiceFigures};
@@ -79,7 +80,8 @@ pub struct RowDetails {
     /// Whether the controller needs to write a slice. Always false unless the mode is `Active`.
     pub drifted: bool,
     /// Whether the Service has drifted, its hints do not settle, it is overloaded, or its category is `Kept` or `Excluded`.
-    /// `Stripped` is a problem too, unless hints can't help: with one pod, or with all pods in one zone.
+    /// `Stripped` is a problem too, unless hints can't help: with one pod, or with all pods in one zone. Without a measured
+    /// load, so is a planned overload under the hints of Kubernetes.
     pub problem: bool,
     /// The reason or the remedies in a few words; may be empty.
     pub why: String,
@@ -95,6 +97,22 @@ pub struct RowDetails {
 
 // No figure is NaN.
 impl Eq for RowDetails {}
+
+impl RowDetails {
+    /// Whether the Service is opted in, and its decided hints keep less traffic in zone than its stored ones. Installing or
+    /// activating zonewise then raises its cost.
+    pub fn loses_by_decision(&self) -> bool {
+        let Some((now, after)) = self.now.in_zone_share.zip(self.after.in_zone_share) else {
+            return false;
+        };
+        self.opt_in.is_some() && self.changes && now - after >= MIN_CHANGE
+    }
+
+    /// Whether the hints of Kubernetes overload a pod or a region, as measured or as planned.
+    pub fn lacks_ceiling(&self) -> bool {
+        self.problem && !self.drifted && self.category == Category::LeftToKubernetes
+    }
+}
 
 impl Hash for RowDetails {
     fn hash<H: Hasher>(&self, state: &mut H) {
@@ -194,9 +212,7 @@ impl ServiceRow {
         let category = Category::of(run, after.ready);
         let drifted = run.needs_write && *mode == Mode::Active;
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
-        let mut why = why(run, category, advice);
         let is_harmless = category == Category::Stripped && advice.is_futile();
-        why.extend(is_overloaded.then(|| "overloaded".to_owned()));
         let mut details = RowDetails {
             address_type: run.address_type.as_str().into(),
             opt_in: params.as_ref().map(|params| params.source.as_str().into()),
@@ -214,13 +230,15 @@ impl ServiceRow {
             drifted,
             problem: drifted
                 || is_overloaded
+                || advice.needs_ceiling()
                 || !run.is_settled
                 || (category < Category::Hinted && !is_harmless),
-            why: why.join("; "),
+            why: String::new(),
             gain: (depth >= Depth::Remedies).then(|| advice.gain()),
             placement: advice.placement().map(Box::new),
             doubts: advice.doubts(),
         };
+        details.why = why(run, &details, advice, is_overloaded);
         if let Some(gap) = run.gap {
             details.decision = Verdict::Kept;
             details.reason = Some(ReasonName::IncompleteInput.as_str().into());
@@ -301,6 +319,8 @@ impl ServiceRow {
     }
 
     /// The annotations that [`Self::overlap_command`] sets, in its order. It removes those without a value.
+    // Released. `Reporter::patches` has the annotations without reading a command.
+    #[doc(hidden)]
     pub fn gain_annotations(&self) -> Vec<(String, Option<String>)> {
         self.overlap_command()
             .map(command::annotations)
@@ -330,6 +350,12 @@ impl ServiceRow {
             && !self.would_gain();
         let is_overloaded = [old, new].iter().flatten().any(|it| it.overloaded);
         let [was_weak, is_weak] = [old, new].map(|it| it.is_some_and(|it| it.one_sample));
+        // A measured load replaces the planned one as the sign of a problem.
+        let [had_load, has_load] =
+            [old, new].map(|it| it.is_some_and(|it| it.worst_overload.is_some()));
+        if had_load != has_load && self.category == Category::LeftToKubernetes {
+            return false;
+        }
         let is_same = before == after || (is_plain && zones(before) == zones(after));
         let hold = new.and_then(|it| it.hold.as_ref());
         let has_failing_zone = hold.is_some_and(|it| it.reason == "ZoneCollapsed")
@@ -346,6 +372,14 @@ impl ServiceRow {
     pub fn with_overlap(&self) -> Option<QualityReport> {
         let gain = self.gain.as_ref()?;
         Some(gain.command.as_ref().map_or(self.after, |_| gain.overlap))
+    }
+
+    /// The result of the first step of the gain: its command, or else moving pods. `None` without a gain.
+    pub fn first_gain(&self) -> Option<QualityReport> {
+        if self.overlap_command().is_some() {
+            return self.with_overlap();
+        }
+        Some(self.placement.as_ref()?.result)
     }
 
     /// The result with every gain. `None` until the gain is computed.
@@ -371,30 +405,36 @@ impl ServiceRow {
     }
 }
 
-/// The parts of `why`. The last one has the advice, if there is any.
-fn why(run: &DryRun<'_>, category: Category, advice: &Advice<'_>) -> Vec<String> {
+/// The state, the problem and the advice, each in a few words.
+fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: bool) -> String {
     let pending = match run.overall.mode {
         _ if !run.is_settled => "hints do not settle",
         _ if !run.needs_write => "",
         Mode::Active => "drifted",
         Mode::Observe | Mode::Off => "mode Observe",
     };
-    let brief = advice.brief(category == Category::Stripped);
-    let cause = match category {
-        Category::LeftToKubernetes | Category::Idle | Category::Excluded => category.label(),
+    let brief = advice.brief(row.category == Category::Stripped);
+    let cause = match row.category {
+        Category::LeftToKubernetes | Category::Idle | Category::Excluded => row.category.label(),
         Category::Stripped if advice.is_futile() => "",
         _ if brief.is_some() => "",
         _ => run.overall.reason.as_ref().map_or("", brief_reason),
     };
-    let finding = advice.brief_finding().unwrap_or_default();
-    let parts = [
-        pending,
-        cause,
-        finding,
-        brief.as_deref().unwrap_or_default(),
-    ];
-    let parts = parts.into_iter().filter(|part| !part.is_empty());
-    parts.map(str::to_owned).collect()
+    let mut parts = vec![pending, cause];
+    if row.loses_by_decision() {
+        parts.push("less stays in zone");
+    }
+    if is_overloaded {
+        parts.push("overloaded");
+    } else if advice.has_overloaded_region() {
+        parts.push("a region is overloaded");
+    } else if advice.needs_ceiling() {
+        parts.push("planned overload");
+    }
+    parts.extend(advice.brief_finding());
+    parts.extend(brief.as_deref());
+    parts.retain(|part| !part.is_empty());
+    parts.join("; ")
 }
 
 /// The reason in a few words. A rare reason keeps its name.

@@ -13,6 +13,7 @@ use super::dry_run::DryRun;
 use super::figures::{PortsReport, ServiceFigures, ZoneReport};
 use super::measured::MeasuredDetails;
 use super::outage::OutageReport;
+use super::patch::{ServicePatch, own_opt_in};
 use super::regions::RegionalReport;
 use super::routing::{PortGroupReport, port_groups};
 use super::row::{Category, ServiceRow};
@@ -20,7 +21,9 @@ use super::slices::SliceReport;
 use super::weights::WeightsReport;
 use super::{Depth, gaps, node_notes};
 use crate::advice::summary;
+use crate::advice::trial::Trial;
 use crate::load::Fit;
+use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 
 /// A Service's endpoints of one address type.
@@ -50,14 +53,14 @@ pub struct ServiceReport {
     /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it. A
     /// higher threshold is not advised if the row has a [doubt about it](super::DoubtReport::is_about_threshold).
     pub remedies: Vec<RemedyReport>,
-    /// Steps that end a measured overload, keep a busy zone's traffic there, or let the weights follow the load. An
-    /// overloaded Service has no other remedies and no trade-offs.
+    /// Steps that follow from a measurement. If the weights do not explain a measured overload, the Service has no other
+    /// remedies and no trade-offs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub load_remedies: Vec<LoadRemedy>,
     /// The zones that the measured bytes come from; absent unless they are known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub demand: Option<DemandReport>,
-    /// The ways to move pods. If that costs availability, the row has no `placement`.
+    /// The ways to move pods. If that costs availability or is no gain, the row has no `placement`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub placement_steps: Vec<PlacementStep>,
     /// The best in-zone share at each threshold, lowest threshold first.
@@ -112,10 +115,26 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
-    pub fn into_report(mut self, run: &DryRun<'_>) -> ServiceReport {
-        self.advice.complete();
+    pub fn into_patch(mut self, run: &DryRun<'_>) -> ServicePatch {
+        if self.row.is_overloaded() {
+            self.advice.complete(false);
+        }
+        let has_problem = self.row.problem || self.row.loses_by_decision();
+        let own = run.record().map(|it| own_opt_in(&it.annotations));
+        ServicePatch {
+            own_opt_in: own.unwrap_or_default(),
+            step: self.advice.patch_step(has_problem),
+            row: self.row,
+        }
+    }
+
+    /// `lasts` if the leader has seen the overload last.
+    pub fn into_report(mut self, run: &DryRun<'_>, lasts: bool) -> ServiceReport {
+        self.advice.complete(lasts);
         if let Some((measured, fit)) = self.row.measured.as_mut().zip(self.fit.as_ref()) {
-            Arc::make_mut(measured).details = Some(MeasuredDetails::new(fit, &self.now).into());
+            let is_doubtful = measured.overloaded && !lasts;
+            let details = MeasuredDetails::new(fit, &self.now, is_doubtful);
+            Arc::make_mut(measured).details = Some(details.into());
         }
         let after = &self.after;
         let (regional, zones, ports) = match <[_; 1]>::try_from(after.ports()) {
@@ -165,30 +184,50 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
-    /// Returns the message and the cause. A reason that advises a change to the Service loses that advice if it is
-    /// withheld or can't give hints. The cause also loses it if the remedies give the same advice.
+    /// Returns the message and the cause. Some reasons advise Overlap or more pods. The message keeps that advice only if a trial bears
+    /// it out, and the cause only if no remedy repeats it.
     fn describe(&self, run: &DryRun<'_>, reason: &Reason) -> (String, String) {
-        let by_nodes = node_notes::without_zones(run.cluster, &self.after.capacity);
-        let by_nodes = by_nodes.filter(|_| matches!(reason, Reason::InsufficientNodeInfo { .. }));
-        let message = by_nodes.unwrap_or_else(|| reason.message());
-        let has_advice = matches!(
-            reason,
-            Reason::Shortfall(_)
-                | Reason::OwnZonesOverloaded { .. }
-                | Reason::NotOptedIn
-                | Reason::LeftToKubernetes
-                | Reason::PreferSameNode
-        );
-        if !has_advice {
-            return (message.clone(), message);
+        let mut message = reason.message();
+        let mut cause = reason.cause();
+        match reason {
+            Reason::InsufficientNodeInfo { .. } => {
+                let by_nodes = node_notes::without_zones(run.cluster, &self.after.capacity);
+                message = by_nodes.unwrap_or(message);
+                cause.clone_from(&message);
+            }
+            Reason::Shortfall(_) => {
+                if self.advice.remedies().is_empty() {
+                    message.clone_from(&cause);
+                }
+            }
+            Reason::OwnZonesOverloaded { .. }
+            | Reason::ZoneWithoutEndpoints { .. }
+            | Reason::NotOptedIn
+            | Reason::LeftToKubernetes => {
+                if !self.advice.offers_overlap() {
+                    message.clone_from(&cause);
+                }
+            }
+            // These Services get no remedies, because their owners chose otherwise.
+            Reason::PreferSameNode | Reason::OptedOut => {
+                if self.advice.is_blocked() || !overlap_gives_hints(run) {
+                    message.clone_from(&cause);
+                }
+                cause.clone_from(&message);
+            }
+            _ => cause.clone_from(&message),
         }
-        let cause = reason.cause();
-        if self.after.capacity.capacity.obstacle().is_some() || self.advice.overrules_reason() {
-            (cause.clone(), cause)
-        } else if self.advice.remedies().is_empty() {
-            (message.clone(), message)
-        } else {
-            (message, cause)
+        match self.advice.about_region() {
+            Some(region) => (format!("{region} {message}"), format!("{region} {cause}")),
+            None => (message, cause),
         }
     }
+}
+
+fn overlap_gives_hints(run: &DryRun<'_>) -> bool {
+    let slices: Vec<_> = run.before.iter().map(|slice| &**slice).collect();
+    let Some(trial) = Trial::new(run.snapshot, run.service, &slices, run.settings) else {
+        return false;
+    };
+    trial.with_heuristic(Heuristic::Overlap).quality().is_some()
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::Deserialize as _;
 use serde_json::Value;
 
+use super::advice::ServiceSigns;
 use super::dry_run::DryRun;
 use super::gaps::Gaps;
 use super::service::ServiceReport;
@@ -15,8 +16,10 @@ use crate::cluster::annotations::{
     ISOLATE, misplaced_on_namespace, misplaced_on_service, own_keys,
 };
 use crate::cluster::files::{Input, Objects, Problem, Warning, typed_slice, written_address};
+use crate::cluster::sampling::Sampling;
+use crate::cluster::signs::{PodSign, ProxiedServices, Sender};
 use crate::cluster::slice::{SliceRecord, service_of};
-use crate::cluster::store::Cluster;
+use crate::cluster::store::{Bypass, Cluster};
 use crate::cluster::wire::{Service, Wire};
 
 /// The limit on misspelt annotations reported for one object.
@@ -31,6 +34,8 @@ pub struct SourceObjects<'a> {
     /// Notes on annotations, by a Service's `namespace/name` or a Namespace's name.
     misspelt: HashMap<String, Vec<String>>,
     pub(super) gaps: Gaps<'a>,
+    proxied: Option<&'a ProxiedServices>,
+    sampling: Option<&'a Sampling>,
 }
 
 impl<'a> SourceObjects<'a> {
@@ -54,6 +59,8 @@ impl<'a> SourceObjects<'a> {
             slices: objects.slices.iter().map(key).zip(0..).collect(),
             misspelt: services.chain(namespaces).collect(),
             gaps: Gaps::default(),
+            proxied: None,
+            sampling: None,
         }
     }
 
@@ -62,7 +69,36 @@ impl<'a> SourceObjects<'a> {
     pub fn of_files(input: &'a Input) -> Self {
         Self {
             gaps: Gaps::of(input),
-            ..Self::new(&input.objects)
+            ..Self::new(&input.objects).with_signs(&input.proxied, input.sampling.as_ref())
+        }
+    }
+
+    /// Adds the signs in routes and PodMetrics that hints can't reach some traffic.
+    #[must_use]
+    pub fn with_signs(self, proxied: &'a ProxiedServices, sampling: Option<&'a Sampling>) -> Self {
+        Self {
+            proxied: Some(proxied),
+            sampling,
+            ..self
+        }
+    }
+
+    pub(super) fn signs(&self, run: &DryRun<'_>) -> ServiceSigns {
+        let (namespace, name) = split(run.service);
+        let samples = self.sampling.and_then(|it| it.samples.get(namespace));
+        let has = |sign| {
+            let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
+            let mut pods = endpoints.filter_map(|it| it.pod);
+            samples.is_some_and(|samples| pods.any(|pod| samples.has_sign(pod, sign)))
+        };
+        let sender = self.proxied.and_then(|it| it.sender(namespace, name));
+        ServiceSigns {
+            bypass: sender.map(|it| match it {
+                Sender::Route(kind) => Bypass::Route(kind),
+                Sender::LoadBalancer => Bypass::PodTargets,
+            }),
+            has_sidecars: has(PodSign::IstioSidecar),
+            is_daemon_set: has(PodSign::DaemonSet),
         }
     }
 

@@ -23,12 +23,13 @@ pub struct TrafficReport {
     pub upper_bound: bool,
     /// Dollars for a GB that crosses zones.
     pub price_per_gb: f64,
-    /// Dollars that the listed gain would save, from Overlap and from moving pods. 0 without a gain, or if the traffic
-    /// may bypass hints. Negative if the gain lowers an overload by sending more traffic across zones.
+    /// Dollars that the listed gain would take off the cost as decided, by Overlap and by moving pods. 0 without a gain, or
+    /// if the traffic may bypass hints. [`Stages::saving`] counts from now.
     pub monthly_saving: f64,
     /// The part of `monthly_saving` that needs moved pods.
     pub placement_saving: f64,
     /// In dollars, for the bytes that count for this Service alone. Unknown if the Service is not eligible, or has no in-zone share.
+    #[serde(flatten, with = "cost_keys")]
     pub monthly_cost: Stages,
     /// `None` unless the bytes are those of pods.
     pub pods: Option<PodCoverage>,
@@ -74,6 +75,40 @@ pub struct Stages {
     pub with_overlap: Option<f64>,
     /// With Overlap and moved pods where they are advised. Unknown until the gain is computed.
     pub possible: Option<f64>,
+}
+
+impl Stages {
+    /// The fall of this figure from now to possible. It is negative if a decision loses more than the gains win.
+    pub fn saving(self) -> Option<f64> {
+        Some(self.now? - self.possible?)
+    }
+}
+
+/// Writes the JSON key `monthlySavingFromNow` beside `monthlyCost`. The released structs can't get a field for it.
+pub(super) mod cost_keys {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::Stages;
+
+    #[derive(Default, Serialize, Deserialize)]
+    #[serde(rename_all = "camelCase", default)]
+    struct Keys {
+        monthly_cost: Stages,
+        #[serde(skip_deserializing)]
+        monthly_saving_from_now: Option<f64>,
+    }
+
+    pub fn serialize<S: Serializer>(cost: &Stages, serializer: S) -> Result<S::Ok, S::Error> {
+        let keys = Keys {
+            monthly_cost: *cost,
+            monthly_saving_from_now: cost.saving(),
+        };
+        keys.serialize(serializer)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Stages, D::Error> {
+        Ok(Keys::deserialize(deserializer)?.monthly_cost)
+    }
 }
 
 impl TrafficReport {

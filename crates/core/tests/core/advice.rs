@@ -1,15 +1,17 @@
 //! Advice on the clusters in `tests/cases` whose facts speak against it. Each step that a note names is applied.
 
+mod answers;
 mod doubts;
 mod followed;
 mod opt_in;
+mod patches;
 mod placement;
 mod scene;
 mod situations;
 mod totals;
 mod windows;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::report::{Depth, Filter, QualityReport, Report, Reporter, ServiceReport, Sort};
@@ -47,6 +49,27 @@ fn figures(quality: QualityReport) -> String {
         share(quality.in_zone_share),
         busiest(quality.worst_overload)
     )
+}
+
+fn doubts(service: &ServiceReport) -> Vec<&str> {
+    service.row.doubts.iter().map(|it| &*it.kind).collect()
+}
+
+fn load_steps(service: &ServiceReport) -> Vec<&str> {
+    service.load_remedies.iter().map(|it| &*it.kind).collect()
+}
+
+/// The kind and the figures of each remedy.
+fn remedies(service: &ServiceReport) -> Vec<String> {
+    let describe = |remedy: Value| {
+        let result = serde_json::from_value(remedy.clone()).unwrap();
+        format!("{} {}", remedy["kind"].as_str().unwrap(), figures(result))
+    };
+    service
+        .remedies
+        .iter()
+        .map(|it| describe(json!(it)))
+        .collect()
 }
 
 fn label(object: &mut Value, key: &str, value: &str) {

@@ -8,7 +8,7 @@ use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::report::{
     Depth, Filter, Report, Reporter, ServiceReport, Sort, SourceObjects, measure_once,
 };
-use zonewise_core::settings::Settings;
+use zonewise_core::settings::{Settings, WeightsFrom};
 
 use crate::builders::{self, Build as _, endpoint, node, slice};
 use crate::reports::pasted;
@@ -19,6 +19,8 @@ const WEIGHTS: &str = "zonewise.dev/weights";
 const WEIGHTS_FROM: &str = "zonewise.dev/weights-from";
 const ZONE_WEIGHTS: &str = "zonewise.dev/zone-weights";
 const SKEWED: [f64; 3] = [0.75, 0.25, 0.0];
+/// The pods of every zone have work.
+const UNEVEN: [f64; 3] = [0.6, 0.2, 0.2];
 
 /// Three zones with these CPUs, and the `PreferSameZone` Service `shop/web` with these pods and Kubernetes' hints.
 fn cluster(cpus: [u32; 3], pods: [usize; 3], annotations: &Value) -> Objects {
@@ -67,18 +69,40 @@ fn metrics(objects: &Objects, demand: [f64; 3]) -> Vec<Value> {
     endpoints.iter().zip(cores).map(item).collect()
 }
 
-fn report(objects: &Objects, metrics: &[Value]) -> Report {
+/// The weights follow the load, as with the chart's defaults.
+fn with_reporter<T>(
+    objects: &Objects,
+    metrics: &[Value],
+    build: impl FnOnce(Reporter<'_>) -> T,
+) -> T {
     let items = [metrics, &objects.nodes, &objects.services, &objects.slices].concat();
     let input = Input::parse(Path::new("cluster.json"), &json!(items).to_string()).unwrap();
     let writer = input.objects.load(StoreRules::default(), crate::now());
-    let (cluster, settings) = (writer.cluster(), Settings::default());
+    let (cluster, settings) = (
+        writer.cluster(),
+        Settings {
+            weights_from: WeightsFrom::Load,
+            ..Settings::default()
+        },
+    );
     let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
-    let reporter = Reporter {
+    build(Reporter {
         source: Some(&SourceObjects::of_files(&input)),
         loads: &|service| loads.get(service).cloned(),
         ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
-    };
-    reporter.full(&Filter::default(), Sort::Overload)
+    })
+}
+
+fn report(objects: &Objects, metrics: &[Value]) -> Report {
+    with_reporter(objects, metrics, |it| {
+        it.full(&Filter::default(), Sort::Overload)
+    })
+}
+
+fn lasting(objects: &Objects, demand: [f64; 3]) -> ServiceReport {
+    with_reporter(objects, &metrics(objects, demand), |it| {
+        it.records_of_lasting_overload("shop/web").remove(0)
+    })
 }
 
 fn web(objects: &Objects, demand: [f64; 3]) -> ServiceReport {
@@ -210,7 +234,10 @@ fn each_step_ends_the_overload_with_the_promised_result() {
     for (pods, annotations) in [
         ([4; 3], json!({})),
         ([1; 3], json!({})),
-        ([4; 3], json!({HEURISTIC: "Overlap"})),
+        (
+            [4; 3],
+            json!({HEURISTIC: "Overlap", WEIGHTS_FROM: "capacity"}),
+        ),
         ([4; 3], json!({HEURISTIC: "PreferZone"})),
         (
             [4; 3],
@@ -222,7 +249,7 @@ fn each_step_ends_the_overload_with_the_promised_result() {
         ),
     ] {
         let objects = cluster([8; 3], pods, &annotations);
-        let before = web(&objects, SKEWED);
+        let before = lasting(&objects, UNEVEN);
         assert_eq!(
             ends(&before),
             ["WeightsFromLoad", "ZoneWeights"],
@@ -234,10 +261,10 @@ fn each_step_ends_the_overload_with_the_promised_result() {
             before.load_remedies.last().unwrap(),
         );
         let set_weights = pasted(&set.commands[0], objects.clone());
-        assert_eq!(kinds(&web(&set_weights, SKEWED)), ["Decision"]);
+        assert_eq!(kinds(&web(&set_weights, UNEVEN)), ["Decision"]);
 
         let mut learning = pasted(&learn.commands[0], objects);
-        let waiting = web(&learning, SKEWED);
+        let waiting = lasting(&learning, UNEVEN);
         assert!(waiting.weights.learns);
         assert_eq!(ends(&waiting), ["Learning", "ZoneWeights"]);
         let learned = set_weights.services[0]["metadata"]["annotations"][ZONE_WEIGHTS].as_str();
@@ -245,7 +272,7 @@ fn each_step_ends_the_overload_with_the_promised_result() {
         learning.slices[0]["metadata"]["annotations"][WEIGHTS] = learned.into();
 
         for (objects, step) in [(set_weights, set), (learning, learn)] {
-            let after = web(&decided(objects), SKEWED);
+            let after = web(&decided(objects), UNEVEN);
             let overload = after.row.measured_overload().unwrap_or(0.0);
             assert!(overload <= 0.25, "{annotations}: {overload}");
             assert_near(&json!(step.result.worst_overload), overload);
@@ -254,18 +281,17 @@ fn each_step_ends_the_overload_with_the_promised_result() {
 }
 
 #[test]
-fn overlap_by_cpu_is_not_advised_if_the_measured_load_is_even() {
+fn a_planned_overload_is_no_problem_if_the_measured_load_is_even() {
     let objects = cluster([32, 8, 8], [4; 3], &json!({}));
     let by_cpu = report(&objects, &[]).services.remove(0);
-    let advised = pasted(by_cpu.row.opt_in_command().unwrap(), objects.clone());
+    assert!(by_cpu.row.problem);
+    let overlap = json!(by_cpu.remedies.last());
+    let advised = pasted(overlap["command"].as_str().unwrap(), objects.clone());
     assert!(web(&decided(advised), [1.0; 3]).row.is_overloaded());
 
     let service = web(&objects, [1.0; 3]);
-    assert_eq!(
-        service.row.doubt_against_opt_in().unwrap().kind,
-        "MeasuredDemand"
-    );
-    assert!(service.remedies.is_empty() && service.row.opt_in_command().is_none());
+    assert!(!service.row.problem && !service.row.would_gain());
+    assert!(service.remedies.is_empty() && service.placement_steps.is_empty());
 }
 
 #[test]
@@ -286,9 +312,9 @@ fn an_overload_within_a_region_has_a_remedy() {
     for (node, region) in objects.nodes.iter_mut().zip(["west", "west", "east"]) {
         node["metadata"]["labels"]["topology.kubernetes.io/region"] = region.into();
     }
-    let demand = [0.54, 0.1, 0.36];
-    let service = web(&objects, demand);
-    assert_near(&json!(service.row.measured_overload()), 0.69);
+    let demand = [0.46, 0.18, 0.36];
+    let service = lasting(&objects, demand);
+    assert_near(&json!(service.row.measured_overload()), 0.44);
     let fixed = decided(pasted(
         &service.load_remedies.last().unwrap().commands[0],
         objects,

@@ -150,6 +150,22 @@ fn an_opt_in_saves_what_its_row_promised() {
 }
 
 #[test]
+fn a_step_that_prevents_a_loss_saves_nothing_from_now() {
+    // Auto would strip these hints, and Overlap keeps them. Only the traffic of c crosses zones today.
+    let mut objects = cluster(&[("web", &["a1", "b1"])]);
+    annotate(&mut objects.services[0], MODE, "Auto");
+    for endpoint in objects.slices[0]["endpoints"].as_array_mut().unwrap() {
+        endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
+    }
+    let expected = json!({"monthlyCost": {"now": 52.56, "after": 105.12, "possible": 52.56},
+        "monthlySaving": 52.56, "monthlySavingFromNow": 0});
+    assert_has(
+        &traffic(&objects, &of_web(3.0, &[])),
+        &json!({"rows": [expected], "totals": expected}),
+    );
+}
+
+#[test]
 fn moving_pods_has_its_own_saving() {
     // With Overlap, b and c each borrow one pod, and 1 of 3 MB/s crosses zones. With 2/2/2, nothing does.
     let objects = cluster(&[("web", &["a1", "a2", "a3", "a4", "b1", "c1"])]);

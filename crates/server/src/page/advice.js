@@ -15,13 +15,24 @@ export const isAboutThreshold = ({ kind }) => kind === "UnmeasuredThreshold";
 export function remedies(service, app) {
   const item = (remedy) =>
     h("li", { key: remedy.kind },
-      h("div.between", h("h3", title(remedy, service)), remedy.inZoneShare != null && effect(service.after, remedy)),
+      h("div.between", h("h3", title(remedy, service)), remedy.inZoneShare != null && effect(service.now, remedy)),
+      price(service.now, remedy),
       remedy.command ? command(remedy.command, app) : h("p.muted", addedPods(remedy)));
   const isDoubted = service.doubts?.some(isAboutThreshold);
   const advised = service.remedies.filter((remedy) => !isDoubted || remedy.kind !== "Threshold");
-  const isPlanned = !service.measured?.weights && !service.demand;
-  const subtitle = [advised.length > 1 && "Choose one.", isPlanned && "The results are planned."].filter(Boolean).join(" ");
+  const subtitle = `${advised.length > 1 ? "Choose one. " : ""}The results are planned.`;
   return advised.length > 0 && card("What to do", subtitle, h("ul.items.remedies", advised.map(item)));
+}
+
+/**
+ * What a step costs if it keeps less traffic in zone than today.
+ * @param {{inZoneShare: number | null}} now
+ * @param {{inZoneShare: number | null}} result
+ */
+function price(now, result) {
+  // The difference is that of the printed shares.
+  const points = parseInt(share(now.inZoneShare)) - parseInt(share(result.inZoneShare));
+  return points > 0 && h("p.hint", `This costs ${count(points, "point")} of traffic in zone.`);
 }
 
 function title(remedy, service) {
@@ -50,7 +61,7 @@ export function tradeOff(service, app) {
     h("div.pair",
       slider(points, selected, select),
       h("div.stack.outcome",
-        h("div.between.result", h("h3", `Threshold ${setting(selected.threshold)}`), effect(decided, selected)),
+        h("div.between.result", h("h3", `Threshold ${setting(selected.threshold)}`), effect(service.now, selected)),
         selected.command ? command(selected.command, app) : h("p.muted", "This is the current threshold. Move the slider to compare."))));
 }
 

@@ -14,7 +14,7 @@ import { busiest, card, command, count, effect, figure, notice, number, setting,
  * @property {string} [why]
  * @property {{ message: string }} [hold]
  * @property {Zone[]} [zones]
- * @typedef {{ kind: string, message: string, commands: string[], inZoneShare?: number }} Remedy
+ * @typedef {{ kind: string, message: string, commands: string[], conditional: boolean, inZoneShare?: number }} Remedy
  * @typedef {{ message: string, remedy: string }} Problem
  * @typedef {{ service: string, reason: string, message: string, until?: string }} Hold
  * @typedef {{ announce: (text: string) => void }} App
@@ -119,8 +119,9 @@ function steps(loadRemedies, app) {
   const item = (remedy) =>
     h("li", { key: remedy.kind },
       h("p", remedy.message),
-      remedy.inZoneShare != null && effect(remedy),
+      // The loop's result rests on a demand that may be wrong.
+      remedy.inZoneShare != null && !remedy.conditional && effect(remedy),
       remedy.commands.map((text) => command(text, app)));
-  const subtitle = loadRemedies.length > 1 && "Choose one. The results assume the measured demand.";
+  const subtitle = loadRemedies.length > 1 && "Choose one.";
   return card("What to do about the load", subtitle, h("ul.items.steps", loadRemedies.map(item)));
 }

@@ -5,13 +5,15 @@ import { h } from "./dom.js";
 import { card, command, count, effect, figure, notice, otherStages, share, unmeasured } from "./parts.js";
 
 /**
- * @typedef {{withoutHints: number | null, now: number | null, after: number | null, possible: number | null}} Stages
+ * @typedef {{withoutHints: number | null, now: number | null, after: number | null, withOverlap: number | null,
+ *   possible: number | null}} Stages
  * @typedef {object} Traffic the figures that a Service and the totals have in common
  * @property {number} bytesPerSecond
  * @property {boolean} upperBound
  * @property {number} pricePerGb
  * @property {Stages} monthlyCost
- * @property {number | null} monthlySaving
+ * @property {number | null} monthlySaving counted from the decision
+ * @property {number | null} monthlySavingFromNow
  * @property {number | null} placementSaving
  * @typedef {Traffic & {services: number, withoutBytes: number, partial: number, inZoneShare: Stages}} TrafficTotals
  * @typedef {Traffic & {pods: {ready: number, measured: number} | null, sharedWith: string[]}} ServiceTraffic
@@ -39,16 +41,21 @@ const UNITS = ["B/s", "kB/s", "MB/s", "GB/s", "TB/s", "PB/s"];
 function dollars(amount) {
   if (amount == null) return "–";
   const digits = Math.abs(amount) < 9.995 ? 2 : 0;
-  return amount.toLocaleString("en", {
-    style: "currency", currency: "USD", signDisplay: "negative", minimumFractionDigits: digits, maximumFractionDigits: digits,
-  });
+  return amount.toLocaleString("en", { style: "currency", currency: "USD", signDisplay: "negative", ...rounding(digits) });
 }
+
+/**
+ * Rust rounds a half to the even digit.
+ * @param {number} digits
+ * @returns {Intl.NumberFormatOptions}
+ */
+const rounding = (digits) => ({ minimumFractionDigits: digits, maximumFractionDigits: digits, roundingMode: "halfEven" });
 
 /** @param {number} bytesPerSecond */
 function byteRate(bytesPerSecond) {
   const power = UNITS.findLastIndex((_, index) => index === 0 || bytesPerSecond >= 0.9995 * 1000 ** index);
   const value = bytesPerSecond / 1000 ** power;
-  return `${value.toFixed(power > 0 && value < 99.95 ? 1 : 0)} ${UNITS[power]}`;
+  return `${value.toLocaleString("en", rounding(power > 0 && value < 99.95 ? 1 : 0))} ${UNITS[power]}`;
 }
 
 /** @param {number} seconds */
@@ -102,12 +109,12 @@ function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...st
 }
 
 /** @param {Traffic} traffic */
-function possibleSaving({ monthlySaving, placementSaving, monthlyCost: { now, after } }) {
-  if (!isSomething(monthlySaving)) return "";
-  const start = cost(after) === cost(now) ? "" : ` off the ${cost(after)} as decided`;
-  const [all, moved] = [monthlySaving, placementSaving].map(dollars);
-  const part = isSomething(placementSaving) ? `, ${moved === all ? "all" : moved} of it by moving pods` : "";
-  return `Possible saving: ${all} a month${start}${part}.`;
+function possibleSaving({ monthlySavingFromNow, placementSaving }) {
+  if (monthlySavingFromNow == null || monthlySavingFromNow < 0.005) return "";
+  const byMoving = Math.min(placementSaving ?? 0, monthlySavingFromNow);
+  const [all, moved] = [monthlySavingFromNow, byMoving].map(dollars);
+  const part = isSomething(byMoving) ? `, ${moved === all ? "all" : moved} of it by moving pods` : "";
+  return `Possible saving: ${all} a month${part}.`;
 }
 
 /**
@@ -168,19 +175,18 @@ export function serviceCosts({ traffic }, { traffic: source }) {
 }
 
 /**
- * What the row's command saves, and what moving pods adds. A gain that lowers an overload can cost money.
- * @param {{traffic?: ServiceTraffic | null}} row
+ * By how much the first step of a gain lowers today's cost, and what moving pods adds to a command.
+ * @param {{traffic?: ServiceTraffic | null, gain?: {command: string | null}}} row
  */
-export function saving({ traffic }) {
-  if (traffic?.monthlySaving == null) return null;
+export function saving({ traffic, gain }) {
+  if (traffic?.monthlySavingFromNow == null) return null;
   const bytes = byteRate(traffic.bytesPerSecond);
+  const further = gain?.command ? (traffic.placementSaving ?? 0) : 0;
+  const first = traffic.monthlySavingFromNow - further;
   if (!isSomething(traffic.monthlySaving)) return h("p.hint.saving", `Moves ${bytes}`);
-  const byPlacement = traffic.placementSaving ?? 0;
-  const byCommand = traffic.monthlySaving - byPlacement;
-  const first = isSomething(byCommand) ? byCommand : byPlacement;
   return h("p.hint.saving",
-    first < 0 ? "Costs " : "Saves ", h("b", dollars(Math.abs(first))), ` a month, at ${bytes}`,
-    isSomething(byCommand) && isSomething(byPlacement) && `; moving pods adds ${dollars(byPlacement)}`);
+    "Saves ", h("b", isSomething(first) ? dollars(first) : "$0"), ` a month, at ${bytes}`,
+    isSomething(further) && `; moving pods adds ${dollars(further)}`);
 }
 
 /**

@@ -25,13 +25,14 @@ const SORTS = {
 };
 
 const COLUMNS = [
-  ["Service", "name"], ["Decision", "problems"], ["Ready", "endpoints"], ["In zone", "in-zone"], ["Busiest", "busiest"],
-  ["Measured", "overload"], ["Why"],
+  ["Service", "name"], ["Decision", "problems"], ["Ready", "endpoints"], ["In zone", "in-zone"], ["Measured", "overload"],
+  ["Busiest", "busiest"], ["Why"],
 ];
 
 const LEGEND = "No hints: opted in, but gets none. Stripped: also loses those that it has. " +
   "Kept: no decision is possible, so the stored hints stay. " +
-  "Busiest, Measured: the busiest pod's planned and measured load above the average. An arrow means now → as zonewise decides.";
+  "Measured, Busiest: the busiest pod's measured and planned load above the average. " +
+  "An arrow means: with the stored hints → as zonewise decides.";
 
 export const overview = {
   // Pass the page's URL parameters on to the API.
@@ -130,8 +131,8 @@ function row(service, isMeasured) {
     h("td.decision", rowBadge(service), h("small", heuristic(service.requested))),
     h("td", { "data-label": "Ready" }, number(service.readyEndpoints)),
     h("td", { "data-label": "In zone" }, bar(service.now.inZoneShare), inZone),
-    h("td", { "data-label": "Busiest" }, load),
     isMeasured && measuredCell(service),
+    h("td", { "data-label": "Busiest" }, load),
     h("td.why", service.why));
 }
 
@@ -161,13 +162,12 @@ function whyNoGain({ mode, capacity, totals: { services, withheld } }) {
 }
 
 /**
- * A gain counts from the decision. If the stored hints keep more in zone, it is smaller against today.
+ * A step can be a gain only because it prevents a loss.
  * @param {Record<"now" | "after", {inZoneShare: number | null}>} row
  */
 function lostByDecision({ now, after }) {
-  const [present, decided] = [now, after].map((it) => share(it.inZoneShare));
-  return now.inZoneShare > after.inZoneShare && present !== decided &&
-    h("p.hint", `The present hints keep ${present} in zone; the gain counts from ${decided}.`);
+  return now.inZoneShare - after.inZoneShare >= 0.01 &&
+    h("p.hint", `Without this step, zonewise would keep only ${share(after.inZoneShare)} in zone.`);
 }
 
 function gains({ answers, summary }) {
@@ -180,10 +180,9 @@ function gains({ answers, summary }) {
     h("li", { key: rowHref(service) },
       h("div.between", link(service), h("span.hint", count(service.readyEndpoints, "endpoint"))),
       saving(service),
-      effect(service.measured?.overloaded ? { ...service.after, worstOverload: service.measured.worstOverload } : service.after,
-        service.gain?.command ? service.gain : service.placement),
+      effect(service.now, service.gain?.command ? service.gain : service.placement),
       lostByDecision(service),
-      service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap.`),
+      service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap: the Service's view has the command.`),
       service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further step: " : ""}${service.placement.summary}`)),
       service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Note: ${doubt.summary}.`)));
   return card("Would gain most", `From Overlap, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}. “Possible” leaves out gains whose traffic may bypass hints.`,

@@ -25,19 +25,23 @@ export function busiest(overload) {
 export const heuristic = (name) => (name === "Auto" ? "zonewise's Auto" : name);
 
 /**
- * What goes beside the present figure, as in `71% as decided, 82% possible; 35% without hints`. Like `zonewise explain`, it
- * leaves out a stage that reads like its neighbor.
+ * What goes beside the present figure, as in `82% possible; 71% as decided; 35% without hints`. Like `zonewise explain`, it
+ * leaves out a stage that reads like an earlier one.
  * @param {{withoutHints?: number | null, now?: number | null, after?: number | null, possible?: number | null}} figures
  * @param {(figure: number) => string} format
  */
 export function otherStages({ withoutHints, now, after, possible }, format) {
   const [without, present, decided, best] = [withoutHints, now, after, possible].map((it) => (it == null ? null : format(it)));
-  const next = [
-    decided && decided !== present && `${decided} as decided`,
-    best && best !== (decided ?? present) && `${best} possible`,
-  ];
-  const isNew = without && without !== present && without !== (best ?? decided);
-  return [next.filter(Boolean).join(", "), isNew && `${without} without hints`].filter(Boolean).join("; ");
+  const shown = [present];
+  const parts = [];
+  // Without a gain, the possible figure equals the decided one, and is shown only as that.
+  for (const [figure, when] of [[best === decided ? null : best, "possible"], [decided, "as decided"], [without, "without hints"]]) {
+    if (figure && !shown.includes(figure)) {
+      parts.push(`${figure} ${when}`);
+      shown.push(figure);
+    }
+  }
+  return parts.join("; ");
 }
 
 /** The in-zone share and the busiest endpoint, each with an arrow if it changes. */

@@ -14,19 +14,19 @@ import { card, command, effect, sentence } from "./parts.js";
 const TITLES = { Move: "Move pods", Spread: "Spread pods evenly" };
 
 /**
- * @param {{after: Quality, placement?: Placement, placementSteps?: Step[]}} service
+ * @param {{now: Quality, placement?: Placement, placementSteps?: Step[]}} service
  * @param {{announce: (text: string) => void}} app
  */
-export function placementCard({ after, placement, placementSteps = [] }, app) {
+export function placementCard({ now, placement, placementSteps = [] }, app) {
   /** @param {Placement["zones"][number]} zone */
   const zone = ({ name, pods, target }) => h("tr", h("th", { scope: "row" }, name), h("td", pods), h("td", target));
   /** @param {Step} step */
   const step = (step) =>
     h("li", { key: step.kind },
-      h("div.between", h("h3", TITLES[step.kind] ?? step.kind), effect(after, step)),
+      h("div.between", h("h3", TITLES[step.kind] ?? step.kind), effect(now, step)),
       h("p.muted", step.message),
       step.snippet && command(step.snippet, app));
-  // Steps that cost availability come without a placement.
+  // Steps that cost availability, or only end an overload, come without a placement.
   if (!placement) return placementSteps.length > 0 && card("Where the pods run", null, h("ul.items", placementSteps.map(step)));
   return card("Where the pods run", sentence(placement.summary),
     h("div.pair.placement",

@@ -55,7 +55,9 @@ function details(service, answer, app) {
   const failing = ({ name, tries, parked }) =>
     notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries have stopped" : ""}. Run zonewise check.`);
   const costs = serviceCosts(service, app.summary);
+  const lacksCeiling = service.problem && !service.drifted && service.category === "LeftToKubernetes";
   return [
+    lacksCeiling && !service.measured?.overloaded && notice("Planned overload.", "The hints of Kubernetes have no ceiling."),
     service.drifted && notice("Drifted.", "The stored slices differ from this decision."),
     service.mode === "Observe" && service.changes && notice("Mode Observe.", "zonewise does not apply this decision.", "info"),
     answer.failingSlices.map(failing),
@@ -67,8 +69,10 @@ function details(service, answer, app) {
     service.ifDown && h("p.hint.outage", service.ifDown.message),
     measuredLoad(service, app),
     demandCard(service, app),
+    // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
+    lacksCeiling && placementCard(service, app),
     h("div.pair", remedies(service, app), tradeOff(service, app)),
-    placementCard(service, app),
+    !lacksCeiling && placementCard(service, app),
     traffic(service),
     h("div.pair", callers(service.weights), lastDecisions(service, answer)),
   ];

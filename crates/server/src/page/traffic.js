@@ -12,11 +12,16 @@ export function traffic(service) {
     const states = service.changes ? [["now", now], ["as decided", after]] : [["now and as decided", now]];
     const suffix = service.portsDiffer ? `, port ${portList(ports)}` : "";
     const limit = 1 + service.threshold;
-    const scale = 1.08 * Math.max(limit, ...[...now.loads, ...after.loads].map((group) => group.load));
+    // The samples are those of whole pods, so they belong to no single group of ports.
+    const measured = service.portsDiffer ? [] : (service.measured?.zones ?? []);
+    const plannedLoads = [...now.loads, ...after.loads].map((group) => group.load);
+    const scale = 1.08 * Math.max(limit, ...plannedLoads, ...measured.map((zone) => 1 + zone.overload));
     const layout = after.matrix.length > FEW_ZONES ? "div.stack" : "div.pair";
     const state = ([name, routing]) => {
       const title = `Planned traffic ${name}${suffix}`;
-      const charts = h(layout, matrix(routing.matrix, title), loads(routing.loads, limit, scale));
+      const isMeasured = routing === now && measured.length > 0;
+      const bars = isMeasured ? measuredLoads(measured, service.measured.overloaded, limit, scale) : loads(routing.loads, limit, scale);
+      const charts = h(layout, matrix(routing.matrix, title), bars);
       return routing.matrix.length > 0 && h("section.card", h("div.between", h("h2", title), effect(routing)), charts);
     };
     return [h(layout, states.map(state)), regions(service.ports[index] ?? service, suffix)];
@@ -51,9 +56,30 @@ function loads(groups, limit, scale) {
       bar(load / scale));
   };
   return h("div",
-    h("h3", "Load of each endpoint"),
+    h("h3", "Planned load of each endpoint"),
     h("p.hint", `The average is 100%. The mark is the ceiling of ${share(limit)}.`),
     h("ul.loads", { style: `--ceiling: ${limit / scale}` }, groups.map(item)));
+}
+
+/**
+ * @param {{name: string, overload: number}[]} zones
+ * @param {boolean} isOverloaded false if the load is above the ceiling by no more than noise
+ * @param {number} limit the ceiling, where 1 is the average
+ * @param {number} scale the load of a full bar
+ */
+function measuredLoads(zones, isOverloaded, limit, scale) {
+  const item = ({ name, overload }) => {
+    const load = 1 + overload;
+    const isOver = isOverloaded && load > limit;
+    return h(isOver ? "li.over" : "li",
+      h("b", share(load), isOver && ", over the ceiling:"),
+      ` the busiest pod that serves ${name}`,
+      bar(load / scale));
+  };
+  return h("div",
+    h("h3", "Measured load"),
+    h("p.hint", `The average is 100%. The mark is the ceiling of ${share(limit)}.`),
+    h("ul.loads", { style: `--ceiling: ${limit / scale}` }, zones.map(item)));
 }
 
 function regions({ regions: all, inRegionShare }, suffix) {

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{Depth, Reporter, ServiceReport, ServiceRow, TrafficTable};
+use zonewise_core::report::{
+    Depth, Reporter, ServicePatch, ServiceReport, ServiceRow, TrafficTable,
+};
 use zonewise_core::settings::Settings;
 
 pub struct ReportInputs<'a> {
@@ -42,11 +44,21 @@ impl ReportInputs<'_> {
 
     /// `None` after a panic.
     pub(super) fn records(&self, service: &str) -> Option<Vec<ServiceReport>> {
+        let lasts = self.loads.is_some_and(|it| it.overload_lasts(service));
         let mut records = self.report(service, Depth::TradeOffs, |reporter| {
-            reporter.records(service)
+            if lasts {
+                reporter.records_of_lasting_overload(service)
+            } else {
+                reporter.records(service)
+            }
         })?;
         self.complete(records.iter_mut().map(|it| &mut it.row));
         Some(records)
+    }
+
+    /// `None` after a panic.
+    pub(super) fn patches(&self, service: &str) -> Option<Vec<ServicePatch>> {
+        self.report(service, Depth::Remedies, |it| it.patches(service))
     }
 
     fn complete<'r>(&self, rows: impl IntoIterator<Item = &'r mut ServiceRow>) {

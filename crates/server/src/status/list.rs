@@ -13,7 +13,7 @@ use zonewise_core::report::{Depth, Filter, ServiceRow, Sort, Totals};
 
 const DEFAULT_LIMIT: usize = 100;
 
-/// With `detail=gains` or `detail=full`, a page ends early once it exceeds either limit.
+/// With a `detail` that needs planning, a page ends early once it exceeds either limit.
 const MAX_PAGE_TIME: Duration = Duration::from_secs(2);
 const MAX_PAGE_BYTES: usize = 1 << 20;
 
@@ -135,6 +135,11 @@ impl ListQuery {
                     .iter()
                     .find(|it| is_wanted(&it.row))
                     .map(to_raw_value)
+            }
+            Detail::Patches => {
+                let patches = state.patches(&row.key())?;
+                let patch = patches.iter().find(|it| is_wanted(&it.row));
+                patch.map(to_raw_value)
             }
             Detail::Gains if row.gain.is_none() => {
                 let rows = state.inputs().rows(&row.key(), Depth::Remedies);

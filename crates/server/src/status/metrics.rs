@@ -182,8 +182,11 @@ fn encode_placement_by_service(
     let name = "zonewise_service_placement_gain_ratio";
     let mut family = encoder.encode_descriptor(name, PLACEMENT_HELP, None, MetricType::Gauge)?;
     for row in services.iter().flat_map(|service| &service.rows) {
-        if let Some(placement) = &row.placement {
-            let rise = placement.score / number(row.ready_endpoints as u64);
+        if let Some(placement) = &row.placement
+            && let Some(placed) = placement.result.in_zone_share
+            && let Some(start) = row.with_overlap().and_then(|it| it.in_zone_share)
+        {
+            let rise = placed - start;
             ConstGauge::new(rise).encode(family.encode_family(&labels(row))?)?;
         }
     }

@@ -13,7 +13,7 @@ use super::traffic::Traffic;
 use crate::controller::state::ControllerState;
 use zonewise_client::status_api::traffic::TrafficState;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{ServiceReport, TrafficTable};
+use zonewise_core::report::{ServicePatch, ServiceReport, TrafficTable};
 use zonewise_core::settings::Settings;
 
 /// How long a costly request waits for the earlier ones.
@@ -79,8 +79,13 @@ impl StatusState {
     }
 
     pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
-        let panicked = || HttpError::internal(format!("deciding for Service {service} panicked"));
-        self.inputs().records(service).ok_or_else(panicked)
+        let records = self.inputs().records(service);
+        records.ok_or_else(|| panicked(service))
+    }
+
+    pub(super) fn patches(&self, service: &str) -> Result<Vec<ServicePatch>, HttpError> {
+        let patches = self.inputs().patches(service);
+        patches.ok_or_else(|| panicked(service))
     }
 
     /// Runs costly work on another thread, one request at a time, so that the server keeps answering.
@@ -98,4 +103,8 @@ impl StatusState {
         });
         task.await.map_err(HttpError::internal)?
     }
+}
+
+fn panicked(service: &str) -> HttpError {
+    HttpError::internal(format!("deciding for Service {service} panicked"))
 }

@@ -72,6 +72,12 @@ const KEYS: &[[&str; 4]] = &[
         "The chart records them, for commands that can't read the webhook configuration",
     ],
     [
+        "zonewise.dev/part",
+        "zonewise's Deployment, pods and Service (label)",
+        "`server`",
+        "Commands find the installation by it, whatever the chart is called",
+    ],
+    [
         probe::LABEL,
         "EndpointSlice (label)",
         "a nonce",

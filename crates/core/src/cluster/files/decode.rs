@@ -17,6 +17,30 @@ pub const STANDARD_INPUT: &str = "-";
 /// The most bytes that a file may have, before and after decompression.
 pub const MAX_BYTES: u64 = 1 << 30;
 
+/// A text may have this many list items, and one more for every [`BYTES_PER_ITEM`] bytes.
+const FREE_ITEMS: usize = 500_000;
+
+/// The most compact JSON of Kubernetes' objects and of traces has 13 bytes for each comma.
+const BYTES_PER_ITEM: usize = 10;
+
+/// Refuses text such as `[0,0,…]` before it is parsed. Each value takes up to a hundred bytes of memory, however short it is.
+///
+/// # Errors
+/// If the text has too many items for its size.
+pub fn check_density(text: &[u8]) -> io::Result<()> {
+    let commas = memchr::memchr_iter(b',', text).count();
+    let is_yaml_item = |at: &usize| text.get(at + 1).is_some_and(u8::is_ascii_whitespace);
+    let dashes = memchr::memchr_iter(b'-', text).filter(is_yaml_item).count();
+    let items = commas + dashes;
+    if items > FREE_ITEMS + text.len() / BYTES_PER_ITEM {
+        return Err(invalid(format!(
+            "its {items} list items exceed the limit of {FREE_ITEMS} plus one for every {BYTES_PER_ITEM} bytes; check that \
+             this is the right file"
+        )));
+    }
+    Ok(())
+}
+
 /// The name of a file in messages.
 pub fn label(path: &Path) -> String {
     if path == Path::new(STANDARD_INPUT) {
@@ -174,6 +198,19 @@ mod tests {
         for bytes in [plain.as_bytes(), &halves] {
             assert_eq!(text(bytes, 1000), Ok(plain.clone()));
             assert_eq!(text(bytes, 999), Err(ErrorKind::InvalidData));
+        }
+    }
+
+    #[test]
+    fn only_many_tiny_items_are_too_dense() {
+        let fits = |item: &str, count| check_density(item.repeat(count).as_bytes()).is_ok();
+        assert!(fits("0,", FREE_ITEMS));
+        assert!(fits(
+            r#"{"pod":"p1","node":"n1","ip":"10.0.0.1"},"#,
+            FREE_ITEMS
+        ));
+        for item in ["0,", "{},", "- 0\n", "-\n"] {
+            assert!(!fits(item, 2 * FREE_ITEMS), "{item}");
         }
     }
 

@@ -14,6 +14,7 @@ use super::metrics::{self, PodUsage};
 use super::warning::{Problem, Warning};
 use super::{names, repair};
 use crate::cluster::loose::{Field, Loose, Shape};
+use crate::cluster::signs::{ProxiedServices, ROUTES};
 use crate::cluster::store::Resource;
 
 /// The kinds that zonewise reads, with their apiVersion.
@@ -37,6 +38,7 @@ pub(super) trait FromObject {
 pub(super) struct Contents<T> {
     pub objects: Vec<(Resource, T)>,
     pub usages: Vec<PodUsage>,
+    pub proxied: ProxiedServices,
     pub warnings: Vec<Warning>,
     /// The first data that has nothing of a Kubernetes object. In a folder, a file with only such data is no error.
     pub unrelated: Option<ContentError>,
@@ -47,6 +49,7 @@ impl<T> Default for Contents<T> {
         Self {
             objects: Vec::new(),
             usages: Vec::new(),
+            proxied: ProxiedServices::default(),
             warnings: Vec::new(),
             unrelated: None,
         }
@@ -58,7 +61,9 @@ pub(super) enum Entry<T> {
     Object(Resource, T, Box<[Warning]>),
     /// PodMetrics.
     Usage(Box<(PodUsage, Option<Warning>)>),
-    /// A known kind with another apiVersion.
+    /// The backends of an Ingress or an HTTPRoute.
+    Route(Box<ProxiedServices>),
+    /// A known kind that is misspelt, or has another apiVersion.
     Skipped(Box<Warning>),
     /// A List, or an array.
     List(Box<ItemType>, Vec<Spanned<Self>>),
@@ -168,7 +173,13 @@ impl<T: FromObject> Entry<T> {
                 Err(error) => Self::Invalid(error.to_string()),
             };
         }
-        let known = KINDS.iter().find(|it| it.1.eq_ignore_ascii_case(kind));
+        let is_in_group = |group| api_version.is_none_or(|it| group_of(it) == group);
+        if let Some((kind, ..)) = ROUTES.iter().find(|it| it.0 == kind && is_in_group(it.1)) {
+            let mut backends = ProxiedServices::default();
+            backends.add_route(kind, &others.into());
+            return Self::Route(backends.into());
+        }
+        let known = KINDS.iter().find(|it| resembles(kind, it.1));
         let Some(&(resource, known_kind, known_version)) = known else {
             return Self::Other;
         };
@@ -177,8 +188,7 @@ impl<T: FromObject> Entry<T> {
             return Self::object(resource, known_kind, others);
         }
         // Custom resources reuse the core kinds. For example, serving.knative.dev/v1 has a Service.
-        let group = api_version.split_once('/').map_or("", |(group, _)| group);
-        if group.contains('.') && resource != Resource::EndpointSlices {
+        if group_of(api_version).contains('.') && resource != Resource::EndpointSlices {
             return Self::Other;
         }
         let found = excerpt(&format!("{kind} with apiVersion {api_version}"));
@@ -213,6 +223,20 @@ impl<T: FromObject> Entry<T> {
             _ => Self::Other,
         }
     }
+}
+
+fn group_of(api_version: &str) -> &str {
+    api_version.split_once('/').map_or("", |(group, _)| group)
+}
+
+/// Whether `kind` is `known`, or a typo of it. One edit for every four letters keeps Pod from Node, and Endpoints from
+/// EndpointSlice.
+fn resembles(kind: &str, known: &str) -> bool {
+    let edits = known.len() / 4;
+    if kind.len().abs_diff(known.len()) > edits {
+        return false;
+    }
+    kind == known || strsim::osa_distance(&kind.to_lowercase(), &known.to_lowercase()) <= edits
 }
 
 /// Whether a list with this kind of items is meant for objects that zonewise reads.
@@ -282,6 +306,7 @@ impl<T: FromObject> Contents<T> {
                 self.usages.push(read.0);
                 self.warnings.extend(read.1);
             }
+            Entry::Route(backends) => self.proxied.extend(*backends),
             Entry::Skipped(warning) => self.warnings.push(*warning),
             Entry::List(list, items) => {
                 for (index, item) in items.into_iter().enumerate() {

@@ -10,6 +10,7 @@ use super::reader::{FolderRules, Reading, Skipped};
 use super::warning::{ObjectName, Problem, Warning};
 use super::{Objects, metrics, names};
 use crate::cluster::sampling::{Sampling, SteadySlice};
+use crate::cluster::signs::ProxiedServices;
 use crate::cluster::store::Resource;
 
 /// What a set of files says about a cluster.
@@ -20,6 +21,8 @@ pub struct Input {
     pub objects: Objects,
     /// The samples of the PodMetrics; `None` if the files have none.
     pub sampling: Option<Sampling>,
+    /// The Services whose pods get traffic straight from a proxy or a load balancer.
+    pub proxied: ProxiedServices,
     /// What is missing or doubtful.
     pub warnings: Vec<Warning>,
     /// The parts of folders that were not used.
@@ -87,8 +90,13 @@ impl Input {
         });
         let mut objects = Objects::default();
         objects.add(unique);
+        let mut proxied = reading.proxied.in_namespace(namespace);
+        for service in &objects.services {
+            proxied.add_service(service);
+        }
         let slices = objects.slices.iter().filter_map(SteadySlice::read);
         Self {
+            proxied,
             sampling: metrics::sampling(reading.usages, namespace, slices),
             objects,
             warnings,

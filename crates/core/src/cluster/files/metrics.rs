@@ -8,9 +8,11 @@ use serde_json::Value;
 
 use super::error::excerpt;
 use super::warning::{Problem, Warning};
-use crate::cluster::pod_metrics::{self, IDLE_CORES};
-use crate::cluster::samples::{Sample, Samples};
+use crate::cluster::pod_id::PodId;
+use crate::cluster::pod_metrics::{self, Usages};
+use crate::cluster::samples::Sample;
 use crate::cluster::sampling::{Sampling, SteadySlice};
+use crate::cluster::signs::PodSign;
 use crate::cluster::wire::{PodMetrics, Wire};
 
 type Item = PodMetrics<Box<str>>;
@@ -28,6 +30,7 @@ pub(super) fn is_version(api_version: &str) -> bool {
 pub(super) struct PodUsage {
     namespace: Option<Box<str>>,
     sample: Option<Sample>,
+    signs: Vec<(PodId, PodSign)>,
 }
 
 impl PodUsage {
@@ -43,7 +46,12 @@ impl PodUsage {
             Warning::new(Problem::BadMetrics, excerpt(name.trim_start_matches('/')))
         });
         let namespace = namespace.filter(|it| !it.is_empty()).map(Box::from);
-        (Self { namespace, sample }, warning)
+        let usage = Self {
+            namespace,
+            sample,
+            signs: PodSign::read(object),
+        };
+        (usage, warning)
     }
 }
 
@@ -55,12 +63,14 @@ pub(super) fn sampling(
 ) -> Option<Sampling> {
     let ends = usages.iter().map(|it| it.sample.as_ref().map(|it| it.to));
     let now = ends.max()?.unwrap_or(Timestamp::UNIX_EPOCH);
-    let mut samples: BTreeMap<Box<str>, Vec<Sample>> = BTreeMap::new();
+    let mut found: BTreeMap<Box<str>, Usages> = BTreeMap::new();
     for usage in usages {
         let namespace = usage.namespace.unwrap_or_else(|| default_namespace.into());
-        samples.entry(namespace).or_default().extend(usage.sample);
+        let usages = found.entry(namespace).or_default();
+        usages.samples.extend(usage.sample);
+        usages.signs.extend(usage.signs);
     }
-    let samples = samples.into_iter();
-    let samples = samples.map(|(namespace, all)| (namespace, Samples::new(all, IDLE_CORES)));
+    let samples = found.into_iter();
+    let samples = samples.map(|(namespace, usages)| (namespace, usages.into()));
     Some(Sampling::new(samples.collect(), now, slices))
 }

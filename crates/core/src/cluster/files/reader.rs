@@ -10,6 +10,7 @@ use super::json::{self, JsonError};
 use super::metrics::PodUsage;
 use super::warning::{Problem, Warning};
 use super::{decode, transcript, yaml};
+use crate::cluster::signs::ProxiedServices;
 use crate::cluster::store::Resource;
 use crate::words::{count, short_list};
 
@@ -57,6 +58,7 @@ pub(super) struct Reading<T> {
     /// Of two objects with the same name, the later one counts.
     pub objects: ObjectsByFile<T>,
     pub usages: Vec<PodUsage>,
+    pub proxied: ProxiedServices,
     pub warnings: Vec<Warning>,
     pub skipped: Skipped,
     broken: Vec<FileError>,
@@ -104,6 +106,7 @@ impl<T: FromObject> Reading<T> {
         Self {
             objects: Vec::new(),
             usages: Vec::new(),
+            proxied: ProxiedServices::default(),
             warnings: Vec::new(),
             skipped: Skipped::default(),
             broken: Vec::new(),
@@ -117,6 +120,7 @@ impl<T: FromObject> Reading<T> {
     fn add(&mut self, contents: Contents<T>) {
         self.objects.push(contents.objects);
         self.usages.extend(contents.usages);
+        self.proxied.extend(contents.proxied);
         self.warnings.extend(contents.warnings);
     }
 
@@ -133,6 +137,7 @@ impl<T: FromObject> Reading<T> {
             let contents = read_file(&file).and_then(|contents| {
                 let is_used = !contents.objects.is_empty()
                     || !contents.usages.is_empty()
+                    || !contents.proxied.is_empty()
                     || !contents.warnings.is_empty();
                 is_used.then(|| only_objects(contents, &file)).transpose()
             });
@@ -209,6 +214,7 @@ pub(super) fn read_bytes<T: FromObject>(
     path: &Path,
     bytes: Vec<u8>,
 ) -> Result<Contents<T>, FileError> {
+    decode::check_density(&bytes).map_err(|source| unreadable(path, source))?;
     let contents = transcript::documents(bytes).and_then(|text| parse(&text, array_kind(path)));
     contents.map_err(|error| error.in_file(path))
 }

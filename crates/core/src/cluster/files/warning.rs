@@ -15,7 +15,7 @@ use crate::words::short_list;
 pub enum Problem {
     /// A file in a folder can't be read.
     BrokenFile,
-    /// An object has a known kind, but another apiVersion.
+    /// An object has a known kind, but misspelt or with another apiVersion.
     OtherVersion,
     /// The input has no Nodes.
     NoNodes,

@@ -15,6 +15,8 @@ use crate::cluster::wire::Metadata;
 pub(crate) enum Bypass {
     /// A load balancer sends to the pods' addresses.
     PodTargets,
+    /// The proxy of a route of this kind may send to the pods' addresses.
+    Route(&'static str),
     /// `externalTrafficPolicy: Local`.
     ExternalLocal,
     /// `internalTrafficPolicy: Local`.

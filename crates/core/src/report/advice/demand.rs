@@ -1,46 +1,29 @@
 //! The demands that advice must hold under: each zone's share of the traffic, by a source other than the weights.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
+use super::judge::{Results, Source};
 use crate::cluster::byte_rates::ServiceRate;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::cluster::store::MeasuredCapacity;
 use crate::decide::is_ignored;
-use crate::decide::traffic::{by_port, quality};
-use crate::load::{Fit, MARGIN, suggested_weights};
+use crate::decide::traffic::{PortTraffic, by_port, quality};
+use crate::load::{Fit, suggested_weights};
 use crate::planner::capacity::Exclusion;
-use crate::planner::counts::ROUNDING;
-use crate::planner::counts::ratio;
+use crate::planner::counts::{ROUNDING, ratio};
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
 use crate::report::dry_run::DryRun;
-use crate::report::figures::{ServiceFigures, shares_differ};
+use crate::report::figures::shares_differ;
+
+/// Pods with less than this fraction of the average load do little work.
+const LITTLE_WORK: f64 = 0.5;
 
 /// With less of the bytes from known zones, the others could reverse the advice.
 pub(super) const MIN_COVERAGE: f64 = 0.8;
-
-/// Where the shares of a demand come from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
-    /// The pods' load.
-    Load,
-    /// The clients' bytes.
-    Bytes,
-    /// The capacity without tainted nodes.
-    Untainted,
-    /// The capacity with the control plane. Where the Service's own pods run, its clients can run too.
-    ControlPlane,
-    /// The weights without the cordoned zones.
-    Uncordoned,
-}
-
-impl Source {
-    pub fn is_measured(self) -> bool {
-        matches!(self, Self::Load | Self::Bytes)
-    }
-}
 
 #[derive(Clone)]
 pub(super) struct Demand {
@@ -49,12 +32,11 @@ pub(super) struct Demand {
     capacity: Arc<MeasuredCapacity>,
     /// In zone order. They add up to 1.
     pub shares: Vec<f64>,
-    /// The result of the decided hints.
+    /// The results of the stored and of the decided hints.
+    pub now: Option<Quality>,
     pub decided: Option<Quality>,
     /// Whether the Service's weights are clearly other.
     pub differs: bool,
-    /// Whether it is one sample that agrees with the weights. That is too weak to speak against the plan's advice.
-    pub confirms_plan: bool,
 }
 
 impl Demand {
@@ -68,60 +50,25 @@ impl Demand {
             source,
             capacity: capacity.clone(),
             shares,
+            now: None,
             decided: None,
             differs: false,
-            confirms_plan: false,
         };
         let planned = (&**run.snapshot.capacity(), &*run.weights());
         demand.differs = shares_differ(planned, (capacity, &demand.millionths()));
         let mut decided = run.after.clone();
         decided.retain(|slice| !is_ignored(slice, run.settings));
+        demand.now = demand.outcome(run, &run.before);
         demand.decided = demand.outcome(run, &decided);
         demand
     }
 
-    /// Nothing if the load says nothing about the present zones. `now` has the figures of the stored hints.
-    ///
-    /// A pod at its CPU limit hides demand. Say the only pod of zone a should carry three times the mean, and carries twice.
-    /// Its zone then reads as 24 % and not as 33 %. So the first demand keeps the weight of such a zone, and the second is as
-    /// measured.
-    pub fn of_load(
-        run: &DryRun<'_>,
-        fit: &Fit,
-        now: &ServiceFigures,
-        is_one_sample: bool,
-    ) -> Vec<Self> {
+    /// `None` if the load says nothing about the present zones.
+    pub fn of_load(run: &DryRun<'_>, fit: &Fit) -> Option<Self> {
         let capacity = run.snapshot.capacity();
-        if fit.weights(capacity).is_none() {
-            return Vec::new();
-        }
-        let measured: Vec<f64> = fit.zones.iter().map(|zone| zone.share).collect();
-        let planned = fractions(&now.weights);
-        let limit = run.threshold().as_fraction() + MARGIN;
-        let is_capped = |zone: &usize| {
-            let overload = fit.zones[*zone].overload;
-            let mut expected = now.ports.iter().map(|it| it.traffic.overload[*zone]);
-            overload > limit
-                && measured[*zone] < planned[*zone]
-                && expected.any(|it| it > Some(overload))
-        };
-        let capped: Vec<usize> = (0..measured.len()).filter(is_capped).collect();
-        let rest = |shares: &[f64]| 1.0 - capped.iter().map(|zone| shares[*zone]).sum::<f64>();
-        let raised = (!capped.is_empty()).then(|| {
-            let scale = rest(&planned) / rest(&measured);
-            let mut raised: Vec<f64> = measured.iter().map(|share| share * scale).collect();
-            for zone in &capped {
-                raised[*zone] = planned[*zone];
-            }
-            raised
-        });
-        let all = raised.into_iter().chain([measured]);
-        let all = all.map(|shares| Self::new(run, Source::Load, capacity, shares));
-        all.map(|it| Self {
-            confirms_plan: is_one_sample && !it.differs,
-            ..it
-        })
-        .collect()
+        fit.weights(capacity)?;
+        let shares = fit.zones.iter().map(|zone| zone.share);
+        Some(Self::new(run, Source::Load, capacity, shares.collect()))
     }
 
     /// The demands if clients run on other nodes than the counted ones. Each differs from the weights.
@@ -161,11 +108,45 @@ impl Demand {
         shares.map(|share| (share * 1e6).round() as u64).collect()
     }
 
-    /// The result of the hints in `slices` under this demand.
-    pub fn outcome(&self, run: &DryRun<'_>, slices: &[Arc<SliceRecord>]) -> Option<Quality> {
+    fn traffic(&self, run: &DryRun<'_>, slices: &[Arc<SliceRecord>]) -> Vec<PortTraffic> {
         let snapshot = run.snapshot.with_capacity(self.capacity.clone());
         let slices: Vec<&SliceRecord> = slices.iter().map(|slice| &**slice).collect();
-        quality(&by_port(&snapshot, &slices, &self.millionths()))
+        by_port(&snapshot, &slices, &self.millionths())
+    }
+
+    /// The result of the hints in `slices` under this demand.
+    pub fn outcome(&self, run: &DryRun<'_>, slices: &[Arc<SliceRecord>]) -> Option<Quality> {
+        quality(&self.traffic(run, slices))
+    }
+
+    /// This demand's row of the table for the `changed` hints.
+    pub fn results(&self, run: &DryRun<'_>, changed: &[Arc<SliceRecord>]) -> Option<Results> {
+        let decided = self.decided?;
+        Some(Results {
+            // Stored node hints have no figures.
+            now: self.now.unwrap_or(decided),
+            decided,
+            changed: self.outcome(run, changed)?,
+        })
+    }
+
+    /// Whether the `changed` hints send more traffic to a zone whose pods do little work today. Those pods may be failing.
+    pub fn burdens_idle_pods(&self, run: &DryRun<'_>, changed: &[Arc<SliceRecord>]) -> bool {
+        let stored = self.traffic(run, &run.before);
+        let changed = self.traffic(run, changed);
+        for (stored, changed) in stored.iter().zip(&changed) {
+            for zone in 0..self.shares.len() {
+                let pods = stored.endpoints.iter().filter(|it| it.zone == Some(zone));
+                let even_share = ratio(pods.count() as u64, stored.endpoints.len() as u64);
+                let received = stored.received(&self.shares, zone);
+                if received < LITTLE_WORK * even_share
+                    && changed.received(&self.shares, zone) > received + ROUNDING
+                {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     /// The value for `zonewise.dev/zone-weights`.
@@ -219,8 +200,16 @@ pub(super) fn nodes_left_out(run: &DryRun<'_>, cause: Exclusion) -> Vec<NameHash
     nodes
 }
 
-pub(super) fn is_overload(run: &DryRun<'_>, result: Quality) -> bool {
-    result.worst_overload > run.threshold().as_fraction() + MARGIN + ROUNDING
+/// Whether each counted node has one ready pod that is named as in a DaemonSet. With one node in each zone, any even spread looks so.
+pub(super) fn is_on_every_node(run: &DryRun<'_>) -> bool {
+    let zones = &run.snapshot.capacity().capacity.zones;
+    let all_nodes: usize = zones.iter().map(|zone| zone.nodes as usize).sum();
+    if all_nodes <= zones.len() || ready(run).count() != all_nodes {
+        return false;
+    }
+    let daemons = ready(run).filter(|it| it.pod.is_some_and(PodId::may_be_daemon));
+    let nodes: HashSet<_> = daemons.filter_map(|it| it.node).collect();
+    nodes.len() == all_nodes
 }
 
 /// Whether every ready pod is named as in a StatefulSet.

@@ -2,7 +2,9 @@
 //! changes a decision. To add a kind, add its entry to [`RULES`].
 
 use super::Advice;
-use super::demand::{Source, is_overload, is_stateful, nodes_left_out, ready};
+use super::demand::{is_on_every_node, is_stateful, nodes_left_out, ready};
+use super::judge::{Source, Verdict, is_overload};
+use super::steps::LOOP_VALUES;
 use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
@@ -14,7 +16,8 @@ use crate::planner::reason::Reason;
 use crate::report::command::quoted;
 use crate::report::node_notes::{self, isolation, tainted_share, weights, zone_names};
 use crate::report::{notes, split};
-use crate::words::{busiest, share, short_list};
+use crate::settings::WeightsFrom;
+use crate::words::{busiest, count, share, short_list};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Severity {
@@ -28,7 +31,7 @@ pub(super) enum Severity {
     Bypass,
     /// It accompanies the advice.
     Doubt,
-    /// It accompanies only a remedy that is not advised, so lists omit it.
+    /// It accompanies one remedy, so the list of all Services omits it.
     Caveat,
     /// Only full records have it.
     Note,
@@ -77,6 +80,7 @@ pub(super) fn severity(code: &str) -> Option<Severity> {
 }
 
 pub(super) const FAILING_ZONE: &str = "FailingZone";
+pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
 const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels";
 
@@ -88,7 +92,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocks, "NoZones", "the nodes are not in two zones", |it| node_notes::without_zones(it.run.cluster, it.run.snapshot.capacity())),
     rule(Blocks, "InvalidAnnotation", "an annotation is invalid", invalid_annotation),
     rule(Blocks, "IstioMesh", "Istio ignores hints", |it| is_in_istio_mesh(it).then(|| {
-        "The Namespace is in an Istio mesh, whose proxies ignore hints, so the figures hold only for clients outside the mesh. \
+        "The pods are in an Istio mesh, whose proxies ignore hints, so the figures hold only for clients outside the mesh. \
          For clients in the mesh, use Istio's locality load balancing.".into()
     })),
     rule(Blocks, "BothPoliciesLocal", "both traffic policies are Local", |it| has_both_local(it).then(|| {
@@ -113,6 +117,13 @@ pub(super) static RULES: &[Rule] = {
             "All ready pods are in one zone, so no hint can keep the traffic of other zones in them.".into()
         }))
     },
+    Rule {
+        withholds: |it| it.change.pods.is_some(),
+        ..rule(Doubt, "DaemonSet", "one pod on each node: see PreferSameNode", |it| is_daemon_set(it).then(|| {
+            "One pod runs on each node, as in a DaemonSet, so the pods can't move. If clients may use the pod on their own \
+             node, trafficDistribution: PreferSameNode or internalTrafficPolicy: Local keeps their traffic there.".into()
+        }))
+    },
     rule(Doubt, "HighThreshold", "the threshold is 200% or more", high_threshold),
     rule(Objects, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
     rule(Objects, "PodsOnControlPlane", CONTROL_PLANE, |it| on_control_plane(it, &under(it, Source::ControlPlane, "With those nodes counted")?)),
@@ -125,6 +136,13 @@ pub(super) static RULES: &[Rule] = {
     ))),
     rule(Severity::Bypass, "PodTargets", "the load balancer targets pods", |it| bypasses(it, &Bypass::PodTargets,
         "A load balancer sends traffic straight to the pods, and ignores hints. The figures hold only for clients in the cluster.")),
+    rule(Severity::Bypass, "RouteBackend", "the proxy of an Ingress or HTTPRoute may pick pods itself", |it| match it.bypass.as_ref()? {
+        Bypass::Route(kind) => Some(format!(
+            "An {kind} sends to this Service, and most proxies pick its pods themselves. The figures hold only for clients of \
+             the cluster IP."
+        )),
+        _ => None,
+    }),
     rule(Severity::Bypass, "ExternalPolicyLocal", "external traffic stays on its node", |it| bypasses(it, &Bypass::ExternalLocal,
         "externalTrafficPolicy is Local, so traffic through the load balancer or a node port stays on its node and gains \
          nothing from hints. The figures hold only for clients in the cluster.")),
@@ -145,17 +163,18 @@ pub(super) static RULES: &[Rule] = {
         "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: at the opt-in, and whenever \
          pods or nodes change. Use hints only if clients can lose their session.".into()
     })),
-    rule(Caveat, "UnmeasuredThreshold", "no measurement supports a higher threshold", |it| {
-        it.of(&[Kind::Threshold]).find(|threshold| !it.is_advised(threshold)).map(|_| {
+    rule(Caveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", |it| {
+        it.of(Kind::Threshold).filter(|threshold| !it.is_advised(threshold)).map(|_| {
             "A higher threshold is not advised without measurements by the leader, or bytes by client zone. Its figures are \
              planned, and the true load can be much higher.".into()
         })
     }),
-    rule(Note, "Planned", "", |it| (it.measured().is_none() && it.has_advice()).then(|| {
+    rule(Caveat, "LoopOff", "the load loop is off: set the chart values measureLoad=true,weightsFrom=auto", loop_off),
+    rule(Note, "Planned", "", |it| (it.measured().is_empty() && it.has_advice()).then(|| {
         "The figures of this advice are planned: no measurement shows which zones send the traffic.".into()
     })),
     rule(Note, "WindowsNodes", "", |it| {
-        let by_capacity = it.current.and(it.run.params.as_ref())?.zone_weights.is_none();
+        let by_capacity = it.ready > 0 && it.run.is_proxied() && it.run.params.as_ref()?.zone_weights.is_none();
         node_notes::about_windows(it.run.snapshot.capacity()).filter(|_| by_capacity)
     }),
     rule(Note, "Unsettled", "", |it| notes::unsettled(it.run)),
@@ -169,9 +188,39 @@ pub(super) static RULES: &[Rule] = {
     ]
 };
 
-/// By the labels that enable sidecar injection or ambient mode. `istio-injection` overrides `istio.io/rev`.
+pub(super) fn is_daemon_set(advice: &Advice<'_>) -> bool {
+    advice.signs.is_daemon_set || is_on_every_node(advice.run)
+}
+
+/// Only an installation has an own Service. Without one, the settings do not show whether the loop will run.
+fn loop_off(advice: &Advice<'_>) -> Option<String> {
+    let settings = advice.run.settings;
+    if settings.own_service.is_none() || settings.weights_from == WeightsFrom::Load {
+        return None;
+    }
+    advice.of(Kind::Overlap)?;
+    Some(format!(
+        "The load loop of this installation is off, so nothing corrects an overload that the weights miss. To turn it on, set \
+         the chart values {LOOP_VALUES}."
+    ))
+}
+
+pub(super) fn overloaded_region(advice: &Advice<'_>) -> Option<String> {
+    let region = advice.overloaded_region.as_ref()?;
+    Some(format!(
+        "Region {} has {}, with {:.1} times the average load of all pods.",
+        region.name,
+        count(region.endpoints as usize, "ready pod"),
+        region.average()?
+    ))
+}
+
+/// By the pods' sidecars, or by the labels that enable injection or ambient mode. `istio-injection` overrides `istio.io/rev`.
 fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
     const INJECTION: &str = "istio-injection";
+    if advice.signs.has_sidecars {
+        return true;
+    }
     let run = advice.run;
     let labels = run.cluster.namespace_labels(split(run.service).0);
     labels.is_some_and(|labels| {
@@ -185,7 +234,7 @@ fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
 /// A Service that is opted in has this as the reason of its decision.
 fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     let lacks_opt_in = advice.run.may_opt_in() && advice.overlap.is_none();
-    let trial = &advice.judge.as_ref().filter(|_| lacks_opt_in)?.trial;
+    let trial = &advice.proposer.as_ref().filter(|_| lacks_opt_in)?.trial;
     let opted_in = trial.with_annotations(|it| it.heuristic = Some(Ok(Heuristic::Overlap)));
     let reason = opted_in.policy().obstacle()?;
     matches!(reason, Reason::InvalidAnnotation { .. })
@@ -229,20 +278,32 @@ fn pods_in_cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     })
 }
 
-/// An overloaded Service has steps of its own.
 fn measured_demand(advice: &Advice<'_>) -> Option<String> {
-    let mut objections = advice.objections.iter().filter(|_| !advice.is_overloaded);
-    let (kind, _, result) = objections.find(|(_, source, _)| source.is_measured())?;
-    let change = match kind {
-        Kind::Overlap => "Overlap",
-        Kind::Threshold => "a higher threshold",
-        _ => "pods placed by the weights",
-    };
-    Some(format!(
-        "The measured demand differs from the weights. Under it, {change} would give {}. To correct the weights, list the \
-         calling Services in {CALLERS}.",
-        figures(*result)
-    ))
+    for suggestion in &advice.rejected {
+        let Verdict::Rejected(source, result) = suggestion.verdict else {
+            continue;
+        };
+        let change = match suggestion.kind {
+            Kind::Overlap => "Overlap",
+            Kind::Threshold => "a higher threshold",
+            _ => "other pods",
+        };
+        // The load of one window is too little for a figure.
+        let fact = match source {
+            Source::Bytes => format!(
+                "The clients' bytes differ from the weights. Under them, {change} would give {}.",
+                figures(result)
+            ),
+            Source::Load => format!(
+                "The pods' load differs from the weights, so the planned result of {change} is in doubt."
+            ),
+            _ => continue,
+        };
+        return Some(format!(
+            "{fact} To correct the weights, list the calling Services in {CALLERS}."
+        ));
+    }
+    None
 }
 
 fn on_control_plane(advice: &Advice<'_>, figures: &str) -> Option<String> {
@@ -272,12 +333,10 @@ fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     let decided = advice
         .demand_of(Source::Uncordoned)
         .and_then(|it| it.decided);
-    let is_harmful =
-        advice.judge.is_some() && decided.is_some_and(|it| is_overload(advice.run, it));
-    let objects = advice
-        .objections
-        .iter()
-        .any(|it| it.1 == Source::Uncordoned);
+    let is_harmful = advice.proposer.is_some()
+        && decided.is_some_and(|it| is_overload(it.worst_overload, advice.run.threshold()));
+    let mut rejected = advice.rejected.iter();
+    let objects = rejected.any(|it| matches!(it.verdict, Verdict::Rejected(Source::Uncordoned, _)));
     let capacity = advice.run.snapshot.capacity();
     let zones = &capacity.facts.cordoned_zones;
     ((is_harmful || objects) && pods_in_cordoned_zone(advice).is_none()).then(|| {
@@ -295,7 +354,7 @@ fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
 fn under(advice: &Advice<'_>, source: Source, condition: &str) -> Option<String> {
     let demand = advice.demand_of(source)?;
     let overlap = advice.overlap.as_ref();
-    let overlap = overlap.and_then(|it| demand.outcome(advice.run, &it.planned.slices));
+    let overlap = overlap.and_then(|it| demand.outcome(advice.run, &it.hints.slices));
     let overlap = overlap.map(|it| {
         format!(
             "; Overlap, planned with the present settings, would give {}",

@@ -7,11 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use super::Advice;
 use super::demand::{Clients, MIN_COVERAGE};
-use super::findings::Severity;
+use super::findings::{self, Severity};
+use super::steps::{LEARNING, Step, WEIGHTS_FROM_LOAD};
 use super::suggestion::{CONSTRAINT, Change, Kind, MAX_LISTED_ZONES, Pods, Suggestion};
 use crate::advice::remedy::TradeOff;
 use crate::decide::traffic::label;
 use crate::planner::counts::ratio;
+use crate::planner::keep::Quality;
 use crate::report::Keyword;
 use crate::report::figures::QualityReport;
 use crate::words::{self, share};
@@ -86,19 +88,33 @@ pub struct Gain {
     /// Unknown if Overlap would set no hints, or if a doubt withholds the advice.
     #[serde(flatten)]
     pub overlap: QualityReport,
-    /// The added in-zone share times the ready endpoints. With 10 endpoints, a rise from 40% to 90% scores 5.
+    /// The rise of the in-zone share from now, times the ready endpoints. With 10 endpoints, a rise from 40% to 90% scores 5.
     /// 0 without a `command`.
     pub score: f64,
     /// The shell command that selects Overlap. `None` if the Service opts out or would not gain. To gain, it must
-    /// keep more traffic in its zone, or its busiest endpoint must drop under the ceiling. It lets the weights
-    /// follow the load, or sets `zone-weights` if the clients' bytes need them.
+    /// keep more traffic in its zone than with the decided hints, and no less than now.
     pub command: Option<String>,
 }
 
-/// A step that ends a measured overload, keeps a busy zone's traffic there, or lets the weights follow the load.
+/// Values by their keys. `None` removes the annotation.
+pub type AnnotationValues = BTreeMap<String, Option<String>>;
+
+/// A change of annotations.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PatchStep {
+    /// The annotations to set or remove.
+    pub annotations: AnnotationValues,
+    /// The planned result; unknown if the step answers a measurement.
+    #[serde(flatten)]
+    pub result: QualityReport,
+}
+
+/// A step against a measured overload, or one that lets the weights follow the load.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct LoadRemedy {
     /// `Decision`, `Learning`, `WeightsFromLoad`, `Callers`, `Pods`, `ZoneWeights` or `Overlap`.
+    #[serde(flatten, with = "kind_keys")]
     pub kind: Keyword,
     /// The step, as sentences.
     pub message: String,
@@ -107,6 +123,43 @@ pub struct LoadRemedy {
     /// The result under the measured demand, if that is known.
     #[serde(flatten)]
     pub result: QualityReport,
+}
+
+impl LoadRemedy {
+    /// Whether `result` holds only if the measured load is the demand of the zones, and follows the hints.
+    pub fn is_conditional(&self) -> bool {
+        kind_keys::is_conditional(&self.kind)
+    }
+}
+
+/// Writes the JSON key `conditional` beside `kind`. The released struct can't get a field for it.
+mod kind_keys {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::{Keyword, LEARNING, WEIGHTS_FROM_LOAD};
+
+    #[derive(Serialize, Deserialize)]
+    struct Keys {
+        kind: Keyword,
+        #[serde(skip_deserializing)]
+        conditional: bool,
+    }
+
+    pub fn is_conditional(kind: &str) -> bool {
+        kind == LEARNING || kind == WEIGHTS_FROM_LOAD
+    }
+
+    pub fn serialize<S: Serializer>(kind: &Keyword, serializer: S) -> Result<S::Ok, S::Error> {
+        let keys = Keys {
+            kind: kind.clone(),
+            conditional: is_conditional(kind),
+        };
+        keys.serialize(serializer)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Keyword, D::Error> {
+        Ok(Keys::deserialize(deserializer)?.kind)
+    }
 }
 
 /// What the same number of pods would give if they were placed by the weights.
@@ -120,7 +173,7 @@ pub struct Placement {
     pub result: QualityReport,
     /// Whether the result also needs the command of the Service's [`Gain`].
     pub needs_overlap: bool,
-    /// The in-zone share that this adds to the Service's [`Gain`], times the ready endpoints.
+    /// The in-zone share that this adds to the Service's [`Gain`], or else to today's, times the ready endpoints.
     pub score: f64,
     /// The same in a few words: `moving pods from 4/1/1 to 2/2/2 per zone would keep 100% in zone`.
     pub summary: Box<str>,
@@ -165,7 +218,7 @@ pub struct DemandReport {
     pub now: QualityReport,
     /// With the decided hints.
     pub after: QualityReport,
-    /// With Overlap and the present weights. Unknown if the Service's gain has no command.
+    /// With Overlap and the present weights. Unknown unless that beats the decision by the weights.
     pub with_overlap: QualityReport,
     /// What the figures leave out, as sentences; may be empty.
     pub message: String,
@@ -197,20 +250,67 @@ pub struct DoubtReport {
     pub withholds_advice: bool,
 }
 
+impl DoubtReport {
+    pub(in crate::report) fn is_about_failing_zone(&self) -> bool {
+        self.kind == findings::FAILING_ZONE
+    }
+
+    pub(in crate::report) fn is_about_bypass(&self) -> bool {
+        findings::severity(&self.kind) == Some(Severity::Bypass)
+    }
+
+    /// Whether it only explains why the remedy with a higher threshold is not advised.
+    pub fn is_about_threshold(&self) -> bool {
+        self.kind == findings::UNMEASURED_THRESHOLD
+    }
+}
+
 impl Advice<'_> {
     pub fn gain(&self) -> Gain {
-        let command = self.listed().and_then(|it| it.change.command(self.run));
-        let outcome = self.listed().map(|it| it.outcome);
-        let rise = outcome.zip(self.current);
+        let Some(listed) = self.listed() else {
+            return Gain {
+                overlap: self.with_overlap().into(),
+                ..Gain::default()
+            };
+        };
         Gain {
-            overlap: outcome.or_else(|| self.with_overlap()).into(),
-            score: rise.map_or(0.0, |(to, from)| self.score(to.in_zone - from.in_zone)),
-            command,
+            overlap: Some(listed.result()).into(),
+            score: self.score(listed.planned.now, listed.result()),
+            command: listed.change.command(self.run),
         }
     }
 
-    fn score(&self, rise: f64) -> f64 {
-        rise * ratio(self.ready as u64, 1)
+    /// The result with Overlap, even if that is no gain.
+    fn with_overlap(&self) -> Option<Quality> {
+        let proposer = self.trusted_proposer()?;
+        if proposer.uses_overlap() && self.run.overall.reason.is_none() {
+            return Some(proposer.decided);
+        }
+        let overlap = self.overlap.as_ref().filter(|it| !it.is_rejected());
+        overlap.map(Suggestion::result)
+    }
+
+    fn score(&self, from: Quality, to: Quality) -> f64 {
+        (to.in_zone - from.in_zone).max(0.0) * ratio(self.ready as u64, 1)
+    }
+
+    /// The gain. Without one, and if the Service `has_problem`, the change of annotations that answers it.
+    pub fn patch_step(&self, has_problem: bool) -> Option<PatchStep> {
+        let (change, result) = match self.of(Kind::Overlap) {
+            Some(overlap) if has_problem || self.listed().is_some() => {
+                (&overlap.change, Some(overlap.result()))
+            }
+            _ => {
+                let step = self.steps.iter().find(|it| it.kind == WEIGHTS_FROM_LOAD)?;
+                (&step.change, None)
+            }
+        };
+        let annotations = change.annotations(self.run).into_iter();
+        let step = PatchStep {
+            annotations: annotations.map(|(key, it)| (key.to_owned(), it)).collect(),
+            result: result.into(),
+        };
+        (!step.annotations.is_empty()).then_some(step)
     }
 
     pub fn placement(&self) -> Option<Placement> {
@@ -227,12 +327,13 @@ impl Advice<'_> {
         });
         // A summary such as 0/0/2 needs every zone.
         let is_shown = |it: &ZonePods| from.len() <= MAX_LISTED_ZONES || it.pods + it.target > 0;
+        let start = self.listed().map_or(moved.planned.now, Suggestion::result);
         Some(Placement {
             zones: zones.filter(is_shown).collect(),
-            result: Some(moved.outcome).into(),
+            result: Some(moved.result()).into(),
             needs_overlap: moved.change.opt_in.is_some(),
-            score: self.score(moved.outcome.in_zone - self.before_moving()?.in_zone),
-            summary: moved.brief(false).into(),
+            score: self.score(start, moved.result()),
+            summary: moved.summary().into(),
         })
     }
 
@@ -253,7 +354,8 @@ impl Advice<'_> {
 
     pub fn remedies(&self) -> Vec<RemedyReport> {
         let remedy = |it: &Suggestion| {
-            let (in_zone_share, worst_overload) = (it.outcome.in_zone, it.outcome.worst_overload);
+            let in_zone_share = it.result().in_zone;
+            let worst_overload = it.result().worst_overload;
             let command = it.change.command(self.run);
             Some(match (&it.change.pods, it.change.threshold) {
                 (Some(Pods::Add(more)), _) => self.endpoints(more, it),
@@ -281,14 +383,14 @@ impl Advice<'_> {
             let sums = zones.map(|(index, zone)| (zone.name.clone(), sum(index)));
             sums.filter(|(_, more)| *more > 0).collect()
         };
-        let port_sets = self.judge.iter().flat_map(|it| it.trial.port_sets());
+        let port_sets = self.proposer.iter().flat_map(|it| it.trial.port_sets());
         let behind = port_sets.zip(more.chunks(1)).filter(|_| more.len() > 1);
         let behind = behind.map(|(slice, more)| EndpointsBehind {
             ports: slice.ports.iter().map(label).collect(),
             zones: in_zones(more),
         });
         RemedyReport::Endpoints {
-            result: (more.len() == 1).then_some(suggestion.outcome).into(),
+            result: (more.len() == 1).then_some(suggestion.result()).into(),
             endpoints: more.iter().flatten().sum(),
             zones: in_zones(more),
             behind: behind.filter(|it| !it.zones.is_empty()).collect(),
@@ -310,32 +412,28 @@ impl Advice<'_> {
     }
 
     pub fn placement_steps(&self) -> Vec<PlacementStep> {
-        let steps = self.of(&[Kind::Move, Kind::Spread]);
+        let steps = self.of(Kind::Move).into_iter().chain(self.of(Kind::Spread));
         let steps = steps.map(|it| PlacementStep {
             kind: <&str>::from(it.kind).into(),
-            message: it.sentence(self.run),
+            message: it.instructions(self.run),
             snippet: (it.kind == Kind::Spread).then(|| CONSTRAINT.to_owned()),
-            result: Some(it.outcome).into(),
+            result: Some(it.result()).into(),
         });
         steps.collect()
     }
 
     pub fn load_remedies(&self) -> Vec<LoadRemedy> {
-        let is_by_bytes = |it: &Suggestion| it.kind == Kind::ZoneWeights && !self.is_overloaded;
-        let steps = self.of(&Kind::BY_LOAD).filter(|it| !is_by_bytes(it));
-        steps.map(|it| self.load_remedy(it)).collect()
+        self.steps.iter().map(|it| self.load_remedy(it)).collect()
     }
 
-    fn load_remedy(&self, suggestion: &Suggestion) -> LoadRemedy {
-        let kind = match suggestion.kind {
-            Kind::StartLearning => "Overlap",
-            kind => kind.into(),
-        };
+    fn load_remedy(&self, step: &Step) -> LoadRemedy {
+        let mut commands = Vec::from_iter(step.change.command(self.run));
+        commands.extend(step.upgrade.clone());
         LoadRemedy {
-            kind: kind.into(),
-            message: suggestion.sentence(self.run),
-            commands: Vec::from_iter(suggestion.change.command(self.run)),
-            result: suggestion.measured.into(),
+            kind: step.kind.into(),
+            message: step.message.clone(),
+            commands,
+            result: step.result.into(),
         }
     }
 
@@ -350,18 +448,17 @@ impl Advice<'_> {
             planned_share: ratio(weights[index], weights.iter().sum()),
         });
         let under = |slices| demand.and_then(|it| it.outcome(run, slices));
-        let plain = self.overlap.as_ref();
-        let plain = plain.filter(|_| self.listed().is_some() && !self.is_overloaded);
-        let remedy = self.of(&[Kind::ZoneWeights]).find(|_| !self.is_overloaded);
+        let overlap = self.overlap.as_ref();
+        let overlap = overlap.filter(|it| it.planned.beats_decision());
         Some(DemandReport {
             zones: zones.collect(),
             coverage: clients.coverage,
             unknown_zones: clients.unknown_zones.clone(),
             now: under(&run.before).into(),
             after: under(&run.after).into(),
-            with_overlap: plain.and_then(|it| under(&it.planned.slices)).into(),
+            with_overlap: overlap.and_then(|it| under(&it.hints.slices)).into(),
             message: left_out(clients),
-            remedy: remedy.map(|it| self.load_remedy(it)),
+            remedy: self.step_by_bytes.as_ref().map(|it| self.load_remedy(it)),
         })
     }
 }

@@ -1,19 +1,18 @@
-//! The changes that are worth trying. Each function returns them with the verdict of the [`Judge`].
+//! The changes that are worth trying by the weights. Each is tried on a copy of the Service, and comes with its verdict.
 
-use super::demand::{Demand, is_overload, is_stateful};
-use super::judge::{Judge, worst};
-use super::suggestion::{Change, Kind, Pods, Suggestion, Weights};
+use super::demand::{Demand, is_stateful};
+use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, is_overload, judge};
+use super::suggestion::{Change, Kind, Pods, Suggestion};
 use crate::advice::opt_in::OptInChange;
-use crate::advice::placement::{by_weights, even_spreads, more_for_own_zones};
+use crate::advice::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
 use crate::advice::remedy::{self, Remedy};
-use crate::cluster::annotations::Annotations;
-use crate::cluster::slice::Manager;
-use crate::decide::policy::PlanParams;
+use crate::advice::trial::{Settled, Trial};
+use crate::cluster::slice::{Manager, SliceRecord};
 use crate::planner::counts::ROUNDING;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
-use crate::settings::WeightsFrom;
+use crate::report::dry_run::DryRun;
 
 pub(super) fn may_have_remedy(reason: &Reason) -> bool {
     matches!(
@@ -30,141 +29,149 @@ pub(super) fn may_have_remedy(reason: &Reason) -> bool {
     )
 }
 
-impl Judge<'_> {
+/// Tries changes on one Service.
+pub(super) struct Proposer<'a> {
+    pub run: &'a DryRun<'a>,
+    pub trial: Trial<'a>,
+    /// The planned results of the stored and of the decided hints.
+    pub now: Quality,
+    pub decided: Quality,
+    /// The demands that a change must hold under, besides the weights.
+    demands: Vec<Demand>,
+}
+
+impl<'a> Proposer<'a> {
+    /// `None` if hints can't affect the Service, or during an isolation: the advice would outlast its figures, and could
+    /// send pods into the sick zone.
+    pub fn new(
+        run: &'a DryRun<'a>,
+        now: Quality,
+        decided: Quality,
+        demands: &[Demand],
+    ) -> Option<Self> {
+        if run.is_excluded || !run.snapshot.capacity().isolation.is_empty() {
+            return None;
+        }
+        let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+        Some(Self {
+            run,
+            trial: Trial::new(run.snapshot, run.service, &slices, run.settings)?,
+            now,
+            decided,
+            demands: demands.to_vec(),
+        })
+    }
+
+    /// `None` if the changed Service has no plan.
+    pub fn try_out(&self, kind: Kind, change: Change) -> Option<Suggestion> {
+        let hints = self.settle(&change.apply(&self.trial))?;
+        let planned = Results {
+            now: self.now,
+            decided: self.decided,
+            changed: hints.quality,
+        };
+        let mut others = Vec::new();
+        for demand in &self.demands {
+            others.push((demand.source, demand.results(self.run, &hints.slices)?));
+        }
+        let verdict = if self.needs_cordoned_zone(&change) {
+            Verdict::Rejected(Source::Uncordoned, hints.quality)
+        } else {
+            let threshold = change.threshold.unwrap_or(self.run.threshold());
+            judge(&Table { planned, others }, threshold)
+        };
+        Some(Suggestion {
+            kind,
+            change,
+            hints,
+            planned,
+            verdict,
+        })
+    }
+
+    pub fn settle(&self, trial: &Trial<'_>) -> Option<Settled> {
+        if self.run.is_left_to_kubernetes() && trial.params().is_none() {
+            return trial.in_own_zones(&self.run.weights());
+        }
+        trial.settle(true)
+    }
+
+    pub fn needs_cordoned_zone(&self, change: &Change) -> bool {
+        let adds_to = |zone: usize| match &change.pods {
+            Some(Pods::Add(more)) => more.iter().any(|more| more[zone] > 0),
+            Some(Pods::Move { from, to }) => to[zone] > from[zone],
+            None => false,
+        };
+        let mut cordoned = self.run.snapshot.capacity().facts.cordoned_zones.iter();
+        cordoned.any(|zone| adds_to(usize::from(*zone)))
+    }
+
     /// Whether the Service wants hints or has no opinion, and only its pods or its heuristic limit them. Overlap tolerates
-    /// endpoints without a zone.
+    /// endpoints without a zone, and zones without endpoints.
     pub fn takes_advice(&self) -> bool {
-        let is_curable =
-            |it: &Reason| may_have_remedy(it) || matches!(it, Reason::NoZoneSpecified(_));
+        let is_curable = |it: &Reason| {
+            may_have_remedy(it)
+                || matches!(
+                    it,
+                    Reason::NoZoneSpecified(_) | Reason::ZoneWithoutEndpoints { .. }
+                )
+        };
         self.run.may_opt_in() || self.run.overall.reason.as_ref().is_none_or(is_curable)
     }
 
-    fn has_params(&self, test: impl Fn(&PlanParams) -> bool) -> bool {
-        self.run.overall.params.as_ref().is_some_and(test)
-    }
-
     pub fn uses_overlap(&self) -> bool {
-        self.has_params(|it| it.heuristic == Heuristic::Overlap)
-    }
-
-    /// Whether the Service or its Namespace has such an annotation.
-    fn is_annotated(&self, test: impl Fn(&Annotations) -> bool) -> bool {
-        let own = self.run.record().map(|it| &it.annotations);
-        let inherited = self.run.snapshot.namespace().map(|it| &it.annotations);
-        own.into_iter().chain(inherited).any(test)
+        let params = self.run.overall.params.as_ref();
+        params.is_some_and(|it| it.heuristic == Heuristic::Overlap)
     }
 
     /// More pods or a higher threshold, for hints or for better ones.
     pub fn pods_or_threshold(&self) -> impl Iterator<Item = Suggestion> {
         let found = match &self.run.overall.reason {
-            None => Vec::from_iter(remedy::higher_threshold(&self.trial, self.current.in_zone)),
+            None => Vec::from_iter(remedy::higher_threshold(&self.trial, self.decided.in_zone)),
             Some(reason) if may_have_remedy(reason) => {
                 remedy::pods_or_threshold(&self.trial).unwrap_or_default()
             }
             Some(_) => Vec::new(),
         };
         found.into_iter().filter_map(|remedy| match remedy {
-            Remedy::Endpoints(more) => self.try_out(
-                Kind::Endpoints,
-                Change::default().with_pods(Pods::Add(more)),
-            ),
+            Remedy::Endpoints(more) => self.try_out(Kind::Endpoints, Change::more_pods(more)),
             Remedy::Threshold(it, _) => self.try_out(Kind::Threshold, Change::threshold(it)),
             Remedy::Overlap(_) => None,
         })
     }
 
     /// `change`, with Overlap if the Service lacks it. Prefers the opt-in that gives hints.
-    fn with_overlap(&self, kind: Kind, change: &Change) -> Option<Suggestion> {
+    pub fn with_overlap(&self, change: &Change) -> Option<Suggestion> {
+        if self.uses_overlap() {
+            return self.try_out(Kind::Overlap, change.clone());
+        }
         let (best, other) = OptInChange::options(self.run.record()?, Heuristic::Overlap);
         let with = |opt_in| {
-            let opt_in = Some(opt_in).filter(|_| !self.uses_overlap());
-            self.try_out(
-                kind,
-                Change {
-                    opt_in,
-                    ..change.clone()
-                },
-            )
+            let mut change = change.clone();
+            change.opt_in = Some(opt_in);
+            self.try_out(Kind::Overlap, change)
         };
         let best = with(best);
-        if best.as_ref().is_some_and(|it| it.planned.has_hints) {
+        if best.as_ref().is_some_and(|it| it.hints.has_hints) {
             return best;
         }
-        other
-            .and_then(with)
-            .filter(|it| it.planned.has_hints)
-            .or(best)
+        match other.and_then(with) {
+            Some(other) if other.hints.has_hints => Some(other),
+            _ => best,
+        }
     }
 
-    /// The recommended opt-in. It follows the load, unless an annotation chooses the weights.
+    /// The recommended opt-in, if it gives hints.
     pub fn overlap(&self) -> Option<Suggestion> {
-        let is_chosen = self.run.settings.weights_from == WeightsFrom::Load
-            || self.is_annotated(|it| it.weights_from.is_some() || it.zone_weights.is_some());
-        let change = Change {
-            weights: (!is_chosen).then_some(Weights::FromLoad),
-            ..Change::default()
-        };
-        let found = (!self.uses_overlap()).then(|| self.with_overlap(Kind::Overlap, &change))?;
-        found.filter(|it| it.planned.has_hints)
-    }
-
-    /// Overlap with the weights of `demand`.
-    pub fn pinned(&self, demand: &Demand) -> Option<Suggestion> {
-        let change = Change::default().with_weights(Weights::Pinned(demand.weights()));
-        self.with_overlap(Kind::ZoneWeights, &change)
-            .filter(|it| it.holds)
-    }
-
-    pub fn learns(&self) -> bool {
-        self.has_params(PlanParams::learns)
-    }
-
-    /// Whether an annotation asks for weights that follow the load, which the Service's heuristic can't do.
-    pub fn wants_to_learn(&self) -> bool {
-        self.has_params(|it| it.weights_from == WeightsFrom::Load && !it.learns())
-            && self.is_annotated(|it| it.weights_from.is_some())
-    }
-
-    fn following(&self, change: &Change) -> Option<Suggestion> {
-        if self.learns() {
-            return self.try_out(Kind::Learning, change.clone());
+        if self.uses_overlap() {
+            return None;
         }
-        self.with_overlap(
-            Kind::WeightsFromLoad,
-            &change.with_weights(Weights::FromLoad),
-        )
-    }
-
-    /// The steps for a Service that `demand` overloads, the most lasting first. Any one of them is enough, except to follow a
-    /// load that the loop tolerates. That step comes last.
-    pub fn against_overload(&self, demand: &Demand) -> Vec<Suggestion> {
-        let nothing = Change::default();
-        if self.run.after != self.run.before
-            && demand.decided.is_some_and(|it| !is_overload(self.run, it))
-            && let Some(step) = self.try_out(Kind::Decision, nothing.clone())
-        {
-            return vec![step];
-        }
-        let following = self.following(&nothing).filter(|it| it.holds);
-        let has_own = |it: &Annotations| it.callers.is_some() || it.zone_weights.is_some();
-        let has_own = self.run.record().is_some_and(|it| has_own(&it.annotations));
-        // zonewise does not know the callers, so this step has no command and no figure.
-        let callers = following.as_ref().filter(|_| demand.differs && !has_own);
-        let callers = callers.map(|it| Suggestion {
-            kind: Kind::Callers,
-            change: nothing,
-            measured: None,
-            ..it.clone()
-        });
-        let pinned = demand.differs.then(|| self.pinned(demand)).flatten();
-        let steps = [following, callers, self.for_hot_zones(demand, true), pinned];
-        let mut steps: Vec<Suggestion> = steps.into_iter().flatten().collect();
-        steps.sort_by_key(|it| it.leaves_overload(self.run));
-        steps
+        let found = self.with_overlap(&Change::default());
+        found.filter(|it| it.hints.has_hints)
     }
 
     /// The ready pods in each zone. `None` if such counts do not describe the Service.
-    fn pods(&self) -> Option<Vec<u32>> {
+    pub fn pods(&self) -> Option<Vec<u32>> {
         // The endpoints of other managers need not be pods of this cluster.
         let is_own =
             |it: &Manager| matches!(it, Manager::Unknown | Manager::EndpointSliceController);
@@ -174,78 +181,69 @@ impl Judge<'_> {
         }
         let trial = self.trial.joined();
         let pods = trial.ready_in_zones(trial.port_sets().next()?);
-        (pods.iter().sum::<u32>() == trial.ready()?).then_some(pods)
-    }
-
-    /// The pods to add so that each zone can serve its own measured `demand`. Other weights come with them only if the
-    /// hints would lend the new pods to other zones. Those weights follow the load if it `is_measured`.
-    pub fn for_hot_zones(&self, demand: &Demand, is_measured: bool) -> Option<Suggestion> {
-        let (pods, capacity) = (self.pods()?, self.run.snapshot.capacity());
-        let (weights, zones) = (demand.weights(), capacity.capacity.zones.iter());
-        let mut weights: Vec<u64> = zones.map(|zone| weights.of(&zone.name)).collect();
-        if self.run.overall.reason == Some(Reason::LeftToKubernetes) {
-            // These hints keep even a tiny share in its zone, if that has a pod.
-            let exact = demand.millionths().into_iter().zip(weights).zip(&pods);
-            let counts = |((share, weight), pods): ((u64, u64), &u32)| {
-                share * u64::from(weight > 0 || *pods > 0)
-            };
-            weights = exact.map(counts).collect();
+        if pods.iter().sum::<u32>() != trial.ready()? {
+            return None;
         }
-        let more = more_for_own_zones(&weights, &pods, capacity.regions(), self.run.threshold())?;
-        let change = Change::default().with_pods(Pods::Add(vec![more]));
-        // A zone whose share is too small for a weight uses all pods.
-        let shares = demand
-            .shares
-            .iter()
-            .zip(&weights)
-            .filter(|(_, weight)| **weight > 0);
-        let least = shares.map(|(share, _)| share).sum::<f64>() - self.run.settings.keep.in_zone;
-        let is_enough = |it: &Suggestion| {
-            let mut results = demand.decided.zip(it.measured).into_iter();
-            it.holds
-                && results.any(|(from, to)| to.in_zone >= least && self.is_worth_pods(from, to))
-        };
-        let reweighed = || {
-            if is_measured || self.learns() {
-                return self.following(&change);
-            }
-            self.with_overlap(
-                Kind::Pods,
-                &change.with_weights(Weights::Pinned(demand.weights())),
-            )
-        };
-        let found = self.try_out(Kind::Pods, change.clone()).filter(is_enough);
-        let found = found.or_else(|| reweighed().filter(is_enough))?;
-        Some(Suggestion {
-            kind: Kind::Pods,
-            ..found
-        })
+        Some(pods)
     }
 
-    /// The placements by the weights that beat `start`, the best first. Each is tried alone, and with the `listed` gain.
-    pub fn moves(&self, start: Quality, listed: Option<&Change>) -> Vec<Suggestion> {
+    /// The pods to add so that each zone serves itself under the ceiling, and no region is overloaded.
+    pub fn pods_for_own_zones(&self) -> Option<Suggestion> {
+        let pods = self.pods()?;
+        let weights = self.run.weights();
+        let regions = self.run.snapshot.capacity().regions();
+        let mut grown = pods.clone();
+        if let Some(regions) = regions {
+            grown = more_for_regions(&weights, &pods, regions, self.run.settings.region_overload)?;
+        }
+        let extra = more_for_own_zones(&weights, &grown, regions, self.run.threshold());
+        let extra = extra.unwrap_or_else(|| vec![0; pods.len()]);
+        let more = (0..pods.len()).map(|zone| grown[zone] + extra[zone] - pods[zone]);
+        let found = self.try_out(Kind::Endpoints, Change::more_pods(vec![more.collect()]))?;
+        self.keeps_ceiling(found.result()).then_some(found)
+    }
+
+    /// The hints of Kubernetes have no ceiling, so a trial with them can exceed it.
+    fn keeps_ceiling(&self, result: Quality) -> bool {
+        result.worst_overload <= self.run.threshold().as_fraction() + ROUNDING
+    }
+
+    /// Whether other pods are worth it: they keep more traffic in its zone than `start`, or end its overload at no loss.
+    /// The planner keeps its hints for a rise within `--keep-in-zone`, so other pods might not deliver a smaller one.
+    fn is_worth_pods(&self, start: Quality, result: Quality) -> bool {
+        let rise = result.in_zone - start.in_zone;
+        if is_overload(start.worst_overload, self.run.threshold()) {
+            return rise >= -ROUNDING;
+        }
+        rise >= self.run.settings.keep.in_zone + MIN_CHANGE
+    }
+
+    /// The placements by the weights that are worth it, the best first. Each is tried alone, and with the listed `gain`.
+    pub fn moves(&self, gain: Option<&Suggestion>) -> Vec<Suggestion> {
+        let start = gain.map_or(self.decided, Suggestion::result);
         let best = Quality {
             worst_overload: 0.0,
             in_zone: 1.0,
         };
-        let Some(pods) = self
-            .is_worth_pods(start, best)
-            .then(|| self.pods())
-            .flatten()
-        else {
+        if !self.is_worth_pods(start, best) {
+            return Vec::new();
+        }
+        let Some(pods) = self.pods() else {
             return Vec::new();
         };
-        let (targets, nothing) = (by_weights(&self.run.weights(), &pods), Change::default());
-        let changes = [&nothing].into_iter().chain(listed);
-        let all = changes.flat_map(|change| targets.iter().map(move |target| (change, target)));
-        let all = all.filter(|(_, target)| **target != pods);
-        let all = all.filter_map(|(change, target)| self.moved(change, &pods, target, start));
-        let mut moves: Vec<Suggestion> = all.collect();
+        let mut targets = by_weights(&self.run.weights(), &pods);
+        targets.retain(|target| *target != pods);
+        let mut changes = vec![Change::default()];
+        changes.extend(gain.map(|it| it.change.clone()));
+        let mut moves = Vec::new();
+        for change in &changes {
+            for target in &targets {
+                moves.extend(self.moved(change, &pods, target, start));
+            }
+        }
         let rank = |it: &Suggestion| {
-            (
-                it.change.concentrates(),
-                -(it.outcome.in_zone / ROUNDING).round(),
-            )
+            let in_zone = (it.result().in_zone / ROUNDING).round();
+            (it.change.concentrates(), -in_zone)
         };
         moves.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("no figure is NaN"));
         moves
@@ -258,45 +256,49 @@ impl Judge<'_> {
         to: &[u32],
         start: Quality,
     ) -> Option<Suggestion> {
-        let (from, to) = (from.to_vec(), to.to_vec());
-        let change = Some(change.with_pods(Pods::Move { from, to }));
-        let mut found = self.try_out(
-            Kind::Move,
-            change.filter(|it| !self.needs_cordoned_zone(it))?,
-        )?;
-        // The hints of Kubernetes have no ceiling.
-        let ceiling = self.run.threshold().as_fraction() + ROUNDING;
-        let is_worth = |it: Quality| it.worst_overload <= ceiling && self.is_worth_pods(start, it);
-        if !found.planned.has_hints || !is_worth(found.planned.quality) {
+        let mut change = change.clone();
+        change.pods = Some(Pods::Move {
+            from: from.to_vec(),
+            to: to.to_vec(),
+        });
+        if self.needs_cordoned_zone(&change) {
             return None;
         }
-        if found.is_by_measurement && !is_worth(found.outcome) {
-            found
-                .objection
-                .get_or_insert((self.demands[0].source, found.outcome));
+        let found = self.try_out(Kind::Move, change)?;
+        let result = found.result();
+        if !found.hints.has_hints || !self.keeps_ceiling(result) {
+            return None;
         }
-        // A row shows no such placement, so it shows no objection to one either.
-        (!found.change.concentrates() || found.objection.is_none()).then_some(found)
+        // A row shows no placement that concentrates pods, so it shows no objection to one either.
+        if found.change.concentrates() && found.is_rejected() {
+            return None;
+        }
+        self.is_worth_pods(start, result).then_some(found)
     }
 
     /// An even spread in place of `moved`, with its worst result, if every result is worth it. The scheduler knows no
     /// weights.
-    pub fn spread(&self, moved: &Suggestion, start: Quality) -> Option<Suggestion> {
+    pub fn spread(&self, moved: &Suggestion, gain: Option<&Suggestion>) -> Option<Suggestion> {
         if is_stateful(self.run) || !self.run.snapshot.capacity().facts.cordoned_zones.is_empty() {
             return None;
         }
+        let start = gain.map_or(self.decided, Suggestion::result);
         let pods = self.pods()?;
-        let spreads = even_spreads(pods.len(), pods.iter().sum())?;
-        let results = spreads.iter().map(|target| {
-            let found = self.moved(&moved.change, &pods, target, start)?;
-            found.objection.is_none().then_some(found.outcome)
-        });
-        let results: Vec<Quality> = results.collect::<Option<_>>()?;
-        let worst = results.into_iter().reduce(worst);
-        Some(Suggestion {
-            kind: Kind::Spread,
-            outcome: worst.filter(|worst| self.is_worth_pods(start, *worst))?,
-            ..moved.clone()
-        })
+        let mut worst = Quality {
+            worst_overload: 0.0,
+            in_zone: 1.0,
+        };
+        for target in even_spreads(pods.len(), pods.iter().sum())? {
+            let found = self.moved(&moved.change, &pods, &target, start)?;
+            if found.is_rejected() {
+                return None;
+            }
+            worst.worst_overload = worst.worst_overload.max(found.result().worst_overload);
+            worst.in_zone = worst.in_zone.min(found.result().in_zone);
+        }
+        let mut spread = moved.clone();
+        spread.kind = Kind::Spread;
+        spread.planned.changed = worst;
+        Some(spread)
     }
 }

@@ -1,14 +1,15 @@
-//! A suggestion is a change to a Service and its outcome. The change applies itself to a trial, and gives its command.
+//! A suggestion is a change to a Service and its planned result. The change applies itself to a trial, and names its
+//! annotations.
 
 use std::sync::Arc;
 
 use strum::IntoStaticStr;
 
-use super::demand::{Source, is_overload, is_stateful};
-use crate::advice::opt_in::OptInChange;
+use super::demand::is_stateful;
+use super::judge::{Results, Verdict};
+use crate::advice::opt_in::{AnnotationChange, OptInChange};
 use crate::advice::trial::{Settled, Trial};
-use crate::cluster::annotations::{CALLERS, OVERLOAD_THRESHOLD, WEIGHTS_FROM, ZONE_WEIGHTS};
-use crate::load::TOLERANCE;
+use crate::cluster::annotations::{OVERLOAD_THRESHOLD, WEIGHTS_FROM, ZONE_WEIGHTS};
 use crate::planner::allocation::Threshold;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
@@ -33,36 +34,13 @@ pub(super) const CONSTRAINT: &str = "topologySpreadConstraints:
 /// What a suggestion is for. The names are those in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 pub(super) enum Kind {
-    /// More pods, so that the Service gets hints.
+    /// More pods, so that the Service gets hints, or keeps the ceiling with those of Kubernetes.
     Endpoints,
     Threshold,
     Overlap,
     /// The same pods in other zones.
     Move,
     Spread,
-    /// No change: the decided hints end an overload.
-    Decision,
-    /// No change: the weights follow the load already.
-    Learning,
-    WeightsFromLoad,
-    /// Overlap for a Service that asks for weights that follow the load.
-    StartLearning,
-    Callers,
-    /// More pods where the measured demand is highest.
-    Pods,
-    ZoneWeights,
-}
-
-impl Kind {
-    pub const BY_LOAD: [Self; 7] = [
-        Self::Decision,
-        Self::Learning,
-        Self::WeightsFromLoad,
-        Self::StartLearning,
-        Self::Callers,
-        Self::Pods,
-        Self::ZoneWeights,
-    ];
 }
 
 #[derive(Clone, Default)]
@@ -75,9 +53,9 @@ pub(super) struct Change {
 
 #[derive(Clone)]
 pub(super) enum Weights {
-    /// Also removes the Service's own `zone-weights`, which would win.
+    /// Removes the Service's own choice of weights, so that the chart's default applies.
     FromLoad,
-    Pinned(Arc<ZoneWeights>),
+    Fixed(Arc<ZoneWeights>),
 }
 
 /// All counts are in zone order.
@@ -99,17 +77,18 @@ impl Change {
         }
     }
 
-    pub fn with_weights(&self, weights: Weights) -> Self {
+    pub fn weights(weights: Weights) -> Self {
         Self {
             weights: Some(weights),
-            ..self.clone()
+            ..Self::default()
         }
     }
 
-    pub fn with_pods(&self, pods: Pods) -> Self {
+    /// `more` has the pods of each zone, for each port set.
+    pub fn more_pods(more: Vec<Vec<u32>>) -> Self {
         Self {
-            pods: Some(pods),
-            ..self.clone()
+            pods: Some(Pods::Add(more)),
+            ..Self::default()
         }
     }
 
@@ -120,10 +99,11 @@ impl Change {
             }
             match &self.weights {
                 Some(Weights::FromLoad) => {
+                    // In the trial, the annotation stands for the chart's default.
                     annotations.weights_from = Some(Ok(WeightsFrom::Load));
                     annotations.zone_weights = None;
                 }
-                Some(Weights::Pinned(it)) => annotations.zone_weights = Some(Ok(it.clone())),
+                Some(Weights::Fixed(it)) => annotations.zone_weights = Some(Ok(it.clone())),
                 None => {}
             }
             if let Some(threshold) = self.threshold {
@@ -137,32 +117,59 @@ impl Change {
         }
     }
 
-    /// `None` if no annotation changes.
-    pub fn command(&self, run: &DryRun<'_>) -> Option<String> {
-        let own = &run.record()?.annotations;
-        let mut arguments = Vec::from_iter(self.opt_in.map(|it| it.arguments(own)));
+    /// The annotations to set or remove.
+    pub fn annotations(&self, run: &DryRun<'_>) -> Vec<AnnotationChange> {
+        let Some(record) = run.record() else {
+            return Vec::new();
+        };
+        let own = &record.annotations;
+        let mut values = Vec::new();
+        if let Some(opt_in) = self.opt_in {
+            values = opt_in.values(own);
+        }
         match &self.weights {
             Some(Weights::FromLoad) => {
-                let is_set = own.weights_from == Some(Ok(WeightsFrom::Load));
-                arguments.extend(
-                    own.zone_weights
-                        .as_ref()
-                        .map(|_| format!("{ZONE_WEIGHTS}-")),
-                );
-                arguments.extend((!is_set).then(|| format!("{WEIGHTS_FROM}=load")));
+                if own.zone_weights.is_some() {
+                    values.push((ZONE_WEIGHTS, None));
+                }
+                if own.weights_from == Some(Ok(WeightsFrom::Capacity)) {
+                    values.push((WEIGHTS_FROM, None));
+                }
             }
-            Some(Weights::Pinned(it)) => arguments.push(quoted(&format!("{ZONE_WEIGHTS}={it}"))),
+            Some(Weights::Fixed(it)) => values.push((ZONE_WEIGHTS, Some(it.to_string()))),
             None => {}
         }
-        let threshold = self.threshold.map(Threshold::as_fraction);
-        arguments.extend(threshold.map(|it| format!("{OVERLOAD_THRESHOLD}={it}")));
-        (!arguments.is_empty()).then(|| annotate(run.service, &arguments.join(" ")))
+        if let Some(threshold) = self.threshold {
+            let value = threshold.as_fraction().to_string();
+            values.push((OVERLOAD_THRESHOLD, Some(value)));
+        }
+        values
+    }
+
+    /// `None` if no annotation changes.
+    pub fn command(&self, run: &DryRun<'_>) -> Option<String> {
+        let mut arguments = Vec::new();
+        for (key, value) in self.annotations(run) {
+            arguments.push(match value {
+                Some(value) => quoted(&format!("{key}={value}")),
+                None => format!("{key}-"),
+            });
+        }
+        if arguments.is_empty() {
+            return None;
+        }
+        Some(annotate(run.service, &arguments.join(" ")))
     }
 
     /// Whether the loss of one zone would take more pods than it does now: most of them, or with a zone left empty.
     pub fn concentrates(&self) -> bool {
-        matches!(&self.pods, Some(Pods::Move { from, to })
-            if to.iter().max() > from.iter().max() && from.iter().zip(to).any(|(old, new)| 2 * new > to.iter().sum() || *old > 0 && *new == 0))
+        let Some(Pods::Move { from, to }) = &self.pods else {
+            return false;
+        };
+        let all: u32 = to.iter().sum();
+        let has_majority = to.iter().any(|pods| 2 * pods > all);
+        let empties_zone = from.iter().zip(to).any(|(old, new)| *old > 0 && *new == 0);
+        to.iter().max() > from.iter().max() && (has_majority || empties_zone)
     }
 }
 
@@ -170,110 +177,64 @@ impl Change {
 pub(super) struct Suggestion {
     pub kind: Kind,
     pub change: Change,
-    /// The hints after the change, before any weights are learned.
-    pub planned: Settled,
-    /// The figure to promise: as planned, unless `is_by_measurement`.
-    pub outcome: Quality,
-    pub is_by_measurement: bool,
-    /// The result under the first measured demand; the worse one, if its source has two readings.
-    pub measured: Option<Quality>,
-    /// Whether it keeps the limit as a step: under the measured demands, or without any, under the guesses.
-    pub holds: bool,
-    /// Whether it gains under every demand, or ends a measured overload.
-    pub helps: bool,
-    /// The demand under which it breaks the limit or loses its gain, and the result there.
-    pub objection: Option<(Source, Quality)>,
+    /// The hints after the change.
+    pub hints: Settled,
+    /// Under the weights.
+    pub planned: Results,
+    pub verdict: Verdict,
 }
 
 impl Suggestion {
-    /// The change and its outcome in a few words. `is_needed` if the Service has no hints without it.
-    pub fn brief(&self, is_needed: bool) -> String {
-        let in_zone = share(Some(self.outcome.in_zone));
-        let change = match (&self.change.pods, self.change.threshold) {
+    /// The planned result of the change.
+    pub fn result(&self) -> Quality {
+        self.planned.changed
+    }
+
+    pub fn is_rejected(&self) -> bool {
+        matches!(self.verdict, Verdict::Rejected(..))
+    }
+
+    /// The change in a few words.
+    pub fn name(&self) -> String {
+        match (&self.change.pods, self.change.threshold) {
             (Some(Pods::Add(more)), _) => {
-                return words::count(more.iter().flatten().sum::<u32>() as usize, "more pod");
+                words::count(more.iter().flatten().sum::<u32>() as usize, "more pod")
             }
             (Some(Pods::Move { from, to }), _) => {
                 let heuristic = self.change.opt_in.map_or("", |_| " with Overlap");
-                return format!(
-                    "{}{heuristic} would keep {in_zone} in zone",
-                    counts(from, to)
-                );
+                counts(from, to) + heuristic
             }
             (None, Some(it)) => format!("threshold {}%", words::in_percent(it.as_fraction())),
             (None, None) => "Overlap".to_owned(),
-        };
-        if is_needed {
-            return format!("{change} ({in_zone} in zone)");
         }
-        let load = match busiest(Some(self.outcome.worst_overload)).strip_prefix('+') {
-            Some(excess) => format!("busiest pod {excess} above average"),
-            None => "even load".to_owned(),
-        };
-        format!("{change} would keep {in_zone} in zone ({load})")
     }
 
-    /// Whether the measured demand still overloads a pod after the change.
-    pub fn leaves_overload(&self, run: &DryRun<'_>) -> bool {
-        self.measured.is_some_and(|it| is_overload(run, it))
+    /// As in `Overlap (65% in zone)`.
+    pub fn with_share(&self) -> String {
+        let in_zone = share(Some(self.result().in_zone));
+        format!("{} ({in_zone} in zone)", self.name())
     }
 
-    /// The step and its drawback, as sentences.
-    pub fn sentence(&self, run: &DryRun<'_>) -> String {
-        let drawback = match (&self.change.weights, self.kind) {
-            (Some(Weights::Pinned(_)), _) => {
-                " These weights do not follow the load, so a pod can be overloaded when the clients move."
-            }
-            (_, Kind::Learning | Kind::WeightsFromLoad | Kind::Pods)
-                if self.leaves_overload(run) =>
-            {
-                " This limits the overload, but does not end it: the leader tolerates the load that remains."
-            }
-            (_, Kind::Pods)
-                if self.is_by_measurement
-                    && self.planned.quality.in_zone < self.outcome.in_zone =>
-            {
-                " Until the leader has corrected the weights, the hints can lend the new pods to other zones."
-            }
-            _ => "",
-        };
-        self.action(run) + drawback
+    /// The change and its result as a clause.
+    pub fn summary(&self) -> String {
+        let in_zone = share(Some(self.result().in_zone));
+        let summary = format!("{} would keep {in_zone} in zone", self.name());
+        if self.change.pods.is_some() {
+            return summary;
+        }
+        match busiest(Some(self.result().worst_overload)).strip_prefix('+') {
+            Some(excess) => format!("{summary} (busiest pod {excess} above average)"),
+            None => format!("{summary} (even load)"),
+        }
     }
 
-    fn action(&self, run: &DryRun<'_>) -> String {
-        let bound = busiest(Some(run.threshold().as_fraction() + TOLERANCE));
-        let start = |alone, with_overlap| self.change.opt_in.map_or(alone, |_| with_overlap);
-        match (self.kind, &self.change.pods) {
-            (Kind::Spread, _) => "If one Deployment runs these pods, spread them evenly with this constraint in its pod template. \
-                 If it has the constraint, run kubectl rollout restart: a scale-down ignores it."
+    /// How to move the pods, as sentences.
+    pub fn instructions(&self, run: &DryRun<'_>) -> String {
+        match &self.change.pods {
+            Some(Pods::Move { from, to }) if self.kind == Kind::Move => self.moves(run, from, to),
+            _ => "If one Deployment runs these pods, spread them evenly with this constraint in its pod template. If it has \
+                  the constraint, run kubectl rollout restart: a scale-down ignores it."
                 .to_owned(),
-            (_, Some(Pods::Move { from, to })) => self.moves(run, from, to),
-            (_, Some(Pods::Add(more))) => format!(
-                "To keep the measured traffic in its zone, add {}{}.",
-                in_zones(run, more[0].iter().copied()),
-                self.change.command(run).map_or("", |_| ", and run the command")
-            ),
-            (Kind::Decision, _) => "The decision ends the overload, once zonewise applies it.".to_owned(),
-            (Kind::Learning, _) => format!(
-                "The weights follow the load. The leader corrects them if the busiest pod stays above {bound}, unless they are \
-                 held or paused."
-            ),
-            (Kind::WeightsFromLoad, _) => format!(
-                "{} the weights follow the load. The leader corrects them if the busiest pod stays above {bound}. It needs \
-                 metrics-server, or the chart value prometheus.loadQuery.",
-                start("Let", "Use Overlap, and let")
-            ),
-            (Kind::StartLearning, _) => "Only with Overlap do the weights follow the load. Use Overlap.".to_owned(),
-            (Kind::Callers, _) => format!(
-                "If the clients are pods behind Services, use Overlap and list those Services in {CALLERS}. The weights then \
-                 move with their pods."
-            ),
-            (Kind::ZoneWeights, _) => format!(
-                "{} the measured weights.{}",
-                start("Set", "Use Overlap, and set"),
-                if self.planned.has_hints { "" } else { " They allow no hints, so every zone would use all pods." }
-            ),
-            _ => self.brief(false),
         }
     }
 
@@ -328,7 +289,7 @@ fn counts(from: &[u32], to: &[u32]) -> String {
 }
 
 /// `2 pods in zone-a, 1 pod in zone-c`. A step that leaves zones out could not be followed.
-fn in_zones(run: &DryRun<'_>, counts: impl Iterator<Item = u32>) -> String {
+pub(super) fn in_zones(run: &DryRun<'_>, counts: impl Iterator<Item = u32>) -> String {
     let zones = run.snapshot.capacity().capacity.zones.iter().zip(counts);
     let zones = zones.filter(|(_, count)| *count > 0);
     let each = zones

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{credit, rest};
 use crate::planner::counts::ratio;
 use crate::report::row::ServiceRow;
-use crate::report::traffic::{Stages, TrafficReport};
+use crate::report::traffic::{Stages, TrafficReport, cost_keys};
 
 /// The sums over the eligible Services with measured bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
@@ -32,10 +32,12 @@ pub struct TrafficTotals {
     /// The planned shares, weighted by bytes, of the Services whose traffic follows hints. Unknown if no byte flows.
     pub in_zone_share: Stages,
     /// In dollars.
+    #[serde(flatten, with = "cost_keys")]
     pub monthly_cost: Stages,
     /// Dollars that the stored hints save.
     pub monthly_saved: Option<f64>,
-    /// Dollars that the listed gains would save, except the [doubted](Savings) ones. Unknown until every gain is computed.
+    /// Dollars that the listed gains would take off the cost as decided, except the [doubted](Savings) ones. Unknown until
+    /// every gain is computed. [`Stages::saving`] counts from now.
     pub monthly_saving: Option<f64>,
     /// The part of `monthly_saving` that needs moved pods.
     pub placement_saving: Option<f64>,
@@ -68,7 +70,9 @@ impl Savings {
             for (row, kubernetes) in rows {
                 let saving = row.cost_if_followed().map(Stages::saving);
                 has_pending_doubt |= matches!(saving, Some(None));
-                gain += part * saving.flatten().unwrap_or(0.0).max(0.0);
+                if row.would_gain() {
+                    gain += part * saving.flatten().unwrap_or(0.0);
+                }
                 saved += part * credit::of(row, *kubernetes).unwrap_or(0.0);
             }
             let traffic = rows[0].0.traffic.as_deref().filter(|_| gain > 0.0);
@@ -123,7 +127,7 @@ impl TrafficTotals {
             in_zone_share: in_zone(&following).unwrap_or_default(),
             monthly_cost: cost,
             monthly_saved: cost.without_hints.zip(cost.now).map(|(a, b)| a - b),
-            monthly_saving: cost.saving(),
+            monthly_saving: cost.saving_from_decision(),
             placement_saving: cost.placement_saving(),
         })
     }

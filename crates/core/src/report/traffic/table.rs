@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::served::{self, Pods};
 use super::{PodCoverage, Price, SharedPods, TrafficReport};
 use crate::cluster::byte_rates::{ByteRates, Flow, MAX_RATE, PodFlows, ServiceRate};
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::EndpointRecord;
 use crate::cluster::split;
@@ -162,7 +163,11 @@ fn of_namespace(
 
 /// The pods whose rates a [`TrafficTable`] counts: those that are ready and not terminating in a Service.
 #[derive(Debug, Default)]
-pub struct ServingPods(HashMap<Box<str>, HashSet<PodId>>);
+pub struct ServingPods {
+    by_namespace: HashMap<Box<str>, HashSet<PodId>>,
+    /// The pods of any endpoint that has the address of a node, by the hash of their namespace.
+    on_host: HashSet<(NameHash, PodId)>,
+}
 
 impl ServingPods {
     /// Those that `cluster` has at this moment.
@@ -172,10 +177,16 @@ impl ServingPods {
             let Some(state) = cluster.service(&name) else {
                 continue;
             };
-            let pods = all.0.entry(split(&name).0.into()).or_default();
-            for slice in state.slices.iter() {
-                let endpoints = slice.endpoints.iter().filter(|it| serves(it));
-                pods.extend(endpoints.filter_map(|it| it.pod));
+            let namespace = split(&name).0;
+            let serving = all.by_namespace.entry(namespace.into()).or_default();
+            for endpoint in state.slices.iter().flat_map(|slice| &slice.endpoints) {
+                let Some(pod) = endpoint.pod else { continue };
+                if serves(endpoint) {
+                    serving.insert(pod);
+                }
+                if cluster.is_node_address(endpoint.address) {
+                    all.on_host.insert((NameHash::of(namespace), pod));
+                }
             }
         }
         all
@@ -183,7 +194,13 @@ impl ServingPods {
 
     /// Whether `pod` is one of them.
     pub fn contains(&self, namespace: &str, pod: PodId) -> bool {
-        self.0.get(namespace).is_some_and(|it| it.contains(&pod))
+        let serving = self.by_namespace.get(namespace);
+        serving.is_some_and(|it| it.contains(&pod))
+    }
+
+    /// Whether an endpoint shows that `pod` is on the host network. Its counters are then those of its node.
+    pub fn is_on_host(&self, namespace: &str, pod: PodId) -> bool {
+        self.on_host.contains(&(NameHash::of(namespace), pod))
     }
 }
 

@@ -9,19 +9,17 @@ use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::report::{Category, RemedyReport, ServiceReport};
 
-use super::{KEY, MODE, assert_names, case, figures, label, plain, report, report_with, web};
+use super::{
+    KEY, MODE, assert_names, case, doubts, figures, label, plain, report, report_with, web,
+};
 use crate::builders::Build as _;
 use crate::decisions::annotate;
 
 const WEIGHTS: &str = "zonewise.dev/zone-weights";
 
-fn kinds(service: &ServiceReport) -> Vec<&str> {
-    service.row.doubts.iter().map(|it| &*it.kind).collect()
-}
-
 #[track_caller]
 fn assert_withheld(service: &ServiceReport, kind: &str) {
-    assert_eq!(kinds(service), [kind]);
+    assert_eq!(doubts(service), [kind]);
     assert!(service.row.doubts[0].withholds_advice);
     assert!(service.remedies.is_empty() && service.trade_offs.is_empty());
     assert_eq!(service.row.opt_in_command(), None);
@@ -29,8 +27,8 @@ fn assert_withheld(service: &ServiceReport, kind: &str) {
 }
 
 #[track_caller]
-fn assert_advised(service: &ServiceReport, doubts: &[&str]) {
-    assert_eq!(kinds(service), doubts);
+fn assert_advised(service: &ServiceReport, expected: &[&str]) {
+    assert_eq!(doubts(service), expected);
     assert!(service.row.opt_in_command().is_some());
 }
 
@@ -69,7 +67,7 @@ fn a_tainted_pool_withholds_overlap_and_each_step_shows_an_even_load() {
     set_weights(&mut objects, &service.notes[0]);
     for service in [selected, web(&objects)] {
         assert_eq!(
-            (figures(service.row.now), kinds(&service).len()),
+            (figures(service.row.now), doubts(&service).len()),
             ("100% even".into(), 0)
         );
     }
@@ -100,7 +98,7 @@ fn only_taints_that_reserve_nodes_and_shift_the_shares_are_a_doubt() {
             node["spec"]["taints"] = json!([{"key": key, "effect": effect}]);
         }
         assert_eq!(
-            !kinds(&web(&objects)).is_empty(),
+            !doubts(&web(&objects)).is_empty(),
             is_doubt,
             "{key} {effect}"
         );
@@ -162,7 +160,7 @@ fn pods_on_the_control_plane_withhold_overlap_and_counting_it_shows_an_even_load
         rules.nodes.excluded_labels.clear();
         let counted = report_with(&objects, rules).services.remove(0);
         assert_eq!(
-            (figures(counted.row.now), kinds(&counted).len()),
+            (figures(counted.row.now), doubts(&counted).len()),
             ("100% even".into(), 0)
         );
     }
@@ -242,7 +240,7 @@ fn a_cordoned_zone_gets_weights_only_once_its_pods_are_gone() {
         .unwrap()
         .drain(..2);
     let drained = report(&objects);
-    assert_eq!(kinds(&drained.services[0]), [""; 0]);
+    assert_eq!(doubts(&drained.services[0]), [""; 0]);
     set_weights(&mut objects, &drained.capacity.notes[0]);
     assert_eq!(figures(web(&objects).row.after), "100% even");
 }
@@ -256,7 +254,7 @@ fn no_remedy_adds_pods_to_a_cordoned_zone() {
         .drain(..2);
     annotate(&mut objects.services[0], MODE, "Auto");
     let stripped = web(&objects);
-    assert_eq!(kinds(&stripped), ["CordonedZone"]);
+    assert_eq!(doubts(&stripped), ["CordonedZone"]);
     assert!(matches!(
         stripped.remedies[..],
         [RemedyReport::Overlap { .. }]

@@ -4,299 +4,313 @@ use std::sync::Arc;
 
 use serde_json::json;
 use zonewise_core::load::{MARGIN, TOLERANCE};
-use zonewise_core::report::{Filter, QualityReport, RemedyReport, ServiceReport, Sort};
+use zonewise_core::report::{Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort};
+use zonewise_core::settings::WeightsFrom;
 
-use super::placement::ZONES;
 use super::scene::{Scene, Seen, WEB};
+use super::{KEY, MODE};
 use crate::dice::Dice;
 use crate::for_all::cases;
+use crate::loads::Loads;
 use crate::tally::Tally;
 
-/// Weights have two decimals.
+const ROUNDING: f64 = 1e-9;
+
+/// Measured shares and the weights that follow from them are rounded.
 const SLACK: f64 = 0.002;
 
 fn numbers<T: From<u8>>(dice: &mut Dice, count: usize, from: &[u8]) -> Vec<T> {
     (0..count).map(|_| dice.pick(from).into()).collect()
 }
 
-fn random(dice: &mut Dice) -> (Scene, Vec<u64>, String) {
+/// Returns a scene that is `seen` in one of these ways, its weights, and its description.
+fn random(dice: &mut Dice, seen: &[Seen]) -> (Scene, Vec<u64>, String) {
     let zones = 2 + dice.below(3);
     let cpus: Vec<u32> = numbers(dice, zones, &[4, 4, 4, 6, 8]);
     let mut pods: Vec<u32> = numbers(dice, zones, &[0, 1, 1, 2, 2, 3, 4]);
     pods[0] += 1;
     let setup = dice.pick(&["", "PreferSameZone", "Auto", "Overlap", "Following"]);
     let weights: Vec<u64> = cpus.iter().copied().map(u64::from).collect();
-    let demand = if dice.one_in(4) {
+    let demand = if dice.one_in(3) {
         weights.clone()
     } else {
         numbers(dice, zones, &[1, 4, 5, 6, 8, 12])
     };
-    let seen = dice.pick(&[Seen::Never, Seen::OneSample, Seen::Window, Seen::Bytes]);
-    let case = format!("{cpus:?} {pods:?} {setup:?} {demand:?} {seen:?}");
-    (
-        Scene::new(&cpus, &pods, setup).under(&demand, seen),
-        weights,
-        case,
-    )
+    let seen = dice.pick(seen);
+    let mut scene = Scene::new(&cpus, &pods, setup).under(&demand, seen);
+    let stored = dice.pick(&["decided", "decided", "decided", "own zones", "none"]);
+    match stored {
+        "own zones" => scene.hint_own_zones(),
+        "none" => scene.remove_hints(),
+        _ => {}
+    }
+    let source = dice.pick(&[WeightsFrom::Capacity, WeightsFrom::Load]);
+    scene.settings.weights_from = source;
+    let case = format!("{cpus:?} {pods:?} {setup:?} {demand:?} {seen:?} {stored:?} {source:?}");
+    (scene, weights, case)
 }
 
-/// A printed command or step: words about pods, a command, and the promised figure.
-#[derive(Debug)]
-struct Step {
-    kind: &'static str,
-    pods: String,
-    command: Option<String>,
-    figure: QualityReport,
+#[track_caller]
+fn assert_gives(loads: &Loads, printed: QualityReport, tolerance: f64, case: &str) {
+    let found = (loads.in_zone(), loads.worst_overload());
+    let is_met = (found.0 - printed.in_zone_share.unwrap()).abs() <= tolerance
+        && (found.1 - printed.worst_overload.unwrap()).abs() <= tolerance;
+    assert!(is_met, "{case}: {found:?} is not {printed:?}");
 }
 
-fn steps(record: &ServiceReport) -> Vec<Step> {
-    let (row, mut steps) = (&record.row, Vec::new());
-    let mut push = |kind, pods: &str, command: Option<&str>, figure| {
-        let (pods, command) = (pods.to_owned(), command.map(str::to_owned));
-        steps.push(Step {
-            kind,
-            pods,
-            command,
-            figure,
-        });
-    };
+/// The other pods keep their hints if those are nearly as good as a fresh plan.
+#[track_caller]
+fn assert_pods_give(changed: Scene, demand: &[u64], printed: QualityReport, case: &str) {
+    let keep = changed.settings.keep;
+    let loads = changed.decided().loads(demand);
+    let found = (loads.in_zone(), loads.worst_overload());
+    let is_met = found.0 >= printed.in_zone_share.unwrap() - keep.in_zone - SLACK
+        && found.1 <= printed.worst_overload.unwrap() + keep.overload + SLACK;
+    assert!(is_met, "{case}: {found:?} is not {printed:?}");
+}
+
+/// The scenes after each printed gain, with their kind and their figures. zonewise has not decided them yet.
+fn gains(scene: &Scene, record: &ServiceReport) -> Vec<(&'static str, Scene, QualityReport)> {
+    let row = &record.row;
+    let mut gains = Vec::new();
     if let Some(command) = row.overlap_command() {
-        push("Gain", "", Some(command), row.with_overlap().unwrap());
+        let mut changed = scene.clone();
+        changed.run(command);
+        gains.push(("Overlap", changed, row.with_overlap().unwrap()));
     }
-    let is_doubted = row.doubts.iter().any(|it| it.kind == "UnmeasuredThreshold");
-    for remedy in &record.remedies {
-        let figure = serde_json::from_value(json!(remedy)).unwrap();
-        match remedy {
-            RemedyReport::Endpoints { zones, .. } => {
-                let each = zones
-                    .iter()
-                    .map(|(zone, more)| format!("{more} pods in {zone}"));
-                push(
-                    "Endpoints",
-                    &each.collect::<Vec<_>>().join(", "),
-                    None,
-                    figure,
-                );
-            }
-            RemedyReport::Threshold { .. } if is_doubted => {}
-            RemedyReport::Threshold { command, .. } => push("Threshold", "", Some(command), figure),
-            RemedyReport::Overlap { command, .. } => push("Overlap", "", Some(command), figure),
+    if let Some(placement) = &row.placement {
+        let mut changed = scene.clone();
+        changed.change_pods(&record.placement_steps[0].message);
+        if placement.needs_overlap {
+            changed.run(row.overlap_command().unwrap());
         }
+        gains.push(("Placement", changed, placement.result));
     }
-    for step in record.placement_steps.iter().filter(|it| it.kind == "Move") {
-        let needs_overlap = row.placement.as_ref().map(|it| it.needs_overlap);
-        let needs_overlap = needs_overlap.unwrap_or_else(|| step.message.contains("needs Overlap"));
-        push(
-            "Move",
-            &step.message,
-            row.overlap_command().filter(|_| needs_overlap),
-            step.result,
-        );
-    }
-    let by_bytes = record.demand.iter().flat_map(|it| &it.remedy);
-    for step in record.load_remedies.iter().chain(by_bytes) {
-        let kinds = ["Learning", "WeightsFromLoad", "Pods", "ZoneWeights"];
-        if let Some(kind) = kinds.into_iter().find(|it| step.kind == *it) {
-            push(
-                kind,
-                &step.message,
-                step.commands.first().map(String::as_str),
-                step.result,
-            );
-        }
-    }
-    steps
-}
-
-/// The demand that the record shows, if any.
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-fn known_demand(scene: &Scene, record: &ServiceReport) -> Option<Vec<u64>> {
-    if scene.seen == Seen::Bytes {
-        return Some(scene.demand.clone());
-    }
-    let shares = record.row.measured.as_ref()?.weights.as_ref()?;
-    assert!(shares.0.iter().zip(ZONES).all(|(it, zone)| *it.0 == *zone));
-    Some(shares.0.iter().map(|it| (it.1 * 1e6) as u64).collect())
-}
-
-/// Whether no zone's share of `demand` is over a tenth above its share of `weights`.
-fn agrees(demand: &[u64], weights: &[u64]) -> bool {
-    let [all_demand, all_weights] = [demand, weights].map(|it| it.iter().sum::<u64>());
-    let mut zones = demand.iter().zip(weights);
-    zones.all(|(demand, weight)| 1000 * demand * all_weights <= 1101 * weight * all_demand)
+    gains
 }
 
 #[test]
-fn a_gain_holds_under_bytes_that_the_loop_does_not_read() {
-    let (mut dice, tally) = (Dice(43), Tally::default());
-    for _ in cases(1000) {
-        let (mut scene, _, case) = random(&mut dice);
-        let bytes = numbers(&mut dice, scene.demand.len(), &[4, 5, 6, 8]);
-        (scene.seen, scene.bytes) = (Seen::Window, Some(bytes.clone()));
-        let record = scene.record();
-        let Some(command) = record.row.overlap_command() else {
-            continue;
-        };
-        let load = known_demand(&scene, &record);
-        scene.run(command);
-        let changed = scene.decided();
-        if let Some(load) = load {
-            // Which hints the loop ends with is not certain.
-            if changed.loads(&load).worst_overload() > record.threshold + TOLERANCE - SLACK {
-                continue;
-            }
-            tally.add(["both"]);
-        }
-        let busiest = changed.loads(&bytes).worst_overload();
-        assert!(
-            busiest <= record.threshold + TOLERANCE + SLACK,
-            "{case} {bytes:?}: {busiest}"
-        );
-    }
-    tally.assert_often(&["both"], 10);
-}
-
-#[test]
-fn every_step_gives_its_figure_and_keeps_the_ceiling() {
+fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
     let (mut dice, tally) = (Dice(41), Tally::default());
-    for _ in cases(2000) {
-        let (scene, weights, case) = random(&mut dice);
+    for _ in cases(3000) {
+        let (mut scene, weights, case) = random(&mut dice, &Seen::ALL);
+        if scene.seen == Seen::Bytes {
+            scene.bytes = Some(scene.demand.clone());
+        } else if dice.one_in(5) {
+            scene.bytes = Some(numbers(&mut dice, weights.len(), &[4, 5, 6]));
+        }
+        let case = format!("{case} {:?}", scene.bytes);
         let record = scene.record();
-        let known = known_demand(&scene, &record);
-        let has_load = known.is_some() && scene.seen != Seen::Bytes;
-        let is_healthy = known
-            .as_ref()
-            .is_some_and(|it| scene.loads(it).worst_overload() < record.threshold + MARGIN - SLACK);
-        // One sample that agrees with the plan leaves the plan's advice.
-        let is_planned =
-            scene.seen == Seen::OneSample && known.as_ref().is_some_and(|it| agrees(it, &weights));
-        for step in steps(&record) {
-            let case = format!("{case}: {step:?}");
-            tally.add([step.kind]);
-            let is_weak = known.is_none() || scene.seen == Seen::OneSample;
-            assert!(!(is_weak && step.kind == "Threshold"), "{case}");
-            let pins = step
-                .command
-                .as_ref()
-                .is_some_and(|it| it.contains("zone-weights="));
+        let today = scene.loads(&weights);
+        assert_gives(&today, record.row.now, ROUNDING, &case);
+        for (key, _) in record.row.gain_annotations() {
+            assert!(key == MODE || key == KEY, "{case}: {key}");
+        }
+        for (kind, mut changed, printed) in gains(&scene, &record) {
+            let case = format!("{case}: {kind}");
+            tally.add([kind]);
+            tally.add(record.row.changes.then_some("from other hints"));
+            let in_zone = changed.clone().decided().loads(&weights).in_zone();
+            assert!(in_zone >= today.in_zone() - ROUNDING, "{case}: {in_zone}");
+            if kind == "Placement" {
+                // The figures are those of a fresh plan.
+                assert_pods_give(changed.clone(), &weights, printed, &case);
+                changed.remove_hints();
+            }
+            let changed = changed.decided();
+            assert_gives(&changed.loads(&weights), printed, ROUNDING, &case);
+            let ceiling = record.threshold + ROUNDING;
+            assert!(printed.worst_overload.unwrap() <= ceiling, "{case}");
+            if let Some(bytes) = &scene.bytes {
+                tally.add(["under bytes"]);
+                let (before, after) = (scene.loads(bytes), changed.loads(bytes));
+                assert!(after.in_zone() >= before.in_zone() - SLACK, "{case}");
+                assert!(after.worst_overload() <= ceiling + MARGIN + SLACK, "{case}");
+            }
+        }
+    }
+    let situations = ["Overlap", "Placement", "from other hints", "under bytes"];
+    tally.assert_often(&situations, 60);
+}
+
+/// Follows `remedy`, and returns its kind.
+fn check_remedy(scene: &Scene, weights: &[u64], remedy: &RemedyReport, case: &str) -> &'static str {
+    let printed = serde_json::from_value(json!(remedy)).unwrap();
+    let mut changed = scene.clone();
+    let (kind, command) = match remedy {
+        RemedyReport::Endpoints { zones, .. } => {
+            for (zone, more) in zones {
+                changed.add(zone, *more);
+            }
+            assert_pods_give(changed, weights, printed, case);
+            return "Endpoints";
+        }
+        RemedyReport::Threshold { command, .. } => ("Threshold", command),
+        RemedyReport::Overlap { command, .. } => ("Overlap", command),
+    };
+    changed.run(command);
+    assert_gives(&changed.decided().loads(weights), printed, ROUNDING, case);
+    kind
+}
+
+#[test]
+fn every_planned_step_gives_its_figure_and_loses_locality_only_for_a_problem() {
+    let (mut dice, tally) = (Dice(43), Tally::default());
+    for _ in cases(2000) {
+        let (scene, weights, case) = random(&mut dice, &Seen::ALL);
+        let record = scene.record();
+        let today = scene.loads(&weights).in_zone();
+        let mut shares = Vec::new();
+        for remedy in &record.remedies {
+            let case = format!("{case}: {remedy:?}");
+            tally.add([check_remedy(&scene, &weights, remedy, &case)]);
+            shares.extend(json!(remedy)["inZoneShare"].as_f64());
+        }
+        if let Some(step) = record.placement_steps.first() {
+            tally.add(["Move"]);
+            let mut changed = scene.clone();
+            changed.change_pods(&step.message);
+            let is_with_overlap = match &record.row.placement {
+                Some(placement) => placement.needs_overlap,
+                None => step.message.contains("needs Overlap"),
+            };
+            if is_with_overlap {
+                changed.run(record.row.overlap_command().unwrap());
+            }
+            assert_pods_give(changed, &weights, step.result, &case);
+            shares.extend(step.result.in_zone_share);
+        }
+        if shares.iter().any(|it| *it < today - ROUNDING) {
+            tally.add(["loses locality"]);
+            assert!(record.row.problem, "{case}");
+        }
+    }
+    tally.assert_often(&["Endpoints", "Overlap", "Move", "loses locality"], 60);
+    tally.assert_often(&["Threshold"], 10);
+}
+
+/// The demand that the measurement shows. Samples can leave a part of the true one open.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
+fn measured_demand(scene: &Scene, record: &ServiceReport) -> Vec<u64> {
+    let Some(measured) = &record.row.measured else {
+        return scene.demand.clone();
+    };
+    let shares = measured.weights.as_ref().unwrap().0.iter();
+    shares.map(|it| (it.1 * 1e6).round() as u64).collect()
+}
+
+/// Follows a step that answers a measurement, and returns its kind.
+fn check_step(
+    scene: &Scene,
+    record: &ServiceReport,
+    step: &LoadRemedy,
+    case: &str,
+) -> &'static str {
+    let mut changed = scene.clone();
+    for command in &step.commands {
+        changed.run(command);
+    }
+    match &*step.kind {
+        "Pods" => {
+            changed.change_pods(&step.message);
+            assert_pods_give(changed, &measured_demand(scene, record), step.result, case);
+            "Pods"
+        }
+        "ZoneWeights" => {
+            let changed = changed.decided();
+            let loads = changed.loads(&measured_demand(scene, record));
+            assert_gives(&loads, step.result, SLACK, case);
             assert!(
-                !pins || step.kind == "ZoneWeights" || scene.seen == Seen::Bytes,
+                loads.worst_overload() <= record.threshold + MARGIN,
                 "{case}"
             );
-
-            let mut changed = scene.clone();
-            changed.change_pods(&step.pods);
-            step.command.iter().for_each(|it| changed.run(it));
-            let changed = changed.decided();
-            let after = changed.clone().under(&weights, Seen::Never).record();
-            let mut results = vec![changed.loads(&weights)];
-            results.extend(known.iter().map(|it| changed.loads(it)));
-            let busiest = results.last().unwrap().worst_overload();
-            // The planner keeps the stored hints of the other pods if they are nearly as good.
-            let kept = if matches!(step.kind, "Endpoints" | "Move" | "Pods") {
-                scene
-                    .settings
-                    .keep
-                    .in_zone
-                    .max(scene.settings.keep.overload)
-            } else {
-                0.0
-            };
-            if has_load && after.weights.learns {
-                let bound = after.threshold + TOLERANCE + SLACK;
-                let learned = changed.after_the_loop();
-                // The samples can leave a part of the demand open. The loop then still has to find it.
-                let true_busiest = learned.loads(&scene.demand).worst_overload();
-                assert!(true_busiest <= bound, "{case}: {true_busiest}");
-                assert!(step.figure.worst_overload.unwrap() <= bound, "{case}");
-                if busiest > bound - 2.0 * SLACK {
-                    tally.add(["Loop"]);
-                    continue;
-                }
-                let is_overloaded = busiest > after.threshold + MARGIN + SLACK;
-                assert!(
-                    is_planned || !(is_healthy && is_overloaded),
-                    "{case}: {busiest}"
-                );
-            } else if is_planned && matches!(step.kind, "Gain" | "Overlap" | "Endpoints" | "Move") {
-                assert!(
-                    results[0].worst_overload() <= after.threshold + SLACK,
-                    "{case}"
-                );
-            } else {
-                let limit = after.threshold + known.as_ref().map_or(0.0, |_| MARGIN);
-                assert!(busiest <= limit + SLACK, "{case}: {busiest}");
+            for (before, after) in scene.zone_loads().into_iter().zip(changed.zone_loads()) {
+                let is_idle = before < 0.5 - SLACK;
+                assert!(!is_idle || after <= before + SLACK, "{case}: {after}");
             }
-            // A figure is planned, or else assumes the measured demand.
-            let is_met = results.iter().any(|it| {
-                let excess = it.in_zone() - step.figure.in_zone_share.unwrap();
-                // An overloaded pod may hide demand. The figure is then the worse of two readings.
-                let is_near = excess <= kept + SLACK || record.row.is_overloaded();
-                is_near
-                    && excess >= -kept - SLACK
-                    && it.worst_overload() <= step.figure.worst_overload.unwrap() + kept + SLACK
-            });
-            let results: Vec<_> = results
-                .iter()
-                .map(|it| (it.in_zone(), it.worst_overload()))
-                .collect();
-            assert!(is_met, "{case}: {results:?}");
+            "ZoneWeights"
+        }
+        _ if step.is_conditional() => {
+            // A step without the upgrade counts on the chart's default.
+            changed.settings.weights_from = WeightsFrom::Load;
+            let learned = changed.decided().after_the_loop();
+            let busiest = learned.loads(&scene.demand).worst_overload();
+            let bound = record.threshold + TOLERANCE + SLACK;
+            assert!(busiest <= bound, "{case}: {busiest}");
+            let printed = step.result.worst_overload;
+            assert!(printed.is_none_or(|it| it <= bound), "{case}");
+            "Loop"
+        }
+        _ => {
+            assert_eq!(step.result, QualityReport::default(), "{case}");
+            "without a result"
         }
     }
-    let kinds = [
-        "Gain",
-        "Endpoints",
-        "Overlap",
-        "Move",
-        "WeightsFromLoad",
-        "Pods",
-        "ZoneWeights",
-        "Loop",
-    ];
-    tally.assert_often(&kinds, 60);
-    tally.assert_often(&["Threshold", "Learning"], 10);
+}
+
+#[test]
+fn every_measured_step_gives_its_figure_and_one_sample_promises_nothing() {
+    let (mut dice, tally) = (Dice(44), Tally::default());
+    let seen = [Seen::OneSample, Seen::Window, Seen::Lasting, Seen::Bytes];
+    for _ in cases(2000) {
+        let (scene, _, case) = random(&mut dice, &seen);
+        let record = scene.record();
+        let by_bytes = record.demand.iter().flat_map(|it| &it.remedy);
+        for step in record.load_remedies.iter().chain(by_bytes) {
+            let case = format!("{case}: {step:?}");
+            let kind = check_step(&scene, &record, step, &case);
+            tally.add([kind]);
+            if kind == "Pods" || kind == "ZoneWeights" {
+                assert!(matches!(scene.seen, Seen::Lasting | Seen::Bytes), "{case}");
+            }
+        }
+    }
+    tally.assert_often(&["Loop", "ZoneWeights"], 60);
+    tally.assert_often(&["Pods"], 10);
 }
 
 #[test]
 fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
     let (mut dice, tally) = (Dice(42), Tally::default());
     for _ in cases(2000) {
-        let (scene, _, case) = random(&mut dice);
+        let (scene, _, case) = random(&mut dice, &Seen::ALL);
         let row = scene.with_reporter(|reporter| {
-            let all = Filter::default();
-            let (mut list, mut full) = (
-                reporter.list(&all, Sort::Name),
-                reporter.full(&all, Sort::Name),
-            );
+            let mut list = reporter.list(&Filter::default(), Sort::Name);
+            let mut full = reporter.full(&Filter::default(), Sort::Name);
             assert_eq!(list.totals, full.totals, "{case}");
-            let (row, mut record) = (list.services.remove(0), full.services.remove(0));
+            let row = list.services.remove(0);
+            let mut record = full.services.remove(0);
             if let Some(measured) = &mut record.row.measured {
                 Arc::make_mut(measured).details = None;
             }
             assert_eq!(row, record.row, "{case}");
-            let commands: Vec<_> = steps(&record)
-                .into_iter()
-                .skip(1)
-                .map(|it| it.command)
-                .collect();
-            let is_shown = |it: &str| commands.contains(&Some(it.to_owned()));
-            assert!(row.overlap_command().is_none_or(is_shown), "{case}");
             assert_eq!(list.totals.gains, usize::from(row.would_gain()), "{case}");
+            let patch = reporter.patches(WEB).remove(0);
+            assert_eq!(row, patch.row, "{case}");
+            if let Some(command) = row.overlap_command() {
+                let remedy = json!(record.remedies.last());
+                assert_eq!(remedy["command"], command, "{case}");
+                let step = patch.step.unwrap();
+                assert_eq!(Some(step.result), row.with_overlap(), "{case}");
+                let annotations = row.gain_annotations().into_iter().collect();
+                assert_eq!(step.annotations, annotations, "{case}");
+            } else {
+                assert!(patch.step.is_none() || row.problem, "{case}");
+            }
             row
         });
+        if scene.seen == Seen::Bytes {
+            continue;
+        }
         let demand = numbers(&mut dice, scene.demand.len(), &[4, 5, 6, 8]);
-        let next = match scene.seen {
-            Seen::Bytes => continue,
-            _ => scene.under(
-                &demand,
-                dice.pick(&[Seen::Never, Seen::Window, Seen::Window]),
-            ),
-        };
-        next.with_reporter(|reporter| {
+        let seen = dice.pick(&[Seen::Never, Seen::Window, Seen::Window]);
+        scene.under(&demand, seen).with_reporter(|reporter| {
             let updated = reporter.remeasured(&row);
             tally.add([updated.as_ref().map_or("built again", |_| "kept")]);
-            let built = reporter.rows(WEB).remove(0);
-            assert!(updated.is_none_or(|it| it == built), "{case} {demand:?}");
+            if let Some(updated) = updated {
+                let built = reporter.rows(WEB).remove(0);
+                assert_eq!(updated, built, "{case} {demand:?} {seen:?}");
+            }
         });
     }
     tally.assert_often(&["kept", "built again"], 100);

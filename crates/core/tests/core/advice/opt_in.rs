@@ -8,7 +8,6 @@ use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::report::{Category, RemedyReport};
 use zonewise_core::words::busiest;
 
-use super::scene::WEIGHTS_FROM;
 use super::{KEY, MODE, figures, label, plain, web};
 use crate::decisions::annotate;
 use crate::reports::pasted;
@@ -47,9 +46,7 @@ fn after_overlap(objects: Objects) -> Value {
             Some(*worst_overload)
         )
     );
-    let mut annotations = objects.services[0]["metadata"]["annotations"].clone();
-    annotations.as_object_mut().unwrap().remove(WEIGHTS_FROM);
-    annotations
+    objects.services[0]["metadata"]["annotations"].clone()
 }
 
 #[test]

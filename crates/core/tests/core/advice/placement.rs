@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::report::{Category, RemedyReport, ServiceReport};
 
+use super::scene::Scene;
 use super::{KEY, MODE, figures, web};
 use crate::builders::{self, Build as _, node, service, slice};
 use crate::decisions::annotate;
@@ -90,19 +91,16 @@ fn uneven_pods_keep_all_traffic_in_its_zone_once_moved() {
 
 #[test]
 fn prefer_same_zone_needs_no_opt_in_to_even_out_its_load() {
-    let mut objects = cluster(&[4; 3], &[4, 1, 1], "");
-    objects.services[0]["spec"]["trafficDistribution"] = "PreferSameZone".into();
-    let hinted = |mut objects: Objects| {
-        for endpoint in objects.slices[0]["endpoints"].as_array_mut().unwrap() {
-            endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
-        }
-        web(&objects)
-    };
-    let before = hinted(objects.clone());
-    assert_eq!(figures(before.row.after), "100% +100%");
-    let after = hinted(moved(objects, &before));
-    assert_eq!(after.row.category, Category::LeftToKubernetes);
-    assert_eq!(figures(after.row.after), "100% even");
+    let mut scene = Scene::new(&[4; 3], &[4, 1, 1], "PreferSameZone");
+    let before = scene.record();
+    assert_eq!(figures(before.row.now), "100% +100%");
+    assert!(before.row.problem && !before.row.would_gain());
+    assert_eq!(steps(&before), ["Move 100% even", "Spread 100% even"]);
+    scene.change_pods(&before.placement_steps[0].message);
+    let after = scene.decided().record().row;
+    assert_eq!(after.category, Category::LeftToKubernetes);
+    assert_eq!(figures(after.now), "100% even");
+    assert!(!after.problem);
 }
 
 #[test]

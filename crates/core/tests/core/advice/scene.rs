@@ -1,5 +1,6 @@
 //! One Service with a true demand. It applies advice as an owner would, and computes the loads without zonewise.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
@@ -13,7 +14,7 @@ use zonewise_core::load::{Hold, Moment, NamespaceLoad, Tracker};
 use zonewise_core::report::{
     Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, TrafficTable,
 };
-use zonewise_core::settings::Settings;
+use zonewise_core::settings::{Settings, WeightsFrom};
 
 use super::placement::{ZONES, cluster};
 use super::{KEY, MODE};
@@ -31,8 +32,21 @@ const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 pub enum Seen {
     Never,
     OneSample,
+    /// The leader's newest window.
     Window,
+    /// The leader has also seen any overload last.
+    Lasting,
     Bytes,
+}
+
+impl Seen {
+    pub const ALL: [Self; 5] = [
+        Self::Never,
+        Self::OneSample,
+        Self::Window,
+        Self::Lasting,
+        Self::Bytes,
+    ];
 }
 
 #[derive(Clone)]
@@ -119,7 +133,23 @@ impl Scene {
     }
 
     pub fn run(&mut self, command: &str) {
-        apply_arguments(&mut self.objects.services[0], command.split(' ').skip(6));
+        if command.starts_with("helm upgrade") {
+            self.settings.weights_from = WeightsFrom::Load;
+        } else {
+            apply_arguments(&mut self.objects.services[0], command.split(' ').skip(6));
+        }
+    }
+
+    pub fn hint_own_zones(&mut self) {
+        for endpoint in self.endpoints() {
+            endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
+        }
+    }
+
+    pub fn remove_hints(&mut self) {
+        for endpoint in self.endpoints() {
+            endpoint["hints"].take();
+        }
     }
 
     pub fn cluster(&self) -> Arc<Cluster> {
@@ -138,9 +168,7 @@ impl Scene {
         let record = reporter.records(WEB).remove(0);
         self.objects.slices[0] = record.stored[0].clone();
         if record.row.category == Category::LeftToKubernetes {
-            for endpoint in self.endpoints() {
-                endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
-            }
+            self.hint_own_zones();
         }
         self
     }
@@ -168,8 +196,9 @@ impl Scene {
         Loads::of(demand, &self.hints())
     }
 
+    /// The load of each pod under the true demand, as a multiple of the mean.
     #[expect(clippy::cast_precision_loss)]
-    fn samples(&self, to: Timestamp) -> Samples {
+    fn pod_loads(&self) -> Vec<f64> {
         let (hints, total) = (self.hints(), self.demand.iter().sum::<u64>());
         let mut cores = vec![0.0; hints.len()];
         for (zone, demand) in self.demand.iter().enumerate() {
@@ -183,17 +212,34 @@ impl Scene {
                     (*demand * hints.len() as u64) as f64 / (total * used.len() as u64) as f64;
             }
         }
+        cores
+    }
+
+    /// The mean of [`Self::pod_loads`] in each zone that has pods.
+    #[expect(clippy::cast_precision_loss)]
+    pub fn zone_loads(&self) -> Vec<f64> {
+        let mut zones: BTreeMap<_, Vec<f64>> = BTreeMap::new();
+        for ((zone, _), load) in self.hints().into_iter().zip(self.pod_loads()) {
+            zones.entry(zone).or_default().push(load);
+        }
+        let mean = |loads: &Vec<f64>| loads.iter().sum::<f64>() / loads.len() as f64;
+        zones.values().map(mean).collect()
+    }
+
+    fn samples(&self, to: Timestamp) -> Samples {
         let endpoints = self.objects.slices[0]["endpoints"]
             .as_array()
             .unwrap()
             .iter();
-        let samples = endpoints.zip(cores).map(|(endpoint, cores)| Sample {
-            pod: endpoint["targetRef"]["name"].as_str().unwrap().into(),
-            load: f64::min(cores, self.cpu_limit),
-            from: to - MINUTE,
-            to,
-            revision: None,
-        });
+        let samples = endpoints
+            .zip(self.pod_loads())
+            .map(|(endpoint, cores)| Sample {
+                pod: endpoint["targetRef"]["name"].as_str().unwrap().into(),
+                load: f64::min(cores, self.cpu_limit),
+                from: to - MINUTE,
+                to,
+                revision: None,
+            });
         Samples::new(samples, IDLE_CORES)
     }
 
@@ -203,7 +249,8 @@ impl Scene {
         let samples = self.samples(now);
         let names = cluster.service_names();
         let namespace = NamespaceLoad::new(&cluster, &self.settings, &names, &samples);
-        let load = matches!(self.seen, Seen::OneSample | Seen::Window).then(|| ServiceLoad {
+        let has_load = !matches!(self.seen, Seen::Never | Seen::Bytes);
+        let load = has_load.then(|| ServiceLoad {
             measurement: namespace.measure(
                 WEB,
                 Moment {
@@ -235,7 +282,10 @@ impl Scene {
     }
 
     pub fn record(&self) -> ServiceReport {
-        self.with_reporter(|it| it.records(WEB).remove(0))
+        self.with_reporter(|it| match self.seen {
+            Seen::Lasting => it.records_of_lasting_overload(WEB).remove(0),
+            _ => it.records(WEB).remove(0),
+        })
     }
 
     /// The scene after the leader has watched the load for some windows.

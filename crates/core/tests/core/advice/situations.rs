@@ -6,19 +6,11 @@ use zonewise_core::report::{Category, Filter, RemedyReport, ServiceReport, Sort}
 use zonewise_core::settings::WeightsFrom;
 
 use super::scene::{Scene, Seen, WEIGHTS_FROM};
-use super::{KEY, MODE, assert_names, figures, report};
+use super::{KEY, MODE, assert_names, doubts, figures, load_steps, remedies, report};
 use crate::builders::{Build as _, endpoint};
 use crate::decisions::annotate;
 
 const EVEN: [u32; 3] = [8; 3];
-
-fn doubts(service: &ServiceReport) -> Vec<&str> {
-    service.row.doubts.iter().map(|it| &*it.kind).collect()
-}
-
-fn load_steps(service: &ServiceReport) -> Vec<&str> {
-    service.load_remedies.iter().map(|it| &*it.kind).collect()
-}
 
 /// The keys that the listed command sets.
 fn keys(service: &ServiceReport) -> Vec<String> {
@@ -50,9 +42,9 @@ fn order(scene: &Scene, sort: Sort) -> Vec<Box<str>> {
 }
 
 #[test]
-fn the_opt_in_follows_the_load_unless_someone_chose_the_weights() {
+fn the_opt_in_has_two_annotations_whatever_the_source_of_the_weights() {
     let scene = Scene::new(&EVEN, &[2, 2, 2], "");
-    assert_eq!(keys(&scene.record()), [MODE, KEY, WEIGHTS_FROM]);
+    assert_eq!(keys(&scene.record()), [MODE, KEY]);
     assert_names(&scene.record().notes.concat(), &["planned"]);
     let mut by_default = scene.clone();
     by_default.settings.weights_from = WeightsFrom::Load;
@@ -64,6 +56,52 @@ fn the_opt_in_follows_the_load_unless_someone_chose_the_weights() {
         let mut chosen = scene.clone();
         annotate(&mut chosen.objects.services[0], key, value);
         assert_eq!(keys(&chosen.record()), [MODE, KEY]);
+    }
+}
+
+#[test]
+fn an_installation_whose_loop_is_off_is_told_to_turn_it_on() {
+    let mut plain = Scene::new(&EVEN, &[2, 2, 2], "");
+    let mut hot = Scene::new(&EVEN, &[2, 2, 2], "Overlap").under(&[3, 1, 1], Seen::OneSample);
+    for scene in [&mut plain, &mut hot] {
+        scene.settings.own_service = Some("tools/zonewise".into());
+    }
+    assert_eq!(doubts(&plain.record()), ["LoopOff"]);
+    assert_eq!(keys(&plain.record()), [MODE, KEY]);
+    let [upgrade] = hot
+        .record()
+        .load_remedies
+        .remove(0)
+        .commands
+        .try_into()
+        .unwrap();
+    assert_names(&upgrade, &["--namespace tools", "weightsFrom=auto"]);
+    plain.run(&upgrade);
+    hot.run(&upgrade);
+    assert!(doubts(&plain.record()).is_empty());
+    let learning = hot.record().load_remedies.remove(0);
+    assert_eq!((&*learning.kind, learning.commands.len()), ("Learning", 0));
+    assert_names(&learning.message, &["explain --live"]);
+}
+
+#[test]
+fn a_step_that_prevents_the_loss_by_a_decision_is_a_gain_only_if_it_prevents_all_of_it() {
+    for (pods, now, is_gain) in [
+        ([1, 1, 0], "67% even", true),
+        ([1, 1, 2], "100% +33%", false),
+    ] {
+        let mut scene = Scene::new(&EVEN, &pods, "Auto");
+        scene.hint_own_zones();
+        let service = scene.record();
+        let row = &service.row;
+        assert_eq!([row.now, row.after].map(figures), [now, "33% even"]);
+        assert!(row.problem && row.loses_by_decision());
+        assert!(matches!(
+            service.remedies.last(),
+            Some(RemedyReport::Overlap { .. })
+        ));
+        assert_eq!(row.would_gain(), is_gain);
+        assert!(row.score().unwrap() < 1e-9);
     }
 }
 
@@ -94,10 +132,9 @@ fn a_pod_at_its_cpu_limit_does_not_lower_the_weight_of_its_zone() {
     scene.cpu_limit = 1.875;
     let service = scene.record();
     assert!(service.row.is_overloaded());
-    assert_eq!(keys(&service), [KEY, WEIGHTS_FROM]);
-    assert_eq!(figures(service.row.with_overlap().unwrap()), "78% even");
-    assert_eq!(targets(&service), [3, 3, 3]);
-    assert_eq!(load_steps(&service), ["WeightsFromLoad", "Pods"]);
+    assert!(!service.row.would_gain() && service.load_remedies.is_empty());
+    assert_eq!(figures(service.placement_steps[0].result), "100% even");
+    assert_eq!(remedies(&service), ["Overlap 78% even"]);
 }
 
 #[test]
@@ -119,19 +156,19 @@ fn a_sample_that_agrees_with_the_plan_leaves_its_advice() {
 fn a_sample_that_agrees_with_the_plan_leaves_its_placement() {
     let scene = Scene::new(&EVEN, &[5, 1, 1], "Overlap");
     let planned = scene.record().row.placement.clone();
-    let measured = scene.under(&[28, 36, 36], Seen::OneSample).record();
+    let measured = scene.under(&[30, 35, 35], Seen::OneSample).record();
     assert!(planned.is_some() && measured.row.measured.as_ref().unwrap().weights.is_some());
     assert_eq!(measured.row.placement, planned);
 }
 
 #[test]
-fn no_command_leads_to_an_overload_that_the_loop_tolerates() {
+fn no_gain_leads_to_an_overload_that_the_loop_tolerates() {
     let mut scene = Scene::new(&EVEN, &[7, 6, 5], "Auto");
     let command = scene.record().row.overlap_command().unwrap().to_owned();
     scene = scene.under(&[315, 315, 370], Seen::Window);
     let service = scene.record();
     assert!(!service.row.is_overloaded() && service.row.overlap_command().is_none());
-    assert_names(&service.notes[0], &["Overlap", "busiest +33%"]);
+    assert_eq!(doubts(&service), ["MeasuredDemand"]);
     scene.run(&command);
     let busiest = scene
         .clone()
@@ -162,33 +199,33 @@ fn other_demands_leave_an_overload_its_steps() {
 }
 
 #[test]
-fn a_step_that_leaves_the_overload_comes_last_and_says_so() {
-    let scene = Scene::new(&EVEN, &[2, 2, 2], "Overlap");
-    for (demand, is_tolerated) in [([26, 17, 17], true), ([4, 1, 1], false)] {
-        let service = scene.clone().under(&demand, Seen::Window).record();
-        let steps = &service.load_remedies;
-        let step = &steps[if is_tolerated { steps.len() - 1 } else { 0 }];
-        assert!(steps.len() > 1 && step.kind == "WeightsFromLoad");
-        assert_eq!(step.message.contains("does not end it"), is_tolerated);
+fn the_step_for_the_loop_has_a_result_only_if_the_loop_must_act() {
+    // The first overload, of 30%, is within the loop's tolerance.
+    for (demand, has_result) in [([26, 17, 17], false), ([3, 1, 1], true)] {
+        let mut scene = Scene::new(&EVEN, &[2, 2, 2], "Overlap").under(&demand, Seen::Window);
+        let step = scene.record().load_remedies.remove(0);
+        assert!(step.kind == "WeightsFromLoad" && step.is_conditional());
+        assert_eq!(step.result.in_zone_share.is_some(), has_result);
+        scene.run(&step.commands[0]);
+        assert!(!scene.after_the_loop().record().row.is_overloaded());
     }
 }
 
 #[test]
-fn every_step_that_pins_weights_warns_of_it() {
-    let scene = Scene::new(&EVEN, &[2, 2, 2], "Overlap").under(&[4, 1, 1], Seen::Bytes);
+fn bytes_by_client_zone_support_pods_and_fixed_weights() {
+    let scene = Scene::new(&EVEN, &[2, 2, 2], "PreferSameZone").under(&[3, 1, 1], Seen::Bytes);
     let service = scene.record();
     assert_eq!(load_steps(&service), ["Pods"]);
-    let by_bytes = service.demand.as_ref().unwrap().remedy.as_ref().unwrap();
-    for step in [&service.load_remedies[0], by_bytes] {
-        assert_names(&step.commands[0], &["zone-weights="]);
-        assert_names(&step.message, &["do not follow the load"]);
-    }
+    assert!(!service.row.would_gain());
+    let fixed = service.demand.unwrap().remedy.unwrap();
+    assert_names(&fixed.commands[0], &["zone-weights=a=60,b=20,c=20"]);
+    assert_names(&fixed.message, &["do not follow the load"]);
 }
 
 #[test]
 fn no_pods_are_advised_that_the_floor_would_lend_to_other_zones() {
     let hot = Scene::new(&EVEN, &[3, 3, 3], "Following")
-        .under(&[3, 1, 1], Seen::Window)
+        .under(&[3, 1, 1], Seen::Lasting)
         .record();
     assert!(!load_steps(&hot).contains(&"Pods"));
 }
@@ -262,15 +299,21 @@ fn a_doubted_gain_comes_before_a_service_without_a_gain() {
 }
 
 #[test]
-fn clients_in_two_zones_get_the_loop_first_and_pinned_weights_last() {
-    let scene =
-        Scene::new(&EVEN, &[3, 3, 3], "PreferSameZone").under(&[15, 15, 2], Seen::OneSample);
+fn only_a_lasting_overload_gets_pods_and_fixed_weights() {
+    let scene = Scene::new(&EVEN, &[3, 3, 3], "PreferSameZone");
+    let all = ["WeightsFromLoad", "Callers", "Pods", "ZoneWeights"];
+    for (seen, count) in [(Seen::OneSample, 2), (Seen::Window, 2), (Seen::Lasting, 4)] {
+        let service = scene.clone().under(&[3, 1, 1], seen).record();
+        assert_eq!(load_steps(&service), all[..count], "{seen:?}");
+        assert!(!service.row.would_gain() && service.remedies.is_empty());
+    }
+}
+
+#[test]
+fn a_zone_whose_pods_do_little_work_rules_out_fixed_weights_but_not_more_pods() {
+    let scene = Scene::new(&EVEN, &[3, 3, 3], "PreferSameZone").under(&[15, 15, 2], Seen::Lasting);
     let service = scene.record();
-    assert_eq!(keys(&service), [KEY, WEIGHTS_FROM]);
-    assert_eq!(
-        load_steps(&service),
-        ["WeightsFromLoad", "Callers", "Pods", "ZoneWeights"]
-    );
+    assert_eq!(load_steps(&service), ["WeightsFromLoad", "Callers", "Pods"]);
     let mut grown = scene.clone();
     grown.change_pods(&service.load_remedies[2].message);
     assert_eq!(grown.endpoints().len(), 15);

@@ -16,7 +16,7 @@ fn example() -> Objects {
 }
 
 #[test]
-fn possible_is_the_decision_plus_the_listed_gains() {
+fn possible_is_now_plus_the_listed_gains_and_the_other_decisions() {
     let all = report(&example());
     let rows = || all.services.iter().map(|service| &service.row);
     let gains = Filter {
@@ -33,9 +33,14 @@ fn possible_is_the_decision_plus_the_listed_gains() {
     let counted = rows().filter(|row| row.after.in_zone_share.is_some());
     let endpoints: f64 = counted.map(ready).sum();
     let scores: f64 = listed.iter().filter_map(|row| row.score()).sum();
-    let [after, possible] =
-        [all.totals.after, all.totals.possible].map(|it| it.in_zone_share.unwrap());
-    assert!((after + scores / endpoints - possible).abs() < 1e-9);
+    let rise =
+        |row: &ServiceRow| Some(ready(row) * (row.after.in_zone_share? - row.now.in_zone_share?));
+    let decisions: f64 = rows()
+        .filter(|row| !row.would_gain())
+        .filter_map(rise)
+        .sum();
+    let [now, possible] = [all.totals.now, all.totals.possible].map(|it| it.in_zone_share.unwrap());
+    assert!((now + (scores + decisions) / endpoints - possible).abs() < 1e-9);
 }
 
 #[test]

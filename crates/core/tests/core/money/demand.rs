@@ -21,6 +21,11 @@ fn skewed(total: f64) -> ByteRates {
     of_web(total, &[("a", 6.0), ("b", 3.0), ("c", 1.0)])
 }
 
+/// Like [`skewed`], but the pods of every zone have work under hints for their own zones.
+fn uneven(total: f64) -> ByteRates {
+    of_web(total, &[("a", 6.0), ("b", 2.0), ("c", 2.0)])
+}
+
 fn demand(objects: &Objects, rates: &ByteRates) -> Value {
     json!(report(objects, rates).services[0].demand)
 }
@@ -43,20 +48,27 @@ fn skewed_clients_reveal_an_overload() {
 #[test]
 fn the_suggested_weights_give_the_promised_result() {
     for mode in [None, Some("Auto"), Some("zonewise.dev/Overlap")] {
-        let remedy = demand(&web(mode), &skewed(10.0))["remedy"].take();
+        let remedy = demand(&web(mode), &uneven(10.0))["remedy"].take();
         let command = remedy["commands"][0].as_str().unwrap();
         assert!(
-            command.ends_with("zone-weights=a=60,b=30,c=10"),
+            command.ends_with("zone-weights=a=60,b=20,c=20"),
             "{command}"
         );
         assert!(remedy["worstOverload"].as_f64().unwrap() < 0.2001);
         let result =
             json!({"inZoneShare": remedy["inZoneShare"], "worstOverload": remedy["worstOverload"]});
         assert_has(
-            &demand(&decided(pasted(command, web(mode))), &skewed(10.0)),
+            &demand(&decided(pasted(command, web(mode))), &uneven(10.0)),
             &json!({"now": result, "remedy": null}),
         );
     }
+}
+
+#[test]
+fn fixed_weights_send_no_more_to_pods_that_do_little_work() {
+    // The pods in c have 30% of the average load.
+    let expected = json!({"now": {"worstOverload": 0.8}, "remedy": null});
+    assert_has(&demand(&web(Some("Auto")), &skewed(10.0)), &expected);
 }
 
 #[test]
@@ -70,8 +82,8 @@ fn weights_stay_if_they_do_no_harm_or_the_owner_chose_otherwise() {
     );
     for (objects, rates) in [
         (web(Some("Auto")), slightly_off),
-        (web(Some("Disabled")), skewed(10.0)),
-        (learning, skewed(10.0)),
+        (web(Some("Disabled")), uneven(10.0)),
+        (learning, uneven(10.0)),
     ] {
         let expected = json!({"coverage": 1, "remedy": null});
         assert_has(&demand(&objects, &rates), &expected);
@@ -83,11 +95,11 @@ fn advice_needs_most_bytes_to_come_from_known_zones() {
     let objects = web(Some("Auto"));
     let now = json!({"worstOverload": 0.8});
     assert_has(
-        &demand(&objects, &skewed(12.0)),
+        &demand(&objects, &uneven(12.0)),
         &json!({"coverage": 10.0 / 12.0, "now": now, "remedy": {"kind": "ZoneWeights"}}),
     );
     assert_has(
-        &demand(&objects, &skewed(20.0)),
+        &demand(&objects, &uneven(20.0)),
         &json!({"coverage": 0.5, "now": now, "remedy": null}),
     );
     assert_has(
@@ -100,11 +112,14 @@ fn advice_needs_most_bytes_to_come_from_known_zones() {
 #[test]
 fn an_unknown_zone_stays_out_of_the_command() {
     let zone = "x'; echo $(y)";
-    let rates = of_web(10.0, &[("a", 9.0), (zone, 1.0)]);
+    let rates = of_web(10.0, &[("a", 5.4), ("b", 1.8), ("c", 1.8), (zone, 1.0)]);
     let demand = demand(&web(Some("Auto")), &rates);
     assert_has(&demand, &json!({"coverage": 0.9, "unknownZones": [zone]}));
     let command = demand["remedy"]["commands"][0].as_str().unwrap();
-    assert!(command.ends_with("zone-weights=a=100"), "{command}");
+    assert!(
+        command.ends_with("zone-weights=a=60,b=20,c=20"),
+        "{command}"
+    );
 }
 
 #[test]
@@ -132,9 +147,11 @@ fn no_listed_command_overloads_a_pod_under_the_true_demand() {
                 service.stored,
                 report(&objects(), &of_web(10.0, &[])).services[0].stored
             );
-            let remedies = json!(service.remedies);
+            let record = json!(service);
+            assert!(!record["gain"].to_string().contains("zone-weights"));
             let commands = [
-                remedies[0]["command"].as_str(),
+                record["remedies"][0]["command"].as_str(),
+                record["demand"]["remedy"]["commands"][0].as_str(),
                 service.row.overlap_command(),
             ];
             for command in commands.into_iter().flatten() {
@@ -151,16 +168,12 @@ fn no_listed_command_overloads_a_pod_under_the_true_demand() {
 }
 
 #[test]
-fn the_gain_has_the_figures_of_the_measured_weights() {
+fn bytes_that_reject_overlap_leave_no_gain_and_no_saving() {
     let objects = cluster(&[("web", &["a1", "b1", "c1"])]);
-    let service = json!(report(&objects, &skewed(10.0)).services[0]);
-    let command = service["gain"]["command"].as_str().unwrap();
-    let now = demand(&decided(pasted(command, objects)), &skewed(10.0))["now"].take();
-    assert_has(&service["gain"], &now);
-    let saving = 525.6 * (now["inZoneShare"].as_f64().unwrap() - 1.0 / 3.0);
     assert_has(
-        &service,
-        &json!({"traffic": {"monthlySaving": saving}, "remedies": [{"command": command}],
-            "demand": {"withOverlap": {"worstOverload": 0.8}, "remedy": {"commands": [command]}}}),
+        &json!(report(&objects, &skewed(10.0)).services[0]),
+        &json!({"gain": {"command": null}, "traffic": {"monthlySaving": 0}, "remedies": [],
+            "doubts": [{"kind": "MeasuredDemand"}],
+            "demand": {"withOverlap": {"worstOverload": 0.8}, "remedy": {"kind": "ZoneWeights"}}}),
     );
 }

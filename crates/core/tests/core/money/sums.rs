@@ -82,5 +82,7 @@ fn totals_count_each_pod_once_in_any_order_and_selection() {
         let savings: f64 = savings.sum();
         assert_has(&json!(totals.monthly_saving), &json!(difference));
         assert_has(&json!(savings), &json!(difference));
+        let from_now = cost.now.unwrap() - cost.possible.unwrap();
+        assert_has(&json!(totals), &json!({"monthlySavingFromNow": from_now}));
     }
 }

@@ -85,6 +85,11 @@ impl LoadStore {
         Some(self.loads().services.get(service)?.load.clone())
     }
 
+    pub(crate) fn overload_lasts(&self, service: &str) -> bool {
+        let loads = self.loads();
+        loads.services.get(service).is_some_and(|it| it.is_lasting)
+    }
+
     /// Adds why the weights stay. [`ServiceLoad`] has only some of the reasons.
     pub(crate) fn complete(&self, row: &mut ServiceRow) {
         let why = self

@@ -101,8 +101,12 @@ const BY_SERVICE: [(&str, &str, Figure); 3] = [
     ),
     (
         "zonewise_service_monthly_saving_dollars",
-        "Planned saving of a Service from Overlap and moved pods; 0 if its traffic may bypass hints",
-        |it| it.monthly_cost.possible.map(|_| it.monthly_saving),
+        "Planned fall of a Service's cost from now, by Overlap and moved pods; 0 without a gain, or if its traffic may bypass hints",
+        |it| {
+            let saving = it.monthly_cost.saving()?;
+            let has_gain = it.monthly_saving > 0.0;
+            Some(if has_gain { saving } else { 0.0 })
+        },
     ),
 ];
 

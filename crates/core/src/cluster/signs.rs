@@ -1,0 +1,166 @@
+//! Signs that hints can't reach a Service's traffic, from objects that only commands read. They affect only advice.
+
+use std::collections::HashMap;
+
+use serde_json::Value;
+
+use super::pod_id::PodId;
+
+/// The kinds of object that make a proxy send to a Service's pods: the kind, its API group, and its plural.
+pub const ROUTES: [(&str, &str, &str); 2] = [
+    ("Ingress", "networking.k8s.io", "ingresses"),
+    ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
+];
+
+/// What sends to the addresses of a Service's pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sender {
+    /// The proxy of an object of this kind.
+    Route(&'static str),
+    LoadBalancer,
+}
+
+/// The Services whose pods get traffic straight from a proxy or a load balancer.
+#[derive(Debug, Clone, Default)]
+pub struct ProxiedServices(HashMap<(String, String), Sender>);
+
+impl ProxiedServices {
+    /// Adds the backends of a route. `kind` is one of [`ROUTES`].
+    pub fn add_route(&mut self, kind: &'static str, route: &Value) {
+        let metadata = &route["metadata"];
+        // With this annotation, ingress-nginx sends to the cluster IP.
+        if metadata["annotations"]["nginx.ingress.kubernetes.io/service-upstream"] == "true" {
+            return;
+        }
+        let spec = &route["spec"];
+        let mut backends = vec![&spec["defaultBackend"]["service"]];
+        for rule in items(&spec["rules"]) {
+            let paths = items(&rule["http"]["paths"]);
+            backends.extend(paths.map(|path| &path["backend"]["service"]));
+            backends.extend(items(&rule["backendRefs"]));
+        }
+        for backend in backends {
+            let is_service = backend["kind"].as_str().is_none_or(|it| it == "Service")
+                && text(&backend["group"]).is_empty();
+            if is_service && let Some(name) = backend["name"].as_str() {
+                let namespace = backend.get("namespace").unwrap_or(&metadata["namespace"]);
+                let key = (text(namespace).to_owned(), name.to_owned());
+                self.0.entry(key).or_insert(Sender::Route(kind));
+            }
+        }
+    }
+
+    /// Adds a Service if it has a load balancer of EKS Auto Mode, which targets pods by default.
+    pub fn add_service(&mut self, service: &Value) {
+        const TARGET_TYPE: &str = "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type";
+        let metadata = &service["metadata"];
+        if service["spec"]["loadBalancerClass"] == "eks.amazonaws.com/nlb"
+            && metadata["annotations"][TARGET_TYPE] != "instance"
+        {
+            let key = ["namespace", "name"].map(|field| text(&metadata[field]).to_owned());
+            self.0.insert(key.into(), Sender::LoadBalancer);
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn extend(&mut self, other: Self) {
+        self.0.extend(other.0);
+    }
+
+    /// Puts the backends of routes without a namespace into `default`.
+    pub(super) fn in_namespace(self, default: &str) -> Self {
+        let mut all = HashMap::new();
+        for ((mut namespace, name), sender) in self.0 {
+            if namespace.is_empty() {
+                default.clone_into(&mut namespace);
+            }
+            all.insert((namespace, name), sender);
+        }
+        Self(all)
+    }
+
+    pub(crate) fn sender(&self, namespace: &str, name: &str) -> Option<Sender> {
+        let key = (namespace.to_owned(), name.to_owned());
+        self.0.get(&key).copied()
+    }
+}
+
+/// What the PodMetrics of a pod show about it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum PodSign {
+    /// Istio's proxy runs beside other containers. Alone, it is a gateway.
+    IstioSidecar,
+    /// A DaemonSet runs the pod.
+    DaemonSet,
+}
+
+impl PodSign {
+    /// The signs in a PodMetrics object, each with its pod.
+    pub fn read(metrics: &Value) -> Vec<(PodId, Self)> {
+        let pod = PodId::of(text(&metrics["metadata"]["name"]));
+        let mut signs = Vec::new();
+        let mut containers = items(&metrics["containers"]);
+        if containers.len() > 1 && containers.any(|it| it["name"] == "istio-proxy") {
+            signs.push((pod, Self::IstioSidecar));
+        }
+        // Only the DaemonSet controller sets this label.
+        if !metrics["metadata"]["labels"]["pod-template-generation"].is_null() {
+            signs.push((pod, Self::DaemonSet));
+        }
+        signs
+    }
+}
+
+fn items(list: &Value) -> std::slice::Iter<'_, Value> {
+    list.as_array().map_or(&[][..], Vec::as_slice).iter()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn backends(route: &Value) -> Vec<String> {
+        let mut all = ProxiedServices::default();
+        all.add_route("Ingress", route);
+        let keys = all.in_namespace("shop").0.into_keys();
+        let mut names = Vec::from_iter(keys.map(|(namespace, name)| namespace + "/" + &name));
+        names.sort();
+        names
+    }
+
+    #[test]
+    fn a_route_names_only_its_services() {
+        let mut ingress = json!({"metadata": {"namespace": "blog"}, "spec": {
+            "defaultBackend": {"service": {"name": "a"}},
+            "rules": [{"http": {"paths": [{"backend": {"service": {"name": "b"}}}, {"backend": {"resource": {"name": "c"}}}]}}],
+        }});
+        assert_eq!(backends(&ingress), ["blog/a", "blog/b"]);
+        ingress["metadata"]["annotations"] =
+            json!({"nginx.ingress.kubernetes.io/service-upstream": "true"});
+        assert!(backends(&ingress).is_empty());
+        let route = json!({"spec": {"rules": [7, {"backendRefs": [
+            {"name": "a", "kind": "Service", "group": ""},
+            {"name": "b", "namespace": "blog"},
+            {"name": "c", "kind": "ServiceImport", "group": "multicluster.x-k8s.io"},
+        ]}]}});
+        assert_eq!(backends(&route), ["blog/b", "shop/a"]);
+    }
+
+    #[test]
+    fn a_gateway_of_istio_has_no_sidecar() {
+        let proxy = json!({"name": "istio-proxy"});
+        assert!(PodSign::read(&json!({"containers": [proxy]})).is_empty());
+        let pod = json!({"containers": [{"name": "app"}, proxy]});
+        assert_eq!(PodSign::read(&pod)[0].1, PodSign::IstioSidecar);
+    }
+}

@@ -1,0 +1,82 @@
+//! Tells the kinds of overload apart. Each kind has other ways out.
+
+use super::judge::is_overload;
+use crate::load::Fit;
+use crate::planner::kube_proxy::evaluate;
+use crate::planner::regions::RegionLoad;
+use crate::report::dry_run::DryRun;
+use crate::report::figures::ServiceFigures;
+use crate::report::measured::Measured;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Overload {
+    None,
+    /// The weights predict it, and no measurement says otherwise. So the planned ways out apply.
+    Planned,
+    /// It is measured where the weights predict none. So no planned figure can be trusted.
+    Unexplained,
+}
+
+impl Overload {
+    pub fn of(
+        run: &DryRun<'_>,
+        now: &ServiceFigures,
+        after: &ServiceFigures,
+        load: Option<&Measured>,
+    ) -> Self {
+        if let Some(load) = load
+            && let Some(fit) = &load.fit
+        {
+            if !load.report.overloaded {
+                return Self::None;
+            }
+            if is_explained(run, fit, now) {
+                return Self::Planned;
+            }
+            return Self::Unexplained;
+        }
+        // zonewise's own hints keep the ceiling.
+        match after.quality() {
+            Some(planned)
+                if run.is_left_to_kubernetes()
+                    && is_overload(planned.worst_overload, run.threshold()) =>
+            {
+                Self::Planned
+            }
+            _ => Self::None,
+        }
+    }
+}
+
+/// Whether the stored hints overload each overloaded zone by the weights too. The figures need not be equal: a pod at its
+/// CPU limit shows less than its true overload.
+fn is_explained(run: &DryRun<'_>, fit: &Fit, now: &ServiceFigures) -> bool {
+    // The leader's last window can be older than the capacity.
+    if fit.zones.len() != now.weights.len() {
+        return false;
+    }
+    let is_planned = |zone: usize| {
+        let mut planned = now.ports.iter().filter_map(|it| it.traffic.overload[zone]);
+        planned.any(|it| is_overload(it, run.threshold()))
+    };
+    let mut zones = fit.zones.iter().enumerate();
+    zones.all(|(zone, it)| !is_overload(it.overload, run.threshold()) || is_planned(zone))
+}
+
+/// The region that the hints of Kubernetes load beyond `--region-overload`. Its pods can still look even, because each
+/// region has its own average.
+pub(super) fn overloaded_region(run: &DryRun<'_>, after: &ServiceFigures) -> Option<RegionLoad> {
+    let regions = after.capacity.regions();
+    if regions.is_none() || !run.is_left_to_kubernetes() {
+        return None;
+    }
+    for port in &after.ports {
+        let mut loads = port.traffic.regions.iter();
+        if let Some(region) = loads.find(|it| it.exceeds(run.settings.region_overload))
+            && evaluate(&after.weights, regions, &port.endpoints).separates_regions()
+        {
+            return Some(region.clone());
+        }
+    }
+    None
+}

@@ -1,0 +1,55 @@
+//! The annotations that a Service should have, for a patch file.
+
+use serde::{Deserialize, Serialize};
+
+use super::advice::output::{AnnotationValues, PatchStep};
+use super::row::ServiceRow;
+use crate::cluster::annotations::{
+    AnnotationKey, Annotations, HEURISTIC, TOPOLOGY_MODE, TopologyMode, WEIGHTS_FROM,
+};
+use crate::planner::heuristic::Heuristic;
+use crate::settings::WeightsFrom;
+
+/// A row, with what a patch needs to describe the wanted state of its Service.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ServicePatch {
+    /// The fields that a list shows.
+    #[serde(flatten)]
+    pub row: ServiceRow,
+    /// The opt-in that the Service carries itself. A patch file that replaces an earlier one must repeat it.
+    pub own_opt_in: AnnotationValues,
+    /// The row's gain. Without one, a change of annotations that answers its problem.
+    pub step: Option<PatchStep>,
+}
+
+/// Empty unless these annotations of a Service name one of zonewise's heuristics.
+pub(super) fn own_opt_in(annotations: &Annotations) -> AnnotationValues {
+    let mut values = AnnotationValues::new();
+    let mut set = |key: &str, value: &str| values.insert(key.into(), Some(value.into()));
+    let mode = annotations.topology_mode.as_ref();
+    if let Some(Ok(heuristic)) = annotations.heuristic {
+        set(HEURISTIC, heuristic.as_str());
+    } else if !matches!(mode, Some((_, TopologyMode::Heuristic(_)))) {
+        return AnnotationValues::new();
+    }
+    // No patch sets the deprecated key. If that is there, the API server rejects another value for this one.
+    if let Some((AnnotationKey::TopologyMode, mode)) = mode {
+        let value = match mode {
+            TopologyMode::Heuristic(Heuristic::Auto) => "Auto".to_owned(),
+            TopologyMode::Heuristic(other) => format!("zonewise.dev/{}", other.as_str()),
+            TopologyMode::Disabled => "Disabled".to_owned(),
+            TopologyMode::Other(value) => value.to_string(),
+        };
+        set(TOPOLOGY_MODE, &value);
+    }
+    if let Some(Ok(source)) = annotations.weights_from {
+        let value = match source {
+            WeightsFrom::Capacity => "capacity",
+            WeightsFrom::Load => "load",
+        };
+        set(WEIGHTS_FROM, value);
+    }
+    values
+}

@@ -1,0 +1,259 @@
+//! Files on which plausible advice is wrong or harmful, read as `explain -f` reads them.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use zonewise_core::cluster::files::{FolderRules, Input, Problem, Warning};
+use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::load::TOLERANCE;
+use zonewise_core::report::{
+    Category, Depth, Filter, QualityReport, Reporter, ServiceReport, Sort, SourceObjects,
+    measure_once,
+};
+use zonewise_core::settings::Settings;
+use zonewise_core::words::busiest;
+
+use super::{KEY, assert_names, doubts, figures, load_steps, remedies};
+use crate::builders::{Build as _, endpoint};
+use crate::decisions::annotate;
+
+fn read(name: &str) -> Input {
+    let file = format!("tests/cases/{name}.yaml");
+    Input::read(&[file.into()], FolderRules::default(), None).unwrap()
+}
+
+fn with_reporter<T>(input: &Input, build: impl FnOnce(Reporter<'_>) -> T) -> T {
+    let writer = input.objects.load(StoreRules::default(), crate::now());
+    let (cluster, settings) = (writer.cluster(), Settings::default());
+    let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
+    build(Reporter {
+        source: Some(&SourceObjects::of_files(input)),
+        loads: &|service| loads.get(service).cloned(),
+        ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
+    })
+}
+
+fn services(input: &Input) -> Vec<ServiceReport> {
+    with_reporter(input, |it| it.full(&Filter::default(), Sort::Name).services)
+}
+
+fn service(input: &Input) -> ServiceReport {
+    let [service] = services(input).try_into().unwrap();
+    service
+}
+
+/// Adds a pod to each of `zones`, with the hint that Kubernetes gives it.
+fn add_pods(input: &mut Input, zones: &[&str]) {
+    let endpoints = input.objects.slices[0]["endpoints"].as_array_mut().unwrap();
+    for (number, zone) in zones.iter().enumerate() {
+        let pod = endpoint(format!("10.2.0.{number}")).in_zone(zone);
+        endpoints.push(pod.hinted([zone]));
+    }
+}
+
+/// Asserts that a measured overload gets only the loop and callers, and no certain result.
+#[track_caller]
+fn assert_promises_nothing(service: &ServiceReport, measured: &str) {
+    assert_eq!(busiest(service.row.measured_overload()), measured);
+    assert!(service.row.problem && !service.row.would_gain());
+    assert_eq!(
+        service.row.gain.as_ref().unwrap().overlap.in_zone_share,
+        None
+    );
+    assert!(service.remedies.is_empty() && service.placement_steps.is_empty());
+    assert!(service.trade_offs.is_empty());
+    assert_eq!(load_steps(service), ["WeightsFromLoad", "Callers"]);
+    assert_eq!(json!(service.load_remedies[0])["conditional"], true);
+    assert_eq!(service.load_remedies[1].result, QualityReport::default());
+    let details = service.row.measured.as_ref().unwrap().details.as_ref();
+    assert_names(&details.unwrap().message, &["One sample"]);
+}
+
+#[test]
+fn failing_pods_get_no_fixed_weights_even_if_the_overload_lasts() {
+    let input = read("failing-zone");
+    assert_promises_nothing(&service(&input), "+47%");
+    let lasting = with_reporter(&input, |it| it.records_of_lasting_overload("shop/pay"));
+    assert!(!load_steps(&lasting[0]).contains(&"ZoneWeights"));
+}
+
+#[test]
+fn one_hot_connection_gives_no_gain_and_no_pods() {
+    assert_promises_nothing(&service(&read("one-hot-connection")), "+145%");
+}
+
+#[test]
+fn uneven_local_pods_are_a_problem_with_two_ways_out() {
+    let mut input = read("local-but-uneven");
+    let before = service(&input);
+    assert!(before.row.problem && !before.row.would_gain());
+    assert_eq!(figures(before.row.now), "100% +33%");
+    assert_eq!(before.row.possible(), Some(before.row.now));
+    assert_eq!(
+        remedies(&before),
+        ["Endpoints 100% even", "Overlap 58% even"]
+    );
+    let gains = Filter {
+        gains: true,
+        ..Filter::default()
+    };
+    let patches = with_reporter(&input, |it| it.patch_list(&gains, Sort::Name));
+    assert_eq!(patches.services, []);
+
+    let zones = json!({"zone-a": 1, "zone-b": 1});
+    assert_eq!(json!(before.remedies[0])["zones"], zones);
+    add_pods(&mut input, &["zone-a", "zone-b"]);
+    let after = service(&input).row;
+    assert_eq!(figures(after.now), "100% even");
+    assert!(!after.problem);
+}
+
+#[test]
+fn a_sample_that_disagrees_with_the_weights_gives_no_gain() {
+    let row = service(&read("gain-that-loses")).row;
+    assert_eq!(busiest(row.measured_overload()), "+22%");
+    assert_eq!([row.now, row.after].map(figures), ["100% +38%", "90% +10%"]);
+    assert!(row.loses_by_decision() && !row.would_gain());
+    assert_eq!(row.possible(), Some(row.after));
+}
+
+#[test]
+fn the_bound_of_the_loop_is_no_result() {
+    let service = service(&read("bound-as-result"));
+    let bound = busiest(Some(service.threshold + TOLERANCE));
+    assert!(!json!(service).to_string().contains(&bound));
+    let mut results: Vec<_> = service.placement_steps.iter().map(|it| it.result).collect();
+    results.extend(service.load_remedies.iter().map(|it| it.result));
+    results.extend(service.row.possible());
+    for result in results {
+        assert_ne!(busiest(result.worst_overload), bound);
+    }
+    assert!(!service.row.would_gain());
+}
+
+#[test]
+fn an_overloaded_region_gets_a_pod_and_no_opt_in_that_would_strip_its_hints() {
+    let input = read("distant-regions");
+    let before = service(&input);
+    assert!(before.row.problem && !before.row.would_gain());
+    assert_names(&before.cause, &["east", "3.0"]);
+    assert_eq!(remedies(&before), ["Endpoints 100% even"]);
+    assert_eq!(json!(before.remedies[0])["zones"], json!({"zone-a": 1}));
+    assert!(!json!(before).to_string().contains(KEY));
+
+    let mut opted_in = read("distant-regions");
+    annotate(&mut opted_in.objects.services[0], KEY, "Overlap");
+    assert_eq!(service(&opted_in).row.category, Category::Stripped);
+    let mut grown = input;
+    add_pods(&mut grown, &["zone-a"]);
+    assert!(!service(&grown).row.problem);
+}
+
+#[test]
+fn a_sidecar_in_the_pod_metrics_withholds_the_gain() {
+    let mut input = read("sidecar");
+    let in_mesh = service(&input);
+    assert_eq!(doubts(&in_mesh), ["IstioMesh"]);
+    assert!(!in_mesh.row.would_gain() && in_mesh.remedies.is_empty());
+    input.sampling = None;
+    assert!(service(&input).row.would_gain());
+}
+
+#[test]
+fn the_pods_of_a_daemon_set_do_not_move() {
+    // Each of the two signs is enough: the pods' labels, and one pod on each node.
+    for (has_metrics, is_on_every_node) in
+        [(true, true), (true, false), (false, true), (false, false)]
+    {
+        let mut input = read("daemonset");
+        if !has_metrics {
+            input.sampling = None;
+        }
+        if !is_on_every_node {
+            let node = input.objects.nodes[0].clone();
+            input
+                .objects
+                .nodes
+                .push(node.with("/metadata/name", "spare"));
+        }
+        let service = service(&input);
+        let case = format!("{has_metrics} {is_on_every_node}");
+        if !has_metrics && !is_on_every_node {
+            assert!(doubts(&service).is_empty() && service.row.placement.is_some());
+            continue;
+        }
+        assert_eq!(doubts(&service), ["DaemonSet"], "{case}");
+        assert!(
+            service.row.placement.is_none() && service.placement_steps.is_empty(),
+            "{case}"
+        );
+        assert_names(
+            &service.notes[0],
+            &["PreferSameNode", "internalTrafficPolicy: Local"],
+        );
+    }
+}
+
+#[test]
+fn the_gains_of_pods_behind_a_proxy_are_in_doubt() {
+    let services = services(&read("proxies-pick-pods"));
+    let found: Vec<_> = services
+        .iter()
+        .map(|it| (&*it.row.name, doubts(it)))
+        .collect();
+    assert_eq!(
+        found,
+        [
+            ("edge", vec!["PodTargets"]),
+            ("site", vec!["RouteBackend"]),
+            ("store", vec!["RouteBackend"])
+        ]
+    );
+    assert!(
+        services
+            .iter()
+            .all(|it| it.row.would_gain() && it.row.may_bypass_hints())
+    );
+}
+
+#[test]
+fn a_misspelt_kind_is_named_and_withdraws_the_decision() {
+    let mut input = read("misspelt-kind");
+    let problems: Vec<_> = input.warnings.iter().map(|it| it.problem).collect();
+    assert_eq!(problems, [Problem::OtherVersion]);
+    assert_names(
+        &Warning::sentences(&input.warnings)[0],
+        &["EndpointSlices", "shop/web-2"],
+    );
+    assert!(!service(&input).row.would_gain());
+    annotate(&mut input.objects.services[0], KEY, "Overlap");
+    let row = service(&input).row;
+    assert_eq!(row.reason.as_deref(), Some("IncompleteInput"));
+    assert!(!row.would_gain() && row.now.in_zone_share.is_none());
+}
+
+#[test]
+fn other_real_kinds_give_no_warning() {
+    let objects = read("local-but-uneven").objects;
+    let mut items: Vec<Value> = [objects.nodes, objects.services, objects.slices].concat();
+    for (version, kinds) in [
+        ("v1", "Pod Endpoints Secret ServiceAccount ConfigMap Event"),
+        ("apps/v1", "Deployment DaemonSet"),
+        ("rbac.authorization.k8s.io/v1", "Role"),
+        ("storage.k8s.io/v1", "CSINode"),
+        ("apiregistration.k8s.io/v1", "APIService"),
+        ("networking.k8s.io/v1", "ServiceCIDR Ingress"),
+        ("metrics.k8s.io/v1beta1", "NodeMetrics"),
+        ("karpenter.sh/v1", "NodePool NodeClaim"),
+        ("cilium.io/v2alpha1", "CiliumEndpointSlice"),
+        ("serving.knative.dev/v1", "Service"),
+    ] {
+        for kind in kinds.split(' ') {
+            let metadata = json!({"name": "other", "namespace": "shop"});
+            items.push(json!({"apiVersion": version, "kind": kind, "metadata": metadata}));
+        }
+    }
+    let input = Input::parse(Path::new("cluster.json"), &json!(items).to_string()).unwrap();
+    assert_eq!(input.warnings, []);
+    assert_eq!(figures(service(&input).row.now), "100% +33%");
+}

@@ -1,0 +1,103 @@
+# The cluster of `zonewise demo`, before its first opt-in. It is sample data, not a real measurement.
+#   zonewise explain -f examples/demo.yaml --gains
+apiVersion: v1
+kind: Node
+metadata: {name: node-a, labels: {topology.kubernetes.io/zone: zone-a}}
+status: {allocatable: {cpu: "16"}, conditions: [{type: Ready, status: "True"}]}
+---
+apiVersion: v1
+kind: Node
+metadata: {name: node-b, labels: {topology.kubernetes.io/zone: zone-b}}
+status: {allocatable: {cpu: "16"}, conditions: [{type: Ready, status: "True"}]}
+---
+apiVersion: v1
+kind: Node
+metadata: {name: node-c, labels: {topology.kubernetes.io/zone: zone-c}}
+status: {allocatable: {cpu: "16"}, conditions: [{type: Ready, status: "True"}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: web, namespace: shop}
+spec: {clusterIP: 10.96.0.10, ports: [{name: http, port: 80}]}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: web-kmf6q
+  namespace: shop
+  labels: {kubernetes.io/service-name: web, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}
+addressType: IPv4
+ports: [{name: http, port: 8080}]
+endpoints:
+- {addresses: [10.1.0.1], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: web-7d4b9c8f6d-tgddb}}
+- {addresses: [10.1.0.2], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: web-7d4b9c8f6d-qwm87}}
+- {addresses: [10.1.0.3], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: web-7d4b9c8f6d-ckvwp}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: search, namespace: shop}
+spec: {clusterIP: 10.96.0.11, ports: [{name: http, port: 80}]}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: search-l7h9f
+  namespace: shop
+  labels: {kubernetes.io/service-name: search, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}
+addressType: IPv4
+ports: [{name: http, port: 8080}]
+endpoints:
+- {addresses: [10.1.1.1], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: search-5c9f8d7b64-ljb92}}
+- {addresses: [10.1.1.2], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: search-5c9f8d7b64-8l8lj}}
+- {addresses: [10.1.1.3], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: search-5c9f8d7b64-hmm26}}
+- {addresses: [10.1.1.4], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: search-5c9f8d7b64-pdzn4}}
+- {addresses: [10.1.1.5], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: search-5c9f8d7b64-qvkhk}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: payments, namespace: shop}
+spec: {clusterIP: 10.96.0.12, ports: [{name: http, port: 80}], trafficDistribution: PreferSameZone}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: payments-tld9w
+  namespace: shop
+  labels: {kubernetes.io/service-name: payments, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}
+addressType: IPv4
+ports: [{name: http, port: 8080}]
+endpoints:
+- {addresses: [10.1.2.1], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: payments-6d9f7c5b8-9mbmx}, hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.2.2], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: payments-6d9f7c5b8-5m7vj}, hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.2.3], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: payments-6d9f7c5b8-rrzmr}, hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.2.4], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: payments-6d9f7c5b8-shkml}, hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.2.5], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: payments-6d9f7c5b8-98cdc}, hints: {forZones: [{name: zone-b}]}}
+- {addresses: [10.1.2.6], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: payments-6d9f7c5b8-s2lvw}, hints: {forZones: [{name: zone-c}]}}
+---
+apiVersion: metrics.k8s.io/v1beta1
+kind: PodMetricsList
+items:
+- metadata: {name: payments-6d9f7c5b8-9mbmx, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 101m}}]
+- metadata: {name: payments-6d9f7c5b8-5m7vj, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 97m}}]
+- metadata: {name: payments-6d9f7c5b8-rrzmr, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 104m}}]
+- metadata: {name: payments-6d9f7c5b8-shkml, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 99m}}]
+- metadata: {name: payments-6d9f7c5b8-98cdc, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 396m}}]
+- metadata: {name: payments-6d9f7c5b8-s2lvw, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 403m}}]

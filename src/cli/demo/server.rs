@@ -1,0 +1,189 @@
+//! The webhook server of the demo, and a client that calls it as the API server does.
+
+use std::io::Write as _;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::{Request, header};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use json_patch::Patch;
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject as _;
+use serde_json::{Value, json};
+
+use crate::cli::{Failure, Signals, ignore_closed_pipe};
+use zonewise_client::certs;
+use zonewise_client::certs::serving::{self, ServingCertificate};
+use zonewise_core::cluster::store::Writer;
+use zonewise_core::report::slice_name;
+use zonewise_core::settings::Settings;
+use zonewise_core::words::with_causes;
+use zonewise_server::app;
+use zonewise_server::app::running::Running;
+use zonewise_server::config::{
+    BodyLimits, CertificateSource, Config, Limits, ServerConfig, Source, StatusApi, StatusConfig,
+    Timeouts,
+};
+use zonewise_server::status::StatusState;
+
+pub(super) struct DemoServer {
+    app: Running,
+    ca: String,
+    client: kube::Client,
+}
+
+impl DemoServer {
+    /// The status page shows `shown`, on `port` if there is one.
+    pub(super) fn start(
+        shown: Arc<StatusState>,
+        writer: &Writer,
+        port: Option<u16>,
+    ) -> Result<Self, Failure> {
+        let names = ["localhost".to_owned(), Ipv4Addr::LOCALHOST.to_string()];
+        let bundle = certs::generate(&names, time::Duration::DAY)?;
+        let chain = serving::chain(bundle.certificate.as_bytes())?;
+        let key = serving::private_key(bundle.key.as_bytes())?;
+        let certificate = ServingCertificate::new(chain, key)?;
+        let free_port = (Ipv4Addr::LOCALHOST, 0).into();
+        let api = match port {
+            Some(port) => StatusApi::At((Ipv4Addr::LOCALHOST, port).into()),
+            None => StatusApi::OnLoopback,
+        };
+        let config = Config {
+            source: Source::Cache(writer.cluster()),
+            settings: Settings::default(),
+            certificate: CertificateSource::Fixed(certificate),
+            servers: ServerConfig {
+                clients: None,
+                webhook_address: free_port,
+                metrics_address: free_port,
+                limits: LIMITS,
+            },
+            bodies: BodyLimits::new(16 << 20, 64 << 20, Duration::from_secs(10)),
+            status: StatusConfig {
+                api,
+                service_metrics: 0,
+                traffic: None,
+                instead: Some(shown),
+            },
+        };
+        let app = app::build(config)?;
+        Ok(Self {
+            client: client_with_ca(&bundle.ca, app.addresses.webhook)?,
+            ca: bundle.ca,
+            app,
+        })
+    }
+
+    pub(super) fn webhook_url(&self) -> String {
+        let port = self.app.addresses.webhook.port();
+        format!("https://localhost:{port}/mutate")
+    }
+
+    pub(super) fn page_url(&self) -> String {
+        let address = self.app.addresses.status.expect("the status API is on");
+        format!("http://{address}/")
+    }
+
+    /// Calls the webhook for a write of `slice`, and returns its patch.
+    pub(super) async fn patch_for(&self, slice: &Value) -> Result<Patch, Failure> {
+        let answer = self.post(&review(slice)).await?;
+        let response = &answer["response"];
+        if response["allowed"] != true {
+            let name = slice_name(slice);
+            return Err(Failure::failed(format!("{name}: not allowed: {answer}")));
+        }
+        let Some(patch) = response["patch"].as_str() else {
+            return Ok(Patch::default());
+        };
+        Ok(serde_json::from_slice(&STANDARD.decode(patch)?)?)
+    }
+
+    async fn post(&self, review: &Value) -> Result<Value, Failure> {
+        let request = Request::post("/mutate?timeout=1s")
+            .header(header::CONTENT_TYPE, "application/json")
+            .body(review.to_string().into_bytes())?;
+        self.client.request(request).await.map_err(|error| {
+            Failure::usage(format!(
+                "calling the webhook failed: {}",
+                with_causes(&error)
+            ))
+        })
+    }
+
+    /// Prints how to send `slice` with curl, then waits for Ctrl-C or SIGTERM.
+    pub(super) async fn wait_for_exit(&self, slice: Option<&Value>) -> Result<(), Failure> {
+        // Install the handlers first: an unhandled signal would leave the files behind.
+        let mut signals = Signals::new()?;
+        let dir = tempfile::tempdir()?;
+        write_files(dir.path(), &self.ca, slice)?;
+        let text = self.instructions(dir.path());
+        write!(std::io::stdout(), "{text}").or_else(ignore_closed_pipe)?;
+        signals.next().await;
+        Ok(())
+    }
+
+    fn instructions(&self, dir: &Path) -> String {
+        format!(
+            "
+Try it by hand; the pipeline decodes the base64 patch:
+  curl --silent --cacert {} \\
+    -H 'Content-Type: application/json' --data @{} \\
+    '{}' |
+    jq -r '.response.patch // empty' | base64 -d | jq -c '.[]'
+Press Ctrl-C to exit.
+",
+            dir.join("ca.crt").display(),
+            dir.join("review.json").display(),
+            self.webhook_url(),
+        )
+    }
+}
+
+const LIMITS: Limits = Limits {
+    timeouts: Timeouts {
+        first_request: Duration::from_secs(10),
+        request: Duration::from_secs(10),
+        idle: Duration::from_secs(150),
+        age: Duration::from_mins(5),
+    },
+    connections: 100,
+};
+
+/// Trusts only this CA, as the API server does.
+fn client_with_ca(ca: &str, webhook: SocketAddr) -> Result<kube::Client, Failure> {
+    let url = format!("https://localhost:{}", webhook.port());
+    let mut config = kube::Config::new(url.parse()?);
+    let ca = CertificateDer::from_pem_slice(ca.as_bytes())?;
+    config.root_cert = Some(vec![ca.to_vec()]);
+    Ok(kube::Client::try_from(config)?)
+}
+
+/// The AdmissionReview for an update that changes nothing.
+fn review(slice: &Value) -> Value {
+    json!({
+        "apiVersion": "admission.k8s.io/v1",
+        "kind": "AdmissionReview",
+        "request": {
+            "uid": format!("demo-{}", slice_name(slice)),
+            "kind": {"group": "discovery.k8s.io", "version": "v1", "kind": "EndpointSlice"},
+            "resource": {"group": "discovery.k8s.io", "version": "v1", "resource": "endpointslices"},
+            "name": slice_name(slice),
+            "namespace": slice.pointer("/metadata/namespace"),
+            "operation": "UPDATE",
+            "object": slice,
+            "oldObject": slice,
+            "dryRun": false,
+        },
+    })
+}
+
+/// Writes the files for the curl example.
+fn write_files(dir: &Path, ca: &str, slice: Option<&Value>) -> std::io::Result<()> {
+    std::fs::write(dir.join("ca.crt"), ca)?;
+    let review = review(slice.unwrap_or(&Value::Null));
+    std::fs::write(dir.join("review.json"), review.to_string())
+}
