@@ -27,7 +27,8 @@ fn check(data: &[u8]) {
     let traces = match read("input", &text[..]) {
         Ok(traces) => traces,
         Err(error) => {
-            let (error, lines) = (error.to_string(), text.split(|byte| *byte == b'\n').count());
+            let error = error.to_string();
+            let lines = text.split(|byte| b"\r\n".contains(byte)).count();
             let line = error.split(':').nth(1).and_then(|line| line.parse().ok());
             let has_line = line.is_some_and(|line| (1..=lines).contains(&line));
             return assert!(has_line && !error.contains(char::is_control), "{error:?}");

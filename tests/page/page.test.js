@@ -318,7 +318,7 @@ test("the examples have a Service whose plan is even and whose measured load is 
   await click("Measured");
   await shows(".services tbody tr:first-child", ["shop/payments Would be hinted Overlap 8 100% +84% even overloaded"]);
   await click("shop/payments");
-  await shows(".demand tbody tr", ["zone-a 50% 30% 100% 60%", "zone-b 25% 45% 100% 180%", "zone-c 25% 25% 100% 100%"]);
+  await shows(".demand tbody tr", ["zone-a 50% 30% 100% 62%", "zone-b 25% 45% 100% 184%", "zone-c 25% 25% 100% 102%"]);
   const [{ loadRemedies }] = JSON.parse(run(["explain", "-ojson", "-f", SAMPLE_FILES, "payments"])).services;
   await shows(".steps code", loadRemedies.flatMap((remedy) => remedy.commands));
   await shows(".pods", /payments-6d9f7c5b8-j4bw8/);

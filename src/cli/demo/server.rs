@@ -21,8 +21,8 @@ use zonewise_core::cluster::store::Writer;
 use zonewise_core::report::slice_name;
 use zonewise_core::settings::Settings;
 use zonewise_core::words::with_causes;
-use zonewise_server::app;
 use zonewise_server::app::running::Running;
+use zonewise_server::app::{self, StartError};
 use zonewise_server::config::{
     BodyLimits, CertificateSource, Config, Limits, ServerConfig, Source, StatusApi, StatusConfig,
     Timeouts,
@@ -70,7 +70,12 @@ impl DemoServer {
                 instead: Some(shown),
             },
         };
-        let app = app::build(config)?;
+        let app = match app::build(config) {
+            Err(StartError::StatusAddress(error)) => {
+                return Err(Failure::usage(format!("{error}; choose another --port")));
+            }
+            built => built?,
+        };
         Ok(Self {
             client: client_with_ca(&bundle.ca, app.addresses.webhook)?,
             ca: bundle.ca,

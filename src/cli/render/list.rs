@@ -17,6 +17,8 @@ use zonewise_core::words;
 const NONE_OPTED_IN: &str =
     "No Service is opted in. `zonewise explain -A --gains` shows which would gain.";
 
+const IN_REGIONS: &str = "With hints, a pod's load is compared with the average of its region.";
+
 /// Prints the rows, the totals and the findings about nodes.
 pub(in crate::cli) fn list(
     out: &mut impl Write,
@@ -26,6 +28,14 @@ pub(in crate::cli) fn list(
     rows(out, &report.services, list_width())?;
     omitted(out, &report.totals, report.services.iter())?;
     totals(out, &report.totals, savings, list_width())?;
+    let regions = report
+        .capacity
+        .zones
+        .iter()
+        .filter_map(|it| it.region.as_ref());
+    if regions.collect::<BTreeSet<_>>().len() > 1 {
+        wrapped(out, DIM, IN_REGIONS)?;
+    }
     if report.opted_in_services == 0 {
         wrapped(out, YELLOW, NONE_OPTED_IN)?;
     }
@@ -49,7 +59,7 @@ pub(in crate::cli) fn losses<'a>(
     if prices.is_empty() {
         return Ok(());
     }
-    let names = words::short_list(&Vec::from_iter(prices.keys()));
+    let names = words::short_list(&prices.keys().collect::<Vec<_>>());
     let price = traffic::amount(Some(prices.values().sum()));
     let price = price.map(|it| format!(", for {it} a month"));
     let text = format!(

@@ -66,8 +66,12 @@ pub(super) fn source(is_one_sample: bool) -> &'static str {
     }
 }
 
-/// Prints the measured load of the busiest pod, if there is one.
-pub(super) fn headline(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+/// Prints the measured load of the busiest pod, if there is one. `scope` says which pods it is compared with.
+pub(super) fn headline(
+    out: &mut impl Write,
+    service: &ServiceReport,
+    scope: &str,
+) -> io::Result<()> {
     let Some(measured) = &service.row.measured else {
         return Ok(());
     };
@@ -76,7 +80,7 @@ pub(super) fn headline(out: &mut impl Write, service: &ServiceReport) -> io::Res
     }
     let source = source(measured.one_sample);
     let load = busiest(measured.worst_overload);
-    let text = format!("Measured in {source}: busiest {load}");
+    let text = format!("Measured in {source}: busiest {load}{scope}");
     if !measured.overloaded {
         return paragraph(out, BOLD, Indent::BLOCK, &format!("{text}."));
     }

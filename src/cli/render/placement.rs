@@ -17,6 +17,9 @@ pub(super) fn placement(out: &mut impl Write, service: &ServiceReport) -> io::Re
     if let Some(placement) = &service.row.placement {
         let text = format!("{}.", sentence(placement));
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
+    } else if service.row.lacks_ceiling() && !service.placement_steps.is_empty() {
+        let text = "To end the overload, move pods. These results are planned:";
+        paragraph(out, PLAIN, Indent::BLOCK, text)?;
     }
     for step in &service.placement_steps {
         let result = traffic::change(&service.row, step.result, "");

@@ -174,7 +174,7 @@ pub async fn strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes(
     ns.write("web-1", "web", &uneven()).await;
     ns.write("web-2", "web", &[]).await;
     // Kubernetes falls back from each of these settings to the next.
-    let annotations = json!({TOPOLOGY_AWARE_HINTS: "auto", TOPOLOGY_MODE: "Auto"});
+    let annotations = json!({TOPOLOGY_AWARE_HINTS: "Auto", TOPOLOGY_MODE: "Auto"});
     let annotated = json!({"metadata": {"annotations": annotations}});
     ns.service(&service("near", &[annotated, traffic("PreferSameZone")]))
         .await;

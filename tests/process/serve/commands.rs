@@ -440,7 +440,11 @@ fn the_demo_prices_its_sample_but_no_other_cluster() {
 fn the_demo_names_a_port_that_is_in_use() {
     let taken = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let port = taken.local_addr().unwrap().port().to_string();
-    assert_failure(&run(&["demo", "--port", &port]), 2, &[&port]);
+    assert_failure(
+        &run(&["demo", "--port", &port]),
+        2,
+        &[&port, "another --port"],
+    );
 }
 
 #[test]

@@ -133,7 +133,8 @@ mod tests {
         let mut all = ProxiedServices::default();
         all.add_route("Ingress", route);
         let keys = all.in_namespace("shop").0.into_keys();
-        let mut names = Vec::from_iter(keys.map(|(namespace, name)| namespace + "/" + &name));
+        let names = keys.map(|(namespace, name)| namespace + "/" + &name);
+        let mut names: Vec<String> = names.collect();
         names.sort();
         names
     }

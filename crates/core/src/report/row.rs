@@ -351,9 +351,9 @@ impl ServiceRow {
         let is_overloaded = [old, new].iter().flatten().any(|it| it.overloaded);
         let [was_weak, is_weak] = [old, new].map(|it| it.is_some_and(|it| it.one_sample));
         // A measured load replaces the planned one as the sign of a problem.
-        let [had_load, has_load] =
+        let [was_measured, is_measured] =
             [old, new].map(|it| it.is_some_and(|it| it.worst_overload.is_some()));
-        if had_load != has_load && self.category == Category::LeftToKubernetes {
+        if was_measured != is_measured && self.category == Category::LeftToKubernetes {
             return false;
         }
         let is_same = before == after || (is_plain && zones(before) == zones(after));

@@ -174,7 +174,8 @@ impl<T: FromObject> Entry<T> {
             };
         }
         let is_in_group = |group| api_version.is_none_or(|it| group_of(it) == group);
-        if let Some((kind, ..)) = ROUTES.iter().find(|it| it.0 == kind && is_in_group(it.1)) {
+        let mut routes = ROUTES.iter().filter(|it| is_in_group(it.1));
+        if let Some((kind, ..)) = routes.find(|it| it.0.eq_ignore_ascii_case(kind)) {
             let mut backends = ProxiedServices::default();
             backends.add_route(kind, &others.into());
             return Self::Route(backends.into());

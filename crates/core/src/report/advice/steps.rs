@@ -13,8 +13,8 @@ use super::suggestion::{Change, Weights, in_zones};
 use crate::advice::placement::more_for_own_zones;
 use crate::cluster::annotations::{Annotations, CALLERS};
 use crate::cluster::weights::StoredWeights;
+use crate::decide::policy::PlanParams;
 use crate::load::TOLERANCE;
-use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 use crate::report::command::quoted;
 use crate::settings::WeightsFrom;
@@ -62,7 +62,7 @@ impl Step {
 impl Proposer<'_> {
     pub fn learns(&self) -> bool {
         let params = self.run.overall.params.as_ref();
-        params.is_some_and(|it| it.learns())
+        params.is_some_and(PlanParams::learns)
     }
 
     fn namespace_annotations(&self) -> Option<&Annotations> {
@@ -153,8 +153,8 @@ impl Proposer<'_> {
         if !is_overload(at_first.worst_overload, self.run.threshold()) {
             return Some(at_first);
         }
-        // The loop discounts idle CPU, so it may correct such a small overload or leave it.
-        if at_first.worst_overload <= self.run.threshold().as_fraction() + TOLERANCE + ROUNDING {
+        // The loop acts on a rounded estimate without idle CPU, so it may correct an overload near its tolerance or leave it.
+        if !is_overload(at_first.worst_overload - TOLERANCE, self.run.threshold()) {
             return None;
         }
         // Fixed weights would plan without the floor, and promise too much traffic in zone.
