@@ -153,7 +153,7 @@ impl Proposer<'_> {
         if !is_overload(at_first.worst_overload, self.run.threshold()) {
             return Some(at_first);
         }
-        // The loop acts on a rounded estimate without idle CPU, so it may correct an overload near its tolerance or leave it.
+        // The loop acts on an estimate that discounts idle CPU, so it may correct an overload near its tolerance or leave it.
         if !is_overload(at_first.worst_overload - TOLERANCE, self.run.threshold()) {
             return None;
         }

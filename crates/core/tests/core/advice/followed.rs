@@ -233,14 +233,19 @@ fn check_step(
         _ if step.is_conditional() => {
             // A step without the upgrade counts on the chart's default.
             changed.settings.weights_from = WeightsFrom::Load;
-            let learned = changed.decided().after_the_loop();
+            let start = changed.decided();
+            let at_first = start.loads(&scene.demand).worst_overload();
+            let (learned, is_paused) = start.after_the_loop();
             let busiest = learned.loads(&scene.demand).worst_overload();
             let bound = record.threshold + TOLERANCE + SLACK;
-            match step.result.worst_overload {
-                Some(printed) => assert!(printed.max(busiest) <= bound, "{case}: {busiest}"),
-                // The loop rounds its estimate, so it can leave an overload that is just above its tolerance.
-                None => assert!(busiest <= bound + MARGIN, "{case}: {busiest}"),
+            let printed = step.result.worst_overload;
+            assert!(printed.is_none_or(|it| it <= bound), "{case}");
+            // A known limit: where zones share pods, the first weights can be so far off that they fail their trial.
+            if is_paused {
+                assert!(busiest <= bound.max(at_first + SLACK), "{case}: {busiest}");
+                return "Paused";
             }
+            assert!(busiest <= bound, "{case}: {busiest}");
             "Loop"
         }
         _ => {
@@ -254,6 +259,7 @@ fn check_step(
 fn every_measured_step_gives_its_figure_and_one_sample_promises_nothing() {
     let (mut dice, tally) = (Dice(44), Tally::default());
     let seen = [Seen::OneSample, Seen::Window, Seen::Lasting, Seen::Bytes];
+    let mut kinds = Vec::new();
     for _ in cases(2000) {
         let (scene, _, case) = random(&mut dice, &seen);
         let record = scene.record();
@@ -262,6 +268,7 @@ fn every_measured_step_gives_its_figure_and_one_sample_promises_nothing() {
             let case = format!("{case}: {step:?}");
             let kind = check_step(&scene, &record, step, &case);
             tally.add([kind]);
+            kinds.push(kind);
             if kind == "Pods" || kind == "ZoneWeights" {
                 assert!(matches!(scene.seen, Seen::Lasting | Seen::Bytes), "{case}");
             }
@@ -269,6 +276,9 @@ fn every_measured_step_gives_its_figure_and_one_sample_promises_nothing() {
     }
     tally.assert_often(&["Loop", "ZoneWeights"], 60);
     tally.assert_often(&["Pods"], 10);
+    let count = |kind| kinds.iter().filter(|it| **it == kind).count();
+    let paused = count("Paused");
+    assert!(paused <= 1 + count("Loop") / 50, "{paused} loops paused");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::pod_metrics::IDLE_CORES;
 use zonewise_core::cluster::samples::{Sample, Samples};
 use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::load::{Hold, Moment, NamespaceLoad, Tracker};
+use zonewise_core::load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
 use zonewise_core::report::{
     Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, TrafficTable,
 };
@@ -288,8 +288,8 @@ impl Scene {
         })
     }
 
-    /// The scene after the leader has watched the load for some windows.
-    pub fn after_the_loop(mut self) -> Self {
+    /// The scene after the leader has watched the load for some windows, and whether the loop has paused.
+    pub fn after_the_loop(mut self) -> (Self, bool) {
         let (mut tracker, service) = (Tracker::default(), Arc::from(WEB));
         let mut cluster = self.cluster();
         for window in 1..=25 {
@@ -306,6 +306,9 @@ impl Scene {
                 cluster = self.cluster();
             }
         }
-        self
+        (
+            self,
+            matches!(tracker.stance(), Some(Stance::Paused { .. })),
+        )
     }
 }

@@ -207,7 +207,8 @@ fn the_step_for_the_loop_has_a_result_only_if_the_loop_must_act() {
         assert!(step.kind == "WeightsFromLoad" && step.is_conditional());
         assert_eq!(step.result.in_zone_share.is_some(), has_result);
         scene.run(&step.commands[0]);
-        assert!(!scene.after_the_loop().record().row.is_overloaded());
+        let (learned, _) = scene.after_the_loop();
+        assert!(!learned.record().row.is_overloaded());
     }
 }
 
