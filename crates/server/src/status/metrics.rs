@@ -35,7 +35,7 @@ const METRICS: [OutcomeMetric; 2] = [
     OutcomeMetric {
         cluster_name: "zonewise_planned_overload_ratio",
         service_name: "zonewise_service_planned_overload_ratio",
-        help: "Planned load of the busiest endpoint above its Service's average: 0.2 is 20%",
+        help: "Planned load of the busiest endpoint above the average: 0.2 is 20%",
         read: |quality| quality.worst_overload,
     },
 ];

@@ -54,7 +54,7 @@ fn encode_counts(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Res
     gauges(encoder, services, "result", count(results, "Measured"))?;
     let holds = Descriptor {
         name: "zonewise_load_holds",
-        help: "Services whose weights stay, whatever their load is: ZoneCollapsed, Freeze, ZoneIsolated, ZoneNotReady, \
+        help: "Services whose weights are held or limited: ZoneCollapsed, Freeze, ZoneIsolated, ZoneNotReady, \
          ZoneCordoned or Paused",
     };
     let reasons = loads
