@@ -75,8 +75,8 @@ pub(in crate::cli) fn service(
 /// Prints the measured load, the effect of the decision, the opt-in, and whether the decision is applied.
 fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
-    measured::headline(out, service, scope(service))?;
     let scope = scope(service);
+    measured::headline(out, service, scope)?;
     let effect = effect(row, row.now, row.after).map(|it| format!("Planned: {it}{scope}."));
     let opt_in = row.heuristic.as_ref().zip(row.opt_in.as_ref());
     let threshold = in_percent(service.threshold);

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use super::pod_id::PodId;
+use super::store::Bypass;
 
 /// The kinds of object that make a proxy send to a Service's pods: the kind, its API group, and its plural.
 pub const ROUTES: [(&str, &str, &str); 2] = [
@@ -12,17 +13,9 @@ pub const ROUTES: [(&str, &str, &str); 2] = [
     ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
 ];
 
-/// What sends to the addresses of a Service's pods.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Sender {
-    /// The proxy of an object of this kind.
-    Route(&'static str),
-    LoadBalancer,
-}
-
 /// The Services whose pods get traffic straight from a proxy or a load balancer.
 #[derive(Debug, Clone, Default)]
-pub struct ProxiedServices(HashMap<(String, String), Sender>);
+pub struct ProxiedServices(HashMap<(String, String), Bypass>);
 
 impl ProxiedServices {
     /// Adds the backends of a route. `kind` is one of [`ROUTES`].
@@ -45,7 +38,7 @@ impl ProxiedServices {
             if is_service && let Some(name) = backend["name"].as_str() {
                 let namespace = backend.get("namespace").unwrap_or(&metadata["namespace"]);
                 let key = (text(namespace).to_owned(), name.to_owned());
-                self.0.entry(key).or_insert(Sender::Route(kind));
+                self.0.entry(key).or_insert(Bypass::Route(kind));
             }
         }
     }
@@ -58,7 +51,7 @@ impl ProxiedServices {
             && metadata["annotations"][TARGET_TYPE] != "instance"
         {
             let key = ["namespace", "name"].map(|field| text(&metadata[field]).to_owned());
-            self.0.insert(key.into(), Sender::LoadBalancer);
+            self.0.insert(key.into(), Bypass::PodTargets);
         }
     }
 
@@ -73,18 +66,18 @@ impl ProxiedServices {
     /// Puts the backends of routes without a namespace into `default`.
     pub(super) fn in_namespace(self, default: &str) -> Self {
         let mut all = HashMap::new();
-        for ((mut namespace, name), sender) in self.0 {
+        for ((mut namespace, name), bypass) in self.0 {
             if namespace.is_empty() {
                 default.clone_into(&mut namespace);
             }
-            all.insert((namespace, name), sender);
+            all.insert((namespace, name), bypass);
         }
         Self(all)
     }
 
-    pub(crate) fn sender(&self, namespace: &str, name: &str) -> Option<Sender> {
+    pub(crate) fn bypass(&self, namespace: &str, name: &str) -> Option<Bypass> {
         let key = (namespace.to_owned(), name.to_owned());
-        self.0.get(&key).copied()
+        self.0.get(&key).cloned()
     }
 }
 

@@ -17,9 +17,9 @@ use crate::cluster::annotations::{
 };
 use crate::cluster::files::{Input, Objects, Problem, Warning, typed_slice, written_address};
 use crate::cluster::sampling::Sampling;
-use crate::cluster::signs::{PodSign, ProxiedServices, Sender};
+use crate::cluster::signs::{PodSign, ProxiedServices};
 use crate::cluster::slice::{SliceRecord, service_of};
-use crate::cluster::store::{Bypass, Cluster};
+use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Service, Wire};
 
 /// The limit on misspelt annotations reported for one object.
@@ -91,12 +91,8 @@ impl<'a> SourceObjects<'a> {
             let mut pods = endpoints.filter_map(|it| it.pod);
             samples.is_some_and(|samples| pods.any(|pod| samples.has_sign(pod, sign)))
         };
-        let sender = self.proxied.and_then(|it| it.sender(namespace, name));
         ServiceSigns {
-            bypass: sender.map(|it| match it {
-                Sender::Route(kind) => Bypass::Route(kind),
-                Sender::LoadBalancer => Bypass::PodTargets,
-            }),
+            bypass: self.proxied.and_then(|it| it.bypass(namespace, name)),
             has_sidecars: has(PodSign::IstioSidecar),
             is_daemon_set: has(PodSign::DaemonSet),
         }

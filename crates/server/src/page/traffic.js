@@ -55,10 +55,7 @@ function loads(groups, limit, scale) {
       h("span.hint", hints.length > 0 ? `hinted for ${hints.join(", ")}` : "without hints"),
       bar(load / scale));
   };
-  return h("div",
-    h("h3", "Planned load of each endpoint"),
-    h("p.hint", `The average is 100%. The mark is the ceiling of ${share(limit)}.`),
-    h("ul.loads", { style: `--ceiling: ${limit / scale}` }, groups.map(item)));
+  return loadChart("Planned load of each endpoint", groups.map(item), limit, scale);
 }
 
 /**
@@ -76,10 +73,20 @@ function measuredLoads(zones, isOverloaded, limit, scale) {
       ` the busiest pod that serves ${name}`,
       bar(load / scale));
   };
+  return loadChart("Measured load", zones.map(item), limit, scale);
+}
+
+/**
+ * @param {string} title
+ * @param {unknown[]} bars
+ * @param {number} limit the ceiling, where 1 is the average
+ * @param {number} scale the load of a full bar
+ */
+function loadChart(title, bars, limit, scale) {
   return h("div",
-    h("h3", "Measured load"),
+    h("h3", title),
     h("p.hint", `The average is 100%. The mark is the ceiling of ${share(limit)}.`),
-    h("ul.loads", { style: `--ceiling: ${limit / scale}` }, zones.map(item)));
+    h("ul.loads", { style: `--ceiling: ${limit / scale}` }, bars));
 }
 
 function regions({ regions: all, inRegionShare }, suffix) {

@@ -233,12 +233,16 @@ fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
 
 /// A Service that is opted in has this as the reason of its decision.
 fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
-    let lacks_opt_in = advice.run.may_opt_in() && advice.overlap.is_none();
-    let trial = &advice.proposer.as_ref().filter(|_| lacks_opt_in)?.trial;
+    if !advice.run.may_opt_in() || advice.overlap.is_some() {
+        return None;
+    }
+    let trial = &advice.proposer.as_ref()?.trial;
     let opted_in = trial.with_annotations(|it| it.heuristic = Some(Ok(Heuristic::Overlap)));
     let reason = opted_in.policy().obstacle()?;
-    matches!(reason, Reason::InvalidAnnotation { .. })
-        .then(|| format!("{} Correct it before you opt in.", reason.cause()))
+    if !matches!(reason, Reason::InvalidAnnotation { .. }) {
+        return None;
+    }
+    Some(format!("{} Correct it before you opt in.", reason.cause()))
 }
 
 fn high_threshold(advice: &Advice<'_>) -> Option<String> {
@@ -307,9 +311,9 @@ fn measured_demand(advice: &Advice<'_>) -> Option<String> {
 }
 
 fn on_control_plane(advice: &Advice<'_>, figures: &str) -> Option<String> {
-    node_notes::without_zones(advice.run.cluster, advice.run.snapshot.capacity())
-        .is_none()
-        .then_some(())?;
+    if node_notes::without_zones(advice.run.cluster, advice.run.snapshot.capacity()).is_some() {
+        return None;
+    }
     Some(format!(
         "Pods of this Service run on nodes that are left out as control plane: {}.{figures} If clients run there too, count \
          these nodes with --excluded-node-labels ''.",

@@ -454,7 +454,7 @@ impl Advice<'_> {
             zones: zones.collect(),
             coverage: clients.coverage,
             unknown_zones: clients.unknown_zones.clone(),
-            now: under(&run.before).into(),
+            now: demand.and_then(|it| it.now).into(),
             after: under(&run.after).into(),
             with_overlap: overlap.and_then(|it| under(&it.hints.slices)).into(),
             message: left_out(clients),
