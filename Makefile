@@ -280,7 +280,7 @@ lint: format-check $(ACTIONLINT) $(PAGE_MODULES) ## Fail on code that is not for
 	@shellcheck $(SHELL_SCRIPTS)
 	@tests/page/node_modules/.bin/eslint --config tests/page/eslint.config.js --max-warnings 0 crates/server/src/page tests/page
 	@tests/page/node_modules/.bin/tsc --project tests/page
-	@CLIPPY_CONF_DIR=$(abspath .ci) cargo clippy --workspace --all-targets -- -D warnings
+	@cargo clippy --workspace --all-targets -- -D warnings
 	@cargo test --quiet --workspace --test core layers
 	@packages=$$(cargo tree -p zonewise-core --prefix none); ! grep -E '^(tokio|kube|k8s-openapi|hyper|axum|rustls|clap) ' <<<"$$packages" || \
 		{ echo 'zonewise-core must not depend on these crates'; exit 1; }
