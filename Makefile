@@ -33,6 +33,10 @@ HELM := $(CACHE)/helm/v4.3.1/helm
 HELM_3 := $(CACHE)/helm/v3.22.0/helm
 HELM_DOCS := $(CACHE)/helm-docs/v1.14.2/helm-docs
 PROMTOOL := $(CACHE)/promtool/v0.316.0/promtool
+# The stores that the tests of queries use, besides the system's Prometheus. The module v0.316 is Prometheus 3.16.
+PROMETHEUS_3 := $(CACHE)/prometheus-3/v0.316.0/prometheus
+VICTORIA_METRICS := $(CACHE)/victoria-metrics/v1.148.9/victoria-metrics
+STORES := $(if $(filter 1,$(ZONEWISE_NO_STORES)),,$(PROMETHEUS_3) $(VICTORIA_METRICS))
 PROMETHEUS_OPERATOR := github.com/prometheus-operator/prometheus-operator@v0.85.0
 CERT_MANAGER := github.com/cert-manager/cert-manager@v1.21.2
 CHART_CRDS := $(CACHE)/crds/$(subst /,+,$(notdir $(PROMETHEUS_OPERATOR))+$(notdir $(CERT_MANAGER)))
@@ -53,7 +57,7 @@ ifeq ($(origin CASES),undefined)
 CASES = 0.25
 ci: CASES = 1
 endif
-SHELL_SCRIPTS := benches/prometheus.sh fuzz/run tests/count tests/fetch-stores tests/install.sh tests/released/api tests/released/record tests/released/links
+SHELL_SCRIPTS := .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/install.sh tests/released/api tests/released/record tests/released/links
 SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 GO_MODULES := tests/controlplane tests/nodes tests/quantities benches/peers
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
@@ -73,10 +77,15 @@ wait_for_job = trap 'kill -- -$$! 2>/dev/null || true' EXIT; while kill -0 $$! 2
 # Installs Go package $(1) with flags $(2). The target's folder names the version. An interrupted build leaves no file.
 go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) $(call fast_go,install) -ldflags '-s -w' $(2) $(1)@$(notdir $(@D)) & $(wait_for_job)
 
-# The steps of `make test`, each also a target.
+# Each step is a target. All steps run, and the last lines name those that failed.
+run_steps = MAKE='$(MAKE)' CASES=$(CASES) .ci/steps
 TEST_STEPS := test-library test-docs test-process test-chart
+LINT_STEPS := format-check lint-scripts lint-page lint-rust lint-layers lint-go
+CI_STEPS := prometheus-tools stores chart-tools quantities $(LINT_STEPS) docs test-api test-peers test test-ignored test-page test-cluster-ci
+RELEASE_STEPS := fuzz-build test-panic test-install test-traffic test-load-loop
 
-.PHONY: help demo test test-core $(TEST_STEPS) test-page page-tools screenshot test-cluster ci full-size controlplane chart-tools chart-readme quantities lint docs bench simulate-bench replica-table memory-bench image clean
+.PHONY: $(TEST_STEPS) $(CI_STEPS) $(RELEASE_STEPS)
+.PHONY: help demo test-core page-tools screenshot test-cluster ci full-size controlplane chart-readme lint bench simulate-bench replica-table memory-bench image clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -92,7 +101,7 @@ demo: ## Run the demo, without a cluster (ARGS=--once exits when done)
 
 test: ## Run the tests that need no control plane
 	@mkdir -p $(TARGET)
-	@for step in $(TEST_STEPS); do $(MAKE) --no-print-directory $$step || echo "FAILED: $$step"; done 2>&1 | tee $(TARGET)/test.log
+	@$(run_steps) $(TEST_STEPS) 2>&1 | tee $(TARGET)/test.log || true
 	@tests/count $(TARGET)/test.log
 
 test-core: ## Test only the rules (crates/core), without building the server's dependencies
@@ -108,14 +117,14 @@ test-docs:
 	@cargo test --workspace --doc
 
 # Without Prometheus, `make test` skips the tests that need it, and `make ci` fails.
-NEED_PROMETHEUS := tests/fetch-stores prometheus $(CACHE)/prometheus
-.PHONY: prometheus-tools
+NEED_PROMETHEUS := tests/fetch-prometheus $(CACHE)/prometheus
 prometheus-tools:
 	@$(NEED_PROMETHEUS)
 
-.PHONY: stores
-stores: ## Fetch Prometheus 3 and VictoriaMetrics from Debian, for the tests of queries
-	@tests/fetch-stores others $(CACHE)/stores
+# The tests try each program in this folder.
+stores: $(STORES) ## Build Prometheus 3 and VictoriaMetrics, for the tests of queries
+	@rm -rf $(CACHE)/stores && mkdir -p $(CACHE)/stores
+	@$(foreach store,$(STORES),ln -s $(patsubst $(CACHE)/%,../%,$(store)) $(CACHE)/stores;)
 
 test-process:
 	$(call step,the binary against scripted servers)
@@ -143,33 +152,45 @@ $(PAGE_MODULES): tests/page/package-lock.json
 	@command -v npm >/dev/null || { echo 'Install Node.js 20.11 or newer, with npm'; exit 1; }
 	@cd tests/page && npm ci
 
-test-cluster: traffic-tools prometheus-tools $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
+test-cluster: prometheus-tools $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
-	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
+	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- --skip traffic:: $(TEST_THREADS)
 
-ci: traffic-tools prometheus-tools stores $(CONTROLPLANE) $(CHART_TOOLS) quantities lint docs test-api ## Run all checks that a change must pass
+ci: ## Run all checks that a change must pass
+	@$(run_steps) $(CI_STEPS)
+
+test-peers:
 	$(call step,the Go peer that benchmarks compare with)
 	@cd benches/peers && $(call fast_go,test) ./...
-	@$(MAKE) --no-print-directory test CASES=$(CASES)
-	$(call step,the chart with helm 3 and promtool and helm-docs)
-	@$(CHART_ENV) cargo test --workspace --test chart -- --ignored
-	$(call step,inputs at the limit of their size)
-	@cargo test --workspace --test process -- --ignored
-	@$(MAKE) --no-print-directory test-page
-	$(call step,on the control plane)
-	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- --include-ignored --skip long:: $(TEST_THREADS)
+
+test-ignored: $(CHART_TOOLS)
+	$(call step,the chart with helm 3 and promtool and helm-docs; inputs at the limit of their size)
+	@$(CHART_ENV) cargo test --workspace --test chart --test process --no-fail-fast -- --ignored
+
+test-cluster-ci: $(CONTROLPLANE) $(CHART_TOOLS)
+	$(call step,on the control plane (CASES=$(CASES)))
+	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster -- --include-ignored --skip long:: --skip traffic:: $(TEST_THREADS)
 
 .PHONY: release-check
-release-check: $(CONTROLPLANE) fuzz-build ## Run the slow checks that a release must pass, besides those of ci
+release-check: ## Run the slow checks that a release must pass, besides those of ci (Linux, as root)
+	@$(run_steps) $(RELEASE_STEPS)
+
+test-panic:
 	$(call step,the release build survives a panic)
 	@cargo build --release
 	@ZONEWISE_TEST_BINARY=$(TARGET)/release/zonewise \
 		cargo test --workspace --test process -- --exact $(PANIC_TEST) | tee $(TARGET)/panic-test.log
 	@grep -q '1 passed' $(TARGET)/panic-test.log
-	@$(MAKE) --no-print-directory test-install
+
+test-traffic: traffic-tools $(CONTROLPLANE)
+	$(call step,real connections through kube-proxy)
+	@$(CLUSTER_ENV) cargo test --workspace --test cluster -- --include-ignored --skip long:: traffic::
+
+test-load-loop: $(CONTROLPLANE)
 	$(call step,the load loop for 240 windows)
+	@cargo build --release
 	@$(CLUSTER_ENV) ZONEWISE_TEST_BINARY=$(TARGET)/release/zonewise \
-		cargo test --workspace --test cluster --no-fail-fast -- --ignored long::load_loop:: $(TEST_THREADS)
+		cargo test --workspace --test cluster -- --ignored long::load_loop:: $(TEST_THREADS)
 
 full-size: $(CONTROLPLANE) ## Run five scenarios of test-cluster at full size: rotations for 3 minutes, 300 nodes, rollouts, 1,000 Services
 	$(call step,at full size)
@@ -244,6 +265,13 @@ $(ACTIONLINT): ; $(call step,building actionlint $(notdir $(@D)): seconds)
 $(PROMTOOL): ; $(call step,building promtool $(notdir $(@D)): about 2 minutes the first time)
 	$(call go_install,github.com/prometheus/prometheus/cmd/promtool,-tags remove_all_sd)
 
+$(PROMETHEUS_3): ; $(call step,building Prometheus 3: about 3 minutes the first time)
+	$(call go_install,github.com/prometheus/prometheus/cmd/prometheus,-tags remove_all_sd)
+
+$(VICTORIA_METRICS): export CGO_ENABLED := 0
+$(VICTORIA_METRICS): ; $(call step,building VictoriaMetrics $(notdir $(@D)): about a minute the first time)
+	$(call go_install,github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics)
+
 $(CHART_CRDS): ; $(call step,fetching the CRDs of the Prometheus operator and of cert-manager)
 	@mkdir -p $@.new
 	@dir=$$(go mod download -json $(PROMETHEUS_OPERATOR) | sed -n 's/^\t"Dir": "\(.*\)",$$/\1/p'); \
@@ -256,7 +284,7 @@ quantities: ## Check the CPU vectors against apimachinery's parser
 	$(call step,CPU quantities by apimachinery)
 	@cd tests/quantities && $(call fast_go,run) . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
 
-.PHONY: fuzz fuzz-build fuzz-corpus
+.PHONY: fuzz fuzz-corpus
 fuzz-build:
 	$(call step,building the fuzz targets)
 	@$(FUZZ) build
@@ -267,23 +295,37 @@ fuzz: ## Fuzz each kind of input for FUZZ_SECONDS of CPU time (needs a C++ compi
 fuzz-corpus: ## Write fuzz/corpus: the fewest inputs that cover what `make fuzz` reached
 	@$(FUZZ) minimize $(FUZZ_TARGETS)
 
-.PHONY: format-check
 format-check:
 	$(call step,format)
 	@cargo fmt --check
 	@unformatted=$$(gofmt -l $(GO_MODULES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 
-lint: format-check $(ACTIONLINT) $(PAGE_MODULES) ## Fail on code that is not formatted, and on warnings
-	$(call step,lint)
+lint: ## Fail on code that is not formatted, and on warnings
+	@$(run_steps) $(LINT_STEPS)
+
+lint-scripts: $(ACTIONLINT)
+	$(call step,lint: the workflows and shell scripts)
 	@$(ACTIONLINT)
 	@.ci/need shellcheck:shellcheck
 	@shellcheck $(SHELL_SCRIPTS)
+
+lint-page: $(PAGE_MODULES)
+	$(call step,lint: JavaScript)
 	@tests/page/node_modules/.bin/eslint --config tests/page/eslint.config.js --max-warnings 0 crates/server/src/page tests/page
 	@tests/page/node_modules/.bin/tsc --project tests/page
+
+lint-rust:
+	$(call step,lint: Rust)
 	@cargo clippy --workspace --all-targets -- -D warnings
+
+lint-layers:
+	$(call step,lint: dependencies between modules and on other crates)
 	@cargo test --quiet --workspace --test core layers
 	@packages=$$(cargo tree -p zonewise-core --prefix none); ! grep -E '^(tokio|kube|k8s-openapi|hyper|axum|rustls|clap) ' <<<"$$packages" || \
 		{ echo 'zonewise-core must not depend on these crates'; exit 1; }
+
+lint-go:
+	$(call step,lint: Go)
 	@for module in $(GO_MODULES); do (cd $$module && $(call fast_go,vet) ./...); done
 
 .PHONY: audit
@@ -382,7 +424,7 @@ prometheus-bench: prometheus-tools ## Time `explain` for 10,000 Services, with a
 memory-bench: $(CONTROLPLANE) ## Compare a replica's memory on a large cluster with controller-runtime's caches (Linux)
 	@ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) benches/memory.sh
 
-.PHONY: package test-install
+.PHONY: package
 # test-install compiles the crates, so cargo need not verify them.
 package: $(HELM) ## Write the crates and the chart archive to target/package
 	$(call step,the crates and the chart archive)
@@ -395,7 +437,7 @@ test-install: package ## Install from the crates and from a git URL, outside the
 	$(call step,installing from the crates and from git)
 	@ZONEWISE_HELM=$(abspath $(HELM)) tests/install.sh $(TARGET)
 
-.PHONY: record-release test-api
+.PHONY: record-release
 test-api: $(SEMVER_CHECKS) ## Compare the public API of zonewise-core with that of the latest release (needs Rust 1.93)
 	$(call step,the public API of zonewise-core)
 	@tests/released/api $(abspath $(SEMVER_CHECKS)) $(RELEASED) $(TARGET)/released

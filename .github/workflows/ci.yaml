@@ -14,6 +14,11 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+# A new compiler brings new lints, and a format of rustdoc that cargo-semver-checks may not read.
+env:
+  RUSTUP_TOOLCHAIN: 1.95.0
+  CARGO_INCREMENTAL: "0"
+
 defaults:
   run:
     shell: bash
@@ -30,11 +35,15 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.26.8"
           cache-dependency-path: "**/go.sum"
-      - run: rustup toolchain install
-      # The traffic test needs root to create network namespaces.
-      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" bash .ci/run
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      # The builds take about as much disk as a runner guarantees, 14 GB.
+      - run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      - run: .ci/run
+        env:
+          # The runner's chromedriver matches its Chrome, not its Chromium.
+          CHROME_BIN: google-chrome
 
   audit:
     runs-on: ubuntu-24.04
@@ -43,7 +52,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: rustup toolchain install
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: make audit
 
   msrv:
@@ -65,8 +74,8 @@ jobs:
       matrix:
         include:
           # The runner's own glibc would keep the binary from starting on older distributions.
-          - {platform: linux-amd64, runner: ubuntu-24.04, container: "rust:1-bookworm"}
-          - {platform: linux-arm64, runner: ubuntu-24.04-arm, container: "rust:1-bookworm"}
+          - {platform: linux-amd64, runner: ubuntu-24.04, container: "rust:1.95.0-bookworm"}
+          - {platform: linux-arm64, runner: ubuntu-24.04-arm, container: "rust:1.95.0-bookworm"}
           - {platform: darwin-amd64, runner: macos-15-intel}
           - {platform: darwin-arm64, runner: macos-15}
           - {platform: windows-amd64, runner: windows-2025, suffix: .exe}
@@ -80,7 +89,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: rustup toolchain install
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: cargo build --release --locked --bin zonewise
       - run: target/release/"$BINARY" explain -A -f examples/cluster.yaml
       - name: Check that the binary runs with glibc 2.35

@@ -7,6 +7,10 @@ on:
 permissions:
   contents: read
 
+env:
+  RUSTUP_TOOLCHAIN: 1.95.0
+  CARGO_INCREMENTAL: "0"
+
 defaults:
   run:
     shell: bash
@@ -43,10 +47,13 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.26.8"
           cache-dependency-path: "**/go.sum"
-      - run: rustup toolchain install
-      - run: make release-check
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      # The builds take about as much disk as a runner guarantees, 14 GB.
+      - run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      # The traffic tests need root to create network namespaces.
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make release-check
 
   packages:
     needs: [ci, release-check]
