@@ -57,7 +57,7 @@ ifeq ($(origin CASES),undefined)
 CASES = 0.25
 ci: CASES = 1
 endif
-SHELL_SCRIPTS := .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/install.sh tests/released/api tests/released/record tests/released/links
+SHELL_SCRIPTS := .ci/package-chart .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/install.sh tests/released/api tests/released/record tests/released/links
 SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 GO_MODULES := tests/controlplane tests/nodes tests/quantities benches/peers
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.

@@ -89,11 +89,13 @@ jobs:
         run: |
           export IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}"
           make image
-          cosign sign --yes "$IMAGE@$(jq -r '."containerimage.digest"' image.json)"
+          digest=$(jq -r '."containerimage.digest"' image.json)
+          cosign sign --yes "$IMAGE@$digest"
+          echo "PUBLISHED_IMAGE=$IMAGE:${GITHUB_REF_NAME#v}@$digest" >>"$GITHUB_ENV"
       - name: Push and sign the chart
         run: |
           charts="ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
-          helm package charts/zonewise
+          .ci/package-chart "$PUBLISHED_IMAGE" .
           helm push "zonewise-${GITHUB_REF_NAME#v}.tgz" "oci://$charts" 2>&1 | tee push.log
           cosign sign --yes "$charts/zonewise@$(sed -n 's/^Digest: //p' push.log)"
 

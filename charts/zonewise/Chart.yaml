@@ -2,8 +2,8 @@ apiVersion: v2
 name: zonewise
 description: Admission webhook that keeps Kubernetes traffic in its zone without overloading any endpoint
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.1.1
+appVersion: 0.1.1
 # matchConditions of admission webhooks are stable from 1.30 on.
 kubeVersion: ">=1.30.0-0"
 keywords:
@@ -19,15 +19,11 @@ sources:
 maintainers:
   - name: zonewise
     url: https://github.com/zonewise/zonewise
+# A release appends its image to these (.ci/package-chart), so they stay the last key.
 annotations:
   artifacthub.io/category: networking
   artifacthub.io/license: Apache-2.0
   artifacthub.io/prerelease: "true"
-  # The planned location of releases: no image is published yet.
-  artifacthub.io/images: |
-    - name: zonewise
-      image: ghcr.io/zonewise/zonewise:0.1.0
-      platforms: [linux/amd64, linux/arm64]
   artifacthub.io/links: |
     - name: Installation
       url: https://github.com/zonewise/zonewise/blob/main/docs/installation.md

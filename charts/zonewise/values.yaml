@@ -200,8 +200,8 @@ prometheus:
   pricePerGB: ""
 
 image:
-  # -- Host of the image's registry, or empty for an image that is preloaded on the nodes. No image of this version is
-  # published yet: build your own, and set registry and repository (docs/installation.md).
+  # -- Host of the image's registry, or empty for an image that is preloaded on the nodes. Build your own image, and set
+  # registry and repository (docs/installation.md#the-image). A published chart replaces the default by its own image.
   # @section -- Image
   registry: ghcr.io
   # -- Repository of the image in the registry.
@@ -214,7 +214,8 @@ image:
   # -- Digest of the image, `sha256:…`. It takes precedence over the tag.
   # @section -- Image
   digest: ""
-  # -- `Always`, `IfNotPresent` or `Never`.
+  # -- `Always`, `IfNotPresent` or `Never`. An image under `ghcr.io/zonewise` without a digest always gets `Never`, because
+  # the project does not own that address.
   # @section -- Image
   pullPolicy: IfNotPresent
 
@@ -332,10 +333,8 @@ podDisruptionBudget:
   # @section -- Pods
   minAvailable: ""
 
-# -- CPU and memory. The memory request covers 5,000 nodes and 20,000 Services of 10 endpoints each: 30 MiB, 100 bytes
-# per endpoint and 1,500 bytes per Service. Webhook calls in flight can add 64 MiB (`--max-in-flight-bytes`), and parsing
-# a large one up to 8 MiB. Set the limit to at least 90 MiB + 1,000 bytes per endpoint + 2,000 bytes per Service: 256Mi
-# covers 14,000 Services of 10 endpoints. There is no CPU limit, because throttling delays responses.
+# -- CPU and memory. The defaults suit up to 14,000 Services of 10 endpoints; docs/installation.md#memory has the formulas
+# for more. There is no CPU limit, because throttling delays responses.
 # @section -- Pods
 resources:
   requests:

@@ -9,8 +9,10 @@ use super::connect::ClusterArgs;
 use super::render::{self, Column, Output, Table};
 use super::replicas::ReplicaArgs;
 use crate::image::image_tag;
-use crate::replicas::ReplicaError;
 use zonewise_core::VERSION;
+
+/// The commit of this build, if `build.rs` found it.
+const COMMIT: Option<&str> = option_env!("BUILD_COMMIT");
 
 /// Print the versions of this client, the API server and the replicas
 ///
@@ -42,6 +44,7 @@ pub(super) struct VersionArgs {
 struct VersionReport {
     schema_version: u32,
     client: &'static str,
+    client_commit: Option<&'static str>,
     api_server: Option<String>,
     replicas: Vec<ReplicaVersion>,
     /// Why replicas are missing or do not answer.
@@ -61,6 +64,7 @@ pub(super) fn run(args: &VersionArgs) -> Result<(), Failure> {
     let mut report = VersionReport {
         schema_version: 1,
         client: VERSION,
+        client_commit: COMMIT,
         ..VersionReport::default()
     };
     let queried = if args.client {
@@ -72,20 +76,30 @@ pub(super) fn run(args: &VersionArgs) -> Result<(), Failure> {
         Output::Table => report.table(&mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
-    printed.or_else(super::ignore_closed_pipe).and(queried)
+    printed.or_else(super::ignore_closed_pipe)?;
+    // The client's version is printed even if the API server does not answer.
+    queried
 }
 
 impl VersionReport {
     async fn query(&mut self, args: &VersionArgs) -> Result<(), Failure> {
         let connection = args.cluster.connect().await?;
         self.api_server = Some(connection.server_version().await?);
-        let mut note = |error: ReplicaError| self.notes.push(error.to_string());
         let installation = args.replicas.installation();
-        let replicas = installation.identify(&connection.client).await;
-        for (pod, identity) in replicas.map_err(&mut note).unwrap_or_default() {
-            let (version, leader) = match identity.map_err(&mut note) {
+        let replicas = match installation.identify(&connection.client).await {
+            Ok(replicas) => replicas,
+            Err(error) => {
+                self.notes.push(error.to_string());
+                return Ok(());
+            }
+        };
+        for (pod, identity) in replicas {
+            let (version, leader) = match identity {
                 Ok(identity) => (Some(identity.version), Some(identity.leader)),
-                Err(()) => (image_tag(&pod.image).map(str::to_owned), None),
+                Err(error) => {
+                    self.notes.push(error.to_string());
+                    (image_tag(&pod.image).map(str::to_owned), None)
+                }
             };
             self.replicas.push(ReplicaVersion {
                 name: pod.name,
@@ -98,8 +112,14 @@ impl VersionReport {
     }
 
     fn table(&self, out: &mut impl Write) -> io::Result<()> {
-        let mut rows = vec![("Client:", self.client.to_owned())];
-        rows.extend(self.api_server.clone().map(|it| ("API server:", it)));
+        let client = match self.client_commit {
+            Some(commit) => format!("{} (commit {commit})", self.client),
+            None => self.client.to_owned(),
+        };
+        let mut rows = vec![("Client:", client)];
+        if let Some(version) = &self.api_server {
+            rows.push(("API server:", version.clone()));
+        }
         for replica in &self.replicas {
             let version = replica.version.as_deref().unwrap_or("unknown");
             let detail = match replica.leader {

@@ -52,6 +52,10 @@ impl Helm {
         Self { program, home }
     }
 
+    pub fn program(&self) -> &Path {
+        &self.program
+    }
+
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
         // Helm runs too briefly to need its garbage collector, which takes a quarter of its CPU.

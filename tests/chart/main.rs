@@ -33,6 +33,7 @@ mod extras;
 #[allow(dead_code, reason = "the tests of the binary use the rest")]
 mod fixture;
 mod helm;
+mod image;
 mod load;
 mod names;
 mod notes;

@@ -177,6 +177,9 @@ fn notes_ask_for_an_image_only_if_the_default_is_used() {
     assert!(!asks(
         json!({"image": {"registry": "registry.example.com"}})
     ));
+    assert!(!asks(
+        json!({"global": {"imageRegistry": "registry.example.com"}})
+    ));
 }
 
 #[test]

@@ -444,22 +444,3 @@ fn the_service_does_not_select_the_test_pod() {
         "{labels}"
     );
 }
-
-#[test]
-fn app_version_matches_the_program() {
-    let chart: Value =
-        serde_saphyr::from_str(&text_of("charts/zonewise/Chart.yaml")).expect("Chart.yaml is YAML");
-    assert_eq!(chart["appVersion"], env!("CARGO_PKG_VERSION"));
-    let image = format!("ghcr.io/zonewise/zonewise:{}", env!("CARGO_PKG_VERSION"));
-    assert!(
-        chart["annotations"]["artifacthub.io/images"]
-            .as_str()
-            .expect("images are named")
-            .contains(&image)
-    );
-    let objects = rendered(&json!({}));
-    assert_eq!(
-        objects.the("Deployment")["spec"]["template"]["spec"]["containers"][0]["image"],
-        image.as_str()
-    );
-}

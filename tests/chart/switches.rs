@@ -176,7 +176,10 @@ fn image() -> Vec<Switch> {
         switch("image.repository", json!("mirror/zonewise")),
         switch("image.tag", json!("next")),
         switch("image.digest", json!(digest)),
-        switch("image.pullPolicy", json!("Always")),
+        given(
+            switch("image.pullPolicy", json!("Always")),
+            &at("image.registry", json!("registry.example")),
+        ),
         switch("imagePullSecrets", json!([{"name": "pull"}])),
     ]
 }

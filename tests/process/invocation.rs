@@ -83,9 +83,24 @@ fn explain_in_a_replica_reads_only_the_decision_variables() {
 
 #[test]
 fn the_client_version_needs_no_cluster() {
-    let line = concat!("Client:     ", env!("CARGO_PKG_VERSION"), "\n");
     for (flag, code) in [("--client", 0), ("--kubeconfig=no/such/file", 2)] {
         let output = run(&["version", flag]);
-        assert_eq!((output.status.code(), stdout(&output)), (Some(code), line));
+        assert_eq!(output.status.code(), Some(code));
+        let words: Vec<_> = stdout(&output).split_whitespace().take(2).collect();
+        assert_eq!(words, ["Client:", env!("CARGO_PKG_VERSION")]);
     }
+}
+
+#[test]
+fn a_build_in_a_checkout_knows_its_commit() {
+    let mut git = std::process::Command::new("git");
+    git.args(["--git-dir=.git", "rev-parse", "HEAD"]);
+    let head = git.output().expect("git runs");
+    let expected = stdout(&head).lines().next();
+
+    let output = run(&["version", "--client", "-o", "json"]);
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(report["clientCommit"].as_str(), expected);
+    let table = run(&["version", "--client"]);
+    assert!(stdout(&table).contains(expected.unwrap_or_default()));
 }

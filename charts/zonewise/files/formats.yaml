@@ -61,7 +61,7 @@
   remedy: set it to the image's path in the registry, in lower case, such as zonewise/zonewise; the tag goes into image.tag.
 - values: [image.tag]
   pattern: '^([A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?$'
-  remedy: set it to a tag such as 0.1.0; a digest goes into image.digest.
+  remedy: set it to a tag such as 0.1.1; a digest goes into image.digest.
 - values: [image.digest]
   pattern: '^(sha256:[a-f0-9]{64})?$'
   remedy: 'set it to sha256: and 64 hexadecimal digits, or leave it empty.'

@@ -107,11 +107,42 @@ Whether to register the validating webhooks.
 {{- if and (include "zonewise.isOn" .) (ne (include "zonewise.validation" .) "off") }}true{{ end -}}
 {{- end -}}
 
+{{/*
+The image. A published chart names its own in Chart.yaml, with a digest. That one replaces the default of the values.
+*/}}
 {{- define "zonewise.image" -}}
 {{- $image := .Values.image -}}
-{{- with (.Values.global).imageRegistry | default $image.registry }}{{ . }}/{{ end -}}
-{{- $image.repository }}:{{ $image.tag | default .Chart.AppVersion -}}
+{{- $name := $image.repository -}}
+{{- with (.Values.global).imageRegistry | default $image.registry -}}
+{{- $name = printf "%s/%s" . $name -}}
+{{- end -}}
+{{- $tag := $image.tag | default .Chart.AppVersion -}}
+{{- $published := index .Chart.Annotations "artifacthub.io/images" -}}
+{{- $isDefault := and (eq $name "ghcr.io/zonewise/zonewise") (eq $tag .Chart.AppVersion) (not $image.digest) -}}
+{{- if and $published $isDefault -}}
+{{- (fromYamlArray $published | first).image -}}
+{{- else -}}
+{{- $name }}:{{ $tag -}}
 {{- with $image.digest }}@{{ . }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+"true" if no node may pull the image. The project does not own ghcr.io/zonewise, and whoever registers it would get a
+mutating webhook in the cluster. Reused values keep that address, so a new default would not help. A digest is safe.
+*/}}
+{{- define "zonewise.imageIsUntrusted" -}}
+{{- if regexMatch `^(?i)ghcr\.io\.?(:443)?/zonewise/[^@]*$` (include "zonewise.image" .) -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{- define "zonewise.imagePullPolicy" -}}
+{{- if include "zonewise.imageIsUntrusted" . -}}
+Never
+{{- else -}}
+{{- .Values.image.pullPolicy -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "zonewise.imagePullSecrets" -}}

@@ -111,7 +111,7 @@ spec:
   containers:
     - name: {{ .command }}
       image: {{ include "zonewise.image" .context | quote }}
-      imagePullPolicy: {{ $values.image.pullPolicy }}
+      imagePullPolicy: {{ include "zonewise.imagePullPolicy" .context }}
       securityContext:
         {{- $values.securityContext | default dict | toYaml | nindent 8 }}
 {{- end -}}

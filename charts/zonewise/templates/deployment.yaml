@@ -70,7 +70,7 @@ spec:
       containers:
         - name: zonewise
           image: {{ include "zonewise.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          imagePullPolicy: {{ include "zonewise.imagePullPolicy" . }}
           args:
             - serve
             {{- include "zonewise.args" . | nindent 12 }}

@@ -117,7 +117,7 @@ pub async fn upgrades_and_rolls_back(env: &mut InstallEnv) {
     let failed_before = env.failed_open().await;
     let writer = Writer::begin(env.client.clone());
 
-    let newer = chart_with(env, "0.1.1", &env.url());
+    let newer = chart_with(env, "99.0.0", &env.url());
     let values = json!({"certificates": {"selfManaged": {"certificateLifetime": "24h"}}, "shutdownDelaySeconds": 1});
     upgrade(env, &newer, &values);
     assert_eq!(ca(env).await, first_ca);
@@ -129,7 +129,7 @@ pub async fn upgrades_and_rolls_back(env: &mut InstallEnv) {
     .await;
     assert_eq!(ca(env).await, first_ca);
 
-    let newest = chart_with(env, "0.2.0", &env.url());
+    let newest = chart_with(env, "99.1.0", &env.url());
     upgrade(
         env,
         &newest,
