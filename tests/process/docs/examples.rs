@@ -6,7 +6,7 @@ use super::repository::read;
 use crate::program::zonewise;
 
 /// The first block of code in this language.
-fn block<'a>(page: &'a str, language: &str) -> &'a str {
+pub(super) fn block<'a>(page: &'a str, language: &str) -> &'a str {
     let mut blocks = page.split("```").skip(1).step_by(2);
     let found = blocks.find_map(|block| block.strip_prefix(language));
     found.expect("the page has such a block")
@@ -49,4 +49,15 @@ fn the_sample_list_has_rows_that_explain_prints() {
         let is_row = |line: &str| line.split_whitespace().eq(row.split_whitespace());
         assert!(printed.lines().any(is_row), "{row}\nis not in\n{printed}");
     }
+}
+
+#[test]
+fn the_readme_shows_rows_that_its_command_prints() {
+    let page = read("README.md");
+    let mut commands = page.lines().filter_map(|it| it.strip_prefix("zonewise "));
+    let command = commands.find(|it| it.starts_with("explain ")).unwrap();
+    let output = zonewise().args(command.split(' ')).output().unwrap();
+    let printed = String::from_utf8(output.stdout).unwrap();
+    let rows = block(&page, "text\n");
+    assert!(printed.starts_with(rows), "{rows}\nis not in\n{printed}");
 }
