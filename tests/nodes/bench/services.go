@@ -37,6 +37,8 @@ var allServices = []service{
 	{name: "same-zone", title: "PreferSameZone", pods: 6, isKubernetes: true, distribution: "PreferSameZone"},
 	{name: "by-cpu", title: "Overlap by the nodes' CPU alone", pods: 6, annotations: kube.Overlap + ", zonewise.dev/weights-from: capacity"},
 	{name: "new", title: "Overlap, new connections", pods: 6, annotations: kube.Overlap},
+	{name: "threshold-50", title: "Overlap, new connections, threshold 50 %", pods: 6, annotations: kube.Overlap + ", zonewise.dev/overload-threshold: '50%'"},
+	{name: "threshold-100", title: "Overlap, new connections, threshold 100 %", pods: 6, annotations: kube.Overlap + ", zonewise.dev/overload-threshold: '100%'"},
 	{name: "pool-1m", title: "Overlap, pools of one minute", pods: 6, annotations: kube.Overlap, lifetime: 1},
 	{name: "pool-5m", title: "Overlap, pools of five minutes", pods: 6, annotations: kube.Overlap, lifetime: 5},
 	{name: "forever", title: "Overlap, connections never closed", pods: 6, annotations: kube.Overlap, lifetime: forever},
