@@ -1,12 +1,14 @@
 //! A real Prometheus on loopback, loaded with series. `make test` unpacks `prometheus` and `promtool`, unless they are on
 //! the PATH. `make stores` adds Prometheus 3 and VictoriaMetrics.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
 use std::net::{Ipv4Addr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::{Mutex, Once};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use tempfile::TempDir;
@@ -34,6 +36,27 @@ fn find(name: &str) -> Option<PathBuf> {
 fn report_skipped(what: &str) {
     let line = format!("SKIPPED: {what}\n");
     std::io::stderr().write_all(line.as_bytes()).unwrap();
+}
+
+/// Adds the current test to a list, which `tests/count` subtracts from the tests that cargo counts as passed.
+fn skip_test() {
+    const LIST: &str = concat!(
+        env!("CARGO_TARGET_TMPDIR"),
+        "/skipped-",
+        env!("CARGO_CRATE_NAME")
+    );
+    static SKIPPED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+    let mut skipped = SKIPPED.lock().unwrap();
+    if skipped.is_empty() {
+        report_skipped(&format!("the tests that need Prometheus [{LIST}]"));
+    }
+    // libtest names the thread after the test.
+    let thread = std::thread::current();
+    skipped.insert(format!("{}\n", thread.name().unwrap_or_default()));
+    // Writing the whole list replaces that of an earlier run.
+    fs::create_dir_all(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    fs::write(LIST, skipped.iter().cloned().collect::<String>()).unwrap();
 }
 
 /// Times count seconds before the server's start.
@@ -184,9 +207,7 @@ impl Setup<'_> {
     /// `None` if Prometheus is not installed.
     pub fn start(self) -> Option<Prometheus> {
         let (Some(usual), Some(promtool)) = (find("prometheus"), find("promtool")) else {
-            let thread = std::thread::current();
-            let test = thread.name().unwrap_or_default();
-            report_skipped(&format!("the tests that need Prometheus [{test}]"));
+            skip_test();
             return None;
         };
         let (folder, port) = (folder(), Port::reserve());
@@ -324,10 +345,14 @@ impl Prometheus {
 
     /// Starts each kind of server that this machine has, one at a time.
     pub fn each_kind(series: &[Series]) -> impl Iterator<Item = Self> {
+        static REPORT: Once = Once::new();
+
         let files = fs::read_dir(STORES).into_iter().flatten().flatten();
         let mut programs: Vec<PathBuf> = files.map(|it| it.path()).collect();
         if programs.is_empty() {
-            report_skipped("Prometheus 3 and VictoriaMetrics (`make stores` fetches them)");
+            REPORT.call_once(|| {
+                report_skipped("Prometheus 3 and VictoriaMetrics (`make stores` fetches them)");
+            });
         }
         programs.sort();
         let others = programs.into_iter().filter_map(move |program| {
