@@ -141,6 +141,9 @@ impl Setup {
             .flag("--status-bind-address", status)
             .flag("--log-format", "json")
             .flag("--shutdown-delay-duration", "0s")
+            // Longer than any wait of a test, so that only a timeout that the test sets can end a connection.
+            .flag("--first-request-timeout", "5m")
+            .flag("--request-timeout", "5m")
     }
 
     /// The webhook and metrics ports.
@@ -264,9 +267,9 @@ pub struct WriteResult {
 
 /// A running `zonewise serve`, killed on drop.
 pub struct Serve {
-    /// Serves `/metrics`.
-    pub webhook: SocketAddr,
     /// Serves `/mutate`.
+    pub webhook: SocketAddr,
+    /// Serves `/metrics`.
     pub metrics: SocketAddr,
     setup: Setup,
     log: PathBuf,
@@ -306,6 +309,14 @@ impl Serve {
             .expect("the webhook takes a connection")
     }
 
+    /// Like [`Self::connect`], for a server with a timeout so short that a handshake may miss it on a busy machine.
+    pub fn connect_with_retries(&self) -> Connection {
+        eventually("the webhook takes a connection", || {
+            let connection = self.tls().connect(self.webhook);
+            connection.map_err(|error| error.to_string())
+        })
+    }
+
     /// A connection to the status API.
     pub fn status(&self) -> Connection {
         let address = (Ipv4Addr::LOCALHOST, self.setup.status_port.number());
@@ -334,10 +345,10 @@ impl Serve {
             .expect("the plain server takes a connection")
     }
 
-    /// Like [`Self::get`], for a server that may not be listening yet.
+    /// Like [`Self::get`], for a server that may not be listening yet, or whose short timeout may end the connection.
     pub fn try_get(&self, path: &str) -> Result<Answer, String> {
         let connection = Connection::plain(self.metrics).map_err(|error| error.to_string());
-        Ok(connection?.get(path))
+        connection?.try_get(path)
     }
 
     pub fn metrics(&self) -> Exposition {
@@ -357,7 +368,7 @@ impl Serve {
     /// Waits until a metric has a value.
     pub fn wait_for_count(&self, name: &str, labels: &[(&str, &str)], value: u64) {
         eventually(&format!("{name} with {labels:?} is {value}"), || {
-            let now = self.count(name, labels);
+            let now = Exposition::parse(self.try_get("/metrics")?.text()).count(name, labels);
             if now == value {
                 Ok(())
             } else {

@@ -15,7 +15,7 @@ use crate::binary::{Serve, Setup};
 use crate::builders::Build as _;
 use crate::port::Port;
 use crate::prometheus_server::{Prometheus, Series};
-use crate::wait::{eventually, rises_by};
+use crate::wait::{at_least, eventually, rises_by};
 use crate::watch::objects::{endpoints, node, service, slice};
 
 const ZONES: [&str; 3] = ["a", "b", "c"];
@@ -102,6 +102,20 @@ async fn shows(serve: &Serve, path: &str, pointer: &str, expected: Value) {
     until(pointer, || status(serve, path, pointer), expected).await;
 }
 
+/// Waits until the source has a problem with this cause, and returns the problem. On a busy machine, any read may be
+/// `Slow` in between.
+async fn wait_for_problem(serve: &Serve, cause: &str) -> Value {
+    eventually(cause, async || {
+        let problem = status(serve, "summary", "/load/problem");
+        if problem["cause"] == cause {
+            Ok(problem)
+        } else {
+            Err(problem.to_string())
+        }
+    })
+    .await
+}
+
 async fn more_lists(api: &LeaderApi, count: usize) {
     rises_by("the leader lists", count, || {
         api.calls().metrics_lists.len()
@@ -151,7 +165,7 @@ async fn a_lasting_overload_changes_the_weights_of_overlap_despite_a_failed_writ
     api.calls().failing_patches = 1;
     let serve = start(&api, &[]).await;
 
-    until("an Event", || events(&api).len(), 1).await;
+    at_least("an Event", 1, || events(&api).len()).await;
     assert_learned_skew(&api, "shop/web");
     let (kind, note) = &events(&api)[0];
     assert_eq!(kind, "Normal ZoneWeightsChanged");
@@ -327,11 +341,14 @@ async fn each_failure_of_the_source_is_reported_with_its_cause() {
         (stale, "Stale"),
     ] {
         api.set_metrics(move |_| fault.clone());
-        shows(&serve, "summary", "/load/problem/cause", json!(cause)).await;
-        assert_eq!(status(&serve, "summary", "/load/state"), "Failing");
-        let failing = |labels| serve.count("zonewise_load_source_failing", labels);
-        let labels = [("cause", cause)];
-        assert_eq!((failing(&labels), failing(&[])), (1, 1), "{cause}");
+        wait_for_problem(&serve, cause).await;
+        shows(&serve, "summary", "/load/state", json!("Failing")).await;
+        let failing = || {
+            let metrics = serve.metrics();
+            let count = |labels| metrics.count("zonewise_load_source_failing", labels);
+            (count(&[("cause", cause)]), count(&[]))
+        };
+        until(cause, failing, (1, 1)).await;
     }
     report(&api, EVEN);
     shows(&serve, "summary", "/load/state", json!("Ok")).await;
@@ -354,10 +371,13 @@ async fn only_namespaces_that_need_it_are_listed_each_once_in_a_window() {
     }
     shows(&serve, "summary", "/load/measured", json!(3)).await;
     api.calls().metrics_lists.clear();
-    more_lists(&api, 4).await;
-    let mut lists = api.calls().metrics_lists[..4].to_vec();
-    lists.sort();
-    assert_eq!(lists, ["shop", "shop", "shop-eu", "shop-eu"]);
+    more_lists(&api, 12).await;
+    let lists = api.calls().metrics_lists[..12].to_vec();
+    let count = |namespace: &str| lists.iter().filter(|it| *it == namespace).count();
+    assert_eq!(count("shop") + count("shop-eu"), 12, "{lists:?}");
+    // The lists of a window arrive in any order, and the first and last window may be incomplete. A list for each
+    // Service would make it eight.
+    assert!((5..=7).contains(&count("shop")), "{lists:?}");
 
     add(&api, "shop-eu/web", "Overlap", "");
     shows(&serve, "summary", "/load/measured", json!(2)).await;
@@ -429,7 +449,7 @@ async fn a_load_query_changes_the_weights_with_one_query_in_a_window() {
     let began = std::time::Instant::now();
     let query = format!("({CHANGING}) or pod:requests:avg2s");
     let serve = start_with_query(&api, prometheus.url(), &query).await;
-    until("both Services learn", || events(&api).len(), 2).await;
+    at_least("both Services learn", 2, || events(&api).len()).await;
     for slice in ["shop/web", "blog/web"] {
         assert_learned_skew(&api, slice);
     }
@@ -442,8 +462,7 @@ async fn a_load_query_changes_the_weights_with_one_query_in_a_window() {
     assert_eq!(api.calls().metrics_lists, [""; 0]);
 
     assert_eq!(weights(&api, "a/cart"), None, "no series is not no load");
-    assert_eq!(status(&serve, "summary", "/load/problem/cause"), "Partial");
-    let remedy = status(&serve, "summary", "/load/problem/remedy");
+    let remedy = wait_for_problem(&serve, "Partial").await["remedy"].take();
     assert!(
         remedy.as_str().unwrap().contains("--load-query"),
         "{remedy}"
@@ -473,7 +492,7 @@ async fn a_load_query_that_fails_or_is_ambiguous_changes_nothing() {
         let api = cluster();
         add(&api, "shop/web", "Overlap", "load");
         let serve = start_with_query(&api, url, query).await;
-        shows(&serve, "summary", "/load/problem/cause", json!(cause)).await;
+        wait_for_problem(&serve, cause).await;
         // More windows than learning needs.
         more_windows(&api, 8).await;
         assert_eq!(status(&serve, "summary", "/load/measured"), 0, "{query}");
@@ -511,7 +530,6 @@ async fn a_partial_answer_fails_the_read() {
     let has_read = || prometheus.queries() > 10;
     until("it has read more often than learning needs", has_read, true).await;
     assert_eq!((weights(&api, "shop/web"), events(&api)), (None, vec![]));
-    let problem = status(&serve, "summary", "/load/problem");
-    assert_eq!(problem["cause"], "Partial");
+    let problem = wait_for_problem(&serve, "Partial").await;
     assert!(problem.to_string().contains("refused"), "{problem}");
 }

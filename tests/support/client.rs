@@ -198,8 +198,16 @@ impl Connection {
 
     /// Sends a GET and waits for the response.
     pub fn get(&mut self, path: &str) -> Answer {
-        self.send(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes());
-        self.answer()
+        self.try_get(path).expect("a GET is answered")
+    }
+
+    /// Like [`Self::get`], but fails if the connection closes first.
+    pub fn try_get(&mut self, path: &str) -> Result<Answer, String> {
+        let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        self.try_send(request.as_bytes())
+            .map_err(|error| error.to_string())?;
+        self.next_answer()
+            .ok_or_else(|| "the connection ended".to_owned())
     }
 
     pub fn send(&mut self, bytes: &[u8]) {

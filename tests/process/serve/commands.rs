@@ -813,7 +813,7 @@ fn the_request_that_the_demo_suggests_returns_a_patch() {
     let mut webhook = Tls::trusting(Path::new(ca))
         .connect((Ipv4Addr::LOCALHOST, port).into())
         .unwrap();
-    let answer = webhook.post("/mutate?timeout=1s", &review).json();
+    let answer = webhook.post("/mutate?timeout=30s", &review).json();
     assert!(answer["response"]["patch"].is_string(), "{answer}");
     assert!(demo.end("-INT").success());
 }

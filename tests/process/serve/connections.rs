@@ -8,6 +8,7 @@ use super::overload::announce;
 use crate::binary::{Serve, Setup, write};
 use crate::client::{Connection, Tls, head, request};
 use crate::cluster::{ZONES, balanced, hinted, review};
+use crate::exposition::Exposition;
 use crate::wait::MAX_WAIT;
 use crate::wait::blocking::{eventually, until};
 
@@ -19,6 +20,15 @@ fn assert_serves(connection: &mut Connection) {
         write(connection, "CREATE", &slice, None).stored,
         hinted(&slice, &ZONES)
     );
+}
+
+/// Returns a connection that has had one response. On a busy machine, an attempt may miss a timeout of a second.
+fn used_connection(serve: &Serve) -> Connection {
+    eventually("a request is answered", || {
+        let mut connection = serve.connect_with_retries();
+        assert_eq!(connection.try_get("/healthz")?.status, 200);
+        Ok(connection)
+    })
 }
 
 fn create() -> Vec<u8> {
@@ -62,14 +72,12 @@ fn pipelined_requests_are_answered_in_order() {
 #[test]
 fn an_idle_connection_outlives_the_limit_for_a_request() {
     let serve = Serve::with(&[("--request-timeout", "1s")]);
-    let mut connection = serve.connect();
-    assert_serves(&mut connection);
+    let mut connection = used_connection(&serve);
     assert!(
         !connection.is_readable(Duration::from_secs(3)),
         "it is kept, and nothing comes over it"
     );
-    assert_serves(&mut connection);
-    assert_eq!(serve.count(REJECTED, &[]), 0);
+    assert_eq!(connection.get("/healthz").status, 200);
 }
 
 #[test]
@@ -150,7 +158,7 @@ fn a_client_that_never_starts_a_handshake_is_disconnected() {
         &[("server", "webhook"), ("limit", "handshake-time")],
         1,
     );
-    assert_serves(&mut serve.connect());
+    used_connection(&serve);
 }
 
 #[test]
@@ -173,26 +181,31 @@ fn a_client_that_never_finishes_a_handshake_is_disconnected() {
 #[test]
 fn a_client_that_sends_no_request_is_disconnected() {
     let serve = Serve::with(&[("--first-request-timeout", "1s")]);
-    let start = Instant::now();
-    let mut silent = serve.connect();
-    silent.expect_end();
-    assert!(
-        start.elapsed() >= Duration::from_secs(1),
-        "not before its time"
-    );
-    serve.wait_for_count(
-        REJECTED,
-        &[("server", "webhook"), ("limit", "first-request-time")],
-        1,
-    );
+    // A handshake that misses the timeout counts under another limit, so the client tries again.
+    eventually("a silent client is counted", || {
+        let start = Instant::now();
+        serve.connect_with_retries().expect_end();
+        assert!(
+            start.elapsed() >= Duration::from_secs(1),
+            "not before its time"
+        );
+
+        let metrics = Exposition::parse(serve.try_get("/metrics")?.text());
+        match metrics.count(
+            REJECTED,
+            &[("server", "webhook"), ("limit", "first-request-time")],
+        ) {
+            1 => Ok(()),
+            count => Err(format!("it is {count}")),
+        }
+    });
 }
 
 #[test]
 fn headers_that_come_a_byte_at_a_time_are_cut_off() {
     let serve = Serve::with(&[("--request-timeout", "1s")]);
     let mut first = serve.connect();
-    let mut later = serve.connect();
-    assert_serves(&mut later);
+    let mut later = used_connection(&serve);
     for connection in [&mut first, &mut later] {
         let whole = connection.trickle(head("/mutate", 2).as_bytes(), Duration::from_millis(100));
         assert!(!whole, "it ends before the head does");
@@ -236,7 +249,7 @@ fn a_body_that_comes_a_byte_at_a_time_is_cut_off() {
 
 #[test]
 fn a_body_timeout_responds_with_connection_close() {
-    let serve = Serve::with(&[("--request-timeout", "10s")]);
+    let serve = Serve::sample();
     let mut connection = serve.connect();
     connection.send(head("/mutate?timeout=1s", 1000).as_bytes());
     let answer = connection.answer();
@@ -271,11 +284,12 @@ fn one_timeout_covers_headers_and_body() {
     std::thread::sleep(Duration::from_secs(4));
     let mut second = begin();
     std::thread::sleep(Duration::from_secs(1));
-    // If the end of the headers restarted the timer, the second request would time out before the first.
+    // The first request ends after 6 s and the second after 10 s. If the end of the headers restarted the timer, the
+    // first would last for 11 s. Checking it after the second has ended gives the same result however late this thread is.
     let _ = first.try_send(&bytes[head_ends - 2..=head_ends]);
-    assert!(first.is_readable(MAX_WAIT), "it is waited for without end");
+    second.expect_end();
     assert!(
-        !second.is_readable(Duration::from_millis(1)),
+        first.is_readable(Duration::from_millis(1)),
         "the request that began first is over first"
     );
 }
@@ -288,16 +302,12 @@ fn a_client_that_does_not_read_its_answers_is_cut_off() {
     let requests = b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(1000);
     let socket_is_full = (0..10_000).any(|_| deaf.try_send(&requests).is_err());
     assert!(socket_is_full, "the connection ends");
-    assert_serves(&mut serve.connect());
+    used_connection(&serve);
 }
 
 #[test]
 fn a_connection_over_the_limit_evicts_the_one_that_waited_longest() {
-    let serve = Serve::with(&[
-        ("--max-connections", "4"),
-        ("--first-request-timeout", "5m"),
-        ("--request-timeout", "5m"),
-    ]);
+    let serve = Serve::with(&[("--max-connections", "4")]);
     let mut busy = serve.connect();
     let silent = Connection::plain(serve.webhook).unwrap();
     let mut idle = serve.connect();

@@ -14,7 +14,7 @@ const REJECTED: &str = "zonewise_rejected_requests_total";
 
 const EVICTED: &str = "zonewise_rejected_connections_total";
 
-/// A path with a timeout above the server's own limit.
+/// A path with a timeout that no test reaches.
 const PATIENT: &str = "/mutate?timeout=300s";
 
 fn create() -> Vec<u8> {
@@ -107,11 +107,7 @@ fn expect_ended(connections: &mut [Connection]) {
 
 #[test]
 fn bare_tcp_connections_do_not_evict_a_request() {
-    let serve = Serve::with(&[
-        ("--max-connections", "4"),
-        ("--first-request-timeout", "5m"),
-        ("--request-timeout", "5m"),
-    ]);
+    let serve = Serve::with(&[("--max-connections", "4")]);
     let mut held = hold(&serve, 256 << 10);
     let _flood = [(); 8].map(|()| Connection::plain(serve.webhook).unwrap());
     serve.wait_for_count(EVICTED, &[("limit", "connections")], 5);
@@ -123,7 +119,6 @@ fn stalled_small_bodies_do_not_shut_others_out() {
     let serve = Serve::with(&[
         ("--max-body-bytes", "1Mi"),
         ("--max-in-flight-bytes", "1Mi"),
-        ("--request-timeout", "5m"),
     ]);
     let mut stalled = [(); 6].map(|()| hold(&serve, 256 << 10));
     expect_ended(&mut stalled[..2]);
@@ -148,7 +143,6 @@ fn stalled_large_bodies_leave_budget_for_small_ones() {
     let serve = Serve::with(&[
         ("--max-body-bytes", "1Mi"),
         ("--max-in-flight-bytes", "2Mi"),
-        ("--request-timeout", "5m"),
     ]);
     let mut small = hold(&serve, 256 << 10);
     let mut large = [(); 4].map(|()| hold(&serve, 1 << 20));
@@ -167,7 +161,6 @@ fn an_unread_response_holds_its_budget_until_a_newer_request_needs_it() {
         .cluster(&format!("{}---\n{bad}\n", cluster::sample()))
         .flag("--max-body-bytes", "8Mi")
         .flag("--max-in-flight-bytes", "12Mi")
-        .flag("--request-timeout", "5m")
         .start();
     // The response must overflow the buffers on both sides. A malformed sibling prevents planning, so the patch
     // restores all stored hints.
@@ -222,7 +215,8 @@ fn a_request_past_its_deadline_is_not_processed() {
     );
     assert_eq!(connection.answer().status, 100, "its time runs");
     serve.stop();
-    connection.send(&body);
+    // If the signal came late, the server has already answered and closed the connection.
+    let _ = connection.try_send(&body);
     std::thread::sleep(Duration::from_millis(1100));
     serve.signal("CONT");
     let answer = connection.answer();

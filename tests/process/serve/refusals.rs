@@ -1,7 +1,5 @@
 //! Invalid and oversized requests, and their effect on the connection.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
 use super::overload::{announce, assert_completes, hold_budget};
@@ -9,7 +7,6 @@ use crate::binary::{Serve, apply, write};
 use crate::builders::Build as _;
 use crate::client::{Answer, Connection, head, request};
 use crate::cluster::{ZONES, balanced, hinted, review};
-use crate::wait::MAX_WAIT;
 
 const REJECTED: &str = "zonewise_rejected_requests_total";
 
@@ -205,7 +202,6 @@ fn the_oldest_body_over_the_memory_budget_is_refused_with_503() {
     let serve = Serve::with(&[
         ("--max-body-bytes", "64Ki"),
         ("--max-in-flight-bytes", "64Ki"),
-        ("--request-timeout", "5m"),
     ]);
     let (mut held, mut older, refused) = hold_budget(&serve, 40_000);
     assert!(refused.is_last() || is_usable(&mut older));
@@ -220,7 +216,6 @@ fn a_client_that_disconnects_mid_body_frees_its_budget() {
     let serve = Serve::with(&[
         ("--max-body-bytes", "64Ki"),
         ("--max-in-flight-bytes", "64Ki"),
-        ("--request-timeout", "5m"),
     ]);
     // The oldest request can't evict, so it needs free budget.
     let mut oldest = announce(&serve, 60_000);
@@ -279,16 +274,10 @@ fn deep_nesting_does_no_harm() {
 fn endless_headers_are_refused_and_close_the_connection() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
-    connection.send(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nX-Long: ");
-    let refused = (0..256).any(|_| {
-        // Send small chunks, so that no data is in flight when the server rejects the request.
-        connection.send(&[b'x'; 4096]);
-        connection.is_readable(Duration::from_millis(5))
-    });
-    assert!(
-        refused || connection.is_readable(MAX_WAIT),
-        "a head of a mebibyte is read on and on"
-    );
+    // Exactly the limit for a head. With more bytes in flight, the server's close would reset the connection.
+    let mut endless = b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nX-Long: ".to_vec();
+    endless.resize(64 << 10, b'x');
+    connection.send(&endless);
     let answer = connection.answer();
     assert_eq!((answer.status, answer.is_last()), (431, true), "{answer:?}");
     connection.expect_end();
@@ -318,16 +307,14 @@ fn malformed_http_is_refused_and_closes_the_connection() {
 
 /// Whether the connection is still usable. Clients rely on this unless the response has `Connection: close`.
 fn is_usable(connection: &mut Connection) -> bool {
-    let sent = connection.try_send(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    sent.is_ok()
-        && connection
-            .next_answer()
-            .is_some_and(|answer| answer.status == 200)
+    connection
+        .try_get("/healthz")
+        .is_ok_and(|answer| answer.status == 200)
 }
 
 #[test]
 fn a_refusal_reaches_its_client_and_says_so_if_it_ends_the_connection() {
-    let serve = Serve::with(&[("--max-body-bytes", "1Mi"), ("--request-timeout", "5m")]);
+    let serve = Serve::with(&[("--max-body-bytes", "1Mi")]);
     // The size of a review with 100 endpoints.
     let body = vec![b' '; 63_000];
     let chunked = {

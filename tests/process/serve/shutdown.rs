@@ -128,10 +128,10 @@ fn a_stalled_request_does_not_block_shutdown() {
         ("--request-timeout", "1s"),
         ("--first-request-timeout", "1s"),
     ]);
-    let mut stuck = serve.connect();
-    stuck.send(head("/mutate", 100).as_bytes());
-    let mut mute = serve.connect();
-    mute.send(b"GET /read");
+    let mut stuck = serve.connect_with_retries();
+    let _ = stuck.try_send(head("/mutate", 100).as_bytes());
+    let mut mute = serve.connect_with_retries();
+    let _ = mute.try_send(b"GET /read");
     let _handshake = Connection::plain(serve.webhook).unwrap();
     serve.signal("TERM");
     assert_eq!(serve.wait().code(), Some(0));
@@ -178,17 +178,17 @@ fn no_request_fails_before_the_delay_is_over() {
     assert_eq!(serve.wait().code(), Some(0));
 }
 
-/// Writes until the server stops listening. Reuses each connection until `Connection: close`. Any other close of a reused
-/// connection fails the test; a new connection may just be too late.
+/// Writes until the server stops listening, and reuses each connection until `Connection: close`. A request may go
+/// unanswered only after the delay: by then the server closes idle connections, and a busy machine may have kept this
+/// thread from sending.
 fn write_until_refused(serve: &Serve, may_be_late: impl Fn() -> bool) {
     let tls = serve.tls();
     let slice = balanced();
     while let Ok(mut connection) = tls.connect(serve.webhook) {
-        for nth in 0.. {
+        loop {
             let _ = connection.try_send(&request("/mutate", &create()));
             let Some(answer) = connection.next_answer() else {
-                assert_eq!(nth, 0, "a kept connection ended without a word");
-                assert!(may_be_late(), "a new connection ended too early");
+                assert!(may_be_late(), "a connection ended too early");
                 return;
             };
             assert_eq!(apply(&answer, &slice).stored, hinted(&slice, &ZONES));

@@ -71,10 +71,10 @@ fn exercise(serve: &Serve) {
 fn every_metric_is_there_with_its_type_and_help() {
     let serve = Serve::with(&[
         ("--panic-on-service", "shop/api"),
-        ("--first-request-timeout", "2s"),
+        ("--max-connections", "8"),
     ]);
     exercise(&serve);
-    Connection::plain(serve.webhook).unwrap().expect_end();
+    let _too_many = [(); 9].map(|()| Connection::plain(serve.webhook).unwrap());
     replace(&serve.path("certs/tls.crt"), "nonsense");
     until("everything is counted", || {
         let metrics = serve.metrics();

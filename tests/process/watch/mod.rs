@@ -363,7 +363,13 @@ async fn a_silent_watch_is_restarted_and_catches_up() {
         error.contains("can't watch: no answer within 1s"),
         "{error}"
     );
-    assert!(api.open_watches(Nodes) <= 1, "the silent one is still open");
+    eventually("the silent watch is closed", async || {
+        match api.open_watches(Nodes) {
+            0 | 1 => Ok(()),
+            open => Err(format!("{open} are open")),
+        }
+    })
+    .await;
     assert_eq!(zonewise.readyz(), (200, "ok\n".to_owned()));
 }
 

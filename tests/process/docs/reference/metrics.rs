@@ -30,7 +30,7 @@ async fn leader(api: &LeaderApi, prometheus: &str) -> Serve {
         ("--service-metrics", "10"),
         ("--validating-webhook-configuration", "absent"),
         ("--max-body-bytes", "16Ki"),
-        ("--first-request-timeout", "2s"),
+        ("--max-connections", "8"),
     ];
     let serve = load::start(api, &flags).await;
     serve.create(&cluster::balanced());
@@ -71,7 +71,7 @@ pub(super) async fn table(prometheus: &str) -> String {
         leader(&api, prometheus).await,
         with_self_managed_certificates(&other_api),
     ];
-    let _times_out = std::net::TcpStream::connect(replicas[0].webhook).unwrap();
+    let _too_many = [(); 9].map(|()| std::net::TcpStream::connect(replicas[0].webhook).unwrap());
     let mut names = names_in_code("\"zonewise_");
     // That is a crate, and this is the ID of a flag.
     names.retain(|name| !["core", "namespace"].contains(&&**name));
