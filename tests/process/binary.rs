@@ -47,6 +47,12 @@ pub fn stderr(output: &Output) -> &str {
     std::str::from_utf8(&output.stderr).expect("text")
 }
 
+/// The whole numbers in a message, in their order.
+pub fn numbers(message: &str) -> Vec<usize> {
+    let digits = message.split(|letter: char| !letter.is_ascii_digit());
+    digits.filter_map(|digits| digits.parse().ok()).collect()
+}
+
 /// Generates `ca.crt`, `tls.crt` and `tls.key` for loopback in `dir`.
 pub fn generate_certificates(dir: &Path, lifetime: &str) {
     let arguments = [

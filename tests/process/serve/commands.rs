@@ -8,6 +8,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 
 use serde_json::Value;
 use tempfile::TempDir;
+use zonewise_core::planner::reason::Reason;
 
 use crate::binary::{generate_certificates, replace, run, run_with_input, stderr, stdout};
 use crate::builders::{Build as _, service, zoneless_node};
@@ -261,7 +262,7 @@ fn explain_reads_yaml_and_json_from_standard_input() {
         "33.3%",
         "shop/web",
         "shop/api",
-        "1 ready endpoint for 3 zones",
+        "InsufficientNumberOfEndpoints",
     ] {
         assert!(text.contains(part), "{part:?} in {text}");
     }
@@ -328,8 +329,11 @@ fn a_cluster_without_services_still_shows_its_zones() {
     assert_eq!(output.status.code(), Some(0));
     assert!(stderr(&output).contains("kubectl get services"));
     let text = unwrapped(stdout(&output));
-    let sentence = "The only counted node is in zone zone-a; hints need";
-    assert!(text.contains(sentence), "{text}");
+    let reason = Reason::NodesReadyInOneZoneOnly {
+        zone: "zone-a".into(),
+        nodes: 1,
+    };
+    assert!(text.contains(&reason.message()), "{text}");
 }
 
 #[test]
@@ -480,24 +484,30 @@ fn the_sample_names_exclusions_with_correct_plurals() {
         "control-plane-a, control-plane-b, control-plane-c (ControlPlane)",
         "worker-c3 (NotReady)",
         "worker-new (Settling: new, and still without zone or CPU)",
-        "2 ready endpoints for 3 zones, and each zone needs one of its own.",
         "add 2 ready endpoints (in zone 35% → 100%, busiest even → +17%): 1 in zone-a, 1 in zone-c.",
         "zone-a borrows from zone-b (17%), zone-c (17%).",
-        "Endpoints 10.1.0.66, 10.1.0.67, 10.1.0.68 have no known zone",
     ] {
         assert!(text.contains(part), "{part:?} in {text}");
     }
-    let partners = run(&[
+
+    let report = run(&[
         "explain",
-        "partners",
         "-o",
         "json",
         "-f",
         &repository("examples/cluster.yaml"),
     ]);
-    let partners: Value = serde_json::from_str(assert_success(&partners)).unwrap();
+    let report: Value = serde_json::from_str(assert_success(&report)).unwrap();
+    let services = report["services"].as_array().unwrap();
+    let with_reason = |reason: &str| services.iter().find(|it| it["reason"] == reason).unwrap();
+    let zoneless = with_reason("NoZoneSpecified");
+    for service in [with_reason("InsufficientNumberOfEndpoints"), zoneless] {
+        let cause = service["cause"].as_str().unwrap();
+        assert!(text.contains(cause), "{cause:?} in {text}");
+    }
+    assert!(text.contains("10.1.0.66, 10.1.0.67, 10.1.0.68"), "{text}");
     assert_eq!(
-        partners["services"][0]["inZoneShare"],
+        zoneless["inZoneShare"],
         Value::Null,
         "no endpoint has a known zone"
     );
@@ -918,7 +928,7 @@ fn certificates_for_development_fit_together_and_the_key_is_private() {
     assert_failure(
         &run(&["certs", "generate", "--dns", "not a name"]),
         2,
-        &["neither a DNS name nor an IP address"],
+        &["--dns", "\"not a name\""],
     );
     assert_failure(&run(&["certs", "generate"]), 2, &["--dns"]);
 }

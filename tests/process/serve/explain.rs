@@ -67,12 +67,19 @@ fn the_list_has_one_line_per_service_and_arrows_only_for_changes() {
         "NAMESPACE/NAME OPT-IN DECISION IN ZONE BUSIEST WHY",
         "shop/checkout zonewise's Auto No hints 35% even needs 2 more pods, or Overlap (65% in zone)",
         "shop/cart zonewise's Auto Strip 75% → 38% +25% → even drifted; less stays in zone; needs 2 more pods, or Overlap (75% in zone)",
-        "shop/web IPv6 zonewise's Auto Hints 33% → 83% even drifted; moving pods from 4/4/4 to 6/3/3 per zone would keep 100% in zone",
         "shop/blog - - 33% even Overlap would keep 62% in zone (busiest pod 12% above average)",
         "shop/feed PreferSameZone - 100% +50% left to Kubernetes; planned overload; try 1 more pod (100% in zone), or Overlap (58% in zone)",
     ] {
         assert!(lines.iter().any(|own| own == line), "{line} in {lines:#?}");
     }
+    let start = "shop/web IPv6 zonewise's Auto Hints 33% → 83% even drifted; ";
+    let advice = lines.iter().find_map(|line| line.strip_prefix(start));
+    let placements_and_share = vec![4, 4, 4, 6, 3, 3, 100];
+    assert_eq!(
+        advice.map(crate::binary::numbers),
+        Some(placements_and_share),
+        "{lines:#?}"
+    );
 }
 
 #[test]
@@ -121,7 +128,12 @@ fn flags_select_and_order_services() {
         stderr(&explain(&input, "-l a=b")),
         "no Service matches the selector\n"
     );
-    assert_failure(&explain(&input, "web crat"), 2, &["did you mean cart?"]);
+    let mistyped = explain(&input, "web crat");
+    assert_failure(&mistyped, 2, &["crat", "cart"]);
+    assert!(
+        !stderr(&mistyped).contains("checkout"),
+        "only the closest name: {mistyped:?}"
+    );
 }
 
 #[test]

@@ -46,7 +46,7 @@ fn an_invalid_file_is_named_with_its_error() {
     assert_refused(
         &setup.fail(),
         2,
-        &["cluster.yaml: no Node, Service or EndpointSlice found"],
+        &["cluster.yaml: ", "Node", "EndpointSlice"],
     );
     let setup = Setup::new();
     let certificate = setup.path("cluster.yaml").display().to_string();
@@ -83,13 +83,6 @@ fn an_invalid_value_is_refused_with_a_message() {
             "write it like 65536, 64Ki or 16Mi",
         ),
         ("--max-connections", "many", "--max-connections"),
-        ("--resync-period", "0s", "0s is not between 10s and 24h"),
-        (
-            "--drift-quiet-period",
-            "11m",
-            "11m is not between 0s and 10m",
-        ),
-        ("--freeze-not-ready", "55", "55 is not between 0 and 1"),
         ("--own-service", "web", "write it as NAMESPACE/NAME"),
         (
             "--webhook-bind-address",
@@ -102,13 +95,27 @@ fn an_invalid_value_is_refused_with_a_message() {
             "use error, warn, info, debug or trace",
         ),
         ("--log-level", "inof", "\"inof\" is not a level"),
-        ("--overload-threshold", "-1", "not a decimal from 0 to 10"),
         ("--log-format", "xml", "[possible values: text, json]"),
         ("--kubeconfig", "config", "--from-files"),
         ("--no-such-flag", "1", "--no-such-flag"),
     ];
     for (flag, value, part) in cases {
         assert_refused(&fail(flag, value), 2, &[part]);
+    }
+}
+
+#[test]
+fn a_value_out_of_range_is_refused_with_the_bounds() {
+    for (flag, value, bounds) in [
+        ("--resync-period", "0s", ["10s", "24h"]),
+        ("--drift-quiet-period", "11m", ["0s", "10m"]),
+        ("--freeze-not-ready", "55", ["0", "1"]),
+        ("--overload-threshold", "-1", ["0", "10"]),
+    ] {
+        let output = fail(flag, value);
+        assert_refused(&output, 2, &[flag, value]);
+        let words: Vec<_> = output.1.split_whitespace().collect();
+        assert!(bounds.iter().all(|it| words.contains(it)), "{output:?}");
     }
 }
 
@@ -142,10 +149,6 @@ fn certificate_flags_must_name_one_complete_source() {
             "--certificate-names \"a_b\": neither a DNS name nor an IP address",
         ),
         (
-            "--certificate-secret a --own-service a/b --certificate-lifetime 60h --ca-lifetime 119h",
-            "--certificate-lifetime and --ca-lifetime: a certificate lifetime of 60h and a CA lifetime of 119h are invalid",
-        ),
-        (
             "--certificate-secret a --own-service a/b --from-files a",
             "--certificate-secret needs a cluster, not --from-files",
         ),
@@ -162,6 +165,10 @@ fn certificate_flags_must_name_one_complete_source() {
     for (flags, part) in cases {
         assert_refused(&fail_with(flags), 2, &[part]);
     }
+    let lifetimes =
+        "--certificate-secret a --own-service a/b --certificate-lifetime 60h --ca-lifetime 119h";
+    let parts = ["--certificate-lifetime", "--ca-lifetime", "60h", "119h"];
+    assert_refused(&fail_with(lifetimes), 2, &parts);
 }
 
 /// Starts `serve` with a huge value, which it may reject or accept but must not panic on.

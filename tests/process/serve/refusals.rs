@@ -1,9 +1,10 @@
 //! Invalid and oversized requests, and their effect on the connection.
 
 use serde_json::{Value, json};
+use zonewise_core::webhook::review::{BadReview, parse};
 
 use super::overload::{announce, assert_completes, hold_budget};
-use crate::binary::{Serve, apply, write};
+use crate::binary::{Serve, apply, numbers, write};
 use crate::builders::Build as _;
 use crate::client::{Answer, Connection, head, request};
 use crate::cluster::{ZONES, balanced, hinted, review};
@@ -18,6 +19,14 @@ fn assert_sentence(answer: &Answer, status: u16, part: &str) {
         text.ends_with('\n') && text.len() > 20 && text.lines().count() == 1,
         "one sentence: {text:?}"
     );
+}
+
+/// The core's message for a body that is not JSON, or has a field of another type.
+fn json_error(body: &[u8]) -> String {
+    match parse(body).err() {
+        Some(error @ BadReview::Json(_)) => error.to_string(),
+        other => panic!("{other:?}"),
+    }
 }
 
 fn create() -> Vec<u8> {
@@ -38,51 +47,27 @@ fn an_invalid_review_gets_an_error_and_the_connection_stays_open() {
     let mut connection = serve.connect();
     let with =
         |change: &dyn Fn(Value) -> Value| change(review("CREATE", &balanced(), None)).to_string();
+    let malformed = |body: &str| (body.to_owned(), json_error(body.as_bytes()));
+    let no_request = |body: &str| (body.to_owned(), BadReview::NoRequest.to_string());
+    let no_uid = |body: &str| (body.to_owned(), BadReview::NoUid.to_string());
     let bodies = [
-        (
-            String::new(),
-            "the body is not an AdmissionReview: EOF while parsing",
-        ),
-        (
-            "{".to_owned(),
-            "the body is not an AdmissionReview: EOF while parsing",
-        ),
-        (
-            "endpoints: []".to_owned(),
-            "the body is not an AdmissionReview: expected value at line 1 column 1",
-        ),
-        (
-            "[]".to_owned(),
-            "the body is not an AdmissionReview: it is not an object",
-        ),
-        ("null".to_owned(), "the body is not an AdmissionReview: "),
-        (
-            with(&|review| review) + "x",
-            "the body is not an AdmissionReview: trailing characters",
-        ),
-        ("{}".to_owned(), "the AdmissionReview has no request"),
-        (
-            r#"{"request":null}"#.to_owned(),
-            "the AdmissionReview has no request",
-        ),
-        (
-            with(&|review| review.without("/request")),
-            "the AdmissionReview has no request",
-        ),
-        (with(&|review| review.without("/request/uid")), "has no uid"),
-        (
-            with(&|review| review.with("/request/uid", json!(""))),
-            "has no uid",
-        ),
-        (
-            with(&|review| review.with("/request/uid", json!(7))),
-            "the body is not an AdmissionReview: ",
-        ),
+        malformed(""),
+        malformed("{"),
+        malformed("endpoints: []"),
+        malformed("[]"),
+        malformed("null"),
+        malformed(&(with(&|review| review) + "x")),
+        malformed(&with(&|review| review.with("/request/uid", json!(7)))),
+        no_request("{}"),
+        no_request(r#"{"request":null}"#),
+        no_request(&with(&|review| review.without("/request"))),
+        no_uid(&with(&|review| review.without("/request/uid"))),
+        no_uid(&with(&|review| review.with("/request/uid", json!("")))),
     ];
     let count = bodies.len() as u64;
     for (body, part) in bodies {
         let answer = connection.post("/mutate", body.as_bytes());
-        assert_sentence(&answer, 400, part);
+        assert_sentence(&answer, 400, &part);
         assert!(!answer.is_last(), "{body:?}");
     }
     let slice = balanced();
@@ -106,7 +91,7 @@ fn invalid_utf_8_does_no_harm() {
     assert_sentence(
         &serve.connect().post("/mutate", &body),
         400,
-        "the body is not an AdmissionReview: ",
+        &json_error(&body),
     );
     assert_unharmed(&serve);
 }
@@ -115,21 +100,13 @@ fn invalid_utf_8_does_no_harm() {
 fn errors_for_unknown_paths_and_methods_name_the_valid_ones() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
-    assert_sentence(
-        &connection.get("/"),
-        404,
-        "not found; the paths are /mutate, /validate",
-    );
-    assert_sentence(
-        &connection.get("/metrics"),
-        404,
-        "not found; the paths are /mutate, /validate",
-    );
-    assert_sentence(
-        &connection.post("/mutate/", b"{}"),
-        404,
-        "not found; the paths are /mutate, /validate",
-    );
+    for answer in [
+        connection.get("/"),
+        connection.get("/metrics"),
+        connection.post("/mutate/", b"{}"),
+    ] {
+        assert_sentence(&answer, 404, "not found; the paths are /mutate, /validate");
+    }
     let wrong = connection.get("/mutate");
     assert_eq!((wrong.status, wrong.header("allow")), (405, Some("POST")));
     let wrong = connection.post("/healthz", b"");
@@ -184,11 +161,9 @@ fn a_body_over_the_limit_is_refused_before_it_is_sent() {
     let serve = Serve::sample();
     let mut connection = serve.connect();
     connection.send(head("/mutate", 17 << 20).as_bytes());
-    assert_sentence(
-        &connection.answer(),
-        413,
-        "the body has 17825792 bytes, but the limit is 16777216",
-    );
+    let answer = connection.answer();
+    assert_sentence(&answer, 413, "--max-body-bytes");
+    assert_eq!(numbers(answer.text()), [17 << 20, 16 << 20]);
 }
 
 fn padded(length: usize) -> Vec<u8> {

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use zonewise_core::webhook::review::BadReview;
 
-use crate::binary::{Serve, Setup, replace};
+use crate::binary::{Serve, Setup, numbers, replace};
 use crate::builders::{Build as _, node, zoneless_node};
 use crate::client::{Connection, head};
 use crate::cluster::{self, ZONES, balanced, endpoint, endpoints, hinted, review, slice_of, web};
@@ -272,8 +273,8 @@ fn a_changed_decision_is_logged_once_and_an_unchanged_one_never() {
     assert_eq!(strip["level"], "INFO");
     let message = strip["message"].as_str().unwrap();
     assert!(
-        message.starts_with("2 ready endpoints for 3 zones, and each zone needs one of its own"),
-        "{message}"
+        numbers(message).starts_with(&[2, 3]),
+        "the endpoints and the zones: {message}"
     );
     assert!(
         strip["timestamp"]
@@ -378,7 +379,7 @@ fn text_logs_have_no_colours_in_a_file_and_respect_the_level() {
     let line = loud.wait_for_log("of a refusal", |line| line["level"] == "DEBUG");
     let message = line["message"].as_str().unwrap();
     assert!(
-        message.starts_with("refused: the AdmissionReview has no request"),
+        message.starts_with(&format!("refused: {}", BadReview::NoRequest)),
         "{message}"
     );
 }

@@ -95,9 +95,7 @@ async fn lists_come_in_pages_and_readiness_waits_for_the_last_page_of_all_three(
     );
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
-    zonewise
-        .wait_for_readyz(503, "waiting for the first list of endpointslices\n")
-        .await;
+    zonewise.wait_until_readyz_names_only(EndpointSlices).await;
     let mut synced = Vec::new();
     for resource in Resource::ALL {
         synced.push(zonewise.synced(resource));
@@ -782,9 +780,7 @@ async fn an_outage_at_startup_has_no_earlier_capacity_to_freeze() {
     );
     api.start();
     let mut zonewise = Zonewise::start(&api).await;
-    zonewise
-        .wait_for_readyz(503, "waiting for the first list of nodes\n")
-        .await;
+    zonewise.wait_until_readyz_names_only(Nodes).await;
     wait_for_requests(&api, Nodes, Verb::List, 2).await;
     gate.open();
     zonewise.is_ready().await;

@@ -76,6 +76,18 @@ impl Zonewise {
         .await;
     }
 
+    /// Waits until `/readyz` fails for this resource and no other.
+    pub async fn wait_until_readyz_names_only(&mut self, resource: Resource) {
+        eventually("readiness", async || {
+            self.assert_runs();
+            let (status, text) = self.readyz();
+            let mut named = Resource::ALL.map(Resource::as_str).to_vec();
+            named.retain(|name| text.contains(name));
+            is(&(status, named), &(503, vec![resource.as_str()]))
+        })
+        .await;
+    }
+
     /// Asserts that the process has not exited.
     pub fn assert_runs(&mut self) {
         self.0.assert_runs();

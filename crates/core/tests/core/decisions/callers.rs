@@ -157,12 +157,17 @@ fn explain_says_why_a_caller_weighs_nothing() {
     let mut env = called_by("batch/worker, gone, idle");
     env.add(caller_slice("shop/gone", "a", 1));
     env.settings.callers_in_namespace_only = true;
+    let mut sentences = explained(&env).sentences();
+    let gone = sentences.remove(2);
+    assert!(
+        gone.contains("shop/gone") && gone.contains("exist"),
+        "{gone}"
+    );
     assert_eq!(
-        explained(&env).sentences(),
+        sentences,
         [
             "Shares follow capacity, because no caller has a ready endpoint in a zone with capacity.",
             "Caller batch/worker weighs nothing because of --callers-across-namespaces=false.",
-            "Caller shop/gone does not exist and weighs nothing; create the Service or correct the name.",
             "Caller shop/idle has no ready endpoint and weighs nothing.",
         ]
     );

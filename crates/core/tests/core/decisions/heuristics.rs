@@ -165,11 +165,7 @@ fn an_invalid_annotation_keeps_stored_hints_and_is_reported() {
     for (key, value, expected) in [
         ("zonewise.dev/overload-threshold", "20", "\"20\""),
         ("zonewise.dev/zone-weights", "a:3", "ZONE=WEIGHT"),
-        (
-            "zonewise.dev/zone-weights",
-            "a=1,nowhere=2",
-            "no node is in zone nowhere",
-        ),
+        ("zonewise.dev/zone-weights", "a=1,nowhere=2", "a, b, c"),
         (
             "service.kubernetes.io/topology-mode",
             "zonewise.dev/Overlaps",
