@@ -49,7 +49,10 @@ pub(crate) fn request_timeout_or(default: Duration) -> Duration {
 /// The delays between retries, as in client-go's Reflector: they double from 0.8 s to 30 s, plus up to 100% jitter.
 /// The delay resets after two minutes without a retry.
 #[derive(Debug, Default)]
-pub struct Backoff(Option<(ExponentialBackoff, Instant)>);
+pub struct Backoff {
+    /// The remaining delays, and when the last wait began.
+    last: Option<(ExponentialBackoff, Instant)>,
+}
 
 impl Backoff {
     pub async fn wait(&mut self) {
@@ -62,13 +65,12 @@ impl Backoff {
             .with_max_delay(Duration::from_secs(30))
             .with_jitter()
             .without_max_times();
-        let recent = self
-            .0
-            .take()
-            .filter(|(_, last)| last.elapsed() < Duration::from_mins(2));
-        let mut delays = recent.map_or_else(|| builder.build(), |(delays, _)| delays);
+        let mut delays = match self.last.take() {
+            Some((delays, began)) if began.elapsed() < Duration::from_mins(2) => delays,
+            _ => builder.build(),
+        };
         let delay = delays.next().expect("the number of retries has no limit");
-        self.0 = Some((delays, Instant::now()));
+        self.last = Some((delays, Instant::now()));
         sleep(delay.max(least)).await;
     }
 }
@@ -119,6 +121,8 @@ impl From<kube::Error> for ApiError {
             kube::Error::Api(status) => {
                 Self::of_status(status.code, &status.reason, &status.message)
             }
+
+            // kube boxes the errors of `connect::transport`, which already have this type.
             kube::Error::Service(cause) => match cause.downcast::<Self>() {
                 Ok(error) => *error,
                 Err(cause) => Self::Transport(for_log(&with_causes(&*cause))),
@@ -177,8 +181,10 @@ pub async fn call_within<T>(
     limit: Duration,
     call: impl Future<Output = kube::Result<T>>,
 ) -> Result<T, ApiError> {
-    let answer = timeout(limit, call).await;
-    Ok(answer.map_err(|_| ApiError::timeout(limit))??)
+    match timeout(limit, call).await {
+        Ok(answer) => Ok(answer?),
+        Err(_) => Err(ApiError::timeout(limit)),
+    }
 }
 
 /// Returns the `Api` for a kind. `None` selects all namespaces.

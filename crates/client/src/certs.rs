@@ -125,9 +125,12 @@ pub fn make_ca(validity: Validity) -> Result<Pair, rcgen::Error> {
     let mut ca = CertificateParams::default();
     let fingerprint = fingerprint(&key.subject_public_key_info());
     ca.distinguished_name = common_name(&format!("zonewise CA {fingerprint}"));
+
+    // A path length of 0 lets the CA sign server certificates, but no other CA.
     ca.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     ca.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    (ca.not_before, ca.not_after) = (validity.from, validity.until);
+    ca.not_before = validity.from;
+    ca.not_after = validity.until;
     Ok(Pair {
         certificate: ca.self_signed(&key)?.pem(),
         key: key.serialize_pem(),
@@ -142,11 +145,8 @@ pub fn fingerprint(public_key: &[u8]) -> String {
 /// The first eight bytes of the SHA-256, hexadecimal.
 pub fn hash(data: &[u8]) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, data);
-    let first = digest.as_ref().first_chunk();
-    format!(
-        "{:016x}",
-        first.map_or(0, |first| u64::from_be_bytes(*first))
-    )
+    let first = digest.as_ref().first_chunk().expect("SHA-256 has 32 bytes");
+    format!("{:016x}", u64::from_be_bytes(*first))
 }
 
 /// A CA that can sign.
@@ -185,7 +185,8 @@ pub fn sign_server(
     server.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     server.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     server.use_authority_key_identifier_extension = true;
-    (server.not_before, server.not_after) = (validity.from, validity.until);
+    server.not_before = validity.from;
+    server.not_after = validity.until;
     let key = KeyPair::generate()?;
     Ok(Pair {
         certificate: server.signed_by(&key, &ca.0)?.pem(),
@@ -201,7 +202,8 @@ fn common_name(name: &str) -> DistinguishedName {
 
 /// Whether `name` is an IP address or a DNS name, optionally with a wildcard.
 pub fn is_server_name(name: &str) -> bool {
-    let label = |label: &str| {
+    // RFC 1035 limits a label to 63 bytes, and the text of a name to 253.
+    let is_label = |label: &str| {
         !label.is_empty()
             && label.len() <= 63
             && label
@@ -211,5 +213,5 @@ pub fn is_server_name(name: &str) -> bool {
             && !label.ends_with('-')
     };
     let dns = name.strip_prefix("*.").unwrap_or(name);
-    name.parse::<IpAddr>().is_ok() || (dns.len() <= 253 && dns.split('.').all(label))
+    name.parse::<IpAddr>().is_ok() || (dns.len() <= 253 && dns.split('.').all(is_label))
 }

@@ -74,12 +74,13 @@ impl ApiConnection {
 
     /// The API server's version, such as `v1.37.2`.
     pub async fn server_version(&self) -> Result<String, VersionError> {
-        let info = call(self.client.apiserver_version()).await;
-        info.map(|info| info.git_version)
-            .map_err(|source| VersionError {
+        match call(self.client.apiserver_version()).await {
+            Ok(info) => Ok(info.git_version),
+            Err(source) => Err(VersionError {
                 server: self.server.to_string(),
                 source,
-            })
+            }),
+        }
     }
 
     /// A client with the same credentials, but with its own queue and connections.

@@ -2,7 +2,8 @@
 
 use zonewise_core::cluster::store::MeasuredCapacity;
 
-/// Clients fail until these writes are done. Kubernetes' own controller may write as fast when a zone's pods fail.
+/// Clients keep using a failing zone until its isolation is written. Kubernetes' own controller may write at this rate
+/// when a zone's pods fail.
 const MIN_ISOLATION_QPS: f64 = 20.0;
 
 /// Why a Service's slices need a write, most urgent first.
@@ -22,6 +23,7 @@ pub fn writes_per_second(qps: Option<f64>, capacity: &MeasuredCapacity, priority
     }
 }
 
+/// All nodes, counted or not, because kube-proxy watches the slices on each.
 fn nodes(capacity: &MeasuredCapacity) -> usize {
     let capacity = &capacity.capacity;
     let counted: u32 = capacity.zones.iter().map(|zone| zone.nodes).sum();

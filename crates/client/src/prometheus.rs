@@ -103,9 +103,14 @@ impl Prometheus {
         let (headers, mut secrets) = headers.map_err(|problem| self.explain(&problem, query))?;
         secrets.extend(self.address.secrets());
         let explain = |problem: &Problem| problem.explain(self, query, &secrets);
+
         let response = tokio::time::timeout(self.timeout, self.get(query, time, headers)).await;
-        let response = response.unwrap_or(Err(Problem::Timeout));
-        match response.and_then(|response| answer::read(&response, required, each, lost)) {
+        let warnings = match response {
+            Ok(Ok(response)) => answer::read(&response, required, each, lost),
+            Ok(Err(problem)) => Err(problem),
+            Err(_) => Err(Problem::Timeout),
+        };
+        match warnings {
             Ok(warnings) => Ok(Some(warnings.iter().map(explain).collect())),
             Err(Problem::Empty) => Ok(None),
             Err(problem) => Err(explain(&problem)),
@@ -126,13 +131,15 @@ impl Prometheus {
         // With a timeout of its own, the server stops working when the client stops waiting.
         let timeout = format!("{}", self.timeout.as_secs() + 1);
         let time = time.map(|time| format!("{time:.3}"));
-        let parameters = [("query", query.text()), ("timeout", &*timeout)];
-        let parameters = parameters
-            .into_iter()
-            .chain(time.as_deref().map(|it| ("time", it)));
+        let mut parameters = vec![("query", query.text()), ("timeout", &*timeout)];
+        if let Some(time) = &time {
+            parameters.push(("time", time));
+        }
         let request = Request::get(self.address.with(parameters)).body(Body::empty());
-        let mut request = request.or(Err(Problem::QueryTooLong))?;
+        // The address has been checked and the parameters are encoded, so only the length can be wrong.
+        let mut request = request.map_err(|_| Problem::QueryTooLong)?;
         *request.headers_mut() = headers;
+
         let (head, body) = self.send(request).await?.into_parts();
         // Without the box, rustc can't prove that this future is `Send`.
         let body = Limited::new(body, self.max_response_bytes)

@@ -61,6 +61,7 @@ impl Removal {
             operations.extend(hints);
         }
         if self.weights {
+            // In a JSON pointer, `~1` stands for a slash (RFC 6901).
             let path = format!("/metadata/annotations/{}", WEIGHTS.replace('/', "~1"));
             operations.push(json!({"op": "remove", "path": path}));
         }
@@ -89,8 +90,8 @@ impl Removal {
         };
         let patch = serde_json::from_value(self.operations()).expect("it is a JSON patch");
         let patch = Patch::Json::<()>(patch);
-        let patched = objects::<StoredSlice>(client, Some(namespace));
-        let patched = call(patched.patch(name, &parameters, &patch)).await?;
+        let slices = objects::<StoredSlice>(client, Some(namespace));
+        let patched = call(slices.patch(name, &parameters, &patch)).await?;
         Ok(patched.wire)
     }
 }

@@ -271,11 +271,16 @@ impl Webhook {
     pub fn address(&self) -> Option<TlsAddress> {
         let config = &self.client_config;
         if let Some(service) = &config.service {
-            let port = service.port.map_or(Ok(DEFAULT_PORT), u16::try_from).ok()?;
+            let port = match service.port {
+                Some(port) => u16::try_from(port).ok()?,
+                None => DEFAULT_PORT,
+            };
             let host = format!("{}.{}.svc", service.name, service.namespace);
             return Some(TlsAddress { host, port });
         }
         let url: hyper::Uri = config.url.as_ref()?.parse().ok()?;
+
+        // A URL has an IPv6 address in brackets, but a certificate does not.
         let host = url.host()?.trim_matches(['[', ']']).to_owned();
         let port = url.port_u16().unwrap_or(DEFAULT_PORT);
         Some(TlsAddress { host, port })
@@ -292,10 +297,10 @@ impl Webhook {
 
     /// PEM-encoded; empty if unset.
     pub fn ca_bundle(&self) -> &[u8] {
-        self.client_config
-            .ca_bundle
-            .as_ref()
-            .map_or(&[], |pem| &pem.0)
+        match &self.client_config.ca_bundle {
+            Some(pem) => &pem.0,
+            None => &[],
+        }
     }
 
     fn cas(&self) -> Vec<Certificate> {

@@ -55,14 +55,18 @@ impl Pager {
                         path = api.resource_url(),
                         "the continue token has expired; listing again"
                     );
-                    let larger = self.parameters.limit.map(|limit| limit * 10);
-                    self.parameters.limit = larger.filter(|_| !self.has_expired);
+                    self.parameters.limit = if self.has_expired {
+                        None
+                    } else {
+                        self.parameters.limit.map(|limit| limit * 10)
+                    };
                     self.parameters.continue_token = None;
                     self.has_expired = true;
                 }
                 Err(error) => return Err(error),
                 Ok(mut list) => {
-                    let token = list.metadata.continue_.take().filter(|it| !it.is_empty());
+                    let token = list.metadata.continue_.take();
+                    let token = token.filter(|token| !token.is_empty());
                     let is_last = token.is_none();
                     self.parameters.continue_token = token;
                     return Ok(Page {
@@ -91,9 +95,11 @@ where
         tokio::time::Instant::now() + PROGRESS_PERIOD,
         PROGRESS_PERIOD,
     );
-    let (mut pager, mut seen) = (Pager::new(parameters, PAGE_SIZE), HashSet::new());
+    let mut pager = Pager::new(parameters, PAGE_SIZE);
+    let mut seen = HashSet::new();
     let mut of_total = String::new();
     loop {
+        // The request is created outside `select!`, so that a tick does not cancel it.
         let mut next = std::pin::pin!(pager.next(api));
         let page = loop {
             tokio::select! {
@@ -101,20 +107,19 @@ where
                 _ = ticks.tick() => progress.set_message(format!("listing {plural}: {}{of_total}", seen.len())),
             }
         };
+
         for object in page.list.items {
             let metadata = object.meta();
-            if seen.insert((metadata.namespace.clone(), metadata.name.clone())) {
+            let is_new = seen.insert((metadata.namespace.clone(), metadata.name.clone()));
+            if is_new {
                 each(object);
             }
         }
         if page.is_last {
             return Ok(());
         }
-        if let Some(remaining) = page
-            .list
-            .metadata
-            .remaining_item_count
-            .and_then(|it| usize::try_from(it).ok())
+        if let Some(remaining) = page.list.metadata.remaining_item_count
+            && let Ok(remaining) = usize::try_from(remaining)
         {
             of_total = format!(" of {}", seen.len() + remaining);
         }

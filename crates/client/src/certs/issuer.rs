@@ -18,14 +18,17 @@ pub(crate) fn issuer_error(certificate: &X509Certificate<'_>) -> Option<&'static
         return Some("its extended key usage lacks serverAuth");
     }
     let mut extensions = certificate.extensions().iter();
-    extensions
-        .any(|extension| extension.critical && !is_known(extension))
-        .then_some("it has a critical extension that API servers do not know")
+    if extensions.any(|extension| extension.critical && !is_known(extension)) {
+        return Some("it has a critical extension that API servers do not know");
+    }
+    None
 }
 
+/// As in Go, a certificate that lists no key usage may do anything.
 fn may_sign_certificates(certificate: &X509Certificate<'_>) -> bool {
     match certificate.key_usage() {
-        Ok(usage) => usage.is_none_or(|u| u.value.flags == 0 || u.value.key_cert_sign()),
+        Ok(None) => true,
+        Ok(Some(usage)) => usage.value.flags == 0 || usage.value.key_cert_sign(),
         Err(_) => false,
     }
 }

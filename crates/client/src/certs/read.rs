@@ -55,11 +55,11 @@ impl Certificate {
 }
 
 fn names(certificate: &X509Certificate<'_>) -> BTreeSet<String> {
-    let alternative = certificate.subject_alternative_name().ok().flatten();
-    let general = alternative
-        .map(|names| names.value.general_names.as_slice())
-        .unwrap_or_default();
-    general.iter().filter_map(name).collect()
+    let Ok(Some(extension)) = certificate.subject_alternative_name() else {
+        return BTreeSet::new();
+    };
+    let names = &extension.value.general_names;
+    names.iter().filter_map(name).collect()
 }
 
 fn name(name: &GeneralName<'_>) -> Option<String> {
@@ -72,9 +72,11 @@ fn name(name: &GeneralName<'_>) -> Option<String> {
 }
 
 fn address(bytes: &[u8]) -> Option<IpAddr> {
-    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
-    v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from))
-        .ok()
+    if let Ok(v4) = <[u8; 4]>::try_from(bytes) {
+        return Some(IpAddr::from(v4));
+    }
+    let v6 = <[u8; 16]>::try_from(bytes).ok()?;
+    Some(IpAddr::from(v6))
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -40,30 +40,40 @@ pub fn verify_chain(
     name: &str,
     now: OffsetDateTime,
 ) -> Result<(), TrustError> {
-    let (leaf, rest) = chain.split_first().ok_or(TrustError::EmptyChain)?;
-    let valid: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.contains(now)).collect();
+    let (leaf, intermediates) = chain.split_first().ok_or(TrustError::EmptyChain)?;
+
     // rustls ignores the validity period of roots.
-    if valid.is_empty() {
+    let valid_cas: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.contains(now)).collect();
+    if valid_cas.is_empty() {
         return Err(TrustError::NoValidCa);
     }
+
+    // rustls lacks Go's rules for issuers, so it gets only the certificates that meet them.
     let issuer_error = |der: &CertificateDer<'_>| {
-        let read = Certificate::read(&der.clone().into_owned());
-        read.ok().and_then(|certificate| certificate.issuer_error)
+        let certificate = Certificate::read(&der.clone().into_owned()).ok()?;
+        certificate.issuer_error
     };
-    let issuers = rest.iter().filter(|der| issuer_error(der).is_none());
-    let issuers: Vec<_> = issuers.cloned().collect();
+    let mut issuers = intermediates.to_vec();
+    issuers.retain(|der| issuer_error(der).is_none());
+    let mut roots = valid_cas.clone();
     // A leaf that is itself in the bundle needs no issuer.
-    let is_root = |ca: &&Certificate| ca.issuer_error.is_none() || ca.der == *leaf;
-    let roots: Vec<_> = valid.iter().copied().filter(is_root).collect();
-    let verified = verify(leaf, &issuers, &roots, name, now);
-    let ca_errors = valid.iter().filter_map(|ca| ca.issuer_error);
-    let is_only_cause = || roots.is_empty() || verify(leaf, rest, &valid, name, now).is_ok();
-    match rest.iter().filter_map(issuer_error).chain(ca_errors).next() {
-        Some(issuer_error) if verified.is_err() && is_only_cause() => {
-            Err(TrustError::Issuer(issuer_error))
-        }
-        _ => verified,
+    roots.retain(|ca| ca.issuer_error.is_none() || ca.der == *leaf);
+    let Err(rejection) = verify(leaf, &issuers, &roots, name, now) else {
+        return Ok(());
+    };
+
+    // Those rules are the cause only if they left no root, or if the chain is trusted without them.
+    let ca_errors = valid_cas.iter().filter_map(|ca| ca.issuer_error);
+    let mut issuer_errors = intermediates
+        .iter()
+        .filter_map(issuer_error)
+        .chain(ca_errors);
+    if let Some(first) = issuer_errors.next()
+        && (roots.is_empty() || verify(leaf, intermediates, &valid_cas, name, now).is_ok())
+    {
+        return Err(TrustError::Issuer(first));
     }
+    Err(rejection)
 }
 
 /// Verifies with rustls only, without the [issuer](super::issuer) rules.

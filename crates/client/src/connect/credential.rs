@@ -20,8 +20,9 @@ impl Credential {
     }
 
     pub(super) fn has_certificate_of(&self, other: &Self) -> bool {
-        let [own, other] = [self, other].map(|it| it.certificate.as_ref().map(|key| &key.cert));
-        own == other
+        let own_chain = self.certificate.as_ref().map(|key| &key.cert);
+        let other_chain = other.certificate.as_ref().map(|key| &key.cert);
+        own_chain == other_chain
     }
 }
 

@@ -81,6 +81,8 @@ impl Credentials {
             label: label.clone(),
             source,
         })?;
+
+        // The credential starts as expired, so that the first use asks the source.
         first.expires = Some(Timestamp::MIN);
         let last = Mutex::new(first);
         Ok(Self {
@@ -97,6 +99,7 @@ impl Credentials {
         {
             return Ok(last.clone());
         }
+
         let this = self.clone();
         let fetched = tokio::spawn(async move {
             let mut last = this.last.lock().await;
@@ -117,6 +120,8 @@ impl Credentials {
     /// Reports that the API server answered 401, so that the next request fetches the credential again.
     pub(super) async fn reject(&self, used: &Credential) {
         let mut last = self.last.lock().await;
+
+        // Another request may have replaced the rejected credential already.
         if last.authorization == used.authorization && last.has_certificate_of(used) {
             last.expires = Some(Timestamp::MIN);
         }
@@ -134,12 +139,14 @@ fn choose(target: &Target) -> Result<(Source, Credential), UserError> {
     if user.exec.is_some() && user.auth_provider.is_some() {
         return Err(UserError::ExecAndProvider);
     }
-    let plugin = user
-        .exec
-        .as_ref()
-        .map(|exec| Plugin::new(exec, target))
-        .transpose()?;
+
+    // These two fail for invalid settings, even if another credential wins below.
+    let plugin = match &user.exec {
+        Some(exec) => Some(Plugin::new(exec, target)?),
+        None => None,
+    };
     let pair = certificate_and_key(user)?;
+
     let mut first = Credential::default();
     if let Some(login) = &target.server.login {
         first.authorization = Some(secret_header(&login.basic())?);
@@ -149,21 +156,32 @@ fn choose(target: &Target) -> Result<(Source, Credential), UserError> {
     if !target.server.is_https() {
         return Ok((Source::Nowhere, first));
     }
-    first.certificate = pair
-        .map(|(chain, key)| tls::identity(&chain, &key))
-        .transpose()?;
+
+    if let Some((chain, key)) = pair {
+        first.certificate = Some(tls::identity(&chain, &key)?);
+    }
     if !user.token.is_empty() {
         first.authorization = Some(bearer(&user.token)?);
     } else if !user.username.is_empty() {
-        let (name, password) = (user.username.clone(), user.password.clone());
-        first.authorization = Some(secret_header(&Login { name, password }.basic())?);
+        let login = Login {
+            name: user.username.clone(),
+            password: user.password.clone(),
+        };
+        first.authorization = Some(secret_header(&login.basic())?);
     }
-    let source = match (plugin, &user.auth_provider) {
-        _ if is_set(&user.token_file) => Source::TokenFile(user.token_file.clone()),
-        _ if first.authorization.is_some() => Source::Nowhere,
-        (Some(plugin), _) if first.certificate.is_none() => Source::Plugin(plugin),
-        (_, Some(provider)) => Source::Oidc(Oidc::new(provider, &target.user)?),
-        _ => Source::Nowhere,
+
+    let source = if is_set(&user.token_file) {
+        Source::TokenFile(user.token_file.clone())
+    } else if first.authorization.is_some() {
+        Source::Nowhere
+    } else if let Some(plugin) = plugin
+        && first.certificate.is_none()
+    {
+        Source::Plugin(plugin)
+    } else if let Some(provider) = &user.auth_provider {
+        Source::Oidc(Oidc::new(provider, &target.user)?)
+    } else {
+        Source::Nowhere
     };
     Ok((source, first))
 }
@@ -189,8 +207,11 @@ impl Source {
             Self::Plugin(plugin) => return Ok(plugin.run().await?),
             Self::Nowhere => (last.authorization.clone(), None),
             Self::TokenFile(path) => {
-                let token = read_token(path)
-                    .or_else(|problem| last.authorization.clone().ok_or(problem))?;
+                let token = match read_token(path) {
+                    Ok(token) => token,
+                    // As in client-go, the last token stays in use while the file can't be read.
+                    Err(problem) => last.authorization.clone().ok_or(problem)?,
+                };
                 (Some(token), Some(Timestamp::now() + TOKEN_FILE_PERIOD))
             }
             Self::Oidc(oidc) => {

@@ -10,12 +10,12 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_saphyr::DuplicateKeyPolicy;
 
-/// Why a document can't be read. The parsers' errors are no sources, because they quote the document.
+/// Why a document can't be read. It leaves out the parsers' errors, because they may quote a credential.
 #[derive(Debug, thiserror::Error)]
 pub enum FormatError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("it is not valid YAML{}", .line.map(|it| format!(" at line {it}")).unwrap_or_default())]
+    #[error("it is not valid YAML{}", .line.map(|line| format!(" at line {line}")).unwrap_or_default())]
     Syntax { line: Option<u64> },
     #[error("it is not a YAML or JSON object")]
     NotAnObject,
@@ -149,9 +149,12 @@ impl Kubeconfig {
         unique(&config.contexts, "context")?;
         unique(&config.clusters, "cluster")?;
         unique(&config.users, "user")?;
+
         let file = std::path::absolute(file)?;
         let resolve = |path: &mut PathBuf| {
-            if let Some(folder) = file.parent().filter(|_| is_set(path)) {
+            if is_set(path)
+                && let Some(folder) = file.parent()
+            {
                 *path = folder.join(&*path);
             }
         };
@@ -163,9 +166,10 @@ impl Kubeconfig {
             resolve(&mut user.client_key);
             resolve(&mut user.token_file);
             // A bare name is looked up in `PATH`.
-            let command = user.exec.as_mut().map(|exec| &mut exec.command);
-            if let Some(command) = command.filter(|it| it.components().count() > 1) {
-                resolve(command);
+            if let Some(exec) = &mut user.exec
+                && exec.command.components().count() > 1
+            {
+                resolve(&mut exec.command);
             }
             user.file.clone_from(&file);
         }
@@ -185,13 +189,14 @@ impl Kubeconfig {
 
 fn unique<T>(entries: &[Named<T>], noun: &'static str) -> Result<(), FormatError> {
     let mut names = BTreeSet::new();
-    match entries.iter().find(|entry| !names.insert(&entry.name)) {
-        Some(entry) => Err(FormatError::Duplicate {
-            noun,
-            name: entry.name.clone(),
-        }),
-        None => Ok(()),
+    for entry in entries {
+        let is_new = names.insert(&entry.name);
+        if !is_new {
+            let name = entry.name.clone();
+            return Err(FormatError::Duplicate { noun, name });
+        }
     }
+    Ok(())
 }
 
 pub(super) fn is_set(path: &Path) -> bool {
@@ -232,7 +237,8 @@ pub(super) fn typed<T: DeserializeOwned + Default>(mut document: Value) -> Resul
         _ => return Err(FormatError::NotAnObject),
     }
     serde_path_to_error::deserialize(document).map_err(|error| {
-        // serde's message starts with the value.
+        // serde names the expected type only in its message. That starts with the value, which may be a credential, so
+        // only its end is used.
         let message = error.inner().to_string();
         let expected = match message.rsplit_once(", expected ").map(|(_, end)| end) {
             Some("a string" | "path string") => "text; put it in quotes",

@@ -92,13 +92,12 @@ impl Oidc {
             user: user.name.clone(),
             config: provider.config.clone(),
         };
-        match ["idp-issuer-url", "client-id"]
-            .iter()
-            .find(|key| oidc.setting(key).is_empty())
-        {
-            Some(key) => Err(OidcError::MissingSetting(key)),
-            None => Ok(oidc),
+        for key in ["idp-issuer-url", "client-id"] {
+            if oidc.setting(key).is_empty() {
+                return Err(OidcError::MissingSetting(key));
+            }
         }
+        Ok(oidc)
     }
 
     fn setting(&self, key: &str) -> &str {
@@ -118,20 +117,25 @@ impl Oidc {
         if self.setting("refresh-token").is_empty() {
             return Err(OidcError::NoRefreshToken);
         }
-        // Before the lock: a user who gives up on an unreachable provider would leave the lock behind.
+
+        // This comes before the lock, because a user who gives up on an unreachable provider would leave the lock behind.
         let endpoint = self.token_endpoint().await?;
         let in_file = |source| OidcError::File {
             path: self.file.clone(),
             source,
         };
+
         let mut file = LockedFile::open(&self.file).await.map_err(in_file)?;
         let mut document = file.read().map_err(in_file)?;
         let config = self
             .config_in(&mut document)
             .ok_or_else(|| in_file(FileError::UserIsGone))?;
+
+        // Another process may have refreshed the token since this one read the file.
         if let Some(valid) = if_valid(text(config, "id-token"))? {
             return Ok(valid);
         }
+
         let tokens = self
             .redeem(&endpoint, text(config, "refresh-token"))
             .await?;
@@ -140,6 +144,8 @@ impl Oidc {
                 config[key] = tokens[field].clone();
             }
         }
+
+        // The old refresh token may be spent, so the new one is saved even if there is no ID token.
         file.write(&document).map_err(in_file)?;
         match text(&tokens, "id_token") {
             "" => Err(OidcError::NoIdToken),
@@ -151,7 +157,7 @@ impl Oidc {
         let mut users = document.get_mut("users")?.as_array_mut()?.iter_mut();
         let user = users.find(|user| text(user, "name") == self.user)?;
         user.pointer_mut("/user/auth-provider/config")
-            .filter(|it| it.is_object())
+            .filter(|config| config.is_object())
     }
 
     async fn token_endpoint(&self) -> Result<String, OidcError> {
@@ -185,16 +191,19 @@ impl Oidc {
             "grant_type=refresh_token&refresh_token={}",
             encode(refresh_token)
         );
+
         let login = secret_header(&client.basic()).expect("base64 fits a header");
         let with_header = post().header(AUTHORIZATION, login);
-        let (mut status, mut answer) = self.send(with_header, form.clone()).await?;
-        if !status.is_success() {
-            form = form + "&client_id=" + &client.name;
-            if !client.password.is_empty() {
-                form = form + "&client_secret=" + &client.password;
-            }
-            (status, answer) = self.send(post(), form).await?;
+        let (status, answer) = self.send(with_header, form.clone()).await?;
+        if status.is_success() {
+            return Ok(answer);
         }
+
+        form = form + "&client_id=" + &client.name;
+        if !client.password.is_empty() {
+            form = form + "&client_secret=" + &client.password;
+        }
+        let (status, answer) = self.send(post(), form).await?;
         if status.is_success() {
             return Ok(answer);
         }
@@ -211,10 +220,10 @@ impl Oidc {
         let request = request.body(Body::from(body.into_bytes()));
         let request = request.map_err(OidcError::Address)?;
         let uri: Uri = request.uri().clone();
-        let (field, data) = (
-            "idp-certificate-authority",
-            self.setting("idp-certificate-authority-data"),
-        );
+
+        // Here the inline certificate wins over the file. For a cluster, having both is an error.
+        let field = "idp-certificate-authority";
+        let data = self.setting("idp-certificate-authority-data");
         let file = if data.is_empty() {
             self.setting(field)
         } else {
@@ -226,6 +235,7 @@ impl Oidc {
             proxy: Proxy::from_environment(&uri)?,
         };
         let http = route.client(None)?;
+
         let exchange = async {
             let response = http
                 .request(request)
@@ -255,17 +265,27 @@ fn if_valid(token: &str) -> Result<Option<(String, Timestamp)>, OidcError> {
         return Ok(None);
     }
     let end = refresh_time(token)?;
-    Ok((Timestamp::now() < end).then(|| (token.to_owned(), end)))
+    if Timestamp::now() < end {
+        Ok(Some((token.to_owned(), end)))
+    } else {
+        Ok(None)
+    }
 }
 
+/// The token's expiry, less the margin. A token without an expiry counts as expired.
 fn refresh_time(token: &str) -> Result<Timestamp, OidcError> {
-    let claims = match token.split('.').collect::<Vec<_>>()[..] {
-        [_, claims, _] => BASE64_URL_SAFE_NO_PAD.decode(claims).ok(),
-        _ => None,
+    // A JSON Web Token is `header.claims.signature`.
+    let parts: Vec<&str> = token.split('.').collect();
+    let [_, claims, _] = parts[..] else {
+        return Err(OidcError::MalformedToken);
     };
-    let claims = claims.and_then(|bytes| serde_json::from_slice::<Value>(&bytes).ok());
-    let expiry = claims.ok_or(OidcError::MalformedToken)?["exp"].as_f64();
-    let since_epoch = Duration::try_from_secs_f64(expiry.unwrap_or_default() - MARGIN_SECONDS);
+    let claims = BASE64_URL_SAFE_NO_PAD
+        .decode(claims)
+        .map_err(|_| OidcError::MalformedToken)?;
+    let claims: Value = serde_json::from_slice(&claims).map_err(|_| OidcError::MalformedToken)?;
+
+    let expiry = claims["exp"].as_f64().unwrap_or_default();
+    let since_epoch = Duration::try_from_secs_f64(expiry - MARGIN_SECONDS);
     let time = Timestamp::UNIX_EPOCH.checked_add(since_epoch.unwrap_or_default());
     Ok(time.unwrap_or(Timestamp::MAX))
 }
@@ -309,11 +329,13 @@ impl LockedFile {
                 }
             }
         });
-        let locked = |_| FileError::Locked(lock.clone());
-        created
-            .await
-            .map_err(locked)?
-            .map_err(FileError::Unwritable)?;
+        match created.await {
+            Ok(Ok(_)) => {}
+            Ok(Err(error)) => return Err(FileError::Unwritable(error)),
+            Err(_) => return Err(FileError::Locked(lock)),
+        }
+
+        // A `TempPath` deletes its file when it is dropped, which releases the lock.
         let lock = tempfile::TempPath::try_from_path(lock).map_err(FileError::Unwritable)?;
         Ok(Self { file, _lock: lock })
     }

@@ -79,33 +79,45 @@ struct Status {
 
 impl Plugin {
     pub(super) fn new(exec: &Exec, target: &Target) -> Result<Self, ExecError> {
+        if !is_set(&exec.command) {
+            return Err(ExecError::NoCommand);
+        }
+        if exec.env.iter().any(|variable| variable.name.is_empty()) {
+            return Err(ExecError::UnnamedVariable);
+        }
         match (&*exec.api_version, &*exec.interactive_mode) {
-            _ if !is_set(&exec.command) => Err(ExecError::NoCommand),
-            _ if exec.env.iter().any(|it| it.name.is_empty()) => Err(ExecError::UnnamedVariable),
-            (V1 | V1_BETA_1, "Never" | "IfAvailable" | "Always") | (V1_BETA_1, "") => {
-                let (exec, cluster) = (exec.clone(), cluster_info(target));
-                Ok(Self { exec, cluster })
-            }
+            // Only v1beta1 has a default for the mode.
+            (V1 | V1_BETA_1, "Never" | "IfAvailable" | "Always") | (V1_BETA_1, "") => Ok(Self {
+                exec: exec.clone(),
+                cluster: cluster_info(target),
+            }),
             (V1 | V1_BETA_1, _) => Err(ExecError::InteractiveMode),
             _ => Err(ExecError::ApiVersion),
         }
     }
 
     pub(super) async fn run(&self) -> Result<Credential, PluginError> {
-        let read = |output: Vec<u8>| self.credential(&output).map_err(RunError::Output);
-        self.output().await.and_then(read).map_err(|source| {
-            let command = self.exec.command.to_string_lossy();
-            // By mistake, the command may include its arguments.
-            let first_word = command
-                .split(' ')
-                .next()
-                .filter(|_| !self.exec.command.exists());
-            PluginError {
-                command: first_word.unwrap_or(&command).to_owned(),
-                hint: self.exec.install_hint.clone(),
-                source,
-            }
+        let credential = match self.output().await {
+            Ok(output) => self.credential(&output).map_err(RunError::Output),
+            Err(error) => Err(error),
+        };
+        credential.map_err(|source| PluginError {
+            command: self.shown_command(),
+            hint: self.exec.install_hint.clone(),
+            source,
         })
+    }
+
+    /// The command, for a message. If no such file exists, the user may have put the arguments into it by mistake. They
+    /// can hold a credential, so only the first word is shown.
+    fn shown_command(&self) -> String {
+        let command = self.exec.command.to_string_lossy();
+        if !self.exec.command.exists()
+            && let Some((first_word, _)) = command.split_once(' ')
+        {
+            return first_word.to_owned();
+        }
+        command.into_owned()
     }
 
     /// The standard output of a successful run.
@@ -115,6 +127,7 @@ impl Plugin {
         if exec.interactive_mode == "Always" && !interactive {
             return Err(RunError::NoTerminal);
         }
+
         let mut info = json!({"kind": "ExecCredential", "apiVersion": exec.api_version, "spec": {"interactive": interactive}});
         if exec.provide_cluster_info {
             info["spec"]["cluster"] = self.cluster.clone();
@@ -122,7 +135,11 @@ impl Plugin {
         let mut command = Command::new(&exec.command);
         command
             .args(&exec.args)
-            .envs(exec.env.iter().map(|it| (&it.name, &it.value)))
+            .envs(
+                exec.env
+                    .iter()
+                    .map(|variable| (&variable.name, &variable.value)),
+            )
             .env("KUBERNETES_EXEC_INFO", info.to_string())
             .stdin(if interactive {
                 Stdio::inherit()
@@ -130,7 +147,8 @@ impl Plugin {
                 Stdio::null()
             })
             .stderr(Stdio::inherit());
-        // The runtime would wait for a blocking task before the process can exit.
+
+        // This is a plain thread, because tokio would wait for a blocking task before it lets the process exit.
         let (sender, receiver) = oneshot::channel();
         std::thread::spawn(move || sender.send(command.output()));
         match receiver.await.expect("the thread sends once") {
@@ -157,16 +175,19 @@ impl Plugin {
             ("", "") => None,
             (chain, key) => Some(tls::identity(chain.as_bytes(), key.as_bytes())?),
         };
-        let expires = status
-            .expiration_timestamp
-            .map(|text| text.parse())
-            .transpose();
+        let authorization = match &*status.token {
+            "" => None,
+            token => Some(bearer(token)?),
+        };
+        let expires = match status.expiration_timestamp.map(|text| text.parse()) {
+            Some(Ok(time)) => Some(time),
+            Some(Err(_)) => return Err("its expirationTimestamp is not an RFC 3339 time".into()),
+            None => None,
+        };
         Ok(Credential {
-            authorization: (!status.token.is_empty())
-                .then(|| bearer(&status.token))
-                .transpose()?,
+            authorization,
             certificate,
-            expires: expires.or(Err("its expirationTimestamp is not an RFC 3339 time"))?,
+            expires,
         })
     }
 }

@@ -58,10 +58,13 @@ impl Proxy {
             Some("https") => ["HTTPS_PROXY", "https_proxy"],
             _ => ["HTTP_PROXY", "http_proxy"],
         };
-        let no_proxy = variable(["NO_PROXY", "no_proxy"]).unwrap_or_default().1;
-        let Some((origin, text)) = variable(names).filter(|_| !is_direct(server, &no_proxy)) else {
+        let Some((origin, text)) = variable(names) else {
             return Ok(None);
         };
+        let (_, no_proxy) = variable(["NO_PROXY", "no_proxy"]).unwrap_or_default();
+        if is_direct(server, &no_proxy) {
+            return Ok(None);
+        }
         let url = Url::parse(&text, &["http", "https", "socks5", "socks5h"])
             .map_err(|source| ProxyError::Url { origin, source })?;
         Ok(Some(Self { url, origin }))
@@ -73,8 +76,11 @@ impl Proxy {
         server: &Uri,
         connector: HttpsConnector<HttpConnector>,
     ) -> Result<Stream, BoxError> {
+        // The connector knows only these two schemes. To a SOCKS proxy it connects with plain TCP, as for `http`.
         let scheme = if self.url.is_https() { "https" } else { "http" };
-        let (proxy, server) = (address(scheme, &self.url.uri)?, address("http", server)?);
+        let proxy = address(scheme, &self.url.uri)?;
+        let server = address("http", server)?;
+
         // Connects first, because hyper-util's SOCKS error would hide why that failed.
         let mut stream = Some(connector.oneshot(proxy.clone()).await?);
         let connected = service_fn(move |_| {
@@ -84,7 +90,9 @@ impl Proxy {
                     .ok_or_else(|| io::Error::other("the connection is in use")),
             )
         });
-        if self.url.uri.scheme_str() == Some(scheme) {
+
+        let is_http_proxy = matches!(self.url.uri.scheme_str(), Some("http" | "https"));
+        if is_http_proxy {
             let mut tunnel = Tunnel::new(proxy, connected);
             if let Some(login) = self.url.login {
                 tunnel = tunnel.with_auth(secret_header(&login.basic())?);
@@ -123,10 +131,14 @@ pub(super) fn address(scheme: &str, uri: &Uri) -> Result<Uri, BoxError> {
 
 /// The first of these variables that is not empty, and its value.
 fn variable(names: [&'static str; 2]) -> Option<(&'static str, String)> {
-    let values = names
-        .into_iter()
-        .filter_map(|name| Some((name, std::env::var(name).ok()?)));
-    values.into_iter().find(|(_, value)| !value.is_empty())
+    for name in names {
+        if let Ok(value) = std::env::var(name)
+            && !value.is_empty()
+        {
+            return Some((name, value));
+        }
+    }
+    None
 }
 
 /// Whether `server` is on loopback or matches an entry of `no_proxy`.
@@ -146,14 +158,17 @@ fn is_direct(server: &Uri, no_proxy: &str) -> bool {
         if let Ok(range) = entry.parse::<IpNet>() {
             return ip.is_some_and(|ip| range.contains(&ip));
         }
+
+        // The colons of an IPv6 address without brackets do not start a port.
         let (name, only_port) = match entry.rsplit_once(':') {
             Some((name, port)) if name.ends_with(']') || !name.contains(':') => (name, port),
             _ => (entry, ""),
         };
-        let domain = name
-            .strip_prefix('*')
-            .filter(|it| it.starts_with('.'))
-            .unwrap_or(name);
+        let domain = if name.starts_with("*.") {
+            &name[1..]
+        } else {
+            name
+        };
         let is_host = match ip {
             Some(_) => ip_of(name) == ip,
             None if domain.starts_with('.') => host.ends_with(domain),
@@ -161,6 +176,7 @@ fn is_direct(server: &Uri, no_proxy: &str) -> bool {
         };
         entry == "*" || (is_host && (only_port.is_empty() || only_port == port(server).to_string()))
     };
+
     let no_proxy = no_proxy.to_ascii_lowercase();
     host == "localhost"
         || ip.is_some_and(|ip| ip.is_loopback())

@@ -41,9 +41,14 @@ impl Route {
         tcp.set_nodelay(true);
         tcp.set_keepalive(Some(KEEPALIVE));
         let tls = self.trust.config(identity)?;
-        let (first_hop, proxy) = (self.trust.wrap(tls.clone(), tcp)?, self.proxy.clone());
+
+        // There are two layers. The inner one reaches the proxy or the server, and uses TLS only for an `https` proxy.
+        // The outer one adds the TLS session with the server.
+        let first_hop = self.trust.wrap(tls.clone(), tcp)?;
+        let proxy = self.proxy.clone();
         let dial = service_fn(move |server: Uri| -> BoxFuture<'static, _> {
-            let (first_hop, proxy) = (first_hop.clone(), proxy.clone());
+            let first_hop = first_hop.clone();
+            let proxy = proxy.clone();
             Box::pin(async move {
                 match proxy {
                     Some(proxy) => proxy.tunnel(&server, first_hop).await,
@@ -53,6 +58,7 @@ impl Route {
         });
         let mut connector =
             TimeoutConnector::new(self.trust.wrap(tls, BoxCloneSyncService::new(dial))?);
+
         connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
         // Each request restarts the read timeout, so earlier idle time does not count.
         connector.set_read_timeout(Some(MAX_SILENCE + CONNECT_TIMEOUT));
@@ -61,11 +67,10 @@ impl Route {
     }
 
     pub(super) fn explain(&self, error: &PoolError) -> ApiError {
-        let through = self
-            .proxy
-            .as_ref()
-            .map(|proxy| format!("through {proxy}: "));
-        let through = through.unwrap_or_default();
+        let through = match &self.proxy {
+            Some(proxy) => format!("through {proxy}: "),
+            None => String::new(),
+        };
         if let Some(problem) = tls::explain(error) {
             return ApiError::setup(through + &problem);
         }

@@ -71,14 +71,23 @@ impl Target {
     /// a current context, which would let a mistake in a CI job reach the cluster that runs the job.
     pub(super) fn select(flags: &Selection) -> Result<Self, TargetError> {
         let listed = std::env::var_os("KUBECONFIG").filter(|list| !list.is_empty());
-        let files: Vec<PathBuf> = match &listed {
-            _ if kubeconfig::is_set(&flags.kubeconfig) => vec![flags.kubeconfig.clone()],
-            Some(list) => std::env::split_paths(list).collect(),
-            None => Vec::from_iter(std::env::home_dir().map(|it| it.join(".kube").join("config"))),
+        let has_flag = kubeconfig::is_set(&flags.kubeconfig);
+        let files: Vec<PathBuf> = if has_flag {
+            vec![flags.kubeconfig.clone()]
+        } else if let Some(list) = &listed {
+            std::env::split_paths(list).collect()
+        } else if let Some(home) = std::env::home_dir() {
+            vec![home.join(".kube").join("config")]
+        } else {
+            Vec::new()
         };
-        let names: Vec<_> = files.iter().map(|it| it.display().to_string()).collect();
+        let names: Vec<_> = files
+            .iter()
+            .map(|file| file.display().to_string())
+            .collect();
         let names = names.join(", ");
-        if let Some(config) = load(&files, kubeconfig::is_set(&flags.kubeconfig))? {
+
+        if let Some(config) = load(&files, has_flag)? {
             return Self::of(&config, flags).map_err(|error| TargetError::InFiles {
                 files: names,
                 source: error.into(),
@@ -87,17 +96,22 @@ impl Target {
         if !flags.server.is_empty() {
             return Self::of(&Kubeconfig::default(), flags);
         }
-        let names_entry = [&flags.context, &flags.cluster, &flags.user]
-            .iter()
-            .any(|it| !it.is_empty());
-        let Some(config) = of_pod(flags).filter(|_| !names_entry) else {
+
+        // These flags name entries of a kubeconfig, so the user did not mean the pod's cluster.
+        if !flags.context.is_empty() || !flags.cluster.is_empty() || !flags.user.is_empty() {
+            return Err(TargetError::NoKubeconfig(names));
+        }
+        let Some(config) = of_pod(flags) else {
             return Err(TargetError::NoKubeconfig(names));
         };
-        let target = Self::of(&config, flags).map_err(|error| TargetError::InPod(error.into()))?;
-        Ok(Self {
-            doubt: listed.map(|_| format!("KUBECONFIG names no existing file ({names}), which leaves the cluster of this pod")),
-            ..target
-        })
+        let mut target =
+            Self::of(&config, flags).map_err(|error| TargetError::InPod(error.into()))?;
+        if listed.is_some() {
+            target.doubt = Some(format!(
+                "KUBECONFIG names no existing file ({names}), which leaves the cluster of this pod"
+            ));
+        }
+        Ok(target)
     }
 
     fn of(config: &Kubeconfig, flags: &Selection) -> Result<Self, TargetError> {
@@ -112,6 +126,8 @@ impl Target {
         )?;
         if !flags.server.is_empty() {
             cluster.server.clone_from(&flags.server);
+
+            // That name belongs to the server that the flag replaces.
             cluster.tls_server_name.clear();
         }
         if cluster.server.is_empty() {
@@ -121,6 +137,7 @@ impl Target {
                 TargetError::NoServer(cluster_name.to_owned())
             });
         }
+
         let in_cluster = |error| match cluster_name {
             "" => error,
             name => TargetError::InCluster {
@@ -130,11 +147,11 @@ impl Target {
         };
         let server = Url::parse(&cluster.server, &["https", "http"]);
         let server = server.map_err(|error| in_cluster(TargetError::Server(error)))?;
-        let (file, data) = (
+        let authority = content(
+            "certificate-authority",
             &cluster.certificate_authority,
             &cluster.certificate_authority_data,
         );
-        let authority = content("certificate-authority", file, data);
         let authority = authority.map_err(|error| in_cluster(TargetError::Authority(error)))?;
         if authority.is_some() && cluster.insecure_skip_tls_verify && server.is_https() {
             return Err(in_cluster(TargetError::AuthorityAndInsecure));
@@ -175,10 +192,9 @@ fn of_pod(flags: &Selection) -> Option<Kubeconfig> {
         vec![Named { name, value }]
     }
     let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let (host, port) = (
-        variable("KUBERNETES_SERVICE_HOST")?,
-        variable("KUBERNETES_SERVICE_PORT")?,
-    );
+    let host = variable("KUBERNETES_SERVICE_HOST")?;
+    let port = variable("KUBERNETES_SERVICE_PORT")?;
+    // In a URL, an IPv6 address needs brackets.
     let host = if host.contains(':') {
         format!("[{host}]")
     } else {
@@ -186,6 +202,8 @@ fn of_pod(flags: &Selection) -> Option<Kubeconfig> {
     };
     let folder = Path::new(SERVICE_ACCOUNT);
     let namespace = std::fs::read_to_string(folder.join("namespace")).unwrap_or_default();
+
+    // All entries have the empty name, so the empty current context selects them.
     let mut config = Kubeconfig::default();
     config.contexts = only(Context {
         namespace: namespace.trim().to_owned(),
@@ -196,6 +214,8 @@ fn of_pod(flags: &Selection) -> Option<Kubeconfig> {
         certificate_authority: folder.join("ca.crt"),
         ..Cluster::default()
     });
+
+    // A token file would win over `--token`.
     if flags.token.is_empty() {
         config.users = only(User {
             token_file: folder.join("token"),
@@ -241,6 +261,7 @@ fn entry<T: Clone + Default>(
     }
 }
 
+/// The first value that is set. An empty value counts as unset.
 fn or<'a>(first: &'a str, second: &'a str) -> &'a str {
     if first.is_empty() { second } else { first }
 }

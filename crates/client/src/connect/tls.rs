@@ -15,7 +15,7 @@ use super::kubeconfig::is_set;
 use super::target::Target;
 use zonewise_core::words::with_causes;
 
-/// kubectl then does the TLS handshake.
+/// The remedy for what rustls can't do. With it, kubectl does the TLS handshake.
 const WAY_AROUND: &str = "run kubectl proxy and pass --server http://127.0.0.1:8001";
 const SUPPORTED_KEYS: &str =
     "zonewise supports RSA keys of 2,048 to 4,096 bits, P-256, P-384 and Ed25519, but not P-521";
@@ -78,11 +78,13 @@ impl Trust {
             Self::new(target.authority.as_deref())?
         };
         config.accept_invalid_certs = cluster.insecure_skip_tls_verify;
-        config.tls_server_name =
-            Some(cluster.tls_server_name.clone()).filter(|name| !name.is_empty());
+        if !cluster.tls_server_name.is_empty() {
+            config.tls_server_name = Some(cluster.tls_server_name.clone());
+        }
         // kube reads this file again every minute, so a replica survives the rotation of the cluster's CA.
-        config.root_cert_file =
-            Some(cluster.certificate_authority.clone()).filter(|file| is_set(file));
+        if is_set(&cluster.certificate_authority) {
+            config.root_cert_file = Some(cluster.certificate_authority.clone());
+        }
         Ok(Self(config))
     }
 
@@ -124,7 +126,7 @@ pub(super) fn identity(chain: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, Tl
     if chain.is_empty() {
         return Err(TlsError::CertificateFormat);
     }
-    let key = PrivateKeyDer::from_pem_slice(key).or(Err(TlsError::KeyFormat))?;
+    let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| TlsError::KeyFormat)?;
     let key =
         rustls::crypto::ring::sign::any_supported_type(&key).map_err(TlsError::UnsupportedKey)?;
     let identity = CertifiedKey::new(chain, key);
@@ -158,13 +160,13 @@ pub(super) fn is_ca_as_server(failure: &rustls::Error) -> bool {
 /// The cause and the remedy, if `error` is a TLS failure that a retry can't fix.
 pub(super) fn explain(error: &(dyn Error + 'static)) -> Option<String> {
     let tls = failure(error)?;
-    Some(match tls {
-        _ if is_ca_as_server(tls) => {
-            format!(
-                "the server's certificate is a CA certificate, which zonewise's TLS library refuses; give the server a certificate \
+    if is_ca_as_server(tls) {
+        return Some(format!(
+            "the server's certificate is a CA certificate, which zonewise's TLS library refuses; give the server a certificate \
              with CA:FALSE, or {WAY_AROUND}"
-            )
-        }
+        ));
+    }
+    Some(match tls {
         rustls::Error::AlertReceived(AlertDescription::HandshakeFailure)
         | rustls::Error::InvalidCertificate(
             CertificateError::UnsupportedSignatureAlgorithmContext { .. }
@@ -196,7 +198,8 @@ mod tests {
         let mut roots = RootCertStore::empty();
         roots.add(der(&bundle.ca)).unwrap();
         let verifier = WebPkiServerVerifier::builder_with_provider(roots.into(), certs::provider());
-        let (verifier, name) = (verifier.build().unwrap(), "b.test".try_into().unwrap());
+        let verifier = verifier.build().unwrap();
+        let name = "b.test".try_into().unwrap();
         let refusal = |pem| {
             let result = verifier.verify_server_cert(&der(pem), &[], &name, &[], UnixTime::now());
             result.unwrap_err()

@@ -60,9 +60,12 @@ impl Transport {
         } else {
             Trust::none()
         };
-        let (route, headers) = (Route { trust, proxy }, headers(target)?);
-        // Wrong settings end the command here, rather than fail each request.
-        route.client(credentials.current().await?.certificate)?;
+        let route = Route { trust, proxy };
+        let headers = headers(target)?;
+
+        // This client is only a test: wrong settings end the command here, rather than fail each request.
+        let credential = credentials.current().await?;
+        route.client(credential.certificate)?;
         Ok(Self {
             route,
             credentials,
@@ -95,16 +98,20 @@ pub(super) fn user_agent() -> HeaderValue {
 
 /// The User-Agent, which audit logs show, and the headers for impersonation.
 fn headers(target: &Target) -> Result<ExtraHeadersLayer, ConnectError> {
-    let (mut config, user) = (kube::Config::new(Uri::default()), &target.user.value);
+    let user = &target.user.value;
+    let mut config = kube::Config::new(Uri::default());
     config.headers.push((USER_AGENT, user_agent()));
-    let if_set = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
-    config.auth_info.impersonate = if_set(&user.r#as);
-    config.auth_info.impersonate_uid = if_set(&user.as_uid);
+    if !user.r#as.is_empty() {
+        config.auth_info.impersonate = Some(user.r#as.clone());
+    }
+    if !user.as_uid.is_empty() {
+        config.auth_info.impersonate_uid = Some(user.as_uid.clone());
+    }
     config.auth_info.impersonate_groups = Some(user.as_groups.clone());
     config.auth_info.impersonate_user_extra =
         Some(user.as_user_extra.clone().into_iter().collect());
     let layer = config.extra_headers_layer();
-    layer.or(Err(ConnectError::Impersonation))
+    layer.map_err(|_| ConnectError::Impersonation)
 }
 
 struct Sender {
@@ -115,9 +122,12 @@ struct Sender {
 
 impl Sender {
     async fn send(self: Arc<Self>, request: Request<Body>) -> Result<Response<Incoming>, BoxError> {
+        // A stream can be sent only once, so the body is read into memory.
         let (head, body) = request.into_parts();
         let request = Request::from_parts(head, body.collect_bytes().await?);
-        let (began, mut retries) = (Instant::now(), 0);
+
+        let began = Instant::now();
+        let mut retries = 0;
         loop {
             let error = match self.attempt(request.clone()).await {
                 Ok(response) => return Ok(response),
@@ -125,7 +135,7 @@ impl Sender {
             };
             let delay = match &error {
                 ApiError::Busy { retry_after, .. } => retry_after.unwrap_or(DEFAULT_DELAY),
-                // The connection broke. A write may have taken effect.
+                // The connection broke. A write may have taken effect all the same, so only a read is repeated.
                 ApiError::Transport(_) if request.method() == Method::GET => DEFAULT_DELAY,
                 _ => return Err(error.into()),
             };
@@ -148,50 +158,45 @@ impl Sender {
                 .headers_mut()
                 .insert(AUTHORIZATION, authorization.clone());
         }
-        let response = self
-            .pool(&credential)
-            .map_err(ApiError::setup)?
-            .request(request)
-            .await;
+        let http = self.pool(&credential).map_err(ApiError::setup)?;
+        let response = http.request(request).await;
         let response = response.map_err(|error| route.explain(&error))?;
+
         let status = response.status();
-        match status {
-            StatusCode::UNAUTHORIZED => credentials.reject(&credential).await,
-            _ if status.is_redirection() => return Err(ApiError::Redirect(status)),
-            // Go's answer to plain HTTP on a TLS port.
-            StatusCode::BAD_REQUEST
-                if !self.transport.has_scheme && response.version() == hyper::Version::HTTP_10 =>
-            {
-                return Err(ApiError::setup(
-                    "the server expects TLS, but its address has no scheme; start it with https://",
-                ));
-            }
-            _ => {}
+        if status == StatusCode::UNAUTHORIZED {
+            credentials.reject(&credential).await;
         }
-        let retry_after = response.headers().get(RETRY_AFTER);
-        let retry_after = retry_after
-            .and_then(|value| value.to_str().ok()?.parse().ok())
-            .map(Duration::from_secs);
-        let retry_after = retry_after.filter(|delay| *delay <= MAX_RETRY_AFTER);
+        if status.is_redirection() {
+            return Err(ApiError::Redirect(status));
+        }
+        // This is how Go answers plain HTTP on a TLS port.
+        if status == StatusCode::BAD_REQUEST
+            && response.version() == hyper::Version::HTTP_10
+            && !self.transport.has_scheme
+        {
+            return Err(ApiError::setup(
+                "the server expects TLS, but its address has no scheme; start it with https://",
+            ));
+        }
+
+        let retry_after = retry_after(&response);
         if status == StatusCode::TOO_MANY_REQUESTS
             || (status.is_server_error() && retry_after.is_some())
         {
-            let (code, message) = (status.as_u16(), message(response).await.into());
             return Err(ApiError::Busy {
-                code,
-                message,
+                code: status.as_u16(),
+                message: message(response).await.into(),
                 retry_after,
             });
         }
         Ok(response)
     }
 
-    /// A new certificate needs new connections.
+    /// A connection presents its certificate only in the handshake, so a new certificate needs new connections.
     fn pool(&self, credential: &Credential) -> Result<Http, TlsError> {
         let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, http)) = pool
-            .as_ref()
-            .filter(|(used, _)| used.has_certificate_of(credential))
+        if let Some((used, http)) = &*pool
+            && used.has_certificate_of(credential)
         {
             return Ok(http.clone());
         }
@@ -202,6 +207,16 @@ impl Sender {
         *pool = Some((credential.clone(), http.clone()));
         Ok(http)
     }
+}
+
+/// The delay that the server asks for, if it is a number of seconds within the limit.
+fn retry_after(response: &Response<Incoming>) -> Option<Duration> {
+    let header = response.headers().get(RETRY_AFTER)?.to_str().ok()?;
+    let delay = Duration::from_secs(header.parse().ok()?);
+    if delay > MAX_RETRY_AFTER {
+        return None;
+    }
+    Some(delay)
 }
 
 /// API Priority and Fairness answers in plain text, and other parts of the API server with a `Status`.

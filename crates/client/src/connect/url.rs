@@ -45,12 +45,13 @@ pub struct Url {
 impl Url {
     /// Drops a query and a fragment. The error does not quote `text`, where a password can be anywhere if it is invalid.
     pub(crate) fn parse(text: &str, schemes: &'static [&'static str]) -> Result<Self, UrlError> {
-        let split = text.split_once("://");
-        let (scheme, rest) = split.unwrap_or(("http", text));
+        let has_scheme = text.contains("://");
+        let (scheme, rest) = text.split_once("://").unwrap_or(("http", text));
         let scheme = scheme.to_ascii_lowercase();
         if !schemes.contains(&scheme.as_str()) {
             return Err(UrlError::Scheme(schemes));
         }
+
         let rest = rest.split(['?', '#']).next().unwrap_or_default();
         let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
         let (login, host) = match authority.rsplit_once('@') {
@@ -59,17 +60,20 @@ impl Url {
         };
         let uri: Uri = format!("{scheme}://{host}{path}")
             .parse()
-            .or(Err(UrlError::Invalid))?;
+            .map_err(|_| UrlError::Invalid)?;
         let name = uri
             .host()
             .filter(|name| !name.is_empty())
             .ok_or(UrlError::Invalid)?;
+
+        // `Uri` accepts a port that is not a number, and then reports none.
         let has_bad_port = uri.port().is_none() && host.trim_end_matches(':') != name;
         // An `@` after the host is the rest of a password with a `/`, `?` or `#`.
         let has_stray_at = text.matches('@').count() > authority.matches('@').count();
-        if has_bad_port || has_stray_at || (split.is_none() && path.len() > 1) {
+        if has_bad_port || has_stray_at || (!has_scheme && path.len() > 1) {
             return Err(UrlError::Invalid);
         }
+
         let decode = |part: &str| percent_decode_str(part).decode_utf8_lossy().into_owned();
         let login = login.map(|login| {
             let (name, password) = login.split_once(':').unwrap_or((login, ""));
@@ -81,7 +85,7 @@ impl Url {
         Ok(Self {
             uri,
             login,
-            has_scheme: split.is_some(),
+            has_scheme,
         })
     }
 
@@ -95,6 +99,7 @@ pub(super) fn port(uri: &Uri) -> u16 {
     uri.port_u16().unwrap_or(match uri.scheme_str() {
         Some("http") => 80,
         Some("https") => 443,
+        // The remaining schemes are those of SOCKS.
         _ => 1080,
     })
 }

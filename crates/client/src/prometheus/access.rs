@@ -42,10 +42,10 @@ pub enum Authorization {
 
 /// Reads `Name: value` or `Name=value`. The error does not quote `text`.
 pub fn header(text: &str) -> Result<(HeaderName, HeaderValue), InvalidHeader> {
-    let header = text.split_once([':', '=']).and_then(|(name, value)| {
-        Some((name.trim().parse().ok()?, secret_header(value.trim()).ok()?))
-    });
-    header.ok_or(InvalidHeader)
+    let (name, value) = text.split_once([':', '=']).ok_or(InvalidHeader)?;
+    let name = name.trim().parse().map_err(|_| InvalidHeader)?;
+    let value = secret_header(value.trim()).map_err(|_| InvalidHeader)?;
+    Ok((name, value))
 }
 
 impl Access {
@@ -62,16 +62,15 @@ impl Access {
             headers.insert(AUTHORIZATION, value);
             secrets.push(secret);
         }
-        // The last word leaves out a scheme such as `Bearer`.
-        let secret = headers
-            .iter()
-            .filter(|(name, value)| !self.is_public(name, value));
-        let values = secret.filter_map(|(_, value)| value.to_str().ok());
-        secrets.extend(
-            values
-                .filter_map(|value| value.rsplit(' ').next())
-                .map(str::to_owned),
-        );
+        for (name, value) in &headers {
+            if !self.is_public(name, value)
+                && let Ok(value) = value.to_str()
+            {
+                // The last word leaves out a scheme such as `Bearer`.
+                let last_word = value.rsplit(' ').next().unwrap_or_default();
+                secrets.push(last_word.to_owned());
+            }
+        }
         Ok((headers, secrets))
     }
 
@@ -81,18 +80,19 @@ impl Access {
         let is_argument = self
             .headers
             .iter()
-            .any(|it| (&it.0, &it.1) == (name, value));
+            .any(|(given_name, given_value)| given_name == name && given_value == value);
         is_argument && (is_tenant || value.len() < 6)
     }
 
     /// The CA certificates, in PEM.
     pub(super) fn authority(&self) -> Result<Option<Vec<u8>>, Problem> {
-        let checked = |text: &str| {
-            web::check_authority(text.as_bytes())?;
-            Ok(text.into())
+        let Some(file) = &self.ca_file else {
+            return Ok(None);
         };
-        let read = |file: &PathBuf| read("--prometheus-ca-file", file, checked);
-        self.ca_file.as_ref().map(read).transpose()
+        read("--prometheus-ca-file", file, |text| {
+            web::check_authority(text.as_bytes())?;
+            Ok(Some(text.into()))
+        })
     }
 }
 
@@ -136,7 +136,11 @@ fn read<T>(
     let parsed = text_of(path).and_then(|text| parse(&text));
     parsed.map_err(|source| Problem::File {
         flag,
-        path: path.exists().then(|| path.to_owned()),
+        path: if path.exists() {
+            Some(path.to_owned())
+        } else {
+            None
+        },
         source,
     })
 }
@@ -144,11 +148,14 @@ fn read<T>(
 /// Editors on Windows start a file with a byte order mark, and PowerShell writes UTF-16.
 fn text_of(path: &Path) -> Result<String, BoxError> {
     let mut bytes = Vec::new();
-    let file = std::fs::File::open(path);
-    let read = file.and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));
-    if read? as u64 > MAX_FILE_BYTES {
+    let file = std::fs::File::open(path)?;
+    // One byte more than the limit shows that the file exceeds it.
+    let length = file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+    if length as u64 > MAX_FILE_BYTES {
         return Err("it is larger than 1 MiB".into());
     }
+
+    // These two bytes are the byte order mark of little-endian UTF-16.
     let text = match bytes.strip_prefix(b"\xff\xfe") {
         Some(rest) => {
             let units = rest

@@ -1,6 +1,6 @@
 //! Where the query API is.
 
-use hyper::http::uri::InvalidUri;
+use hyper::http::uri::{Authority, InvalidUri};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use crate::connect::{Login, Url, UrlError};
@@ -41,40 +41,40 @@ impl Address {
         let (base, parameters) = without_fragment
             .split_once('?')
             .unwrap_or((without_fragment, ""));
-        let is_kept = |pair: &&str| {
-            let name = pair.split('=').next().unwrap_or_default();
-            // A page's address has the state of its graphs, as in `g0.expr`.
-            let graph = name.strip_prefix('g').and_then(|it| it.split_once('.'));
-            let is_of_graph = graph.is_some_and(|(number, _)| number.parse::<u8>().is_ok());
-            !is_of_graph && !matches!(name, "" | "query" | "time" | "timeout")
-        };
         let parameters = parameters
             .split('&')
-            .filter(is_kept)
+            .filter(|pair| is_forwarded(pair))
             .map(str::to_owned)
             .collect();
-        let service = base
-            .split_once('/')
-            .filter(|(namespace, _)| is_label(namespace));
-        let (address, login) = if let Some((namespace, rest)) = service {
-            (Self::of_service(namespace, rest, parameters)?, None)
-        } else {
-            // Go's tools also take HOST:PORT/PATH.
-            let scheme = if base.contains("://") { "" } else { "http://" };
-            let url = Url::parse(&format!("{scheme}{text}"), &["http", "https"])?;
-            let authority = url.uri.authority().map_or("", |it| it.as_str());
-            let scheme = url.uri.scheme_str().unwrap_or_default();
-            let shown = format!("{scheme}://{authority}{}", prefix(url.uri.path()));
-            let address = Self {
-                endpoint: format!("{shown}{QUERY_PATH}"),
-                shown,
-                parameters,
-                in_cluster: None,
-            };
-            (address, url.login)
+
+        // The start of a URL, such as `http:` or `host:9090`, is not a valid name for a namespace.
+        let (address, login) = match base.split_once('/') {
+            Some((namespace, rest)) if is_label(namespace) => {
+                (Self::of_service(namespace, rest, parameters)?, None)
+            }
+            _ => {
+                // Go's tools also take HOST:PORT/PATH.
+                let scheme = if base.contains("://") { "" } else { "http://" };
+                let url = Url::parse(&format!("{scheme}{text}"), &["http", "https"])?;
+                (Self::of_url(&url, parameters), url.login)
+            }
         };
+
+        // The parameters and a Service's path have not been checked for invalid characters yet.
         address.with([]).parse::<hyper::Uri>()?;
         Ok((address, login))
+    }
+
+    fn of_url(url: &Url, parameters: Vec<String>) -> Self {
+        let scheme = url.uri.scheme_str().unwrap_or_default();
+        let authority = url.uri.authority().map_or("", Authority::as_str);
+        let shown = format!("{scheme}://{authority}{}", prefix(url.uri.path()));
+        Self {
+            endpoint: format!("{shown}{QUERY_PATH}"),
+            shown,
+            parameters,
+            in_cluster: None,
+        }
     }
 
     fn of_service(
@@ -83,14 +83,17 @@ impl Address {
         parameters: Vec<String>,
     ) -> Result<Self, AddressError> {
         let (target, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-        let parts = match target.split(':').collect::<Vec<_>>()[..] {
-            [scheme @ ("http" | "https"), name, port] => Some((scheme, name, port)),
-            [name, port] => Some(("http", name, port)),
-            _ => None,
+        let (scheme, name, port) = match target.split(':').collect::<Vec<_>>()[..] {
+            [scheme @ ("http" | "https"), name, port] => (scheme, name, port),
+            [name, port] => ("http", name, port),
+            _ => return Err(AddressError::NotAService),
         };
+        // An `@` may end a password, which messages would then show. A `..` could leave the Service's proxy path.
         let is_plain = !path.contains('@') && !path.split('/').any(|part| part == "..");
-        let parts = parts.filter(|(_, name, port)| is_label(name) && is_label(port) && is_plain);
-        let (scheme, name, port) = parts.ok_or(AddressError::NotAService)?;
+        if !is_label(name) || !is_label(port) || !is_plain {
+            return Err(AddressError::NotAService);
+        }
+
         let prefix = prefix(path);
         Ok(Self {
             shown: format!("{namespace}/{target}{prefix}"),
@@ -118,6 +121,8 @@ impl Address {
             .iter()
             .filter_map(|pair| Some(pair.split_once('=')?.1));
         let values = values.filter(|value| value.len() > "false".len());
+
+        // A server may repeat a value as it was sent, or decoded.
         values.flat_map(|value| {
             [
                 value.into(),
@@ -135,6 +140,20 @@ impl Address {
         let all: Vec<String> = self.parameters.iter().cloned().chain(more).collect();
         format!("{}?{}", self.endpoint, all.join("&"))
     }
+}
+
+/// Whether a `name=value` pair of the address is sent with each query.
+fn is_forwarded(pair: &str) -> bool {
+    let name = pair.split('=').next().unwrap_or_default();
+    // An address that was copied from a browser has the state of the page's graphs, as in `g0.expr`.
+    if let Some(graph) = name.strip_prefix('g')
+        && let Some((number, _)) = graph.split_once('.')
+        && number.parse::<u8>().is_ok()
+    {
+        return false;
+    }
+    // zonewise sets these parameters itself.
+    !matches!(name, "" | "query" | "time" | "timeout")
 }
 
 /// The part of `path` before the API's own, or before that of a page whose address was copied from a browser.

@@ -83,51 +83,63 @@ pub(super) fn read(
         Ok(envelope) if envelope.status == "success" && response.status().is_success() => envelope,
         envelope => return Err(refusal(response, envelope.unwrap_or_default())),
     };
-    let mut warnings = Vec::from_iter(partial(&envelope));
-    if !warnings.is_empty() {
+
+    let mut warnings = Vec::new();
+    if let Some(warning) = partial(&envelope) {
+        warnings.push(warning);
         lost(None);
     }
     let data = envelope.data.ok_or(Problem::NotTheApi)?;
     if data.result_type != "vector" {
         return Err(Problem::NotAVector(data.result_type));
     }
+
     let all = data.result.unwrap_or_default();
-    let (mut unlabelled, mut invalid) = (Skipped::default(), Skipped::default());
+    let mut unlabelled = Skipped::default();
+    let mut invalid = Skipped::default();
     for series in &all {
-        let series: Series<'_> = serde_json::from_str(series.get()).or(Err(Problem::NotTheApi))?;
-        let text = series
-            .value
-            .as_ref()
-            .map_or("a histogram", |(_, text)| &text.0);
-        if required
+        let series: Series<'_> =
+            serde_json::from_str(series.get()).map_err(|_| Problem::NotTheApi)?;
+        let text: &str = match &series.value {
+            Some((_, text)) => &text.0,
+            None => "a histogram",
+        };
+        let lacks_label = required
             .iter()
-            .any(|name| series.metric.get(name).is_empty())
-        {
+            .any(|name| series.metric.get(name).is_empty());
+        if lacks_label {
             unlabelled.add(|| series.metric.names());
         } else if let Ok(value @ 0.0..=MAX_RATE) = text.parse::<f64>() {
+            // The range includes -0, which `abs` turns into 0.
             each(&series.metric, value.abs());
         } else {
             lost(Some(&series.metric));
             invalid.add(|| text.to_owned());
         }
     }
+
     let total = all.len();
     let usable = total - unlabelled.count - invalid.count;
-    warnings.extend(invalid.first.map(|example| Problem::Values {
-        count: invalid.count,
-        total,
-        example,
-    }));
-    warnings.extend(unlabelled.first.map(|found| Problem::Labels {
-        count: unlabelled.count,
-        total,
-        required: required.iter().map(|&name| name.to_owned()).collect(),
-        found,
-    }));
-    match usable {
-        0 => Err(warnings.pop().unwrap_or(Problem::Empty)),
-        _ => Ok(warnings),
+    if let Some(example) = invalid.first {
+        warnings.push(Problem::Values {
+            count: invalid.count,
+            total,
+            example,
+        });
     }
+    if let Some(found) = unlabelled.first {
+        warnings.push(Problem::Labels {
+            count: unlabelled.count,
+            total,
+            required: required.iter().map(|&name| name.to_owned()).collect(),
+            found,
+        });
+    }
+    // Without any usable series, the last warning becomes the error.
+    if usable == 0 {
+        return Err(warnings.pop().unwrap_or(Problem::Empty));
+    }
+    Ok(warnings)
 }
 
 /// The series that are left out for one reason.
@@ -144,17 +156,21 @@ impl<T> Skipped<T> {
     }
 }
 
-/// Thanos and Prometheus' remote read report a missing store as a warning. Some versions put hints on style there too.
+/// Thanos and Prometheus' remote read report a missing store as a warning. Some versions put hints on style there too,
+/// and only their text tells the two apart.
 fn partial(envelope: &Envelope<'_>) -> Option<Problem> {
     let mut warnings = envelope.warnings.iter().flatten();
-    let warning = warnings.find(|text| !text.starts_with("PromQL info:"));
-    let flag = envelope
-        .is_partial
-        .then(|| "a storage node did not answer".to_owned());
-    warning.cloned().or(flag).map(Problem::Partial)
+    if let Some(warning) = warnings.find(|text| !text.starts_with("PromQL info:")) {
+        return Some(Problem::Partial(warning.clone()));
+    }
+    if envelope.is_partial {
+        return Some(Problem::Partial("a storage node did not answer".to_owned()));
+    }
+    None
 }
 
-/// Parts of the errors of Prometheus, Thanos, Mimir, Cortex and VictoriaMetrics.
+/// Parts of the errors of Prometheus, Thanos, Mimir, Cortex and VictoriaMetrics. They have no status code in common
+/// for a timeout or a limit, so their text is the only signal.
 const TIMEOUTS: [&str; 4] = [
     "timed out",
     "deadline exceeded",
@@ -175,6 +191,7 @@ const LIMITS: [&str; 11] = [
     "not enough memory",
 ];
 
+/// Classifies an answer that has no data.
 fn refusal(response: &Response<Bytes>, envelope: Envelope<'_>) -> Problem {
     let status = response.status();
     if envelope.kind == "Status" {
@@ -191,6 +208,7 @@ fn refusal(response: &Response<Bytes>, envelope: Envelope<'_>) -> Problem {
         (false, true) => String::new(),
         (false, false) => body.trim().to_owned(),
     };
+
     let mentions = |parts: &[&str]| parts.iter().any(|part| text.contains(part));
     match status.as_u16() {
         401 | 403 => Problem::Refused(status),
@@ -198,14 +216,14 @@ fn refusal(response: &Response<Bytes>, envelope: Envelope<'_>) -> Problem {
             let location = response
                 .headers()
                 .get(LOCATION)
-                .and_then(|it| it.to_str().ok());
+                .and_then(|value| value.to_str().ok());
             Problem::Redirect(location.unwrap_or_default().to_owned())
         }
         200..300 if is_page => Problem::Page,
         200..300 if !is_from_api => Problem::NotTheApi,
         404 | 405 => Problem::NoSuchPath(status),
         414 | 431 => Problem::QueryTooLong,
-        // Go's answer to plain HTTP on a TLS port, and nginx's.
+        // Go and nginx answer plain HTTP on a TLS port with these words, and with no code of their own.
         400 if body.contains("HTTP request") && body.contains("HTTPS") => Problem::ExpectsTls,
         // VictoriaMetrics answers an unknown path with 400.
         400 if mentions(&[

@@ -72,13 +72,15 @@ impl<'a> Workloads<'a> {
         ages: &'a ByPod<f64>,
         serving: &ServingPods,
     ) -> Self {
-        let (mut all, mut rest) = (BTreeMap::<_, Members<'_>>::new(), Flow::default());
         let mut on_host = BTreeSet::new();
         for pod in each(recent) {
             if serving.is_on_host(pod.namespace, PodId::of(pod.pod)) {
                 on_host.insert((pod.namespace, Workload::of(pod.pod)));
             }
         }
+
+        let mut all = BTreeMap::<_, Members<'_>>::new();
+        let mut rest = Flow::default();
         let mut add_running = |namespace, pod, recent: Option<Flow>| {
             let workload = Workload::of(pod);
             if on_host.contains(&(namespace, workload)) {
@@ -86,11 +88,14 @@ impl<'a> Workloads<'a> {
             }
             let members = all.entry((namespace, workload)).or_default();
             if serving.contains(namespace, PodId::of(pod)) {
+                // A workload that is younger than all windows keeps this as its average.
                 let average = recent;
                 members.serving.insert(pod, ServingPod { recent, average });
                 return;
             }
-            rest += recent.filter(|it| !it.only_reads()).unwrap_or_default();
+            if let Some(recent) = recent {
+                rest += share_of_rest(recent);
+            }
             if !workload.has_equal_pods() {
                 members.others.insert(pod);
             }
@@ -103,6 +108,8 @@ impl<'a> Workloads<'a> {
             add_running(rate.namespace, rate.pod, Some(rate.value));
         }
         all.retain(|_, members| !members.serving.is_empty());
+
+        // Ended pods count too: a workload is as old as the oldest pod that it had.
         for age in each(ages) {
             if let Some(members) = all.get_mut(&(age.namespace, Workload::of(age.pod))) {
                 members.window = members.window.max(Duration::from_secs_f64(age.value));
@@ -115,16 +122,19 @@ impl<'a> Workloads<'a> {
         }
     }
 
-    /// The windows to read, longest first. If there are too many, some workloads get the shortest.
+    /// Returns the windows to read, longest first, and gives each workload the longest of them that it covers.
+    ///
+    /// If there are too many, it keeps the longest ones and the shortest. With workloads of 14d, 7d, 3d, 1d, 6h and 30m,
+    /// it drops 6h, and that workload uses 30m.
     pub(super) fn settle_windows(&mut self) -> Vec<Duration> {
         let windows = self.serving.values().map(|members| members.window);
-        let windows: BTreeSet<_> = windows.filter(|it| !it.is_zero()).collect();
+        let windows: BTreeSet<_> = windows.filter(|window| !window.is_zero()).collect();
         let mut windows: Vec<_> = windows.into_iter().rev().collect();
         if windows.len() > MAX_WINDOWS {
             windows.drain(MAX_WINDOWS - 1..windows.len() - 1);
         }
         for members in self.serving.values_mut() {
-            let fitting = windows.iter().find(|it| **it <= members.window);
+            let fitting = windows.iter().find(|window| **window <= members.window);
             members.window = fitting.copied().unwrap_or_default();
         }
         windows
@@ -132,12 +142,15 @@ impl<'a> Workloads<'a> {
 
     /// `rates` are each pod's bytes within `window`, divided by all of it.
     pub(super) fn add(&mut self, window: Duration, rates: &'a ByPod<Flow>) {
-        for members in self.serving.values_mut().filter(|it| it.window == window) {
-            members
-                .serving
-                .values_mut()
-                .for_each(|it| it.average = None);
+        // For the workloads that use this window, its rates replace the recent ones.
+        for members in self.serving.values_mut() {
+            if members.window == window {
+                for pod in members.serving.values_mut() {
+                    pod.average = None;
+                }
+            }
         }
+
         let mut rest = Flow::default();
         for Entry {
             namespace,
@@ -148,7 +161,7 @@ impl<'a> Workloads<'a> {
             if self.on_host.contains(&(namespace, Workload::of(pod))) {
                 continue;
             }
-            let as_rest = Some(rate).filter(|it| !it.only_reads()).unwrap_or_default();
+            let as_rest = share_of_rest(rate);
             match self.serving.get_mut(&(namespace, Workload::of(pod))) {
                 Some(members) if members.others.contains(pod) => rest += as_rest,
                 Some(members) if members.window != window => {}
@@ -176,18 +189,37 @@ impl<'a> Workloads<'a> {
     }
 }
 
+/// What a pod that serves nothing adds to [`Workloads::rest`]. A pod that only reads, as from a bucket, adds nothing.
+fn share_of_rest(rate: Flow) -> Flow {
+    if rate.only_reads() {
+        Flow::default()
+    } else {
+        rate
+    }
+}
+
 impl Members<'_> {
     /// The pods inherit in proportion to their recent bytes, so the idle pods of a blue-green rollout get nothing. A pod
     /// that is too new to have a rate counts as an average one.
+    ///
+    /// Example: three pods have recent rates of 30, 10 and none. The mean is 20, so their weights are 1.5, 0.5 and 1. Of
+    /// 60 inherited bytes a second, they get 30, 10 and 20.
     #[expect(clippy::cast_precision_loss, reason = "it counts pods")]
     fn flows(&self) -> impl Iterator<Item = (PodId, Flow)> {
-        let recent = self.serving.values().filter_map(|it| it.recent);
+        let recent = self.serving.values().filter_map(|pod| pod.recent);
         let mean = recent.clone().map(Flow::both).sum::<f64>() / recent.count() as f64;
         self.serving.iter().filter_map(move |(name, pod)| {
-            let weight = pod.recent.filter(|_| mean > 0.0);
-            let weight = weight.map_or(1.0, |it| it.both() / mean);
+            let weight = match pod.recent {
+                Some(recent) if mean > 0.0 => recent.both() / mean,
+                _ => 1.0,
+            };
             let mut flow = self.inherited * (weight / self.serving.len() as f64);
-            flow += pod.average.or((flow.both() > 0.0).then(Flow::default))?;
+            match pod.average {
+                Some(average) => flow += average,
+                None if flow.both() > 0.0 => {}
+                // Nothing is known about this pod, which differs from a rate of zero.
+                None => return None,
+            }
             Some((PodId::of(name), flow))
         })
     }

@@ -47,6 +47,7 @@ pub(super) async fn read(
         .flows(&counters::recent(), time, &mut warnings)
         .await?;
     if recent.is_empty() {
+        // The counters exist, so perhaps all of them belong to pods on the host network.
         let query = format!("topk(1,{RECEIVED}{NODE_SERIES})");
         return Err(reader.why_empty(&query, Some(time)).await);
     }
@@ -55,14 +56,19 @@ pub(super) async fn read(
             &counters::ages(window),
             time,
             &mut warnings,
-            |age, _, it| *age = it,
+            |age, _, seconds| *age = seconds,
         )
         .await?;
     let mut workloads = Workloads::new(&recent, &ages, &ServingPods::of(cluster));
-    let (mut averages, mut longer) = (Vec::new(), None);
+
+    // The longest window comes first. Each later query leaves out the pods that ran at the start of the one before.
+    let mut averages = Vec::new();
+    let mut longer = None;
     for window in workloads.settle_windows() {
-        let query = counters::average(window, longer.replace(window));
-        averages.push((window, reader.flows(&query, time, &mut warnings).await?));
+        let query = counters::average(window, longer);
+        let rates = reader.flows(&query, time, &mut warnings).await?;
+        averages.push((window, rates));
+        longer = Some(window);
     }
     for (window, rates) in &averages {
         workloads.add(*window, rates);
@@ -89,20 +95,22 @@ struct Survey {
 impl Survey {
     fn add(&mut self, labels: &Labels<'_>, time: f64) {
         self.time = self.time.max(time);
-        for name in CLUSTER_LABELS
-            .into_iter()
-            .filter(|name| !labels.get(name).is_empty())
-        {
-            self.clusters
-                .entry(name)
-                .or_default()
-                .insert(labels.get(name).into());
+        for name in CLUSTER_LABELS {
+            let cluster = labels.get(name);
+            if !cluster.is_empty() {
+                self.clusters
+                    .entry(name)
+                    .or_default()
+                    .insert(cluster.into());
+            }
         }
         let is_renamed = |name: &&str| {
             let original = labels.get(&format!("exported_{name}"));
             !original.is_empty() && original != labels.get(name)
         };
-        self.renamed = self.renamed.or(POD_LABELS.into_iter().find(is_renamed));
+        if self.renamed.is_none() {
+            self.renamed = POD_LABELS.into_iter().find(is_renamed);
+        }
     }
 
     fn several_clusters(&self) -> Option<SourceError> {
@@ -162,7 +170,7 @@ impl Reader<'_> {
 
     /// Without current samples, uses the last ones within the window. Without those, finds out why.
     async fn survey_of_the_past(&self) -> Result<(Survey, Vec<SourceError>), SourceError> {
-        // An instant query sees a sample for five minutes.
+        // An instant query sees a sample for five minutes, so steps of four minutes miss none.
         let window = range(self.window);
         let query = self.query(&format!(
             "max_over_time(max(timestamp({RECEIVED}{POD_SERIES}))[{window}:4m])"
@@ -185,13 +193,16 @@ impl Reader<'_> {
             ));
             return Ok((survey, warnings));
         }
+
+        // Any series but that of the root cgroup shows whether the pods have only other interfaces.
         let query = format!(r#"topk(1,{RECEIVED}{{id!="/",$matchers}})"#);
         Err(self.why_empty(&query, None).await)
     }
 
-    /// `excluded` finds a series that does not count.
+    /// Explains an empty answer. `excluded` is a query for a series that zonewise leaves out because of its interface.
     async fn why_empty(&self, excluded: &str, time: Option<f64>) -> SourceError {
-        let (query, mut problem) = (self.query(excluded), Problem::Empty);
+        let query = self.query(excluded);
+        let mut problem = Problem::Empty;
         let note = |labels: &Labels<'_>, _| {
             problem = Problem::Interface(labels.get("interface").into());
         };
@@ -199,9 +210,10 @@ impl Reader<'_> {
             .prometheus
             .query_at(&query, time, &POD_LABELS, note)
             .await;
-        found
-            .err()
-            .unwrap_or_else(|| self.prometheus.explain(&problem, &query))
+        match found {
+            Ok(_) => self.prometheus.explain(&problem, &query),
+            Err(error) => error,
+        }
     }
 
     /// The pods that have a rate in both directions.
@@ -211,8 +223,12 @@ impl Reader<'_> {
         time: f64,
         warnings: &mut Vec<SourceError>,
     ) -> Result<ByPod<Flow>, SourceError> {
-        let set = |ways: &mut [Option<f64>; 2], labels: &Labels<'_>, rate| {
-            ways[usize::from(labels.get(WAY) != IN)] = Some(rate);
+        let set = |[received, sent]: &mut [Option<f64>; 2], labels: &Labels<'_>, rate| {
+            if labels.get(WAY) == IN {
+                *received = Some(rate);
+            } else {
+                *sent = Some(rate);
+            }
         };
         let mut flows = ByPod::new();
         for (namespace, pods) in self.by_pod(template, time, warnings, set).await? {
@@ -233,14 +249,12 @@ impl Reader<'_> {
         warnings: &mut Vec<SourceError>,
         set: fn(&mut T, &Labels<'_>, f64),
     ) -> Result<ByPod<T>, SourceError> {
-        let (query, mut pods) = (self.query(template), ByPod::<T>::new());
+        let query = self.query(template);
+        let mut pods = ByPod::<T>::new();
         let add = |labels: &Labels<'_>, value| {
             let namespace = pods.entry(labels.get("namespace").into()).or_default();
-            set(
-                namespace.entry(labels.get("pod").into()).or_default(),
-                labels,
-                value,
-            );
+            let pod = namespace.entry(labels.get("pod").into()).or_default();
+            set(pod, labels, value);
         };
         let found = self
             .prometheus

@@ -34,7 +34,10 @@ const BY_INTERFACE: &str = "by(namespace,pod,interface)";
 /// `deriv` uses only the time between the samples. `rate` would also divide by the time before the first and after the last.
 pub(super) fn recent() -> String {
     without_host_network(&both_directions(|series| {
+        // `deriv` is wrong across a reset of the counter. `irate` then gives the rate of the last two samples.
         let slope = format!("deriv({series}[30m])>=0 unless resets({series}[30m])>0");
+
+        // `and` keeps only the series that still exist.
         format!("max {BY_INTERFACE}(({slope} or irate({series}[30m])) and {series})")
     }))
 }
@@ -42,9 +45,11 @@ pub(super) fn recent() -> String {
 /// For each pod, the seconds of the longest window at whose start it ran. Zero for a younger pod that runs.
 pub(super) fn ages(window: Duration) -> String {
     let shorter = SHORTER_WINDOWS.into_iter().map(Duration::from_mins);
-    let windows = std::iter::once(window).chain(shorter.filter(|it| *it < window));
+    let windows = std::iter::once(window).chain(shorter.filter(|shorter| *shorter < window));
+
+    // `group` gives 1 for each pod. `or` keeps a pod's first value, so the longest window wins.
     let group = |series: &str, age| format!("group by(namespace,pod)({series})*{age}");
-    let ages = windows.map(|it| group(&at_start_of(it), it.as_secs()));
+    let ages = windows.map(|window| group(&at_start_of(window), window.as_secs()));
     let mut ages: Vec<String> = ages.collect();
     ages.push(group(&format!("{RECEIVED}{POD_SERIES}"), 0));
     without_host_network(&ages.join(" or "))
@@ -57,15 +62,14 @@ pub(super) fn ages(window: Duration) -> String {
 ///
 /// It avoids `rate`, which on VictoriaMetrics divides by the time between the first and the last sample.
 pub(super) fn average(window: Duration, longer: Option<Duration>) -> String {
-    let (seconds, window) = (window.as_secs(), range(window));
+    let seconds = window.as_secs();
+    let window = range(window);
     let rates = both_directions(|series| {
-        let (start, rate) = (
-            format!("{series} offset {window}"),
-            format!("(increase({series}[{window}])/{seconds})"),
-        );
-        let seconds = format!("timestamp({series})-timestamp({start})>0");
+        let start = format!("{series} offset {window}");
+        let rate = format!("(increase({series}[{window}])/{seconds})");
+        let elapsed = format!("timestamp({series})-timestamp({start})>0");
         let spanning =
-            format!("({series}-{start})/({seconds})>=0 unless resets({series}[{window}])>0");
+            format!("({series}-{start})/({elapsed})>=0 unless resets({series}[{window}])>0");
         let in_turn = format!("sum {BY_INTERFACE}({rate})/count {BY_INTERFACE}({series})");
         format!("max {BY_INTERFACE}({spanning}) or max {BY_INTERFACE}({in_turn} or {rate})")
     });
@@ -89,7 +93,8 @@ fn both_directions(of_interfaces: impl Fn(&str) -> String) -> String {
     sums.join(" or ")
 }
 
-/// Many stores drop the interfaces that give a node away. The series of kube-state-metrics still do.
+/// Leaves out the pods on the host network. Many stores drop the interfaces of [`NODE_SERIES`], so this also asks
+/// kube-state-metrics.
 fn without_host_network(pods: &str) -> String {
     const ON_HOST: &str = r#"kube_pod_info{host_network="true",$matchers}"#;
     let unless = "unless on(namespace,pod)";

@@ -64,10 +64,11 @@ impl LastAnswer {
     fn time_of(&mut self, mut values: Vec<u64>, now: Timestamp) -> Timestamp {
         let is_repeated = values
             .iter()
-            .all(|it| self.values.binary_search(it).is_ok());
+            .all(|value| self.values.binary_search(value).is_ok());
         if !is_repeated || now.duration_since(self.read_at).abs() >= REPEATS_FOR {
             values.sort_unstable();
-            (self.values, self.read_at) = (values, now);
+            self.values = values;
+            self.read_at = now;
         }
         self.read_at
     }
@@ -94,10 +95,12 @@ impl LoadQuery {
 
     /// A pod whose value is absent, negative or not finite has no sample. It does not count as idle.
     async fn read_all(&self) -> Result<SamplesByNamespace, SourceError> {
-        let (now, mut values) = (Timestamp::now(), Vec::new());
+        let now = Timestamp::now();
+        let mut values = Vec::new();
         let mut found: BTreeMap<Box<str>, Vec<(Box<str>, f64)>> = BTreeMap::new();
         let add = |labels: &Labels<'_>, load: f64| {
-            let (namespace, pod) = (labels.get("namespace"), labels.get("pod"));
+            let namespace = labels.get("namespace");
+            let pod = labels.get("pod");
             let mut hasher = DefaultHasher::new();
             (namespace, pod, load.to_bits()).hash(&mut hasher);
             values.push(hasher.finish());
@@ -109,11 +112,16 @@ impl LoadQuery {
         let required = ["namespace", "pod"];
         let mut is_partial = false;
         let on_loss = |series: Option<&Labels<'_>>| is_partial |= series.is_none();
-        let read = self.prometheus.query(&self.query, &required, add, on_loss);
-        // Without one store, a pod's sum can be too low, and its value does not show that. This warning comes first.
-        if let Some(partial) = read.await?.into_iter().next().filter(|_| is_partial) {
+        let warnings = self
+            .prometheus
+            .query(&self.query, &required, add, on_loss)
+            .await?;
+        // If a store did not answer, a pod's sum can be too low, and its value does not show that. The warning about the
+        // store is always the first.
+        if is_partial && let Some(partial) = warnings.into_iter().next() {
             return Err(partial);
         }
+
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         let to = last.time_of(values, now);
         let from = to.checked_sub(self.span).unwrap_or(Timestamp::MIN);
@@ -124,15 +132,17 @@ impl LoadQuery {
             to,
             revision: None,
         };
-        let samples = found.into_iter().map(|(namespace, all)| {
-            let mut all: Vec<Sample> = all.into_iter().map(sample).collect();
-            all.sort_unstable_by(|one, other| one.pod.cmp(&other.pod));
-            match all.windows(2).find(|two| two[0].pod == two[1].pod) {
-                Some(two) => Err(ambiguous(&namespace, &two[0].pod)),
-                None => Ok((namespace, Samples::new(all, IDLE))),
+
+        let mut by_namespace = SamplesByNamespace::new();
+        for (namespace, loads) in found {
+            let mut samples: Vec<Sample> = loads.into_iter().map(sample).collect();
+            samples.sort_unstable_by(|one, other| one.pod.cmp(&other.pod));
+            if let Some(pair) = samples.windows(2).find(|pair| pair[0].pod == pair[1].pod) {
+                return Err(ambiguous(&namespace, &pair[0].pod));
             }
-        });
-        samples.collect()
+            by_namespace.insert(namespace, Samples::new(samples, IDLE));
+        }
+        Ok(by_namespace)
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::query::literal_length;
 
-/// With their milliseconds. `ms` must precede `m`.
+/// PromQL's units, each with its length in milliseconds. The first match wins, so `ms` must precede `m`.
 const UNITS: [(&str, f64); 7] = [
     ("ms", 1.0),
     ("s", 1e3),
@@ -20,7 +20,9 @@ const UNITS: [(&str, f64); 7] = [
 /// The longest range, plus the longest offset, plus the range of each subquery. That is too much for subqueries side by
 /// side, which only slows learning.
 pub(super) fn of(query: &str) -> Duration {
-    let (mut range, mut offset, mut subqueries) = (0.0, 0.0, 0.0);
+    // Brackets hold a range, as in `[5m]`, or a subquery, as in `[5m:10s]`. `code` gets the text outside them.
+    let mut range = 0.0;
+    let mut subqueries = 0.0;
     let mut code = String::new();
     for part in without_strings_and_comments(query).split('[') {
         let (inside, after) = part.split_once(']').unwrap_or(("", part));
@@ -30,7 +32,9 @@ pub(super) fn of(query: &str) -> Duration {
         }
         code.extend([after, " "]);
     }
-    let words = code.split(|it: char| !it.is_alphanumeric() && !"_:.".contains(it));
+
+    let words = code.split(|c: char| !c.is_alphanumeric() && !"_:.".contains(c));
+    let mut offset = 0.0;
     let mut previous = "";
     for word in words.filter(|word| !word.is_empty()) {
         if previous.eq_ignore_ascii_case("offset") {
@@ -44,35 +48,47 @@ pub(super) fn of(query: &str) -> Duration {
 
 /// By convention, the name of a recording rule ends with its operations and their ranges: `pod:requests:rate5m`.
 fn in_rule_name(name: &str) -> f64 {
-    let operations = name
-        .rsplit_once(':')
-        .map_or("", |(_, last)| last)
-        .split('_');
-    let ranges = operations.map(|it| it.trim_start_matches(char::is_alphabetic));
-    // `p99` is no range.
-    let ranges = ranges.filter(|it| it.ends_with(char::is_alphabetic));
-    ranges.map(milliseconds).sum()
+    let Some((_, operations)) = name.rsplit_once(':') else {
+        return 0.0;
+    };
+    let mut total = 0.0;
+    for operation in operations.split('_') {
+        let range = operation.trim_start_matches(char::is_alphabetic);
+        // A range ends with a unit, so `p99` has none.
+        if range.ends_with(char::is_alphabetic) {
+            total += milliseconds(range);
+        }
+    }
+    total
 }
 
 /// Reads `1h30m`, or seconds without a unit. Anything else is 0.
 fn milliseconds(text: &str) -> f64 {
-    let (mut rest, mut total) = (text.trim(), 0.0);
+    let mut rest = text.trim();
+    let mut total = 0.0;
     while !rest.is_empty() {
-        let after = rest.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.');
-        let number = rest[..rest.len() - after.len()].parse::<f64>();
-        let mut units = UNITS.iter();
-        let unit = units.find_map(|(name, size)| Some((after.strip_prefix(name)?, *size)));
-        let unit = unit.or(after.is_empty().then_some(("", 1e3)));
-        let (Ok(number), Some((after, size))) = (number, unit) else {
+        let after_number = rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+        let Ok(number) = rest[..rest.len() - after_number.len()].parse::<f64>() else {
             return 0.0;
         };
-        (rest, total) = (after, total + number * size);
+        if after_number.is_empty() {
+            return total + number * 1e3;
+        }
+        let Some((unit, size)) = UNITS
+            .iter()
+            .find(|(unit, _)| after_number.starts_with(unit))
+        else {
+            return 0.0;
+        };
+        total += number * size;
+        rest = &after_number[unit.len()..];
     }
     total
 }
 
 fn without_strings_and_comments(query: &str) -> String {
-    let (mut code, mut rest) = (String::new(), query);
+    let mut code = String::new();
+    let mut rest = query;
     while let Some(start) = rest.find(['"', '\'', '`', '#']) {
         let (before, text) = rest.split_at(start);
         code.extend([before, " "]);

@@ -13,7 +13,7 @@ use crate::duration::HumanDuration;
 use crate::samples::source::{Cause, SourceError};
 use zonewise_core::words::{for_log, printable};
 
-/// A `String` without a name is the server's own text.
+/// In a tuple variant, a `String` is the server's own text. It may repeat a credential, so messages use [`Context::quote`].
 pub(super) enum Problem {
     File {
         flag: &'static str,
@@ -97,10 +97,12 @@ impl Context<'_> {
             Some(flag) => format!("let {flag} read fewer series or a shorter range"),
             None => "shorten --prometheus-window, select fewer pods with --prometheus-match".into(),
         };
+
+        // An answer is still of use if only some of its series are not.
         let severity = |count, total| if count < total { Partial } else { Failed };
         let (cause, message, remedy) = match problem {
             Problem::File { flag, path, source } => {
-                let path = path.as_ref().map(|it| format!(" {}", it.display()));
+                let path = path.as_ref().map(|path| format!(" {}", path.display()));
                 let message = format!("{flag}{} can't be used: {source}", path.unwrap_or_default());
                 (Failed, message, "correct the path or the file".into())
             }
@@ -253,21 +255,27 @@ impl Context<'_> {
                 "check the port and that the Service has ready pods, or use kubectl port-forward and pass a URL",
             ),
         };
-        let (address, error) = (self.prometheus.address(), self.quote(&error.to_string()));
+        let address = self.prometheus.address();
+        let error = self.quote(&error.to_string());
         let message =
             format!("Prometheus at {address} can't be reached through the API server: {error}");
         SourceError::new(cause, message, remedy)
     }
 
+    /// Makes the server's text safe for a message.
     fn quote(&self, text: &str) -> String {
-        let mut secrets: Vec<&String> = self.secrets.iter().filter(|it| !it.is_empty()).collect();
-        // One secret can be a part of another.
-        secrets.sort_by_key(|it| std::cmp::Reverse(it.len()));
-        for_log(
-            &secrets
-                .into_iter()
-                .fold(text.to_owned(), |text, it| redact(&text, it)),
-        )
+        let mut secrets: Vec<&String> = self
+            .secrets
+            .iter()
+            .filter(|secret| !secret.is_empty())
+            .collect();
+        // One secret can be a part of another, so the longest is replaced first.
+        secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+        let mut text = text.to_owned();
+        for secret in secrets {
+            text = redact(&text, secret);
+        }
+        for_log(&text)
     }
 
     fn after_colon(&self, text: &str) -> String {
@@ -283,9 +291,11 @@ fn redact(text: &str, secret: &str) -> String {
     if secret.len() >= 8 {
         return text.replace(secret, "***");
     }
-    let (mut redacted, mut end) = (String::new(), 0);
+    let mut redacted = String::new();
+    let mut end = 0;
     for (start, _) in text.match_indices(secret) {
-        let (before, after) = (&text[..start], &text[start + secret.len()..]);
+        let before = &text[..start];
+        let after = &text[start + secret.len()..];
         if !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric) {
             redacted = redacted + &text[end..start] + "***";
             end = start + secret.len();

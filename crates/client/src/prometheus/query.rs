@@ -47,12 +47,12 @@ impl Query {
         let mut parts = template.split(MATCHERS);
         let mut text = parts.next().unwrap_or_default().to_owned();
         for part in parts {
-            // PromQL allows a comma at the end of a selector, but nowhere else without a matcher before it.
-            let without_comma = part
-                .trim_start()
-                .strip_prefix(',')
-                .filter(|_| matchers.is_empty());
-            text = text + &matchers.0.join(",") + without_comma.unwrap_or(part);
+            text += &matchers.0.join(",");
+            // Without matchers, `{$matchers,a="b"}` must lose its comma. PromQL allows the one in `{a="b",}`.
+            match part.trim_start().strip_prefix(',') {
+                Some(after_comma) if matchers.is_empty() => text += after_comma,
+                _ => text += part,
+            }
         }
         Self {
             text,
@@ -82,7 +82,8 @@ impl Matchers {
         let in_braces = text
             .strip_prefix('{')
             .and_then(|rest| rest.strip_suffix('}'));
-        let (mut rest, mut matchers) = (in_braces.unwrap_or(text).trim(), Vec::new());
+        let mut rest = in_braces.unwrap_or(text).trim();
+        let mut matchers = Vec::new();
         while !rest.is_empty() {
             let (matcher, after) =
                 first_matcher(rest).ok_or_else(|| MatchersError::Invalid(rest.to_owned()))?;
@@ -93,7 +94,7 @@ impl Matchers {
     }
 
     pub fn join(all: &[Self]) -> Self {
-        Self(all.iter().flat_map(|it| it.0.clone()).collect())
+        Self(all.iter().flat_map(|matchers| matchers.0.clone()).collect())
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -103,20 +104,25 @@ impl Matchers {
 
 /// The matcher in PromQL, and the text after its comma.
 fn first_matcher(text: &str) -> Option<(String, &str)> {
-    let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
-    name.chars()
-        .next()
-        .filter(|first| !first.is_ascii_digit())?;
-    let mut operators = ["=~", "!~", "!=", "="].into_iter();
-    let (operator, rest) =
-        operators.find_map(|it| Some((it, rest.trim_start().strip_prefix(it)?)))?;
+    let name_length = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?;
+    let (name, rest) = text.split_at(name_length);
+    if name.is_empty() || name.starts_with(|c: char| c.is_ascii_digit()) {
+        return None;
+    }
+
+    // `=` comes last, because `=~` starts with it.
     let rest = rest.trim_start();
+    let operator = ["=~", "!~", "!=", "="]
+        .into_iter()
+        .find(|operator| rest.starts_with(operator))?;
+    let rest = rest[operator.len()..].trim_start();
+
     let (value, rest) = if rest.starts_with(['"', '\'']) {
         let (literal, rest) = rest.split_at(literal_length(rest)?);
         (literal.to_owned(), rest.trim_start())
     } else {
         let (value, rest) = rest.split_at(rest.find(',').unwrap_or(rest.len()));
-        // A further matcher that lacks its comma.
+        // In `a=b c=d`, the user forgot a comma. The value is not `b c=d`.
         let is_list = value
             .split_once(char::is_whitespace)
             .is_some_and(|(_, rest)| rest.contains('=') || rest.contains("!~"));
@@ -126,7 +132,12 @@ fn first_matcher(text: &str) -> Option<(String, &str)> {
         // Each JSON string is a PromQL string.
         (serde_json::to_string(value.trim_end()).ok()?, rest)
     };
-    let rest = rest.strip_prefix(',').or(rest.is_empty().then_some(rest))?;
+
+    let rest = if rest.is_empty() {
+        rest
+    } else {
+        rest.strip_prefix(',')?
+    };
     Some((format!("{name}{operator}{value}"), rest))
 }
 
@@ -138,7 +149,10 @@ pub(super) fn literal_length(text: &str) -> Option<usize> {
     loop {
         match chars.next()? {
             (_, '\n') if !is_raw => return None,
-            (_, '\\') if !is_raw => drop(chars.next()),
+            (_, '\\') if !is_raw => {
+                // An escaped quote does not end the literal.
+                chars.next();
+            }
             (at, c) if c == quote => return Some(at + 1),
             _ => {}
         }

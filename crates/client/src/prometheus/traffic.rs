@@ -58,6 +58,7 @@ impl TrafficSource {
             let rates = Rates::Pods(pods);
             return Ok(Reading { rates, warnings });
         };
+
         let mut services = BTreeMap::<Box<str>, ServiceRate>::new();
         let add = |labels: &Labels<'_>, rate: f64| {
             let service = services.entry(service_name(labels)).or_default();
@@ -67,15 +68,19 @@ impl TrafficSource {
                 zone => *service.by_client_zone.entry(zone.into()).or_default() += rate,
             }
         };
-        let (mut incomplete, mut is_partial) = (BTreeSet::new(), false);
-        let lost = |labels: Option<&Labels<'_>>| {
-            is_partial |= labels.is_none();
-            incomplete.extend(labels.map(service_name));
+        let mut incomplete = BTreeSet::new();
+        let mut is_partial = false;
+        let lost = |labels: Option<&Labels<'_>>| match labels {
+            Some(labels) => {
+                incomplete.insert(service_name(labels));
+            }
+            None => is_partial = true,
         };
         let warnings = self
             .prometheus
             .query(query, &["namespace", "service"], add, lost)
             .await?;
+
         // A zone whose series is lost would seem to have no clients.
         for (name, rate) in &mut services {
             if is_partial || incomplete.contains(name) {

@@ -10,7 +10,7 @@ const HASH: &str = "456789bcdf";
 /// The API server cuts the start of a generated name to this length.
 const MAX_PREFIX: usize = 58;
 
-/// Within a namespace.
+/// The owner of a pod, by its name within a namespace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Workload<'a> {
     /// `name-HASH-xxxxx`.
@@ -24,13 +24,17 @@ pub(super) enum Workload<'a> {
 
 impl<'a> Workload<'a> {
     pub(super) fn of(pod: &'a str) -> Self {
-        let numbered = || {
-            let (name, ordinal) = pod.rsplit_once('-')?;
-            let number: u16 = ordinal.parse().ok()?;
-            (number.to_string() == ordinal).then_some(Self::StatefulSet(name))
-        };
-        let workload = Self::generated(pod).or_else(numbered);
-        workload.unwrap_or(Self::Pod(pod))
+        if let Some(workload) = Self::generated(pod) {
+            return workload;
+        }
+        // An ordinal has no sign and no leading zero, so `web-01` is not of a StatefulSet.
+        if let Some((name, ordinal)) = pod.rsplit_once('-')
+            && let Ok(number) = ordinal.parse::<u16>()
+            && number.to_string() == ordinal
+        {
+            return Self::StatefulSet(name);
+        }
+        Self::Pod(pod)
     }
 
     /// Whether any pod stands for any other. Those of a StatefulSet may have roles, each with its own Service.
@@ -38,19 +42,26 @@ impl<'a> Workload<'a> {
         matches!(self, Self::Deployment(_) | Self::Generated(_))
     }
 
+    /// `None` unless the name ends with the API server's random suffix.
     fn generated(pod: &'a str) -> Option<Self> {
-        let is_of = |alphabet: &str, text: &str| text.chars().all(|it| alphabet.contains(it));
+        let is_of = |alphabet: &str, text: &str| text.chars().all(|c| alphabet.contains(c));
         let (prefix, random) = pod.split_at_checked(pod.len().checked_sub(RANDOM_LENGTH)?)?;
+        if !is_of(RANDOM, random) {
+            return None;
+        }
+
         let (owner, shortest_hash) = match prefix.strip_suffix('-') {
+            // The minimum keeps a short word, as in `web-db-x2k9p`, from counting as a hash.
             Some(owner) => (owner, 6),
+            // The API server has cut off the dash, and perhaps most of the hash.
             None if prefix.len() == MAX_PREFIX => (prefix, 1),
             None => return None,
         };
         let is_hash = |text: &str| (shortest_hash..=10).contains(&text.len()) && is_of(HASH, text);
-        is_of(RANDOM, random).then(|| match owner.rsplit_once('-') {
-            Some((name, hash)) if is_hash(hash) => Self::Deployment(name),
-            _ => Self::Generated(owner),
-        })
+        match owner.rsplit_once('-') {
+            Some((name, hash)) if is_hash(hash) => Some(Self::Deployment(name)),
+            _ => Some(Self::Generated(owner)),
+        }
     }
 }
 

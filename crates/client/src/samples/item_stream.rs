@@ -25,14 +25,22 @@ pub(super) async fn fold<T: DeserializeOwned, S: Send + 'static>(
     let parser = tokio::task::spawn_blocking(move || {
         parse(chunks, |item| add(&mut state, item)).map(|()| state)
     });
+
     let mut body = pin::pin!(body);
     loop {
         let chunk = body.fill_buf().await?.to_vec();
         body.consume_unpin(chunk.len());
-        if chunk.is_empty() || sender.send(chunk).await.is_err() {
+        if chunk.is_empty() {
+            break;
+        }
+        let sent = sender.send(chunk).await;
+        if sent.is_err() {
+            // The parser has stopped, and its result says why.
             break;
         }
     }
+
+    // The closed channel is the end of the input for the parser.
     drop(sender);
     let parsed = parser.await;
     parsed.unwrap_or_else(|error| resume_unwind(error.into_panic()))

@@ -74,6 +74,7 @@ impl MetricsApi {
         } else {
             (V1, V1_BETA_1)
         };
+
         let first_error = match self.request(first, namespace).await {
             Err(error) if matches!(error, ApiError::NotFound(_)) || is_unavailable(&error) => error,
             answer => return answer,
@@ -83,7 +84,11 @@ impl MetricsApi {
             Err(ApiError::NotFound(_)) => return Err(first_error),
             answer => answer?,
         };
-        *lock() = (second == V1_BETA_1).then(Instant::now);
+        *lock() = if has_fallen_back {
+            None
+        } else {
+            Some(Instant::now())
+        };
         Ok(answer)
     }
 
@@ -111,7 +116,7 @@ impl MetricsApi {
         let found = found.map_err(|error| unreadable(&error))?.by_namespace;
         Ok(found
             .into_iter()
-            .map(|(name, it)| (name, it.into()))
+            .map(|(namespace, usages)| (namespace, usages.into()))
             .collect())
     }
 }
@@ -155,8 +160,9 @@ impl Found {
                 "the list has more than {MAX_PODS} pods"
             )));
         }
-        let namespace = item.metadata().and_then(|it| it.namespace.text());
-        if let Some((namespace, sample)) = namespace.zip(pod_metrics::sample(&item))
+        if let Some(metadata) = item.metadata()
+            && let Some(namespace) = metadata.namespace.text()
+            && let Some(sample) = pod_metrics::sample(&item)
             && namespace.len().max(sample.pod.len()) <= MAX_NAME_BYTES
         {
             let usages = self.by_namespace.entry(namespace.into()).or_default();
@@ -178,7 +184,7 @@ impl Found {
 
 const SEE_API_SERVICE: &str = "check what serves the APIService of metrics.k8s.io";
 
-/// The API server answers so for an APIService whose backend is down.
+/// The API server answers with 503 for an APIService whose backend is down.
 fn is_unavailable(error: &ApiError) -> bool {
     matches!(
         error,

@@ -51,6 +51,8 @@ impl TrafficSummary {
             }
             (_, None) => "the replica has no bytes".into(),
         };
+
+        // Without a problem, there is no warning.
         Some(format!("{what}: {}", self.problem.as_ref()?))
     }
 }

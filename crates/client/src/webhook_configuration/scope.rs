@@ -96,6 +96,8 @@ pub fn selects(selector: Option<&LabelSelector>, labels: &impl LabelSet) -> Opti
             _ => None,
         }
     });
+
+    // One requirement that fails decides the result, even if others are unknown.
     let mut is_known = true;
     for holds in equal.chain(expressions) {
         match holds {
@@ -104,7 +106,7 @@ pub fn selects(selector: Option<&LabelSelector>, labels: &impl LabelSet) -> Opti
             None => is_known = false,
         }
     }
-    is_known.then_some(true)
+    if is_known { Some(true) } else { None }
 }
 
 impl Scope {
@@ -161,9 +163,11 @@ pub fn excluded<'s>(
     if !are_narrow(scopes) {
         return HashSet::new();
     }
-    let out = slices.iter();
-    let out = out.filter(|slice| is_excluded(scopes, cluster, service, slice));
-    out.map(|slice| &*slice.name).collect()
+    slices
+        .iter()
+        .filter(|slice| is_excluded(scopes, cluster, service, slice))
+        .map(|slice| &*slice.name)
+        .collect()
 }
 
 /// Whether there are scopes, and all certainly exclude the slice. `service` is `namespace/name`. If the Namespace is not
@@ -183,7 +187,7 @@ pub fn is_excluded(
     !scopes.is_empty()
         && scopes
             .iter()
-            .all(|it| it.excludes(&slice.labels, &namespace))
+            .all(|scope| scope.excludes(&slice.labels, &namespace))
 }
 
 #[cfg(test)]
