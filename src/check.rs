@@ -86,10 +86,13 @@ pub(crate) async fn run(
     rules: impl AsyncFn(Option<&Scope>) -> Rules,
     waiting: impl Fn(&str),
 ) -> Result<Vec<NamedFinding>, VersionError> {
-    let (client, installation) = (&connected.client, &options.installation);
-    let (namespace, deadline) = (&installation.namespace, Instant::now() + options.wait);
+    let client = &connected.client;
+    let installation = &options.installation;
+    let deadline = Instant::now() + options.wait;
     let essentials = Essentials::wait(connected, &options, deadline, &waiting).await?;
     let mut checks = essentials.checks;
+
+    // Of the remaining checks, only that of the nodes can fail, so only it is repeated.
     let mut reported = String::new();
     let (cluster, replicas) = loop {
         let rules = async || rules(essentials.scope.as_ref()).await;
@@ -105,7 +108,10 @@ pub(crate) async fn run(
         }
         tokio::time::sleep(left.min(LIST_PAUSE)).await;
     };
-    checks.extend((!options.pre).then_some(("replicas", replicas)));
+
+    if !options.pre {
+        checks.push(("replicas", replicas));
+    }
     checks.push(("nodes", cluster.nodes(!options.pre)));
     if options.pre {
         checks.push(("existing-opt-ins", cluster.already_opted_in()));
@@ -113,22 +119,29 @@ pub(crate) async fn run(
         let [services, drift] = cluster.services_and_drift(essentials.scope.is_some());
         checks.extend([("services", services), ("drift", drift)]);
         checks.push(("rewrites", cluster.rewrites()));
-        checks.extend(cluster.load.clone().map(|finding| ("load", finding)));
-        let isolation = isolation::check(&cluster.capacity);
-        checks.extend(isolation.map(|finding| ("isolation", finding)));
+        if let Some(load) = &cluster.load {
+            checks.push(("load", load.clone()));
+        }
+        if let Some(isolation) = isolation::check(&cluster.capacity) {
+            checks.push(("isolation", isolation));
+        }
     }
+
     let groups = ApiGroups::read(client).await;
     let opt_ins = OptIns::new(client, cluster.opted_in());
     let skew = versions::check(essentials.version, &cluster.kubelets, &opt_ins).await;
     let ignored = &cluster.ignored_slice_managers;
     let data_plane = data_plane::check(client, &groups, &opt_ins, ignored).await;
     checks.extend([("versions", skew), ("data-plane", data_plane)]);
-    let proxies = proxies::check(client, &groups, &opt_ins, &cluster.capacity).await;
-    checks.extend(proxies.map(|finding| ("proxies", finding)));
+    if let Some(proxies) = proxies::check(client, &groups, &opt_ins, &cluster.capacity).await {
+        checks.push(("proxies", proxies));
+    }
+
     if !options.pre {
-        let openshift = openshift::check(client, &groups, installation).await;
-        checks.extend(openshift.map(|finding| ("openshift", finding)));
-        let lease = lease::check(client, namespace, &options.lease_name).await;
+        if let Some(openshift) = openshift::check(client, &groups, installation).await {
+            checks.push(("openshift", openshift));
+        }
+        let lease = lease::check(client, &installation.namespace, &options.lease_name).await;
         checks.push(("lease", lease));
     }
     Ok(checks)
@@ -148,6 +161,7 @@ async fn decisions(
             Err(why) => Some(why),
         }
     };
+
     let rules = rules().await;
     let source = format!("the next four checks use {}", rules.origin);
     let finding = match unanswered {
@@ -192,7 +206,10 @@ impl Essentials {
                 Err(unreachable) => Some(format!("api-server: {unreachable}")),
             };
             let left = deadline.saturating_duration_since(Instant::now());
-            let Some(problem) = problem.filter(|_| !left.is_zero()) else {
+            if left.is_zero() {
+                return result;
+            }
+            let Some(problem) = problem else {
                 return result;
             };
             if problem != reported {
@@ -205,9 +222,12 @@ impl Essentials {
 
     async fn check(connected: &ApiConnection, options: &Options) -> Result<Self, VersionError> {
         let namespace = &options.namespace;
-        let (client, server) = (&connected.client, &connected.server);
+        let client = &connected.client;
         let version = connected.server_version().await?;
-        let mut checks = vec![("api-server", versions::api_server(&version, server))];
+        let mut checks = vec![(
+            "api-server",
+            versions::api_server(&version, &connected.server),
+        )];
         let mut scope = None;
         if options.pre {
             checks.push(("permissions", pre::permissions(client, namespace).await));
@@ -236,13 +256,15 @@ async fn webhook(
     ours: &OwnWebhook,
     all: Result<Vec<WebhookConfiguration>, ApiError>,
 ) -> Vec<NamedFinding> {
-    let (webhook, now) = (ours.webhook(), OffsetDateTime::now_utc());
+    let webhook = ours.webhook();
+    let now = OffsetDateTime::now_utc();
     let mut handshakes = Handshakes::default();
     let target = Target(webhook);
     let (service, has_endpoints) = target.check(client).await;
     let bundle = CaBundle::of(webhook, now);
     let outcome = probe::send(client, namespace, webhook).await;
     let served = TlsCheck::check(&mut handshakes, &bundle, webhook, now).await;
+
     let clues = Clues {
         webhook,
         namespace_labels: labels_of(client, namespace).await,
@@ -255,12 +277,13 @@ async fn webhook(
         },
     };
     let probe = outcome.finding(namespace, &clues);
+
     let validating = configuration::list(client, Kind::Validating).await;
     let validating = configuration::validating(&validating, &mut handshakes, now).await;
-    let others = all.map_or_else(
-        |error| not_checked(&error, "list mutatingwebhookconfigurations"),
-        |all| configuration::others(&all, ours),
-    );
+    let others = match all {
+        Ok(all) => configuration::others(&all, ours),
+        Err(error) => not_checked(&error, "list mutatingwebhookconfigurations"),
+    };
     vec![
         ("webhook-configuration", ours.finding()),
         ("webhook-rules", configuration::rules(webhook)),

@@ -110,6 +110,7 @@ impl Installation {
                 other => others.push(other.map(|_| pod)),
             }
         }
+        // Replicas that answered come first. The list is not empty, because `ready` returns at least one.
         others.sort_by_key(Result::is_err);
         others.swap_remove(0)
     }
@@ -122,8 +123,10 @@ impl Installation {
         let pods = self.ready(client).await?;
         let identities = join_all(pods.iter().map(ReplicaPod::identity)).await;
         let mut all: Vec<_> = pods.into_iter().zip(identities).collect();
-        all.sort_by_key(|(_, identity)| {
-            std::cmp::Reverse(identity.as_ref().ok().map(|it| it.leader))
+        all.sort_by_key(|(_, identity)| match identity {
+            Ok(identity) if identity.leader => 0,
+            Ok(_) => 1,
+            Err(_) => 2,
         });
         Ok(all)
     }
@@ -158,6 +161,8 @@ impl Installation {
         } = self.clone();
         let api: Api<Pod> = Api::namespaced(client.clone(), &namespace);
         let pods = self.pods(client).await?;
+
+        // Helm sets this label to the name of the release, so each value is one installation.
         let releases: BTreeSet<_> = pods
             .iter()
             .map(|pod| pod.labels().get(INSTANCE_LABEL))
@@ -196,9 +201,12 @@ pub(crate) fn container(pod: &Pod) -> Option<&Container> {
     container_of(pod.spec.as_ref()?)
 }
 
+/// A sidecar may come first, so the name that the chart gives the container wins.
 fn container_of(spec: &PodSpec) -> Option<&Container> {
     let containers = &spec.containers;
-    let named = containers.iter().find(|it| it.name == "zonewise");
+    let named = containers
+        .iter()
+        .find(|container| container.name == "zonewise");
     named.or(containers.first())
 }
 
@@ -214,12 +222,17 @@ pub(crate) struct ReplicaPod {
 impl ReplicaPod {
     fn if_ready(api: &Api<Pod>, pod: &Pod) -> Option<Self> {
         let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
-        let is_ready = conditions.any(|it| it.type_ == "Ready" && it.status == "True");
+        let is_ready =
+            conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True");
+        if !is_ready || pod.metadata.deletion_timestamp.is_some() {
+            return None;
+        }
+
         let container = container(pod)?;
         let mut ports = container.ports.iter().flatten();
         let port = ports.find(|port| port.name.as_deref() == Some("status"));
         let port = port.and_then(|port| port.container_port.try_into().ok());
-        (is_ready && pod.metadata.deletion_timestamp.is_none()).then(|| Self {
+        Some(Self {
             name: pod.name_any(),
             image: container.image.clone().unwrap_or_default(),
             status_port: port.unwrap_or(DEFAULT_ADDRESS.port()),
@@ -238,9 +251,12 @@ impl ReplicaPod {
     /// Gets a path and parses the body. Any status other than 2xx is an error.
     pub(crate) async fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, ReplicaError> {
         let response = self.get(path).await?;
-        let (status, body) = (response.status(), response.body());
-        let path = path.split_once('?').map_or(path, |(path, _)| path);
-        let (pod, path) = (self.name.clone(), path.to_owned());
+        let status = response.status();
+        let body = response.body();
+
+        // Messages leave out the query.
+        let path = path.split('?').next().unwrap_or_default().to_owned();
+        let pod = self.name.clone();
         if !status.is_success() {
             let error: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
             let text = words::for_log(error["error"].as_str().unwrap_or("no message"));
@@ -256,12 +272,15 @@ impl ReplicaPod {
 
     /// Gets a path, which may have a query, through a new port-forward. Returns a response of any status.
     pub(crate) async fn get(&self, path: &str) -> Result<Response<Bytes>, ReplicaError> {
-        let (name, port) = (&self.name, self.status_port);
+        let name = &self.name;
+        let port = self.status_port;
         let opened = call_within(CONNECT_TIMEOUT, self.api.portforward(name, &[port])).await;
         let mut forward =
             opened.map_err(|error| refused(format!("port-forward to pod {name}"), error))?;
         let channels = forward.take_stream(port).zip(forward.take_error(port));
         let (stream, kubelet_error) = channels.expect("this port is forwarded");
+
+        // If the kubelet can't reach the port, the exchange fails too. The kubelet's error says why, so it goes first.
         let source = tokio::select! {
             biased;
             Some(error) = kubelet_error => words::for_log(&error).into(),

@@ -14,6 +14,6 @@ impl ApiGroups {
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
-        self.0.iter().any(|it| it == name)
+        self.0.iter().any(|group| group == name)
     }
 }

@@ -49,18 +49,20 @@ impl ClusterState {
         installation: &Installation,
     ) -> Result<(Self, Finding), ReplicaError> {
         let replica = LiveReplica::find(installation, client).await?;
-        let (pod, mode) = (&replica.pod.name, replica.summary.mode);
-        let answers = ok(format!(
+        let pod = &replica.pod.name;
+        let mode = replica.summary.mode;
+        let mut finding = ok(format!(
             "pod {pod} answers, so the next four checks use its settings (mode {mode:?})"
         ));
-        let warnings = replica
-            .warnings()
-            .into_iter()
-            .map(|(problem, advice)| warning(problem, advice));
+        for (problem, advice) in replica.warnings() {
+            finding = finding.and(warning(problem, advice));
+        }
+
         let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));
-        // A viewer may not list nodes. The check of versions then has none.
+        // The user may lack the permission to list nodes. The check of versions then has no kubelets to compare.
         let _ = loader::list(client, Resource::Nodes, None, add).await;
+
         let state = Self {
             rows: replica.services(&Filter::default(), Detail::Rows).await?,
             capacity: replica.summary.capacity,
@@ -75,20 +77,25 @@ impl ClusterState {
             others: Ok(()),
             kubelets,
         };
-        Ok((state, warnings.fold(answers, Finding::and)))
+        Ok((state, finding))
     }
 
     /// Lists nodes, namespaces, Services and slices. A failed list does not stop the others.
     pub(super) async fn read(client: &Client, rules: Rules) -> Self {
-        let (mut writer, mut kubelets) = (Writer::new(rules.store), BTreeSet::new());
+        let mut writer = Writer::new(rules.store);
+        let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));
         let nodes = loader::load(client, &mut writer, Resource::Nodes, None, add).await;
+
         let mut others = Ok(());
-        for resource in Resource::ALL
-            .into_iter()
-            .filter(|it| *it != Resource::Nodes)
-        {
-            others = others.and(loader::load(client, &mut writer, resource, None, |_| {}).await);
+        for resource in Resource::ALL {
+            if resource == Resource::Nodes {
+                continue;
+            }
+            let listed = loader::load(client, &mut writer, resource, None, |_| {}).await;
+            if others.is_ok() {
+                others = listed;
+            }
         }
         Self {
             nodes,
@@ -158,14 +165,14 @@ impl ClusterState {
                  explain -A prints",
             ),
         ];
-        let found = states.into_iter().filter(|(zones, ..)| !zones.is_empty());
-        let warnings = found.map(|(zones, state, advice)| {
-            warning(
-                format!("every node in {} is {state}", words::short_list(zones)),
-                advice,
-            )
-        });
-        warnings.fold(self.usable_capacity(is_installed), Finding::and)
+        let mut finding = self.usable_capacity(is_installed);
+        for (zones, state, advice) in states {
+            if !zones.is_empty() {
+                let message = format!("every node in {} is {state}", words::short_list(zones));
+                finding = finding.and(warning(message, advice));
+            }
+        }
+        finding
     }
 
     /// The opted-in Services that nodes without a zone or CPU keep from their hints. Empty if the cluster has only one
@@ -173,15 +180,18 @@ impl ClusterState {
     fn blocked_by_nodes(&self) -> Vec<String> {
         let capacity = &self.capacity;
         let has_one_zone = match capacity.zones.len() {
+            // Two nodes without a label may be in different zones.
             0 => capacity.insufficient_nodes.len() < 2,
             // A node that lacks only its CPU may be the first of another zone.
             1 => (capacity.insufficient_nodes.iter())
                 .all(|node| node.missing.contains(&"zone".into())),
             _ => false,
         };
+        if has_one_zone {
+            return Vec::new();
+        }
         self.names(|row| {
-            !has_one_zone
-                && is_managed(row)
+            is_managed(row)
                 && row.category == Category::Stripped
                 && row.reason_name() == Some(ReasonName::InsufficientNodeInfo)
         })
@@ -224,6 +234,7 @@ impl ClusterState {
             };
             return warning(message, advice);
         }
+
         let zones = capacity.zones.iter().map(|zone| {
             let share = words::share(Some(zone.share));
             let nodes = words::count(zone.nodes as usize, "node");
@@ -244,7 +255,9 @@ impl ClusterState {
     }
 
     fn unreadable(&self) -> Option<Finding> {
-        let error = self.nodes.as_ref().and(self.others.as_ref()).err()?;
+        let ((Err(error), _) | (_, Err(error))) = (&self.nodes, &self.others) else {
+            return None;
+        };
         let needs = "list nodes, namespaces, services and endpointslices in the whole cluster";
         Some(not_checked(error, needs))
     }
@@ -303,10 +316,12 @@ impl ClusterState {
         let with_reason =
             |rows: &[ServiceRow]| Some(format!("{} ({})", rows[0].key(), no_hints_reason(rows)?));
         let without: Vec<_> = self.having(is_managed).filter_map(with_reason).collect();
+
         let all = words::count(active, "Service");
         let mut parts = vec![format!("{opted_in} of {all} opted in")];
         if !without.is_empty() {
-            let (number, names) = (without.len(), words::short_list(&without));
+            let number = without.len();
+            let names = words::short_list(&without);
             parts.push(format!(
                 "{number} without hints, see zonewise explain: {names}"
             ));
@@ -341,8 +356,10 @@ impl ClusterState {
     }
 
     pub(super) fn rewrites(&self) -> Finding {
-        let unreadable = self.unreadable();
-        unreadable.unwrap_or_else(|| super::rewrites::check(self.rewrites))
+        if let Some(unreadable) = self.unreadable() {
+            return unreadable;
+        }
+        super::rewrites::check(self.rewrites)
     }
 
     fn drift(&self) -> Finding {
@@ -360,6 +377,7 @@ impl ClusterState {
     }
 }
 
+/// Whether zonewise decides the hints of this Service.
 fn is_managed(row: &ServiceRow) -> bool {
     row.mode == Mode::Active && row.opt_in.is_some()
 }
@@ -376,6 +394,7 @@ fn no_hints_reason(rows: &[ServiceRow]) -> Option<String> {
     Some(each.collect::<Vec<_>>().join(", "))
 }
 
+/// Parses only the version, because a whole Node is large.
 fn kubelet(node: &Listed) -> Option<Version> {
     #[derive(Default, Deserialize)]
     struct Node {
@@ -477,8 +496,10 @@ mod tests {
 
     #[test]
     fn service_counts_use_singular_and_plural() {
-        let (web, api) = (service("web", "Auto"), service("api", "Auto"));
-        let (good, few) = (slice("web", "IPv4", 2), slice("api", "IPv4", 1));
+        let web = service("web", "Auto");
+        let api = service("api", "Auto");
+        let good = slice("web", "IPv4", 2);
+        let few = slice("api", "IPv4", 1);
         let other = service("other", "Disabled");
         assert_eq!(check(from_ref(&other), &[]), "0 of 1 Service opted in");
         assert_eq!(

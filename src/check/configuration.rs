@@ -32,11 +32,13 @@ impl OwnWebhook {
     /// Selects the webhook that most likely belongs to zonewise.
     fn of(configuration: WebhookConfiguration) -> Result<Self, Finding> {
         let webhooks = configuration.webhooks.iter();
-        let likelihood = |w: &Webhook| (covers_slices(w), w.name.ends_with(DOMAIN));
+        let likelihood =
+            |webhook: &Webhook| (covers_slices(webhook), webhook.name.ends_with(DOMAIN));
+        // On a tie, `max_by_key` returns the last element. In reverse order, that is the first webhook.
         let likeliest = webhooks
             .enumerate()
             .rev()
-            .max_by_key(|(_, w)| likelihood(w));
+            .max_by_key(|(_, webhook)| likelihood(webhook));
         let Some((index, _)) = likeliest else {
             let message = format!("{} has no webhooks", configuration.name());
             return Err(failure(message, REAPPLY_ADVICE));
@@ -52,7 +54,8 @@ impl OwnWebhook {
     }
 
     pub(super) fn finding(&self) -> Finding {
-        let (name, webhook) = (self.configuration.name(), &self.webhook().name);
+        let name = self.configuration.name();
+        let webhook = &self.webhook().name;
         ok(format!("{name} has the webhook {webhook}"))
     }
 }
@@ -98,9 +101,7 @@ pub(super) async fn find(
 }
 
 fn pick(all: &[WebhookConfiguration], name: Option<&str>) -> Result<WebhookConfiguration, Finding> {
-    let is_candidate =
-        |one: &&WebhookConfiguration| one.webhooks.iter().any(|w| w.name.ends_with(DOMAIN));
-    let candidates: Vec<&WebhookConfiguration> = all.iter().filter(is_candidate).collect();
+    let candidates: Vec<_> = all.iter().filter(|one| has_zonewise_webhook(one)).collect();
     let names: Vec<&str> = candidates.iter().map(|one| one.name()).collect();
     if let Some(name) = name {
         let found = all.iter().find(|one| one.name() == name);
@@ -118,6 +119,12 @@ fn pick(all: &[WebhookConfiguration], name: Option<&str>) -> Result<WebhookConfi
              separate them with namespace selectors",
         )),
     }
+}
+
+/// Whether a webhook of the configuration is named `*.zonewise.dev`.
+pub(super) fn has_zonewise_webhook(configuration: &WebhookConfiguration) -> bool {
+    let mut webhooks = configuration.webhooks.iter();
+    webhooks.any(|webhook| webhook.name.ends_with(DOMAIN))
 }
 
 fn missing(name: &str, others: &[&str]) -> Finding {
@@ -165,15 +172,19 @@ pub(super) fn selectors(webhook: &Webhook) -> Vec<String> {
         ("namespaces", &scope.namespace_selector),
         ("slices", &scope.object_selector),
     ];
-    let narrow = selectors.into_iter().filter_map(|(what, selector)| {
-        let selector = selector
-            .clone()
-            .filter(|s| *s != LabelSelector::default())?;
-        let selector = Selector::try_from(selector);
-        let text = selector.map_or_else(|error| error.to_string(), |s| s.to_string());
-        Some(format!("{what} with {text}"))
-    });
-    narrow.collect()
+    let mut texts = Vec::new();
+    for (what, selector) in selectors {
+        if let Some(selector) = selector
+            && *selector != LabelSelector::default()
+        {
+            let text = match Selector::try_from(selector.clone()) {
+                Ok(selector) => selector.to_string(),
+                Err(error) => error.to_string(),
+            };
+            texts.push(format!("{what} with {text}"));
+        }
+    }
+    texts
 }
 
 /// Checks that the rules cover writes of slices, and nothing else.
@@ -199,6 +210,8 @@ pub(super) fn rules(webhook: &Webhook) -> Finding {
 /// Checks that an unavailable or slow webhook can't block writes.
 pub(super) fn failure_policy(webhook: &Webhook) -> Finding {
     let name = &webhook.name;
+
+    // An unset policy or timeout has Kubernetes' default: `Fail`, and 10 seconds.
     let policy = webhook.failure_policy.as_deref().unwrap_or("Fail");
     if policy != "Ignore" {
         return failure(
@@ -254,7 +267,8 @@ pub(super) fn others(all: &[WebhookConfiguration], ours: &OwnWebhook) -> Finding
     let mine = (ours.configuration.name(), ours.index);
     let is_reinvoked =
         |webhook: &Webhook| webhook.reinvocation_policy.as_deref() == Some("IfNeeded");
-    let (mut before, mut after) = (Vec::new(), Vec::new());
+    let mut before = Vec::new();
+    let mut after = Vec::new();
     for configuration in all {
         let name = configuration.name();
         for (index, webhook) in configuration.webhooks.iter().enumerate() {
@@ -267,6 +281,8 @@ pub(super) fn others(all: &[WebhookConfiguration], ours: &OwnWebhook) -> Finding
             list.push(format!("{} of {name}", webhook.name));
         }
     }
+
+    // With `IfNeeded`, the API server calls zonewise again if a later webhook changes the slice.
     if !after.is_empty() && !is_reinvoked(ours.webhook()) {
         return warning(
             format!(
@@ -299,11 +315,13 @@ pub(super) async fn validating(
     };
     let webhooks = all.iter().flat_map(|one| &one.webhooks);
     let mut findings = Vec::new();
-    for webhook in webhooks.filter(|w| w.name.ends_with(DOMAIN)) {
+    for webhook in webhooks.filter(|webhook| webhook.name.ends_with(DOMAIN)) {
         let bundle = CaBundle::of(webhook, now);
         let served = TlsCheck::check(handshakes, &bundle, webhook, now).await;
         let mut results = vec![served.finding(false), bundle.finding];
-        if let Some(path) = webhook.path().filter(|path| path != VALIDATE_PATH) {
+        if let Some(path) = webhook.path()
+            && path != VALIDATE_PATH
+        {
             let message = format!("the path {path} does not validate reviews");
             results.push(failure(
                 message,

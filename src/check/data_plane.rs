@@ -54,8 +54,11 @@ async fn by_daemon_sets(
     ignored_managers: &[String],
 ) -> Finding {
     // The prefix also matches kube-proxy-ds and kube-proxy-windows.
-    let has_kube_proxy = agents.iter().any(|it| it.name.starts_with("kube-proxy"));
+    let has_kube_proxy = agents
+        .iter()
+        .any(|agent| agent.name.starts_with("kube-proxy"));
     let finding = match replacement(client, agents, has_kube_proxy, opt_ins).await {
+        // The warning about ignored slices concerns only kube-proxy.
         Some(finding) if !has_kube_proxy => return finding,
         Some(finding) => finding,
         None if has_kube_proxy => ok("kube-proxy, which follows zone hints"),
@@ -66,9 +69,10 @@ async fn by_daemon_sets(
             ),
         ),
     };
-    ignored_slices(ignored_managers)
-        .into_iter()
-        .fold(finding, Finding::and)
+    if ignored_managers.is_empty() {
+        return finding;
+    }
+    finding.and(ignored_slices(ignored_managers))
 }
 
 /// Checks kube-proxy's replacement, such as Cilium. It serves ClusterIPs for pods even if kube-proxy also runs.
@@ -78,7 +82,7 @@ async fn replacement(
     has_kube_proxy: bool,
     opt_ins: &OptIns,
 ) -> Option<Finding> {
-    let named = |name: &str| agents.iter().find(|it| it.name == name);
+    let named = |name: &str| agents.iter().find(|agent| agent.name == name);
     if let Some(agent) = named("cilium") {
         Some(cilium::check(client, agent, has_kube_proxy, opt_ins).await)
     } else if named("anetd").is_some() {
@@ -98,7 +102,9 @@ async fn replacement(
         ))
     } else if let Some(agent) = named("antrea-agent") {
         Some(antrea(agent))
-    } else if named("kube-router").is_some_and(|it| !it.has_argument("--run-service-proxy=false")) {
+    } else if let Some(agent) = named("kube-router")
+        && !agent.has_argument("--run-service-proxy=false")
+    {
         Some(warning(
             "kube-router serves ClusterIPs and ignores zone hints",
             format!(
@@ -126,16 +132,14 @@ fn antrea(agent: &Agent) -> Finding {
     warning(format!("{served} {behavior}"), advice)
 }
 
-/// Warns if zonewise ignores some slices. They get no hints, but kube-proxy still reads them.
-fn ignored_slices(managers: &[String]) -> Option<Finding> {
+/// The warning for slices that zonewise ignores. They get no hints, but kube-proxy still reads them.
+fn ignored_slices(managers: &[String]) -> Finding {
     let names = words::short_list(managers);
-    (!managers.is_empty()).then(|| {
-        warning(
-            format!(
-                "kube-proxy also reads the slices that zonewise ignores (managed by {names}): it ignores all hints of a \
-                 Service with ready endpoints in such a slice"
-            ),
-            "remove --ignored-slice-managers, unless kube-proxy serves no Service with such slices",
-        )
-    })
+    warning(
+        format!(
+            "kube-proxy also reads the slices that zonewise ignores (managed by {names}): it ignores all hints of a \
+             Service with ready endpoints in such a slice"
+        ),
+        "remove --ignored-slice-managers, unless kube-proxy serves no Service with such slices",
+    )
 }

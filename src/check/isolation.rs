@@ -1,6 +1,6 @@
 //! Reports the isolated zones.
 
-use super::report::{Finding, ok, warning};
+use super::report::{Finding, warning};
 use zonewise_core::cluster::annotations::ISOLATE;
 use zonewise_core::report::CapacityReport;
 
@@ -19,7 +19,5 @@ pub(super) fn check(capacity: &CapacityReport) -> Option<Finding> {
             format!("replace {ISOLATE} with zonewise isolate ZONE, or remove it with zonewise isolate --end"),
         )
     });
-    let mut all = isolated.chain(invalid).peekable();
-    all.peek()?;
-    Some(all.fold(ok(""), Finding::and))
+    isolated.chain(invalid).reduce(Finding::and)
 }

@@ -34,9 +34,12 @@ fn evaluate(lease: &Lease, name: &str, now: Timestamp) -> Finding {
             "see the replicas' logs: they need permission to get and update the Lease",
         );
     };
+
+    // The leader's clock may be ahead of this machine's.
     let age = now.duration_since(renewed.0).max(SignedDuration::ZERO);
     let ago = format_duration(age);
-    if age > SignedDuration::from_secs(spec.lease_duration_seconds.unwrap_or(15).into()) {
+    let lease_seconds = spec.lease_duration_seconds.unwrap_or(15);
+    if age > SignedDuration::from_secs(lease_seconds.into()) {
         return warning(
             format!("{holder} last renewed the Lease {name} {ago} ago, and no replica took over"),
             "check that the replicas are running, and that their clocks match this machine's",

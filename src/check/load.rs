@@ -10,20 +10,26 @@ use zonewise_core::words;
 
 /// `load` is `None` if the replica has no controller. The result is `None` if no Service is opted in.
 pub(super) fn of_replica(load: Option<&LoadSummary>, opted_in: usize) -> Option<Finding> {
+    if let Some(finding) = load.and_then(check) {
+        return Some(finding);
+    }
+    if opted_in == 0 {
+        return None;
+    }
     let why = match load {
         Some(_) => {
             "the load loop is off; turn it on with the chart values measureLoad=true,weightsFrom=auto"
         }
         None => "the replicas run no controller",
     };
-    load.and_then(check)
-        .or_else(|| (opted_in > 0).then(|| only_planned(why)))
+    Some(only_planned(why))
 }
 
 /// `None` if no Service needs measuring.
 fn check(load: &LoadSummary) -> Option<Finding> {
-    let (measured, services) = (load.measured, words::count(load.services, "Service"));
-    let progress = match load.state {
+    let measured = load.measured;
+    let services = words::count(load.services, "Service");
+    let mut finding = match load.state {
         LoadState::Off => return load.unavailable.as_ref().map(only_planned),
         LoadState::Follower => warning(
             format!("not checked: only the leader measures the load of {services}"),
@@ -35,16 +41,27 @@ fn check(load: &LoadSummary) -> Option<Finding> {
             load.learned
         )),
     };
-    let (paused, held): (Vec<_>, Vec<_>) = load.holds.iter().partition(|it| it.until.is_some());
-    let held = describe(&held, "held").map(|it| warning(it, "a hold ends with its cause"));
-    let problems = [source(load), failing_zone(load).or(held), overloads(load)];
-    let finding = problems.into_iter().flatten().fold(progress, Finding::and);
+
+    // Only a pause has a known end.
+    let (paused, held): (Vec<_>, Vec<_>) = load.holds.iter().partition(|hold| hold.until.is_some());
+
+    if let Some(problem) = source(load) {
+        finding = finding.and(problem);
+    }
+    // A failing zone holds weights itself, so its warning replaces that of the holds.
+    if let Some(problem) = failing_zone(load) {
+        finding = finding.and(problem);
+    } else if let Some(message) = describe(&held, "held") {
+        finding = finding.and(warning(message, "a hold ends with its cause"));
+    }
+    if let Some(problem) = overloads(load) {
+        finding = finding.and(problem);
+    }
     // A pause is the loop's normal answer to pods that differ, so it is no warning by itself.
-    Some(
-        describe(&paused, "paused")
-            .iter()
-            .fold(finding, |finding, it| finding.noting(it)),
-    )
+    if let Some(remark) = describe(&paused, "paused") {
+        finding = finding.noting(&remark);
+    }
+    Some(finding)
 }
 
 /// Without measured load, zonewise works by its weights. That is no problem, but users must know.
@@ -56,7 +73,8 @@ fn only_planned(why: impl Display) -> Finding {
 
 fn source(load: &LoadSummary) -> Option<Finding> {
     let problem = load.problem.as_ref()?;
-    let (symptom, remedy) = (&problem.message, &problem.remedy);
+    let symptom = &problem.message;
+    let remedy = &problem.remedy;
     let advice = match problem.cause {
         Cause::Forbidden => format!("{remedy} to zonewise, as the chart's measureLoad does"),
         _ => remedy.clone(),
@@ -67,7 +85,8 @@ fn source(load: &LoadSummary) -> Option<Finding> {
 
 fn failing_zone(load: &LoadSummary) -> Option<Finding> {
     let failing = load.failing_zones.first()?;
-    let (zone, until) = (&failing.zone, failing.until.0);
+    let zone = &failing.zone;
+    let until = failing.until.0;
     Some(warning(
         format!(
             "{}; no new weights send it more traffic until {until:.0}",
@@ -77,40 +96,50 @@ fn failing_zone(load: &LoadSummary) -> Option<Finding> {
     ))
 }
 
+/// Names the Services, and gives the cause for the first. `None` if there is none.
 fn describe(holds: &[&Held], state: &str) -> Option<String> {
     let Held {
         service, message, ..
     } = holds.first()?;
-    let names = words::short_list(&holds.iter().map(|it| &it.service).collect::<Vec<_>>());
+    let names: Vec<_> = holds.iter().map(|hold| &hold.service).collect();
+    let names = words::short_list(&names);
     Some(format!(
         "the weights of {names} are {state} ({service}: {message})"
     ))
 }
 
 fn overloads(load: &LoadSummary) -> Option<Finding> {
-    let describe = |it: &Overloaded| {
-        let state = match &it.hold {
+    if load.overloaded.is_empty() {
+        return None;
+    }
+    let describe = |overloaded: &Overloaded| {
+        let state = match &overloaded.hold {
+            // The reason is a code of the status API. The warning about the failing zone names the zone.
             Some(hold) if hold.reason == "ZoneCollapsed" => "held by that zone".into(),
             Some(hold) => format!("the weights stay: {}", hold.message),
-            None if it.follows_load => "the loop is correcting the weights".into(),
+            None if overloaded.follows_load => "the loop is correcting the weights".into(),
             None => "the weights do not follow the load".into(),
         };
         format!(
             "{} ({}; {state})",
-            it.service,
-            words::busiest(Some(it.overload))
+            overloaded.service,
+            words::busiest(Some(overloaded.overload))
         )
     };
     let all: Vec<_> = load.overloaded.iter().map(describe).collect();
     let mut advice = "see zonewise explain --live for each Service".to_owned();
-    if load.overloaded.iter().any(|it| !it.follows_load) {
+    if load
+        .overloaded
+        .iter()
+        .any(|overloaded| !overloaded.follows_load)
+    {
         advice = format!(
             "{advice}; the weights follow the load with Overlap and the chart value weightsFrom=auto, unless the Service has \
              zone-weights or {WEIGHTS_FROM}=capacity"
         );
     }
     let message = format!("a measured overload lasts: {}", words::short_list(&all));
-    (!all.is_empty()).then(|| warning(message, advice))
+    Some(warning(message, advice))
 }
 
 #[cfg(test)]

@@ -26,8 +26,10 @@ pub(super) async fn check(
     if !groups.has("security.openshift.io") {
         return None;
     }
-    let finding = check_replicas(client, installation).await;
-    Some(finding.unwrap_or_else(|error| ok(format!("{NEEDS}; not checked: {error}"))))
+    match check_replicas(client, installation).await {
+        Ok(finding) => Some(finding),
+        Err(error) => Some(ok(format!("{NEEDS}; not checked: {error}"))),
+    }
 }
 
 async fn check_replicas(client: &Client, installation: &Installation) -> Result<Finding, ApiError> {
@@ -38,7 +40,7 @@ async fn check_replicas(client: &Client, installation: &Installation) -> Result<
     let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
     let pods = installation.list(api).await?.into_iter();
     let accounts: BTreeSet<_> = pods
-        .filter_map(|it| it.spec?.service_account_name)
+        .filter_map(|pod| pod.spec?.service_account_name)
         .collect();
     if accounts.is_empty() {
         return Ok(ok(format!(
@@ -73,6 +75,8 @@ async fn may(
 ) -> Result<bool, ApiError> {
     let mut review = SubjectAccessReview::default();
     review.spec.user = Some(format!("system:serviceaccount:{namespace}:{account}"));
+
+    // The API server does not look up the user's groups, so the review names those of every ServiceAccount.
     review.spec.groups = Some(vec![
         "system:authenticated".to_owned(),
         "system:serviceaccounts".to_owned(),

@@ -28,11 +28,13 @@ impl Standard {
     fn of(service: &Service<Box<str>>) -> Self {
         let annotation = |key| service.metadata()?.annotation(key);
         let mode = annotation(TOPOLOGY_MODE);
+
+        // In Kubernetes, the deprecated annotation takes precedence.
         let effective = annotation(TOPOLOGY_AWARE_HINTS).or(mode);
         let field = service
             .spec
             .get()
-            .and_then(|it| it.traffic_distribution.text());
+            .and_then(|spec| spec.traffic_distribution.text());
         Self {
             is_annotated: !matches!(effective, None | Some("" | "Disabled" | "disabled")),
             is_auto: matches!(mode, Some("Auto" | "auto")),
@@ -81,6 +83,7 @@ impl OptIns {
                 settings.insert(name, Standard::of(&service.wire));
             }
         });
-        listed.await.map(|()| settings)
+        listed.await?;
+        Ok(settings)
     }
 }

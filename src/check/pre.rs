@@ -7,7 +7,7 @@ use kube::{Api, Client};
 use super::configuration;
 use super::report::{Finding, failure, not_checked, ok, warning};
 use zonewise_client::api::call;
-use zonewise_client::webhook_configuration::{DOMAIN, Kind};
+use zonewise_client::webhook_configuration::Kind;
 use zonewise_core::words;
 
 /// What Helm creates with the chart's default values, as `resource.group`. Helm stores the release in a Secret.
@@ -39,11 +39,15 @@ pub(super) async fn permissions(client: &Client, namespace: &str) -> Finding {
             verb: Some("create".to_owned()),
             group: Some(group.to_owned()),
             resource: Some(resource.to_owned()),
-            namespace: NAMESPACED.contains(&name).then(|| namespace.to_owned()),
+            namespace: if NAMESPACED.contains(&name) {
+                Some(namespace.to_owned())
+            } else {
+                None
+            },
             ..ResourceAttributes::default()
         });
         match call(reviews.create(&PostParams::default(), &review)).await {
-            Ok(review) if review.status.as_ref().is_some_and(|it| it.allowed) => {}
+            Ok(review) if review.status.as_ref().is_some_and(|status| status.allowed) => {}
             Ok(_) => denied.push(resource),
             Err(error) => return not_checked(&error, "create selfsubjectaccessreviews"),
         }
@@ -66,7 +70,7 @@ pub(super) async fn webhooks(client: &Client) -> Finding {
     };
     let mut others = Vec::new();
     for one in &all {
-        if one.webhooks.iter().any(|it| it.name.ends_with(DOMAIN)) {
+        if configuration::has_zonewise_webhook(one) {
             return warning(
                 format!(
                     "zonewise is already installed: see the MutatingWebhookConfiguration {}",

@@ -54,7 +54,7 @@ pub(super) async fn send(client: &Client, namespace: &str, webhook: &Webhook) ->
         let started = Instant::now();
         let warnings = match write(client, namespace, &slice).await {
             Ok(warnings) => warnings,
-            // Admission plugins also reject with 403, so check the message.
+            // Admission plugins also reject with 403. Only the API server's text shows that the cause is RBAC.
             Err(ApiError::Forbidden(why)) if why.contains("cannot create resource") => {
                 return ProbeOutcome::Forbidden;
             }
@@ -179,13 +179,16 @@ impl ProbeOutcome {
                 "run the check again; if this persists, some writes bypass zonewise: see \
                  apiserver_admission_webhook_fail_open_count",
             ),
-            Self::Unanswered => exclusion(namespace, clues).unwrap_or_else(|| {
+            Self::Unanswered => {
+                if let Some(excluded) = exclusion(namespace, clues) {
+                    return excluded;
+                }
                 let (why, advice) = why_unanswered(clues);
                 failure(
                     format!("a dry run in {namespace} bypassed zonewise: {why}"),
                     advice,
                 )
-            }),
+            }
             Self::Forbidden => warning(
                 format!(
                     "not checked: needs permission to create endpointslices in namespace {namespace}"
@@ -210,7 +213,8 @@ impl ProbeOutcome {
 
 /// Returns a warning, not a failure, if the webhook's selectors may exclude the probe.
 fn exclusion(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
-    let (webhook, scope) = (clues.webhook, &clues.webhook.scope);
+    let webhook = clues.webhook;
+    let scope = &webhook.scope;
     let labels = NamespaceLabels {
         name: namespace,
         all: clues.namespace_labels.as_ref(),
@@ -219,7 +223,11 @@ fn exclusion(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
     let own_labels = self::labels("nonce", webhook);
     let (excludes, advice) = if in_namespace != Some(true) {
         let advice = "pass a --namespace that matches the selector and in which you can create endpointslices";
-        let may = in_namespace.map_or("may exclude", |_| "excludes");
+        let may = if in_namespace.is_none() {
+            "may exclude"
+        } else {
+            "excludes"
+        };
         (format!("namespaceSelector {may}"), advice)
     } else if selects(scope.object_selector.as_ref(), &own_labels) != Some(true) {
         let advice = "write a slice of an opted-in Service and see whether it gets hints";
@@ -244,51 +252,43 @@ const TRUST_OR_CLUSTER_IP: &str = "put the serving certificate's CA into caBundl
                                    reaches cluster IPs (it runs kube-proxy, or --enable-aggregator-routing is set); the \
                                    API server's log has the cause (failed calling webhook)";
 
-/// Returns the most likely cause of an unanswered probe, and advice. The order of the match arms sets the priority.
+/// Returns the most likely cause of an unanswered probe, and advice. The most certain clues come first.
 fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
     let row = |why: &str, advice: &str| (why.to_owned(), advice.to_owned());
     let guess = |why: &str| (why.to_owned(), guesses(clues));
-    match (clues, &clues.readyz, clues.served) {
-        (
-            Clues {
-                has_endpoints: Some(false),
-                ..
-            },
-            ..,
-        ) => row("its Service has no ready endpoint", PODS_ADVICE),
-        (
-            Clues {
-                bundle_is_broken: true,
-                ..
-            },
-            ..,
-        ) => row(
+    if clues.has_endpoints == Some(false) {
+        return row("its Service has no ready endpoint", PODS_ADVICE);
+    }
+    if clues.bundle_is_broken {
+        return row(
             "the API server can't trust any certificate, see ca-bundle",
             TRUST_ADVICE,
-        ),
-        (
-            ..,
-            TlsCheck::Checked(Finding {
-                status: report::Status::Failure,
-                message,
-                advice,
-            }),
-        ) => row(message, advice.as_deref().unwrap_or_default()),
-        (_, Some(Readyz::Ready), _) => row(
+        );
+    }
+    if let TlsCheck::Checked(served) = clues.served
+        && served.status == report::Status::Failure
+    {
+        return row(
+            &served.message,
+            served.advice.as_deref().unwrap_or_default(),
+        );
+    }
+    match (&clues.readyz, clues.served) {
+        (Some(Readyz::Ready), _) => row(
             "the API server reaches a pod's /readyz, so most likely it does not trust the certificate",
             TRUST_OR_CLUSTER_IP,
         ),
-        (_, Some(Readyz::NotReady(why)), _) => {
+        (Some(Readyz::NotReady(why)), _) => {
             row(&format!("no replica is ready ({why})"), PODS_ADVICE)
         }
-        (_, Some(Readyz::NotReached(why)), _) => row(
+        (Some(Readyz::NotReached(why)), _) => row(
             &format!("the API server does not reach its /readyz either ({why})"),
             FIREWALL_ADVICE,
         ),
-        (_, Some(Readyz::Forbidden), _) => {
+        (Some(Readyz::Forbidden), _) => {
             guess("further diagnosis needs permission to get services/proxy")
         }
-        (_, None, TlsCheck::Unreachable(why)) => {
+        (None, TlsCheck::Unreachable(why)) => {
             guess(&format!("it can't be reached from here either ({why})"))
         }
         _ => guess("the API server does not say why"),
@@ -396,10 +396,10 @@ mod tests {
         assert_eq!(line.advice.as_deref(), Some("renew it"));
         assert!(because(|c| c.readyz = Some(Readyz::Ready)).contains("does not trust"));
         assert!(
-            because(|c| c.readyz = Some(Readyz::parse("i/o timeout"))).ends_with("(i/o timeout)")
+            because(|c| c.readyz = Some(Readyz::NotReached("i/o timeout".into())))
+                .ends_with("(i/o timeout)")
         );
-        let waits =
-            because(|c| c.readyz = Some(Readyz::parse("waiting for the first list of nodes")));
+        let waits = because(|c| c.readyz = Some(Readyz::NotReady("waiting".into())));
         assert!(waits.contains("no replica is ready (waiting"), "{waits}");
         assert!(because(|c| c.readyz = Some(Readyz::Forbidden)).contains("services/proxy"));
         assert!(because(|_| {}).contains("does not say why"));

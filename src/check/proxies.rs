@@ -93,6 +93,7 @@ pub(super) async fn check(
     // Warnings come first.
     findings.sort_by_key(|finding| finding.status == Status::Ok);
     findings.into_iter().reduce(|all, next| match next.status {
+        // `and` would drop the message of an earlier finding that is ok.
         Status::Ok => all.noting(&next.message),
         _ => all.and(next),
     })
@@ -100,7 +101,7 @@ pub(super) async fn check(
 
 impl Proxy {
     async fn check(&self, opt_ins: &OptIns) -> Finding {
-        let (name, behavior) = (self.name, self.behavior);
+        let Self { name, behavior, .. } = self;
         let Some(OwnRouting {
             applies_to,
             settings,

@@ -96,8 +96,10 @@ pub(crate) type NamedFinding = (&'static str, Finding);
 
 /// One line for each check that failed.
 pub(crate) fn failures(checks: &[NamedFinding]) -> impl Iterator<Item = String> {
-    let failed = checks.iter().filter(|(_, it)| it.status == Status::Failure);
-    failed.map(|(name, it)| format!("{name}: {}", words::printable(&it.message)))
+    let failed = checks
+        .iter()
+        .filter(|(_, finding)| finding.status == Status::Failure);
+    failed.map(|(name, finding)| format!("{name}: {}", words::printable(&finding.message)))
 }
 
 #[derive(Debug, Serialize)]

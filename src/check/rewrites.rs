@@ -8,6 +8,7 @@ use zonewise_core::words;
 /// The default of kube-controller-manager's `--kube-api-qps`.
 const REQUESTS_PER_SECOND: u32 = 20;
 
+/// Rewrites that take longer at that rate are a warning.
 const MAX_SECONDS: u32 = 10;
 
 /// `rewrites` is `None` if the replica does not report them.

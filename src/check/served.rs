@@ -70,7 +70,10 @@ impl TlsCheck {
         webhook: &Webhook,
         now: OffsetDateTime,
     ) -> Self {
-        let Some(address) = webhook.address().filter(|_| bundle.has_valid_ca(now)) else {
+        if !bundle.has_valid_ca(now) {
+            return Self::Skipped;
+        }
+        let Some(address) = webhook.address() else {
             return Self::Skipped;
         };
         match handshakes.get(&address).await {
@@ -129,11 +132,15 @@ fn verify(
         }
         (Ok(()), None) => ok(format!("the certificate of {host}:{port} is trusted")),
         (Err(why), valid) => {
+            // A certificate outside its validity period needs another remedy than one from the wrong CA.
             let subject = format!("the certificate of {host}:{port}");
-            let invalid =
-                valid.and_then(|valid| validity_failure(&subject, valid, now, RENEW_ADVICE));
+            if let Some(valid) = valid
+                && let Some(invalid) = validity_failure(&subject, valid, now, RENEW_ADVICE)
+            {
+                return invalid;
+            }
             let distrusted = format!("the CA in caBundle does not trust {host}:{port}: {why}");
-            invalid.unwrap_or_else(|| failure(distrusted, TRUST_ADVICE))
+            failure(distrusted, TRUST_ADVICE)
         }
     }
 }
@@ -163,11 +170,10 @@ async fn fetch_chain(host: &str, port: u16) -> ChainResult {
             Ok(chain.unwrap_or_default().to_vec())
         }
         Err(error) => {
-            let tls_error = error
-                .get_ref()
-                .and_then(|e| e.downcast_ref::<rustls::Error>());
+            let is_tls_error =
+                matches!(error.get_ref(), Some(cause) if cause.is::<rustls::Error>());
             let message = with_causes(&error);
-            Err(if tls_error.is_some() {
+            Err(if is_tls_error {
                 ConnectError::Tls(message)
             } else {
                 ConnectError::Unreachable(message)
@@ -235,8 +241,11 @@ mod tests {
             certs::make_ca(year).unwrap()
         });
         let signer = certs::Signer::new(&ca.certificate, &ca.key).unwrap();
-        let (from, until) = (at(from), at(until));
-        let leaf = certs::sign_server(&signer, &["a.b.svc".to_owned()], Validity { from, until });
+        let validity = Validity {
+            from: at(from),
+            until: at(until),
+        };
+        let leaf = certs::sign_server(&signer, &["a.b.svc".to_owned()], validity);
         let chain = read::certificates(leaf.unwrap().certificate.as_bytes()).0;
         let ca = if wrong_ca { another } else { ca };
         let bundle = CaBundle::read(ca.certificate.as_bytes(), true, now());

@@ -31,15 +31,20 @@ pub(super) fn validity_failure(
     renew: &str,
 ) -> Option<Finding> {
     if valid.from > now {
-        let (from, wait) = (timestamp(valid.from), humanize(valid.from - now));
+        let from = timestamp(valid.from);
+        let wait = humanize(valid.from - now);
         return Some(failure(
             format!("{certificate} is not valid before {from}, in {wait}"),
             "compare the clocks of this machine, of the API server and of the machine that issued the certificate",
         ));
     }
-    let (until, ago) = (timestamp(valid.until), humanize(now - valid.until));
-    let message = format!("{certificate} expired {ago} ago, at {until}");
-    (!valid.contains(now)).then(|| failure(message, renew))
+    if valid.until <= now {
+        let until = timestamp(valid.until);
+        let ago = humanize(now - valid.until);
+        let message = format!("{certificate} expired {ago} ago, at {until}");
+        return Some(failure(message, renew));
+    }
+    None
 }
 
 fn timestamp(time: OffsetDateTime) -> Timestamp {
@@ -125,13 +130,20 @@ impl CaBundle {
 fn check_cas(cas: &[Certificate], all_read: bool, now: OffsetDateTime) -> Finding {
     let current: Vec<&Certificate> = cas.iter().filter(|ca| ca.validity.contains(now)).collect();
     let Some(first) = current.first() else {
-        let last = cas.iter().map(|ca| ca.validity).max_by_key(|v| v.until);
-        let problem =
-            last.and_then(|last| validity_failure("the CA in caBundle", last, now, RENEW_ADVICE));
-        return problem.expect("there is a CA, and none is valid now");
+        let last = cas
+            .iter()
+            .map(|ca| ca.validity)
+            .max_by_key(|valid| valid.until);
+        let last = last.expect("the bundle has a certificate");
+        let problem = validity_failure("the CA in caBundle", last, now, RENEW_ADVICE);
+        return problem.expect("no CA is valid now");
     };
+
     let issuers = current.iter().filter(|ca| ca.issuer_error.is_none());
-    let Some(best) = issuers.map(|ca| ca.validity).max_by_key(|v| v.until) else {
+    let Some(best) = issuers
+        .map(|ca| ca.validity)
+        .max_by_key(|valid| valid.until)
+    else {
         let objection = first.issuer_error.unwrap_or_default();
         let no_issuer = failure(
             format!(
@@ -152,6 +164,7 @@ fn check_cas(cas: &[Certificate], all_read: bool, now: OffsetDateTime) -> Findin
             ..no_issuer
         };
     };
+
     let certificates = words::count(cas.len(), "certificate");
     let message = format!("{certificates}, valid {}", describe_expiry(best, now));
     if expires_soon(best, now) {
@@ -186,7 +199,8 @@ mod tests {
         certificate.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         change(&mut certificate);
         let at = |seconds| OffsetDateTime::from_unix_timestamp(seconds).unwrap();
-        (certificate.not_before, certificate.not_after) = (at(NOW + from), at(NOW + until));
+        certificate.not_before = at(NOW + from);
+        certificate.not_after = at(NOW + until);
         let key = KeyPair::generate().unwrap();
         certificate.self_signed(&key).unwrap().pem()
     }

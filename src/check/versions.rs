@@ -29,8 +29,12 @@ impl Version {
             let end = part.find(|c: char| !c.is_ascii_digit());
             part[..end.unwrap_or(part.len())].parse().ok()
         };
-        let version = Self(number()?, number()?);
-        (version.0 > 0).then_some(version)
+        let major = number()?;
+        let minor = number()?;
+        if major == 0 {
+            return None;
+        }
+        Some(Self(major, minor))
     }
 }
 
@@ -59,14 +63,19 @@ pub(super) async fn check(
     kubelets: &BTreeSet<Version>,
     opt_ins: &OptIns,
 ) -> Finding {
-    let Some(oldest) = kubelets.first().filter(|it| **it < TRAFFIC_DISTRIBUTION) else {
-        return skew(server, kubelets, &[]);
+    // Only an old kube-proxy needs the annotation, so the Services are listed only then.
+    let oldest = match kubelets.first() {
+        Some(oldest) if *oldest < TRAFFIC_DISTRIBUTION => oldest,
+        _ => return skew(server, kubelets, &[]),
     };
     match opt_ins.matching(|service| !service.is_annotated).await {
         Ok(without_annotation) => skew(server, kubelets, &without_annotation),
-        Err(error) => skew(server, kubelets, &[]).and(not_checked(error, "list services").about(
-            &format!("kube-proxy {oldest} ignores the hints of Services without an annotation"),
-        )),
+        Err(error) => {
+            let risk =
+                format!("kube-proxy {oldest} ignores the hints of Services without an annotation");
+            let unknown = not_checked(error, "list services").about(&risk);
+            skew(server, kubelets, &[]).and(unknown)
+        }
     }
 }
 

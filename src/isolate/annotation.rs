@@ -23,7 +23,10 @@ pub(crate) struct Annotation {
 impl Annotation {
     pub(crate) async fn read(client: &Client, namespace: &str) -> Result<Self> {
         let read = call(objects::<Namespace<Box<str>>>(client, None).get(namespace)).await;
-        let read = read.map_err(|error| explained(error, |it| failure("get", namespace, it)))?;
+        let read = read.map_err(|error| {
+            let message = failure("get", namespace, &error);
+            anyhow::Error::new(error).context(message)
+        })?;
         let isolation = Isolation::read(read.wire.metadata());
         Ok(Self {
             namespace: namespace.to_owned(),
@@ -40,7 +43,12 @@ impl Annotation {
         isolation: &Isolation,
         dry_run: bool,
     ) -> Result<()> {
-        let value = (!isolation.is_empty()).then(|| isolation.to_string());
+        // In a merge patch, `null` removes the annotation.
+        let value = if isolation.is_empty() {
+            None
+        } else {
+            Some(isolation.to_string())
+        };
         let metadata = json!({"resourceVersion": self.version, "annotations": {ISOLATE: value}});
         let patch = Patch::Merge(json!({"metadata": metadata}));
         let parameters = PatchParams {
@@ -49,17 +57,15 @@ impl Annotation {
         };
         let namespaces = objects::<Namespace<Box<str>>>(client, None);
         let patched = call(namespaces.patch(&self.namespace, &parameters, &patch)).await;
-        patched
-            .map(drop)
-            .map_err(|error| explained(error, |it| patch_failure(&self.namespace, it, dry_run)))
+        if let Err(error) = patched {
+            let message = patch_failure(&self.namespace, &error, dry_run);
+            return Err(anyhow::Error::new(error).context(message));
+        }
+        Ok(())
     }
 }
 
-fn explained(error: ApiError, explain: impl FnOnce(&ApiError) -> String) -> anyhow::Error {
-    let message = explain(&error);
-    anyhow::Error::new(error).context(message)
-}
-
+/// After a timeout or a server error, it is unknown whether the patch was stored.
 fn patch_failure(namespace: &str, error: &ApiError, dry_run: bool) -> String {
     let was_refused = matches!(
         error,

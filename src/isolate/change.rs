@@ -46,14 +46,16 @@ impl Change {
                 ..
             } => {
                 check_zone(zone, current, cluster)?;
-                match other(zone).filter(|_| !is_additional) {
-                    Some((other, until)) => bail!(
+                if !is_additional && let Some((other, until)) = other(zone) {
+                    bail!(
                         "{other} is isolated until {until}; end that with zonewise isolate {other} --end, or pass \
                          --add to isolate {zone} too"
-                    ),
-                    None => Ok(()),
+                    );
                 }
+                Ok(())
             }
+
+            // Ending an isolation twice is no error. But if another zone is isolated, the user may have meant that one.
             Self::End { zone: Some(zone) } if current.until(zone).is_none() => match other(zone) {
                 Some((other, _)) => bail!("{zone} is not isolated, but {other} is"),
                 None => Ok(()),
@@ -69,8 +71,8 @@ fn check_zone(zone: &str, current: &Isolation, cluster: &Cluster) -> Result<()> 
         .capacity
         .zones
         .iter()
-        .filter(|it| it.nodes > 0)
-        .map(|it| &*it.name)
+        .filter(|zone| zone.nodes > 0)
+        .map(|zone| &*zone.name)
         .collect();
     if !cluster.has_zone(zone) {
         let advice = match words::nearest(zone, zones.iter().copied()) {
@@ -82,8 +84,9 @@ fn check_zone(zone: &str, current: &Isolation, cluster: &Cluster) -> Result<()> 
         };
         bail!("no node is in zone {zone}; {advice}");
     }
-    let is_left = |other: &&str| *other != zone && current.until(other).is_none();
-    if zones.iter().any(is_left) {
+
+    let can_take_over = |other: &&str| *other != zone && current.until(other).is_none();
+    if zones.iter().any(can_take_over) {
         return Ok(());
     }
     bail!(

@@ -11,10 +11,10 @@ use serde::Deserialize;
 use crate::replicas::{Installation, ReplicaPod};
 use zonewise_client::api::{ApiError, call};
 
-/// A replica in the sick zone may never answer.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// A replica in the failing zone may never answer.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Fails if the namespace has neither a pod of zonewise nor its Lease. What can't be read is no obstacle.
+/// Fails if the namespace has neither a pod of zonewise nor its Lease. It passes if either can't be read.
 pub(crate) async fn check_running(
     client: &Client,
     installation: &Installation,
@@ -24,11 +24,9 @@ pub(crate) async fn check_running(
         namespace,
         selector,
     } = installation;
-    if !installation
-        .pods(client)
-        .await
-        .is_ok_and(|it| it.is_empty())
-    {
+    let pods = installation.pods(client).await;
+    let has_no_pod = pods.is_ok_and(|pods| pods.is_empty());
+    if !has_no_pod {
         return Ok(());
     }
     let leases: Api<Lease> = Api::namespaced(client.clone(), namespace);
@@ -49,15 +47,19 @@ pub(crate) async fn check_replicas(client: &Client, installation: &Installation)
         can_isolate: Option<bool>,
     }
     let check = async |pod: ReplicaPod| {
-        let answer = tokio::time::timeout(PATIENCE, pod.json::<Summary>("/api/v1/summary")).await;
+        let answer =
+            tokio::time::timeout(ANSWER_TIMEOUT, pod.json::<Summary>("/api/v1/summary")).await;
         let name = &pod.name;
-        match answer.ok().and_then(Result::ok).map(|it| it.can_isolate) {
-            None | Some(Some(true)) => Ok(()),
-            Some(Some(false)) => bail!(
+        let Ok(Ok(summary)) = answer else {
+            return Ok(());
+        };
+        match summary.can_isolate {
+            Some(true) => Ok(()),
+            Some(false) => bail!(
                 "pod {name} does not know its own Namespace, so it ignores an isolation; pass --own-service to \
                  zonewise serve, as the chart does"
             ),
-            Some(None) => bail!(
+            None => bail!(
                 "pod {name} runs a release that can't isolate a zone ({}); upgrade zonewise first",
                 pod.image
             ),

@@ -53,9 +53,12 @@ pub(crate) fn is_confined(exposure: &Exposure) -> bool {
     exposure.ready_inside > 0 && exposure.ready_inside == exposure.ready_endpoints
 }
 
+/// The order of [`Preview::services`].
 fn by_harm(a: &Exposure, b: &Exposure) -> std::cmp::Ordering {
-    let load = |it: &Exposure| it.after.overload_outside.unwrap_or(f64::MIN);
-    (is_confined(b).cmp(&is_confined(a))).then(load(b).total_cmp(&load(a)))
+    let load = |exposure: &Exposure| exposure.after.overload_outside.unwrap_or(f64::MIN);
+    let confined_first = is_confined(b).cmp(&is_confined(a));
+    let highest_load_first = load(b).total_cmp(&load(a));
+    confined_first.then(highest_load_first)
 }
 
 pub(crate) struct ClusterCopy<'a> {
@@ -114,47 +117,49 @@ impl<'a> ClusterCopy<'a> {
 
     /// Checks the change, and applies it to this copy. `current` has the isolations that are in force.
     pub(crate) fn try_out(&mut self, change: &Change, current: &Isolation) -> Result<Preview> {
-        let (cluster, now) = (self.cluster(), Timestamp::now());
+        let cluster = self.cluster();
+        let now = Timestamp::now();
         change.check(current, &cluster)?;
         self.writer
             .assume_isolation(change.apply(current, now), now);
+
         let (zone, priority) = match change {
             Change::Start { zone, .. } => (zone.as_str(), Priority::Isolation),
-            Change::End { zone } => {
+            Change::End { zone: Some(zone) } => (zone.as_str(), Priority::Drift),
+            // If all isolations end, the figures refer to the first zone.
+            Change::End { zone: None } => {
                 let first = current.zones().next().map(|(zone, _)| zone);
-                (
-                    zone.as_deref().or(first).unwrap_or_default(),
-                    Priority::Drift,
-                )
+                (first.unwrap_or_default(), Priority::Drift)
             }
         };
         let names = cluster.service_names();
         let all = names.iter().flat_map(|name| self.exposures(name, zone));
         let all: Vec<_> = all.collect();
+
         let cordoned = CapacityReport::new(&cluster.capacity()).cordoned_zones;
-        let is_left =
-            cordoned.iter().any(|it| **it == *zone) || all.iter().all(|it| it.ready_inside == 0);
+        let is_cordoned = cordoned.iter().any(|name| **name == *zone);
+        let is_empty = all.iter().all(|exposure| exposure.ready_inside == 0);
         let mut reservations = Vec::new();
-        if is_left && matches!(change, Change::Start { .. }) {
+        if (is_cordoned || is_empty) && matches!(change, Change::Start { .. }) {
             self.with_reporter(|reporter| {
-                reservations.extend(
-                    names
-                        .iter()
-                        .flat_map(|name| reporter.reservations(name, zone)),
-                );
+                for name in &names {
+                    reservations.extend(reporter.reservations(name, zone));
+                }
             });
         }
-        let is_affected = |it: &Exposure| {
+
+        let is_affected = |exposure: &Exposure| {
             // Other Services may have drifted for reasons of their own.
             let is_concerned = match change {
-                Change::Start { .. } => it.ready_inside > 0,
+                Change::Start { .. } => exposure.ready_inside > 0,
                 Change::End { .. } => !current.is_empty(),
             };
-            is_concerned && (it.writes > 0 || !it.now.borrowers.is_empty())
+            is_concerned && (exposure.writes > 0 || !exposure.now.borrowers.is_empty())
         };
         let mut services: Vec<_> = all.into_iter().filter(is_affected).collect();
         services.sort_by(by_harm);
-        let writes: usize = services.iter().map(|it| it.writes).sum();
+
+        let writes: usize = services.iter().map(|exposure| exposure.writes).sum();
         let qps = writes_per_second(self.qps, &cluster.capacity(), priority);
         #[expect(clippy::cast_precision_loss)]
         let write_seconds = (writes as f64 / qps).ceil();
@@ -171,11 +176,8 @@ impl<'a> ClusterCopy<'a> {
     pub(crate) fn count_outdated(&self, pending: &mut BTreeSet<String>, zone: &str) -> usize {
         let mut total = 0;
         pending.retain(|service| {
-            let writes: usize = self
-                .exposures(service, zone)
-                .iter()
-                .map(|it| it.writes)
-                .sum();
+            let exposures = self.exposures(service, zone);
+            let writes: usize = exposures.iter().map(|exposure| exposure.writes).sum();
             total += writes;
             writes > 0
         });

@@ -128,11 +128,8 @@ impl Search {
         client: &Client,
         namespace: &str,
     ) -> Result<Option<Installed>, SearchError> {
-        let refusal = match self
-            .installation
-            .list(Api::namespaced(client.clone(), namespace))
-            .await
-        {
+        let deployments = Api::namespaced(client.clone(), namespace);
+        let refusal = match self.installation.list(deployments).await {
             Ok(all) if !all.is_empty() => return self.only_deployment(&all).map(Some),
             Ok(_) | Err(ApiError::NotFound(_)) => None,
             Err(ApiError::Forbidden(_)) => Some(SearchError::Forbidden(namespace.to_owned())),
@@ -141,13 +138,14 @@ impl Search {
                 return Err(SearchError::List { namespace, source });
             }
         };
-        let pods = self
-            .installation
-            .list(Api::namespaced(client.clone(), namespace))
-            .await;
+
+        let pods = Api::namespaced(client.clone(), namespace);
+        let pods = self.installation.list(pods).await;
         if let Some(installed) = self.newest_pod(&pods.unwrap_or_default())? {
             return Ok(Some(installed));
         }
+
+        // RBAC also refuses a list in a namespace that does not exist. Then nothing is installed there.
         match refusal {
             Some(refusal) if may_exist(client, namespace).await => Err(refusal),
             _ => Ok(None),
@@ -166,19 +164,25 @@ impl Search {
         if releases.collect::<BTreeSet<_>>().len() > 1 {
             return Err(self.several(all));
         }
-        let newest = all.iter().max_by_key(|it| &it.metadata.creation_timestamp);
+        let newest = all
+            .iter()
+            .max_by_key(|pod| &pod.metadata.creation_timestamp);
         Ok(newest.map(|pod| Installed::new("pod", &pod.metadata, pod.spec.as_ref())))
     }
 
     fn several(&self, all: &[impl Resource]) -> SearchError {
-        let names: Vec<_> = all.iter().map(|it| full_name(it.meta())).collect();
-        let namespaces: BTreeSet<_> = all.iter().map(|it| &it.meta().namespace).collect();
-        let flag = match namespaces.len() {
-            1 if names[0].starts_with(&format!("{}/", self.installation.namespace)) => {
-                let selector = &self.installation.selector;
-                format!("--zonewise-selector {selector},{INSTANCE_LABEL}=RELEASE")
-            }
-            _ => "--zonewise-namespace".to_owned(),
+        let names: Vec<_> = all.iter().map(|object| full_name(object.meta())).collect();
+        let Installation {
+            namespace,
+            selector,
+        } = &self.installation;
+        let is_in_namespace = all
+            .iter()
+            .all(|object| object.meta().namespace.as_ref() == Some(namespace));
+        let flag = if is_in_namespace {
+            format!("--zonewise-selector {selector},{INSTANCE_LABEL}=RELEASE")
+        } else {
+            "--zonewise-namespace".to_owned()
         };
         SearchError::Several { names, flag }
     }
@@ -192,20 +196,26 @@ async fn may_exist(client: &Client, namespace: &str) -> bool {
 }
 
 fn full_name(metadata: &ObjectMeta) -> String {
-    let parts = [&metadata.namespace, &metadata.name];
-    parts.map(|it| it.as_deref().unwrap_or_default()).join("/")
+    let namespace = metadata.namespace.as_deref().unwrap_or_default();
+    let name = metadata.name.as_deref().unwrap_or_default();
+    format!("{namespace}/{name}")
 }
 
 impl Installed {
     fn of_deployment(deployment: &Deployment) -> Self {
         let spec = deployment.spec.as_ref();
-        let spec = spec.and_then(|it| it.template.spec.as_ref());
+        let spec = spec.and_then(|spec| spec.template.spec.as_ref());
         Self::new("Deployment", &deployment.metadata, spec)
     }
 
     fn new(kind: &str, metadata: &ObjectMeta, spec: Option<&PodSpec>) -> Self {
-        let annotations = metadata.annotations.as_ref();
-        let recorded = annotations.and_then(|it| serde_json::from_str(it.get(SELECTORS)?).ok());
+        let recorded = if let Some(annotations) = &metadata.annotations
+            && let Some(json) = annotations.get(SELECTORS)
+        {
+            serde_json::from_str(json).ok()
+        } else {
+            None
+        };
         Self {
             origin: format!("{kind} {}", full_name(metadata)),
             namespace: metadata.namespace.clone().unwrap_or_default(),
@@ -241,7 +251,9 @@ impl Installed {
 
     /// Whether the webhook may skip slices that its selectors match.
     pub(crate) fn has_conditions(&self) -> bool {
-        self.recorded.as_ref().is_some_and(|it| it.has_conditions)
+        self.recorded
+            .as_ref()
+            .is_some_and(|recorded| recorded.has_conditions)
     }
 }
 
@@ -249,33 +261,48 @@ impl Installed {
 pub(crate) async fn scopes_of(client: &Client, name: &str) -> Result<Vec<Scope>, ScopesError> {
     let read = call(webhook_configuration::api(client, Kind::Mutating).get(name)).await;
     let name = name.to_owned();
-    read.map(|it| it.scopes()).map_err(|error| match error {
-        ApiError::NotFound(_) => ScopesError::NotFound(name),
-        ApiError::Forbidden(_) => ScopesError::Forbidden(name),
-        source => ScopesError::Get { name, source },
-    })
+    match read {
+        Ok(configuration) => Ok(configuration.scopes()),
+        Err(ApiError::NotFound(_)) => Err(ScopesError::NotFound(name)),
+        Err(ApiError::Forbidden(_)) => Err(ScopesError::Forbidden(name)),
+        Err(source) => Err(ScopesError::Get { name, source }),
+    }
 }
 
+/// Reads the `ZONEWISE_` variables and then the arguments, so an argument overrides a variable.
 fn flags_of(container: &Container) -> Flags {
-    let variables = container.env.iter().flatten().filter_map(|variable| {
-        let name = variable.name.strip_prefix("ZONEWISE_")?;
-        let is_literal = variable.value_from.is_none();
-        let value = is_literal.then(|| variable.value.clone().unwrap_or_default());
-        Some((name.to_lowercase().replace('_', "-"), value))
-    });
-    let mut flags: Flags = variables.collect();
+    let mut flags = Flags::new();
+    for variable in container.env.iter().flatten() {
+        let Some(name) = variable.name.strip_prefix("ZONEWISE_") else {
+            continue;
+        };
+        let value = match variable.value_from {
+            Some(_) => None,
+            None => Some(variable.value.clone().unwrap_or_default()),
+        };
+        flags.insert(name.to_lowercase().replace('_', "-"), value);
+    }
+
     let words = container.command.iter().chain(&container.args).flatten();
     let mut words = words.peekable();
     while let Some(word) = words.next() {
         let Some(flag) = word.strip_prefix("--") else {
             continue;
         };
-        let (name, value) = flag.split_once('=').unwrap_or_else(|| {
+        let (name, value) = if let Some(pair) = flag.split_once('=') {
+            pair
+        } else {
+            // The value is the next word, unless that is a flag itself.
             let next = words.next_if(|next| !next.starts_with("--"));
             (flag, next.map_or("", String::as_str))
-        });
-        let is_literal = !value.contains("$(");
-        flags.insert(name.to_owned(), is_literal.then(|| value.to_owned()));
+        };
+        // The kubelet replaces `$(NAME)` with the value of a variable.
+        let value = if value.contains("$(") {
+            None
+        } else {
+            Some(value.to_owned())
+        };
+        flags.insert(name.to_owned(), value);
     }
     flags
 }

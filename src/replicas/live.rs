@@ -26,7 +26,8 @@ impl LiveReplica {
         installation: &Installation,
         client: &Client,
     ) -> Result<Self, ReplicaError> {
-        let (pod, began) = (installation.leader(client).await?, Instant::now());
+        let pod = installation.leader(client).await?;
+        let began = Instant::now();
         loop {
             let summary: ReplicaSummary = pod.json("/api/v1/summary").await?;
             if summary.synced || began.elapsed() > MAX_SYNC_WAIT {
@@ -51,7 +52,10 @@ impl LiveReplica {
             encode(&filter.names.join(",")),
             encode(selector),
         );
-        let (mut services, mut next) = (Vec::new(), Some(String::new()));
+
+        let mut services = Vec::new();
+        // An empty cursor asks for the first page.
+        let mut next = Some(String::new());
         while let Some(after) = next {
             let page: ServicePage<S> = self
                 .pod
@@ -65,7 +69,8 @@ impl LiveReplica {
 
     /// The replica's own problems, each with advice.
     pub(crate) fn warnings(&self) -> Vec<(String, &'static str)> {
-        let (pod, failing) = (&self.pod.name, &self.summary.failing_services);
+        let pod = &self.pod.name;
+        let failing = &self.summary.failing_services;
         let mut warnings = Vec::new();
         if !self.summary.selectors_known {
             warnings.push((

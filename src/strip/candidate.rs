@@ -66,10 +66,14 @@ impl Candidate {
     /// Whether Kubernetes writes such hints itself: any for `topology-mode: Auto`, and those for an endpoint's own zone
     /// or node for a `trafficDistribution`.
     pub(super) fn is_asked_by_kubernetes(&self, service: Option<&ServiceRecord>) -> bool {
-        let service = service.filter(|_| self.is_of_controller);
-        service.is_some_and(|it| {
-            it.annotations.says_auto() || (it.traffic_distribution.is_some() && !self.crosses_zones)
-        })
+        let Some(service) = service else {
+            return false;
+        };
+        if !self.is_of_controller {
+            return false;
+        }
+        service.annotations.says_auto()
+            || (service.traffic_distribution.is_some() && !self.crosses_zones)
     }
 
     /// `namespace/name`.

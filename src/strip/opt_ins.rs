@@ -72,8 +72,10 @@ impl OptIns {
     }
 
     pub(crate) fn settings(&self) -> &Settings {
-        let installed = self.claim.installed.as_ref();
-        installed.map_or(&self.claim.settings, |it| &it.settings)
+        match &self.claim.installed {
+            Some(installed) => &installed.settings,
+            None => &self.claim.settings,
+        }
     }
 
     /// Those of `names` that no listed Service has, in any namespace.
@@ -91,18 +93,20 @@ impl OptIns {
     /// `service` is `None` if the slice's Service does not exist.
     pub(super) fn rule(&self, slice: &Candidate, service: Option<&ServiceRecord>) -> Rule {
         let namespace = self.cluster.namespace(&slice.namespace);
-        let source = service
-            .zip(self.settings_for(slice))
-            .and_then(|(record, settings)| {
-                let resolve =
-                    |it| Policy::resolve(&slice.service, record, namespace.as_deref(), it);
-                let policy = resolve(settings);
-                match policy.mode {
-                    Mode::Active => policy.source,
-                    // The installation writes no hints in this Namespace.
-                    _ => resolve(&self.claim.settings).source,
-                }
-            });
+        let source = if let Some(record) = service
+            && let Some(settings) = self.settings_for(slice)
+        {
+            let resolve =
+                |settings| Policy::resolve(&slice.service, record, namespace.as_deref(), settings);
+            let policy = resolve(settings);
+            match policy.mode {
+                Mode::Active => policy.source,
+                // The installation writes no hints in this Namespace, so only the command's own flags count.
+                _ => resolve(&self.claim.settings).source,
+            }
+        } else {
+            None
+        };
         match Strip::of(source, slice.has_kubernetes_hints) {
             Strip::Remove => Rule::Remove,
             Strip::Kubernetes => Rule::LeftToKubernetes,
@@ -114,9 +118,10 @@ impl OptIns {
 
     /// What to remove from a slice; `None` if it stays as it is.
     pub(super) fn removal(&self, slice: &Candidate, rule: Rule) -> Option<Removal> {
-        // Only zonewise writes weights, so they go whatever the opt-in is. Beyond the selectors, they may be another installation's.
-        let loses_weights = self.claim.leftovers || self.settings_for(slice).is_some();
-        let loses_weights = loses_weights && slice.weights.is_some();
+        // Only zonewise writes weights, so they are removed whatever the opt-in is. But outside the webhook's selectors,
+        // they may belong to another installation.
+        let is_claimed = self.claim.leftovers || self.settings_for(slice).is_some();
+        let loses_weights = is_claimed && slice.weights.is_some();
         match &slice.hints {
             Some(hints) if rule == Rule::Remove => {
                 let mut removal = hints.clone();
@@ -128,7 +133,10 @@ impl OptIns {
         }
     }
 
-    /// `None` if the webhook's selectors exclude the slice, and no flag overrides them.
+    /// The settings that decide whether the slice's Service counts as opted in.
+    ///
+    /// They are the installation's if its webhook certainly got the slice. They are the command's own if that is unknown,
+    /// or if a flag overrides the selector that excludes the slice. Otherwise there are none.
     fn settings_for(&self, slice: &Candidate) -> Option<&Settings> {
         let Some(installed) = &self.claim.installed else {
             return Some(&self.claim.settings);
@@ -142,12 +150,13 @@ impl OptIns {
         for scope in &installed.scopes {
             let by_object = selects(scope.object_selector.as_ref(), &slice.labels);
             let by_namespace = selects(scope.namespace_selector.as_ref(), &namespace);
-            if (by_object, by_namespace) == (Some(true), Some(true)) {
+            if by_object == Some(true) && by_namespace == Some(true) {
                 return Some(&installed.settings);
             }
-            if (by_object != Some(false) || installed.has_selector)
-                && (by_namespace != Some(false) || installed.has_namespace_selector)
-            {
+            let object_may_match = by_object != Some(false) || installed.has_selector;
+            let namespace_may_match =
+                by_namespace != Some(false) || installed.has_namespace_selector;
+            if object_may_match && namespace_may_match {
                 settings = Some(&self.claim.settings);
             }
         }
@@ -177,9 +186,13 @@ async fn read_namespaces(
 ) -> Result<(), ApiError> {
     let namespaces = objects::<Namespace<Box<str>>>(client, None);
     let read = match only {
-        Some(name) => call(namespaces.get(name))
-            .await
-            .map(|it| writer.apply_namespace(&it.wire)),
+        Some(name) => match call(namespaces.get(name)).await {
+            Ok(namespace) => {
+                writer.apply_namespace(&namespace.wire);
+                Ok(())
+            }
+            Err(error) => Err(error),
+        },
         None => load(client, writer, Resource::Namespaces, None, |_| {}).await,
     };
     match read {

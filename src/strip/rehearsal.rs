@@ -24,7 +24,7 @@ pub(crate) async fn rehearse(
     let mut failed = Vec::new();
     // Slices with hints go first. One that has only weights may belong to a Service that the webhook leaves alone.
     let mut candidates: Vec<_> = plan.candidates.iter().collect();
-    candidates.sort_by_key(|it| it.hints.is_none());
+    candidates.sort_by_key(|candidate| candidate.hints.is_none());
     for candidate in candidates.into_iter().take(MAX_DRY_RUNS) {
         match write::strip(client, services, candidate, true).await {
             Ok(StripOutcome::Skipped) => {}
@@ -33,6 +33,8 @@ pub(crate) async fn rehearse(
             Err(why) => failed.push(format!("{}: {why}", candidate.full_name())),
         }
     }
+
+    // With more candidates than dry runs, the untried ones may still work.
     if failed.len() == plan.candidates.len() {
         return Err(Obstacle::AllFail(failed));
     }

@@ -34,8 +34,12 @@ impl Selection {
             return Ok(None);
         };
         let namespaces = objects::<Namespace<Box<str>>>(client, None);
-        let (labelled, mut names) = (ListParams::default().labels(selector), BTreeSet::new());
-        for_each(&namespaces, labelled, |it| names.extend(it.metadata.name)).await?;
+        let labelled = ListParams::default().labels(selector);
+        let mut names = BTreeSet::new();
+        for_each(&namespaces, labelled, |namespace| {
+            names.extend(namespace.metadata.name);
+        })
+        .await?;
         Ok(Some(names))
     }
 
@@ -46,8 +50,10 @@ impl Selection {
         } else {
             format!("{SERVICE_NAME_LABEL} in ({})", self.names.join(","))
         };
-        let selector = self.selector.as_deref();
-        selector.map_or_else(|| services.clone(), |more| format!("{services},{more}"))
+        match &self.selector {
+            Some(selector) => format!("{services},{selector}"),
+            None => services,
+        }
     }
 }
 
@@ -72,16 +78,16 @@ impl StripPlan {
     ) -> Result<Self, ApiError> {
         let mut plan = Self::default();
         let namespaces = scope.namespaces(client).await?;
-        let is_selected = |it: &Candidate| {
-            namespaces
-                .as_ref()
-                .is_none_or(|names| names.contains(&it.namespace))
+        let is_selected = |candidate: &Candidate| match &namespaces {
+            Some(names) => names.contains(&candidate.namespace),
+            None => true,
         };
         let slices = objects::<StoredSlice>(client, scope.namespace.as_deref());
         let labelled = ListParams::default().labels(&scope.labels());
         for_each(&slices, labelled, |slice| {
-            let candidate = Candidate::of(&slice.wire, services.settings());
-            if let Some(candidate) = candidate.filter(is_selected) {
+            if let Some(candidate) = Candidate::of(&slice.wire, services.settings())
+                && is_selected(&candidate)
+            {
                 plan.add(candidate, services);
             }
         })
@@ -102,6 +108,8 @@ impl StripPlan {
                 Rule::Remove | Rule::OfKubernetes => {}
             }
         }
+
+        // Kubernetes' controller hints its own slices if their Service has one of its topology settings.
         if let Some(service) = service
             && matches!(rule, Rule::Remove | Rule::LeftToKubernetes)
             && slice.is_of_controller
@@ -109,6 +117,7 @@ impl StripPlan {
         {
             self.handed_over.insert(slice.service.clone(), service);
         }
+
         if services.removal(&slice, rule).is_some() {
             self.candidates.push(slice);
         }

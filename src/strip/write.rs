@@ -46,7 +46,9 @@ pub(crate) async fn strip(
     let mut reread: Option<Candidate> = None;
     for _ in 0..MAX_ATTEMPTS {
         let current = reread.as_ref().unwrap_or(candidate);
-        let (namespace, name) = (&*current.namespace, &*current.name);
+        let Candidate {
+            namespace, name, ..
+        } = current;
         let service = opt_ins::fetch(client, &current.service).await;
         let service =
             service.map_err(|error| StripError::Service((&*current.service).into(), error))?;
@@ -54,16 +56,18 @@ pub(crate) async fn strip(
         let Some(removal) = services.removal(current, rule) else {
             return Ok(StripOutcome::Skipped);
         };
+
         let patched = removal.patch(client, namespace, name, dry_run).await;
         let failed = match patched {
             Ok(stored) if is_restored(&removal, &stored) => return Ok(StripOutcome::Restored),
             Ok(_) => return Ok(StripOutcome::Stripped(removal)),
             Err(ApiError::NotFound(_)) => return Ok(StripOutcome::Skipped),
+            // The patch tests the resourceVersion, so either error can mean that the slice has changed.
             Err(failed @ (ApiError::Conflict(_) | ApiError::Invalid(_))) => failed,
             Err(failed) => return Err(failed.into()),
         };
-        let slice = removal::read(client, namespace, name).await;
-        let Some(slice) = slice? else {
+
+        let Some(slice) = removal::read(client, namespace, name).await? else {
             return Ok(StripOutcome::Skipped);
         };
         // The slice is unchanged, so the patch failed for a reason other than a conflict.

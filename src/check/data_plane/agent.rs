@@ -20,10 +20,12 @@ impl Agent {
         let name = daemon_set.name_any();
         let pod = daemon_set.spec.and_then(|spec| spec.template.spec);
         let containers = pod.into_iter().flat_map(|pod| pod.containers);
+        // The main container has the DaemonSet's name, or else a name that starts with it, such as `cilium-agent`.
+        // Otherwise it is the first.
+        let main = containers
+            .min_by_key(|container| (container.name != name, !container.name.starts_with(&name)));
         Self {
-            container: containers
-                .min_by_key(|it| (it.name != name, !it.name.starts_with(&name)))
-                .unwrap_or_default(),
+            container: main.unwrap_or_default(),
             namespace: daemon_set.metadata.namespace.unwrap_or_default(),
             name,
         }
@@ -39,6 +41,6 @@ impl Agent {
 
     pub(super) fn has_argument(&self, argument: &str) -> bool {
         let lists = self.container.command.iter().chain(&self.container.args);
-        lists.flatten().any(|it| it == argument)
+        lists.flatten().any(|given| given == argument)
     }
 }

@@ -12,7 +12,8 @@ use zonewise_client::docs::doc_link;
 pub(super) async fn check(client: &Client, agent: &Agent) -> Option<Finding> {
     let served = "Calico with eBPF serves ClusterIPs and";
     let version = agent.version();
-    let follows = version >= Some([3, 31, 5]);
+    let follows = version.is_some_and(|version| version >= [3, 31, 5]);
+    // This describes only the versions that do not follow hints.
     let behavior = match version {
         Some([3, 31, _]) => "ignores zone hints",
         Some(_) => {
@@ -39,12 +40,13 @@ pub(super) async fn check(client: &Client, agent: &Agent) -> Option<Finding> {
 /// Felix's environment takes precedence over its FelixConfiguration.
 async fn uses_ebpf(client: &Client, agent: &Agent) -> Result<bool, ApiError> {
     let mut variables = agent.container.env.iter().flatten();
-    let variable = variables.find(|it| it.name == "FELIX_BPFENABLED");
-    if let Some(value) = variable.and_then(|it| it.value.as_deref()) {
+    if let Some(variable) = variables.find(|variable| variable.name == "FELIX_BPFENABLED")
+        && let Some(value) = &variable.value
+    {
         return Ok(value.eq_ignore_ascii_case("true"));
     }
     let kind = GroupVersionKind::gvk("crd.projectcalico.org", "v1", "FelixConfiguration");
     let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&kind));
     let configuration = call(api.get_opt("default")).await?;
-    Ok(configuration.is_some_and(|it| it.data["spec"]["bpfEnabled"] == true))
+    Ok(configuration.is_some_and(|felix| felix.data["spec"]["bpfEnabled"] == true))
 }

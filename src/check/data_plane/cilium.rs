@@ -43,6 +43,8 @@ pub(super) async fn check(
     } else if version.is_none() && agent.container.image.is_some() {
         finding = finding.noting("its image tag has no version, so check that it is not 1.18.0");
     }
+
+    // An unknown version counts as a new one.
     let minor = version.map(|[major, minor, _]| [major, minor]);
     let is_at_least = |first| minor.is_none_or(|minor| minor >= first);
     if !is_at_least(READS_SERVICES) {

@@ -58,7 +58,8 @@ async fn check_server<const N: usize>(
     });
     let managers: Vec<String> = ignored_managers.iter().map(ToString::to_string).collect();
     let client = Client::new(service, "default");
-    let (groups, opt_ins) = (ApiGroups::read(&client).await, OptIns::new(&client, []));
+    let groups = ApiGroups::read(&client).await;
+    let opt_ins = OptIns::new(&client, []);
     check(&client, &groups, &opt_ins, &managers).await
 }
 

@@ -42,9 +42,13 @@ pub(super) async fn check(client: &Client, capacity: &CapacityReport) -> Option<
         Err(_) => Placement::from_slices(client).await.ok()?,
     };
     if placement.following.is_empty() {
+        if !placement.exists {
+            return None;
+        }
         let ignores = format!("ingress-nginx ignores zone hints, since it runs without {FLAG}");
-        return placement.exists.then(|| ok(ignores));
+        return Some(ok(ignores));
     }
+
     let condition = if placement.flag_is_unknown {
         format!(" if it runs with {FLAG} (its pods can't be read)")
     } else {
@@ -57,6 +61,7 @@ pub(super) async fn check(client: &Client, capacity: &CapacityReport) -> Option<
     if capacity.zones.len() < 2 {
         return Some(follows);
     }
+
     let Ok(unnamed) = nodes_in_zones_without_capacity(client, capacity).await else {
         return Some(follows.noting("nodes can't be listed, so its zones are unknown"));
     };
@@ -90,9 +95,14 @@ impl Placement {
     }
 
     fn add(&mut self, pod: &Pod) {
-        let phase = pod.status.as_ref().and_then(|it| it.phase.as_deref());
-        let has_ended = matches!(phase, Some("Succeeded" | "Failed"));
-        let Some(spec) = pod.spec.as_ref().filter(|_| !has_ended) else {
+        let phase = pod
+            .status
+            .as_ref()
+            .and_then(|status| status.phase.as_deref());
+        if matches!(phase, Some("Succeeded" | "Failed")) {
+            return;
+        }
+        let Some(spec) = &pod.spec else {
             return;
         };
         let Some(node) = &spec.node_name else {
@@ -100,7 +110,9 @@ impl Placement {
         };
         for container in &spec.containers {
             let follows = follows_hints(container);
-            self.exists |= follows || arguments(container).any(|it| it == PROGRAM);
+            if follows || arguments(container).any(|argument| argument == PROGRAM) {
+                self.exists = true;
+            }
             if follows {
                 let namespace = pod.namespace().unwrap_or_default();
                 self.following.insert((namespace, node.clone()));
@@ -115,7 +127,10 @@ impl Placement {
         let selected = ListParams::default().labels(&LABELS.join(","));
         let listed = for_each(&slices, selected, |slice| {
             let namespace = slice.metadata.namespace.unwrap_or_default();
-            let nodes = slice.wire.endpoints().filter_map(|it| it.node_name.text());
+            let nodes = slice
+                .wire
+                .endpoints()
+                .filter_map(|endpoint| endpoint.node_name.text());
             following.extend(nodes.map(|node| (namespace.clone(), node.to_owned())));
         });
         listed.await?;
@@ -130,13 +145,15 @@ impl Placement {
 /// The command and the arguments, split at white space because a shell may start the program.
 fn arguments(container: &Container) -> impl Iterator<Item = &str> {
     let lists = container.command.iter().chain(&container.args);
-    lists.flatten().flat_map(|it| it.split_whitespace())
+    lists
+        .flatten()
+        .flat_map(|argument| argument.split_whitespace())
 }
 
 /// Reads the flag as Go's pflag does: the last one wins, and it is true without a value. A value that comes from a
 /// variable counts as true.
 fn follows_hints(container: &Container) -> bool {
-    let values = arguments(container).filter_map(|it| match it.strip_prefix(FLAG)? {
+    let values = arguments(container).filter_map(|argument| match argument.strip_prefix(FLAG)? {
         "" => Some("true"),
         rest => rest.strip_prefix('='),
     });
@@ -150,14 +167,17 @@ async fn nodes_in_zones_without_capacity(
     capacity: &CapacityReport,
 ) -> Result<BTreeMap<String, String>, ApiError> {
     let mut unnamed = BTreeMap::new();
-    let lacks_capacity =
-        |zone: &&str| !zone.is_empty() && capacity.zones.iter().all(|it| *it.name != **zone);
+    let has_capacity = |name: &str| capacity.zones.iter().any(|zone| *zone.name == *name);
     let nodes = objects::<Node<Box<str>>>(client, None);
     let listed = for_each(&nodes, ListParams::default(), |node| {
-        let zone = node.wire.metadata().and_then(|it| it.label(ZONE_LABEL));
-        if let Some(zone) = zone.filter(lacks_capacity) {
+        if let Some(metadata) = node.wire.metadata()
+            && let Some(zone) = metadata.label(ZONE_LABEL)
+            && !zone.is_empty()
+            && !has_capacity(zone)
+        {
             unnamed.insert(node.metadata.name.unwrap_or_default(), zone.to_owned());
         }
     });
-    listed.await.map(|()| unnamed)
+    listed.await?;
+    Ok(unnamed)
 }
