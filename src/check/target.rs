@@ -2,9 +2,12 @@
 
 use std::collections::HashSet;
 
+use http_body_util::BodyExt as _;
+use hyper::StatusCode;
 use k8s_openapi::api::admissionregistration::v1::ServiceReference;
 use k8s_openapi::api::core::v1::Service;
 use kube::api::ListParams;
+use kube::client::Body;
 use kube::{Api, Client, Resource as _};
 
 use super::configuration::REAPPLY_ADVICE;
@@ -34,13 +37,26 @@ pub(super) enum Readyz {
 }
 
 impl Readyz {
-    /// Classifies an error by its message, which can come from the replica, the API server or the network.
-    pub(super) fn parse(message: &str) -> Self {
-        let not_ready = ["waiting for", "shutting down", "no endpoints available"];
-        if not_ready.iter().any(|text| message.contains(text)) {
-            Self::NotReady(message.to_owned())
-        } else {
-            Self::NotReached(message.to_owned())
+    /// Classifies the response by its sender: the API server reports its own failures as a `Status`, and passes on the
+    /// plain text of a replica.
+    fn of_response(code: StatusCode, body: &str) -> Self {
+        if code.is_success() {
+            return Self::Ready;
+        }
+        let Ok(status) = serde_json::from_str::<kube::core::Status>(body) else {
+            let message = ApiError::of_status(code.as_u16(), "", body.trim()).to_string();
+            if code == StatusCode::SERVICE_UNAVAILABLE {
+                return Self::NotReady(message);
+            }
+            return Self::NotReached(message);
+        };
+        match ApiError::of_status(code.as_u16(), &status.reason, &status.message) {
+            ApiError::Forbidden(_) => Self::Forbidden,
+            // The API server has the same code and reason for a failed connection, so only its text tells them apart.
+            error if status.message.contains("no endpoints available") => {
+                Self::NotReady(error.to_string())
+            }
+            error => Self::NotReached(error.to_string()),
         }
     }
 }
@@ -62,21 +78,28 @@ impl Target<'_> {
     /// Requests `/readyz` through the API server's proxy, which does not verify the certificate.
     pub(super) async fn readyz(&self, client: &Client) -> Option<Readyz> {
         let service = self.0.client_config.service.as_ref()?;
-        let (name, namespace) = (&service.name, &service.namespace);
+        let ServiceReference {
+            name, namespace, ..
+        } = service;
         let port = service.port.unwrap_or(DEFAULT_PORT.into());
         let services = Service::url_path(&(), Some(namespace));
         let path = format!("{services}/https:{name}:{port}/proxy/readyz");
-        let request = hyper::Request::get(path).body(Vec::new()).ok()?;
-        Some(match call(client.request_text(request)).await {
-            Ok(_) => Readyz::Ready,
-            Err(ApiError::Forbidden(_)) => Readyz::Forbidden,
-            Err(error) => Readyz::parse(&error.to_string()),
-        })
+        let request = hyper::Request::get(path).body(Body::empty()).ok()?;
+        let sent = async {
+            let (head, body) = client.send(request).await?.into_parts();
+            Ok((head.status, body.collect().await?.to_bytes()))
+        };
+        match call(sent).await {
+            Ok((code, body)) => Some(Readyz::of_response(code, &String::from_utf8_lossy(&body))),
+            Err(error) => Some(Readyz::NotReached(error.to_string())),
+        }
     }
 }
 
 async fn check_service(client: &Client, reference: &ServiceReference) -> (Finding, Option<bool>) {
-    let (name, namespace) = (&reference.name, &reference.namespace);
+    let ServiceReference {
+        name, namespace, ..
+    } = reference;
     let services: Api<Service> = Api::namespaced(client.clone(), namespace);
     let service = match call(services.get(name)).await {
         Ok(service) => service,
@@ -125,25 +148,31 @@ fn misdirected(reference: &ServiceReference, service: &Service) -> Option<Findin
         ));
     }
     let path = reference.path.as_deref().unwrap_or("/");
-    (path != MUTATE_PATH).then(|| {
-        failure(
+    if path != MUTATE_PATH {
+        return Some(failure(
             format!("clientConfig calls the path {path} instead of /mutate"),
             "set clientConfig.service.path: /mutate",
-        )
-    })
+        ));
+    }
+    None
 }
 
 async fn ready_endpoints(client: &Client, service: &ServiceReference) -> Result<usize, ApiError> {
     let slices = objects::<EndpointSlice<Box<str>>>(client, Some(&service.namespace));
     let labels = format!("{SERVICE_NAME_LABEL}={}", service.name);
     let labelled = ListParams::default().labels(&labels);
-    // A dual-stack pod appears in two slices.
+    // A dual-stack pod appears in two slices with different addresses, so pods count by their UID if they have one.
     let mut pods: HashSet<String> = HashSet::new();
     for_each(&slices, labelled, |slice| {
-        let endpoints = slice.wire.endpoints.items().iter().filter_map(|e| e.get());
+        let endpoints = slice
+            .wire
+            .endpoints
+            .items()
+            .iter()
+            .filter_map(|item| item.get());
         let ready = endpoints.filter(|endpoint| endpoint.is_ready());
         pods.extend(ready.filter_map(|endpoint| {
-            let uid = endpoint.target_ref.get().and_then(|t| t.uid.text());
+            let uid = endpoint.target_ref.get().and_then(|pod| pod.uid.text());
             uid.or_else(|| endpoint.address()).map(str::to_owned)
         }));
     })
@@ -157,6 +186,25 @@ mod tests {
 
     use super::*;
     use crate::check::report::Status;
+
+    #[test]
+    fn a_replica_that_is_not_ready_is_told_apart_from_one_that_is_not_reached() {
+        let read =
+            |code, body: &str| Readyz::of_response(StatusCode::from_u16(code).unwrap(), body);
+        let status = |reason: &str, message: &str| {
+            json!({"kind": "Status", "status": "Failure", "reason": reason, "message": message})
+                .to_string()
+        };
+        assert!(matches!(read(200, "ok\n"), Readyz::Ready));
+        assert!(matches!(read(503, "any text\n"), Readyz::NotReady(_)));
+        assert!(matches!(read(502, "any text\n"), Readyz::NotReached(_)));
+        let empty = status("ServiceUnavailable", "no endpoints available for service");
+        assert!(matches!(read(503, &empty), Readyz::NotReady(_)));
+        let timeout = status("ServiceUnavailable", "dial tcp: i/o timeout");
+        assert!(matches!(read(503, &timeout), Readyz::NotReached(_)));
+        let forbidden = status("Forbidden", "no access");
+        assert!(matches!(read(403, &forbidden), Readyz::Forbidden));
+    }
 
     #[test]
     fn a_wrong_port_or_path_is_reported() {
