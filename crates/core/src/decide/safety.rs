@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::endpoint_set::Backend;
-use super::heuristics::strategy;
 use super::merge::{Merged, Port};
 use super::overloaded;
 use crate::cluster::slice::{HintSet, SliceRecord};
@@ -39,15 +38,24 @@ enum Coverage {
 /// load is even. Without it, one endpoint gets half of the traffic, twice the average of four, so the check fails.
 pub(super) fn holds(merged: &Merged<'_>, port: &Port<'_>, write: Write<'_>) -> bool {
     const NO_ZONE: Coverage = Coverage::Zones(ZoneSet::EMPTY);
+    if port.members.is_empty() {
+        return true;
+    }
+
+    // In `present`, an absent endpoint serves no zone. `absent` has its index, and what it serves if it is there.
     let mut present = Vec::with_capacity(port.members.len());
     let mut absent = Vec::new();
     for (index, backend) in port.backends().enumerate() {
-        let mut serves = coverage(merged, backend, write);
+        let serves = coverage(merged, backend, write);
         if merged.set.may_be_absent(backend) {
-            absent.push((index, serves.replace(NO_ZONE)));
+            absent.push((index, serves));
+            present.push(Some(NO_ZONE));
+        } else {
+            present.push(serves);
         }
-        present.push(serves);
     }
+
+    // If kube-proxy ignores the hints, it spreads the traffic evenly, which is safe.
     let is_safe = |serving: &[Option<Coverage>]| {
         !follows_hints(serving.iter().map(Option::is_some)) || meets_ceiling(merged, port, serving)
     };
@@ -58,14 +66,20 @@ pub(super) fn holds(merged: &Merged<'_>, port: &Port<'_>, write: Write<'_>) -> b
         }
         is_safe(&serving)
     };
-    // Endpoints with the same region and hints have the same effect.
+    if !is_safe(&present) {
+        return false;
+    }
+
+    // Endpoints with the same region and hints have the same effect, so only the first is tried.
     let mut seen = BTreeSet::new();
-    let region = |index: usize| merged.set.members()[port.members[index]].region;
-    let mut alone = absent.iter().filter(|it| seen.insert((region(it.0), it.1)));
-    port.members.is_empty()
-        || (is_safe(&present)
-            && alone.all(|it| is_safe_with(&[*it]))
-            && (absent.len() < 2 || is_safe_with(&absent)))
+    for &(index, serves) in &absent {
+        let region = merged.set.members()[port.members[index]].region;
+        let is_first = seen.insert((region, serves));
+        if is_first && !is_safe_with(&[(index, serves)]) {
+            return false;
+        }
+    }
+    absent.len() < 2 || is_safe_with(&absent)
 }
 
 /// Whether ready endpoints on `port` serve every zone that an unready endpoint names, after `write`. `slices` have the
@@ -79,25 +93,28 @@ pub(super) fn serves_unready_zones(
     let behind = (0..slices.len()).filter(|slice| merged.has_port(*slice, port));
     let endpoints = behind.flat_map(|slice| &slices[slice].endpoints);
     let named = endpoints
-        .filter(|it| !it.ready)
-        .flat_map(|it| it.hints.zones());
+        .filter(|endpoint| !endpoint.ready)
+        .flat_map(|endpoint| endpoint.hints.zones());
     let mut named = named
         .filter_map(|zone| merged.zones.number(*zone))
         .peekable();
     if named.peek().is_none() {
         return true;
     }
+
     let mut is_served = vec![false; merged.zones.weights.len()];
-    let hinted = port.backends().map(|backend| {
-        let serves = coverage(merged, backend, write);
-        if let Some(Coverage::Zones(zones)) = serves {
+    for backend in port.backends() {
+        // One ready endpoint without a hint disables all hints (see `follows_hints`), which is safe.
+        let Some(serves) = coverage(merged, backend, write) else {
+            return true;
+        };
+        if let Coverage::Zones(zones) = serves {
             for &zone in zones.zones() {
                 is_served[usize::from(zone)] = true;
             }
         }
-        serves.is_some()
-    });
-    !follows_hints(hinted) || named.all(|zone| is_served[usize::from(zone)])
+    }
+    named.all(|zone| is_served[usize::from(zone)])
 }
 
 /// A zone with capacity, even without weight, that no stored hint on `port` names although kube-proxy follows them.
@@ -110,14 +127,16 @@ pub(super) fn unnamed_zone(merged: &Merged<'_>, port: &Port<'_>) -> Option<usize
     for zone in named.filter_map(|zone| measured.zone_number(*zone)) {
         is_named[usize::from(zone)] = true;
     }
-    (0..zones.len()).find(|it| !is_named[*it] && zones[*it].nodes > 0)
+    (0..zones.len()).find(|&zone| !is_named[zone] && zones[zone].nodes > 0)
 }
 
 /// `serving` has an item for each endpoint behind `port`.
 fn meets_ceiling(merged: &Merged<'_>, port: &Port<'_>, serving: &[Option<Coverage>]) -> bool {
     let rules = merged.rules;
-    // Across regions, only loads can be compared.
-    let counts = strategy(rules.heuristic).counts_endpoints() && merged.zones.regions().is_none();
+    let counts = rules
+        .heuristic
+        .counts_endpoints(merged.zones.regions().is_some());
+    // `None` means that the load can't be bounded, which counts as unsafe.
     let zones = |serves: &Option<Coverage>| match (*serves)? {
         Coverage::Zones(zones) if counts && zones.zones().len() > 1 => None,
         Coverage::Zones(zones) => Some(zones),
@@ -128,6 +147,7 @@ fn meets_ceiling(merged: &Merged<'_>, port: &Port<'_>, serving: &[Option<Coverag
     let Some(hints) = serving.iter().map(zones).collect::<Option<Vec<_>>>() else {
         return false;
     };
+
     let evaluation = merged.evaluate(port.members.iter().copied().zip(hints.iter().copied()));
     (!rules.names_every_zone || evaluation.names_every_zone())
         && evaluation.holds(rules.heuristic, rules.threshold)
@@ -139,7 +159,10 @@ fn meets_floor(merged: &Merged<'_>, port: &Port<'_>, hints: &Evaluation<'_>) -> 
     match merged.zones.regions() {
         Some(regions) if !floor.is_none() => {
             let members = merged.set.members();
-            let located = port.members.iter().filter_map(|it| members[*it].region);
+            let located = port
+                .members
+                .iter()
+                .filter_map(|member| members[*member].region);
             let endpoints = count(located, regions.names.len());
             floor.holds_in_regions(hints, |region| endpoints[region])
         }
@@ -162,9 +185,13 @@ fn coverage(merged: &Merged<'_>, backend: Backend<'_>, write: Write<'_>) -> Opti
         Coverage::OneOfSeveral => true,
         Coverage::Ambiguous => false,
     };
-    hints.map(Coverage::Zones).reduce(|one, other| match one {
-        _ if one == other => one,
-        _ if is_single(one) && is_single(other) => Coverage::OneOfSeveral,
-        _ => Coverage::Ambiguous,
+    hints.map(Coverage::Zones).reduce(|one, other| {
+        if one == other {
+            one
+        } else if is_single(one) && is_single(other) {
+            Coverage::OneOfSeveral
+        } else {
+            Coverage::Ambiguous
+        }
     })
 }

@@ -19,6 +19,7 @@ pub struct Threshold {
 
 impl Ord for Threshold {
     fn cmp(&self, other: &Self) -> Ordering {
+        // Cross-multiplying compares two fractions without rounding.
         let product = |a: &Self, b: &Self| u64::from(a.numerator) * u64::from(b.denominator);
         product(self, other).cmp(&product(other, self))
     }
@@ -38,6 +39,7 @@ impl PartialEq for Threshold {
 
 impl Hash for Threshold {
     fn hash<H: Hasher>(&self, state: &mut H) {
+        // Equal fractions such as 1/5 and 2/10 must have the same hash, so this hashes their quotient.
         ratio(self.numerator.into(), self.denominator.into())
             .to_bits()
             .hash(state);
@@ -80,8 +82,10 @@ impl Threshold {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     pub fn at_least(overload: f64) -> Option<Self> {
         let millionths = (overload * f64::from(MILLION)).ceil().max(0.0);
-        (millionths <= f64::from(Self::MAX.millionths()))
-            .then_some(Self::from_millionths(millionths as u32))
+        if millionths > f64::from(Self::MAX.millionths()) {
+            return None;
+        }
+        Some(Self::from_millionths(millionths as u32))
     }
 
     /// Parses a decimal from 0 to 10 with up to six decimal places, or the same as a percentage: `0.35`, `.35` or `35%`.
@@ -107,16 +111,21 @@ impl Threshold {
         let millionths = u128::from(self.millionths()) * factor;
         let unit = u128::from(MILLION) * divisor;
         let common = gcd(millionths, unit);
-        let scaled = match ((millionths / common).try_into(), (unit / common).try_into()) {
-            (Ok(numerator), Ok(denominator @ ..=MILLION)) => Self {
+
+        if let Ok(numerator) = u32::try_from(millionths / common)
+            && let Ok(denominator) = u32::try_from(unit / common)
+            && denominator <= MILLION
+        {
+            let exact = Self {
                 numerator,
                 denominator,
-            },
-            _ => (millionths / divisor)
-                .try_into()
-                .map_or(Self::MAX, Self::from_millionths),
-        };
-        scaled.min(Self::MAX)
+            };
+            return exact.min(Self::MAX);
+        }
+
+        // Rounding down makes the ceiling stricter, so the guarantee still holds.
+        let rounded = u32::try_from(millionths / divisor).unwrap_or(u32::MAX);
+        Self::from_millionths(rounded).min(Self::MAX)
     }
 }
 
@@ -200,27 +209,34 @@ impl Needs {
     ) -> Result<Self, Shortfall> {
         let total: u64 = weights.iter().sum();
         assert!(total > 0, "shares need capacity");
-        let short = |kind| Shortfall {
+
+        let shortfall = |kind| Shortfall {
             endpoints,
             weights: weights.into(),
             threshold,
             kind,
             behind: PortScope::EveryPort,
         };
-        let zones = weights.iter().filter(|&&w| w > 0).count();
+
+        // Each endpoint serves one zone, so every zone with traffic needs an endpoint of its own.
+        let zones = weights.iter().filter(|&&weight| weight > 0).count();
         if (endpoints as usize) < zones {
-            return Err(short(ShortfallKind::Endpoints));
+            return Err(shortfall(ShortfallKind::Endpoints));
         }
+
         let minimum_of = |zone: usize| match weights[zone] {
             // No hint names such a zone, so it uses all endpoints.
             0 => 0,
             weight => minimum(weight, total, endpoints, threshold).max(floor_of(zone)),
         };
         let minimum: Box<[u32]> = (0..weights.len()).map(minimum_of).collect();
-        let needed: u64 = minimum.iter().map(|&m| u64::from(m)).sum();
+        // Each minimum is rounded up, so together they can exceed the number of endpoints.
+        let needed: u64 = minimum.iter().copied().map(u64::from).sum();
         if needed > u64::from(endpoints) {
-            return Err(short(ShortfallKind::Minima { needed }));
+            return Err(shortfall(ShortfallKind::Minima { needed }));
         }
+
+        // The proportional share is `weight · endpoints / total`. Scaling by `total` avoids the division.
         let target = |(&weight, &minimum): (&u64, &u32)| {
             let desired = i128::from(weight) * i128::from(endpoints);
             desired.max(i128::from(minimum) * i128::from(total))
@@ -271,17 +287,23 @@ impl Needs {
 
     /// One zone for each hint that is missing from a minimum. The zone that then lacks the most comes first, and the
     /// first zone wins a tie.
+    ///
+    /// Example: if zone a lacks one hint and zone b lacks two, the result is `b a b`.
     pub(super) fn below_minimum(&self, hinted: &[u32]) -> Vec<usize> {
         let mut missing = Vec::new();
         for (zone, (minimum, hinted)) in self.minimum.iter().zip(hinted).enumerate() {
-            missing.extend((1..=minimum.saturating_sub(*hinted)).map(|lack| (Reverse(lack), zone)));
+            let lacking = minimum.saturating_sub(*hinted);
+            missing.extend((1..=lacking).map(|lack| (Reverse(lack), zone)));
         }
         missing.sort_unstable();
         missing.into_iter().map(|(_, zone)| zone).collect()
     }
 }
 
-/// `ceil(share · endpoints / (1 + threshold))`.
+/// How many endpoints a zone needs to stay under the ceiling: `ceil(share · endpoints / (1 + threshold))`.
+///
+/// Example: a zone sends a third of the traffic, there are 4 endpoints, and the threshold is 0.2. One endpoint would
+/// carry 4/3 of the average load, which exceeds 1.2. So the zone needs `ceil(4 / 3 / 1.2) = 2`.
 pub fn minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) -> u32 {
     if weight == 0 {
         return 0;
@@ -313,6 +335,7 @@ pub fn extra_needed(weights: &[u64], endpoints: u32, threshold: Threshold) -> Op
     if weights.iter().all(|weight| *weight == 0) {
         return None;
     }
+
     let mut more = 1;
     while more <= MAX_EXTRA {
         let Err(shortfall) = Needs::new(weights, endpoints.saturating_add(more), threshold) else {
@@ -334,17 +357,25 @@ pub fn extra_needed(weights: &[u64], endpoints: u32, threshold: Threshold) -> Op
 /// load.
 pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
     let total: u64 = weights.iter().sum();
-    let loaded: Vec<u64> = weights.iter().copied().filter(|&w| w > 0).collect();
+    let loaded: Vec<u64> = weights
+        .iter()
+        .copied()
+        .filter(|&weight| weight > 0)
+        .collect();
     if loaded.is_empty() || loaded.len() > endpoints as usize {
         return None;
     }
-    // Endpoints in addition to each zone's first.
+
+    // Each zone starts with one endpoint. `more` counts the additional ones.
     let mut more = vec![0_u32; loaded.len()];
     for busiest in neediest_zones(&loaded, &more).take(endpoints as usize - loaded.len()) {
         more[busiest] += 1;
     }
+
+    // The load is `share · endpoints / served_by`, in millionths of the average.
     let busiest = neediest_zone(&loaded, &more);
-    let (weight, served_by) = (loaded[busiest], more[busiest] + 1);
+    let weight = loaded[busiest];
+    let served_by = more[busiest] + 1;
     let load = (u128::from(weight) * u128::from(endpoints) * u128::from(MILLION))
         .div_ceil(u128::from(total) * u128::from(served_by));
     let over = load.saturating_sub(u128::from(MILLION));
@@ -374,7 +405,7 @@ pub(crate) fn neediest_zones(weights: &[u64], own: &[u32]) -> impl Iterator<Item
     })
 }
 
-/// A weight for each endpoint. Loads are compared exactly, by cross-multiplying.
+/// The load `weight / endpoints` of each endpoint that serves a zone. Loads are compared exactly, by cross-multiplying.
 #[derive(Clone, Copy)]
 struct Load {
     weight: u64,

@@ -34,18 +34,25 @@ pub fn allocate(needs: &Needs, own: &[u32], uncounted: u32, fixed: &[u32]) -> Op
             .map(|(own, fixed)| own + fixed)
             .collect(),
     };
+
+    // 1. An endpoint in a zone without capacity can't serve its own zone, so it goes where it is needed most.
     let mut receivers = needs.furthest_below(&allocation.hinted);
     for _ in 0..uncounted {
         let neediest = receivers.best().map_or(0, |(zone, _)| zone);
         allocation.hinted[neediest] += 1;
         receivers.set(neediest, Some(-allocation.surplus(neediest)));
     }
+
+    // 2. Move endpoints as Kubernetes does.
     allocation.redistribute(receivers);
-    let free = |allocation: Allocation<'_>| {
-        let all = allocation.hinted.into_iter().zip(fixed);
-        all.map(|(hinted, fixed)| hinted - fixed).collect()
-    };
-    allocation.repair().then(|| free(allocation))
+
+    // 3. Kubernetes' rule ignores small differences, which can leave a zone below its minimum.
+    if !allocation.fill_minima() {
+        return None;
+    }
+
+    let by_zone = allocation.hinted.into_iter().zip(fixed);
+    Some(by_zone.map(|(hinted, fixed)| hinted - fixed).collect())
 }
 
 /// How many endpoints Kubernetes hints for each zone, if `own` of them run there.
@@ -75,20 +82,29 @@ impl Allocation<'_> {
 
     /// The surplus of a zone that can give an endpoint.
     fn to_give(&self, zone: usize) -> Option<i128> {
-        (self.hinted[zone] > self.fixed[zone]).then(|| self.surplus(zone))
+        if self.hinted[zone] <= self.fixed[zone] {
+            return None;
+        }
+        Some(self.surplus(zone))
     }
 
+    /// Moves endpoints from the zone furthest above its target to the zone furthest below, while the gap is worth a
+    /// move.
+    ///
+    /// Example: two equal zones with 6 and 5 endpoints are each half an endpoint from their target of 5.5. A move would
+    /// only swap their roles, so none happens. With 7 and 4, one endpoint moves.
     fn redistribute(&mut self, mut receivers: Ranking<i128>) {
         let one = self.needs.unit();
         let mut givers = Ranking::new(self.needs.zones(), |zone| self.to_give(zone));
-        while let Some(((giver, to_give), (receiver, to_receive))) =
-            givers.best().zip(receivers.best())
+        while let Some((giver, to_give)) = givers.best()
+            && let Some((receiver, to_receive)) = receivers.best()
         {
             let both_less_than_one = to_give < one && to_receive < one;
             let either_less_than_half = 2 * to_give < one || 2 * to_receive < one;
             if both_less_than_one || either_less_than_half {
                 return;
             }
+
             self.shift(giver, receiver);
             for zone in [giver, receiver] {
                 givers.set(zone, self.to_give(zone));
@@ -99,7 +115,8 @@ impl Allocation<'_> {
 
     /// Moves endpoints from the zone with the largest surplus until every zone has its minimum. Returns false on
     /// failure.
-    fn repair(&mut self) -> bool {
+    fn fill_minima(&mut self) -> bool {
+        // Usually no zone is below its minimum, so the ranking is built on first use.
         let mut givers = None;
         for receiver in self.needs.below_minimum(&self.hinted) {
             let givers = givers.get_or_insert_with(|| {
@@ -116,8 +133,10 @@ impl Allocation<'_> {
 
     /// The surplus of a zone that can give an endpoint and keep its minimum.
     fn to_spare(&self, zone: usize) -> Option<i128> {
+        if self.hinted[zone] <= self.needs.minimum()[zone] {
+            return None;
+        }
         self.to_give(zone)
-            .filter(|_| self.hinted[zone] > self.needs.minimum()[zone])
     }
 
     fn shift(&mut self, giver: usize, receiver: usize) {

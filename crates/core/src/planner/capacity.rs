@@ -191,6 +191,7 @@ impl Capacity {
             rules,
             ..Self::default()
         };
+
         for (node, ready) in nodes {
             match assess(node, ready, rules.measure) {
                 Assessment::Counts { zone, cpu } => {
@@ -210,16 +211,20 @@ impl Capacity {
                 }
             }
         }
+
         let labels: Vec<_> = zones.values().map(|(.., regions)| regions).collect();
         if labels.len() <= MAX_ZONES {
             capacity.regions = Regions::of(&labels);
         }
+
         let zone = |(name, (cpu, nodes, _)): (&Arc<str>, _)| Zone {
             name: name.clone(),
             cpu,
             nodes,
         };
         capacity.zones = zones.into_iter().map(zone).collect();
+
+        // Sorting makes the result independent of the order of the nodes.
         let insufficient = &mut capacity.insufficient;
         insufficient.sort_unstable_by(|a, b| a.name.cmp(&b.name));
         capacity.ignored.sort_unstable_by(|a, b| a.0.cmp(&b.0));
@@ -229,15 +234,15 @@ impl Capacity {
     /// Gives the zones of `nodes` a number even if they have no capacity, so that hints can name them. Does nothing if
     /// no zone has capacity.
     pub(crate) fn add_empty_zones<'a>(&mut self, nodes: impl Iterator<Item = &'a CapacityNode>) {
-        let mut missing: BTreeMap<&Arc<str>, Option<&str>> = BTreeMap::new();
         let position =
-            |zones: &[Zone], name: &Arc<str>| zones.binary_search_by(|it| it.name.cmp(name));
+            |zones: &[Zone], name: &Arc<str>| zones.binary_search_by(|zone| zone.name.cmp(name));
+
+        let mut missing: BTreeMap<&Arc<str>, Option<&str>> = BTreeMap::new();
         for node in nodes {
-            if let Some(name) = node
-                .zone
-                .as_ref()
-                .filter(|it| position(&self.zones, it).is_err())
+            if let Some(name) = &node.zone
+                && position(&self.zones, name).is_err()
             {
+                // If a zone's nodes disagree on the region, the greatest label wins, whatever their order.
                 let region = missing.entry(name).or_default();
                 *region = node.region.as_deref().max(*region);
             }
@@ -245,22 +250,24 @@ impl Capacity {
         if self.zones.is_empty() || self.zones.len() + missing.len() > MAX_ZONES {
             return;
         }
+
         for (name, region) in missing {
             let (Ok(index) | Err(index)) = position(&self.zones, name);
-            let (name, cpu) = (name.clone(), Millicores(0));
-            self.zones.insert(
-                index,
-                Zone {
-                    name,
-                    cpu,
-                    nodes: 0,
-                },
-            );
+            let empty = Zone {
+                name: name.clone(),
+                cpu: Millicores(0),
+                nodes: 0,
+            };
+            self.zones.insert(index, empty);
+
             if let Some(regions) = &mut self.regions {
                 let region = region.and_then(|name| regions.index(name));
                 regions.by_zone.insert(index, region.unwrap_or_default());
-                for mixed in regions.mixed_zones.iter_mut().filter(|it| **it >= index) {
-                    *mixed += 1;
+                // The insertion shifts the indices of all later zones.
+                for mixed in &mut regions.mixed_zones {
+                    if *mixed >= index {
+                        *mixed += 1;
+                    }
                 }
             }
         }
@@ -318,6 +325,7 @@ pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Asse
     if !ready {
         return Assessment::Ignored(Exclusion::NotReady);
     }
+
     let cpu = match &node.cpu {
         Cpu::Millicores(cpu) if measure == Measure::Nodes => Ok(*cpu),
         _ if measure == Measure::Nodes => Ok(Millicores(0)),
@@ -330,8 +338,12 @@ pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Asse
         (Some(zone), Ok(cpu)) => Assessment::Counts { zone, cpu },
         _ if node.settling => Assessment::Ignored(Exclusion::Settling),
         (zone, cpu) => {
-            let zone = zone.is_none().then_some(Missing::Zone);
-            Assessment::Insufficient(zone.into_iter().chain(cpu.err()).collect())
+            let mut missing = Vec::new();
+            if zone.is_none() {
+                missing.push(Missing::Zone);
+            }
+            missing.extend(cpu.err());
+            Assessment::Insufficient(missing)
         }
     }
 }

@@ -41,7 +41,9 @@ impl Ceiling {
 
     /// The load of an endpoint. `zones` yields `(weight, served_by)` for each zone that it serves.
     pub(super) fn load(&self, zones: impl Iterator<Item = (u64, u32)>) -> f64 {
-        zones.map(|(weight, by)| self.part(weight, by)).sum()
+        zones
+            .map(|(weight, served_by)| self.part(weight, served_by))
+            .sum()
     }
 
     /// Whether an endpoint stays under the ceiling. `load` is its approximate load. `zones` yields `(weight,
@@ -51,6 +53,9 @@ impl Ceiling {
         if (load - limit).abs() > ROUNDING * limit {
             return load < limit;
         }
+
+        // The exact condition is `Σ weight · endpoints / (total · served_by) ≤ ceiling / unit`. Multiplying both sides
+        // by `total · unit` leaves `served_by` as the only denominator.
         let (ceiling, unit) = self.threshold.ceiling();
         let scale = u128::from(self.endpoints) * u128::from(unit);
         let fractions = zones.map(|(weight, served_by)| (u128::from(weight) * scale, served_by));
@@ -64,6 +69,7 @@ impl Ceiling {
 /// 32-bit denominators, the sum either equals `limit` or differs from it by at least `2^(-32 n)`. So `n / 2 + 1` digits
 /// are always enough.
 fn sum_is_at_most(fractions: impl Iterator<Item = (u128, u32)>, limit: u128) -> bool {
+    // `left` is the limit minus the digits of the sum that are known so far. The integer parts come first.
     let mut left = signed(limit);
     let mut remainders: Vec<(u128, u128)> = Vec::new();
     for (numerator, denominator) in fractions {
@@ -71,7 +77,9 @@ fn sum_is_at_most(fractions: impl Iterator<Item = (u128, u32)>, limit: u128) -> 
         left -= signed(numerator / denominator);
         remainders.push((numerator % denominator, denominator));
     }
+
     for _ in 0..remainders.len() / 2 + 2 {
+        // Each remaining fraction is below 1, so they can't use up a `left` of at least their number.
         if left < 0 || left >= signed(remainders.len() as u128) {
             break;
         }
@@ -110,7 +118,8 @@ mod tests {
     #[test]
     fn a_near_miss_by_the_largest_denominators_is_seen() {
         // For adjacent p and q near 2^32, 1/p - 1/q is about 2^-64. Floats lose that next to integers near 2^119.
-        let (p, q) = (u32::MAX, u32::MAX - 1);
+        let p = u32::MAX;
+        let q = u32::MAX - 1;
         let below = |denominator: u32| u128::from(denominator) - 1;
         let integer = 1 << 86;
         let above = [(integer * u128::from(p) + below(p), p), (1, q)];

@@ -17,14 +17,23 @@ pub fn typed(text: &str, max: u32) -> Option<u64> {
     };
     let number = number.strip_prefix('+').unwrap_or(number);
     let (integer, fraction) = number.split_once('.').unwrap_or((number, ""));
+    // `.2` means `0.2`, but a point alone is no number.
     let integer = match (integer, fraction) {
         ("", "") => return None,
         ("", _) => "0",
         _ => integer,
     };
     let scaled = join(integer, fraction.trim_end_matches('0'))?;
-    let millionths = scaled.is_multiple_of(divisor).then_some(scaled / divisor)?;
-    (millionths <= u64::from(max) * 1_000_000).then_some(millionths)
+
+    // A percentage such as `0.00001%` is finer than a millionth.
+    if !scaled.is_multiple_of(divisor) {
+        return None;
+    }
+    let millionths = scaled / divisor;
+    if millionths > u64::from(max) * 1_000_000 {
+        return None;
+    }
+    Some(millionths)
 }
 
 /// The millionths of a decimal, given its digits before and after the point.
@@ -32,6 +41,7 @@ fn join(integer: &str, fraction: &str) -> Option<u64> {
     const PLACES: usize = 6;
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     let is_decimal = !integer.is_empty() && digits(integer) && digits(fraction);
+    // The limit on the length keeps the sum below from overflowing.
     if !is_decimal || integer.len() > 9 || fraction.len() > PLACES {
         return None;
     }

@@ -15,7 +15,7 @@ pub(crate) fn split(list: &str) -> impl Iterator<Item = &str> {
         from_fn(move || {
             let (entry, following) = rest.split_at(first_len(rest));
             rest = following.trim_start();
-            (!entry.is_empty()).then_some(entry)
+            if entry.is_empty() { None } else { Some(entry) }
         })
     })
 }
@@ -29,6 +29,8 @@ fn first_len(text: &str) -> usize {
             return end;
         };
         let after = &rest[word.len()..];
+
+        // A number belongs to the entry before it, unless it is itself a name, as the `2` in `1=3 2=1`.
         let is_value =
             decimal::typed(word, u32::MAX).is_some() && !after.trim_start().starts_with('=');
         let continues = text[..end].ends_with(['=', '/']) || word.starts_with(['=', '/', '%']);

@@ -39,7 +39,9 @@ pub struct Evaluation<'a> {
 struct ZoneUse {
     /// Endpoints in the zone.
     own: u32,
+    /// Endpoints whose hints name the zone.
     named_by: u32,
+    /// Endpoints in the zone whose hints name it.
     named_by_own: u32,
     /// Its region has no endpoints, so it uses those of all regions.
     spills: bool,
@@ -76,11 +78,13 @@ impl<'a> Evaluation<'a> {
         endpoints: impl IntoIterator<Item = (Origin, ZoneSet), IntoIter: Clone>,
     ) -> Self {
         let endpoints = endpoints.into_iter();
-        let (mut zones, mut count) = (vec![ZoneUse::default(); weights.len()], 0);
+        let mut zones = vec![ZoneUse::default(); weights.len()];
+        let mut count = 0;
         for (origin, hints) in endpoints.clone() {
             count += 1;
             ZoneUse::add(&mut zones, origin, hints);
         }
+
         let mut evaluation = Self {
             weights,
             total: weights.iter().sum(),
@@ -94,6 +98,8 @@ impl<'a> Evaluation<'a> {
         let zones = evaluation.zones.iter().zip(weights);
         let unnamed = zones.filter(|(zone, _)| zone.named_by == 0);
         evaluation.unnamed = unnamed.map(|(_, weight)| weight).sum();
+
+        // Endpoints with the same hints have the same load. A repeat that slips through changes no result.
         for (_, hints) in endpoints {
             let mut recent = evaluation.loads.iter().rev().take(RECENT_HINTS);
             if recent.all(|(known, _)| *known != hints) {
@@ -122,46 +128,59 @@ impl<'a> Evaluation<'a> {
             self.weights,
             endpoints.clone().filter_map(|(region, _)| region),
         );
+
+        // For each zone, the endpoints that name it and run in its region.
         let mut named_locally = vec![0; self.zones.len()];
         for (region, hints) in endpoints.clone() {
             for zone in hints.zones().iter().copied().map(usize::from) {
                 named_locally[zone] += u32::from(region == Some(regions.by_zone[zone]));
             }
         }
-        let (mut in_region, mut is_separate) = (0.0, true);
-        for (zone, &weight) in self.weights.iter().enumerate().filter(|(_, w)| **w > 0) {
+
+        let mut in_region = 0.0;
+        let mut is_separate = true;
+        for (zone, &weight) in self.weights.iter().enumerate() {
+            if weight == 0 {
+                continue;
+            }
             let available = loads[usize::from(regions.by_zone[zone])].endpoints;
             let named_by = self.zones[zone].named_by;
-            let (local, all) = match named_by {
-                0 => (available, self.endpoints),
-                _ => (named_locally[zone], named_by),
+            let local_share = if named_by == 0 {
+                ratio(available.into(), self.endpoints.into())
+            } else {
+                ratio(named_locally[zone].into(), named_by.into())
             };
-            in_region += ratio(weight, self.total) * ratio(local.into(), all.into());
+            in_region += ratio(weight, self.total) * local_share;
+
             // A zone in a region without endpoints uses all endpoints, whether all of them name it or none does.
-            self.zones[zone].spills =
-                available == 0 && (named_by == 0 || named_by == self.endpoints);
-            is_separate &=
-                self.zones[zone].spills || (named_by > 0 && named_locally[zone] == named_by);
+            let spills = available == 0 && (named_by == 0 || named_by == self.endpoints);
+            let stays_in_region = named_by > 0 && named_locally[zone] == named_by;
+            self.zones[zone].spills = spills;
+            is_separate &= spills || stays_in_region;
         }
         self.in_region = Some(in_region);
-        let mut hints = BTreeSet::new();
-        let mut located =
-            endpoints.map(|(region, zones)| Some(hints.insert((usize::from(region?), zones))));
-        if is_separate && located.all(|it| it.is_some()) {
-            let relative = hints.iter().map(|(region, hints)| {
-                let load = loads[*region].relative(self.load(hints));
-                // A rounding error would show an even load as -0%.
-                let uneven = load.filter(|load| (load - 1.0).abs() > ROUNDING);
-                (*hints, uneven.unwrap_or(1.0))
-            });
-            self.loads = relative.collect();
-            self.regions = Some(
-                hints
-                    .iter()
-                    .map(|(region, _)| loads[*region].clone())
-                    .collect(),
-            );
+        if !is_separate {
+            return self;
         }
+
+        let mut distinct = BTreeSet::new();
+        for (region, hints) in endpoints {
+            // Without its region, an endpoint has no regional average to compare with.
+            let Some(region) = region else {
+                return self;
+            };
+            distinct.insert((usize::from(region), hints));
+        }
+
+        let relative = distinct.iter().map(|(region, hints)| {
+            let load = loads[*region].relative(self.load(hints));
+            // A rounding error would show an even load as -0%.
+            let uneven = load.filter(|load| (load - 1.0).abs() > ROUNDING);
+            (*hints, uneven.unwrap_or(1.0))
+        });
+        self.loads = relative.collect();
+        let region_loads = distinct.iter().map(|(region, _)| loads[*region].clone());
+        self.regions = Some(region_loads.collect());
         self
     }
 
@@ -220,17 +239,22 @@ impl<'a> Evaluation<'a> {
     /// Whether the guarantee holds. Auto checks each zone's minimum number of endpoints, as Kubernetes does; the other
     /// heuristics check the loads. After [`Self::with_regions`], all check the loads, and traffic must stay in its region.
     pub fn holds(&self, heuristic: Heuristic, threshold: Threshold) -> bool {
-        match heuristic {
-            _ if self.in_region.is_some() => self.separates_regions() && self.meets(threshold),
-            Heuristic::Auto => self.below_minimum(threshold).next().is_none(),
-            Heuristic::Overlap | Heuristic::PreferZone => self.meets(threshold),
+        let has_regions = self.in_region.is_some();
+        if heuristic.counts_endpoints(has_regions) {
+            return self.below_minimum(threshold).next().is_none();
         }
+        if has_regions && !self.separates_regions() {
+            return false;
+        }
+        self.meets(threshold)
     }
 
     /// Whether every endpoint carries at most `1 + threshold` times the average load. The comparison is exact.
     pub fn meets(&self, threshold: Threshold) -> bool {
         if let Some(regions) = &self.regions {
             return self.loads.iter().zip(regions).all(|((hints, _), region)| {
+                // Traffic from other regions is spread evenly, so only the region's own traffic is checked, against a
+                // threshold that is converted to match.
                 let threshold = region.local_threshold(threshold);
                 let ceiling = Ceiling::new(region.weight, region.endpoints, threshold);
                 let local = hints
@@ -242,6 +266,7 @@ impl<'a> Evaluation<'a> {
                 ceiling.allows(ceiling.load(self.named(&local)), self.named(&local))
             });
         }
+
         let ceiling = self.ceiling(threshold);
         let mut loads = self.loads.iter();
         loads.all(|(hints, load)| ceiling.allows(*load, self.served(hints)))
@@ -261,13 +286,23 @@ impl<'a> Evaluation<'a> {
 
     /// [`Self::overload_of`] for each zone.
     pub(super) fn overloads(&self) -> Vec<Option<f64>> {
-        let worst = (!self.loads.is_empty()).then(|| self.worst_overload());
-        let unnamed = |zone: &ZoneUse| worst.filter(|_| zone.named_by == 0);
-        let mut overloads: Vec<_> = self.zones.iter().map(unnamed).collect();
+        let mut overloads: Vec<Option<f64>> = vec![None; self.zones.len()];
+        if self.loads.is_empty() {
+            return overloads;
+        }
+
+        // A zone that no hint names uses all endpoints, including the busiest.
+        let worst = self.worst_overload();
+        for (overload, zone) in overloads.iter_mut().zip(&self.zones) {
+            if zone.named_by == 0 {
+                *overload = Some(worst);
+            }
+        }
+
         for (hints, load) in &self.loads {
             for &zone in hints.zones() {
-                let overload = &mut overloads[usize::from(zone)];
-                *overload = Some(overload.map_or(load - 1.0, |other| other.max(load - 1.0)));
+                let highest = overloads[usize::from(zone)].get_or_insert(load - 1.0);
+                *highest = highest.max(load - 1.0);
             }
         }
         overloads
@@ -306,6 +341,8 @@ impl<'a> Evaluation<'a> {
 
     fn in_zone_of(&self, zones: impl Iterator<Item = ZoneUse>) -> f64 {
         let of_zone = |(zone, &weight): (ZoneUse, &u64)| {
+            // kube-proxy spreads a zone's traffic evenly, so the local part is the local fraction of the endpoints that
+            // it uses.
             let at_home = if zone.named_by == 0 {
                 ratio(zone.own.into(), self.endpoints.into())
             } else {
@@ -342,7 +379,8 @@ impl<'a> Evaluation<'a> {
 /// `zones` yields two counts per zone: its hinted endpoints, and how many of them run in the zone. Every zone with
 /// weight must have a hinted endpoint.
 pub(super) fn quality_of_counts(needs: &Needs, zones: impl Iterator<Item = (u32, u32)>) -> Quality {
-    let (mut most_loaded, mut in_zone) = (0.0_f64, 0.0);
+    let mut most_loaded = 0.0_f64;
+    let mut in_zone = 0.0;
     for (zone, (hinted, at_home)) in zones.enumerate().filter(|(_, (hinted, _))| *hinted > 0) {
         let share = needs.share(zone);
         most_loaded = most_loaded.max(share / f64::from(hinted));

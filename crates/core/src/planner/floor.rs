@@ -29,8 +29,11 @@ struct ZoneShare {
 impl Floor {
     /// `capacity` has an item for each zone. Without `regions`, the cluster is one region.
     pub(crate) fn new(capacity: &[u64], regions: Option<&Regions>, threshold: Threshold) -> Self {
-        let region_of = |zone: usize| regions.map_or(0, |it| usize::from(it.by_zone[zone]));
-        let mut by_region = vec![0; regions.map_or(1, |it| it.names.len())];
+        let region_of = |zone: usize| match regions {
+            Some(regions) => usize::from(regions.by_zone[zone]),
+            None => 0,
+        };
+        let mut by_region = vec![0; regions.map_or(1, |regions| regions.names.len())];
         for (zone, capacity) in capacity.iter().enumerate() {
             by_region[region_of(zone)] += capacity;
         }
@@ -93,6 +96,6 @@ impl Floor {
         endpoints_in: impl Fn(usize) -> u32,
     ) -> bool {
         let mut zones = self.zones.iter().enumerate();
-        zones.all(|(zone, it)| hints.serving(zone) >= self.of(zone, endpoints_in(it.region)))
+        zones.all(|(zone, share)| hints.serving(zone) >= self.of(zone, endpoints_in(share.region)))
     }
 }

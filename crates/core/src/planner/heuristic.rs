@@ -22,6 +22,15 @@ impl Heuristic {
         self.into()
     }
 
+    /// Whether the guarantee is checked by counting each zone's endpoints, as Kubernetes does, instead of comparing
+    /// loads. Counting allows only one zone in each hint. With several regions, only loads can be compared.
+    pub(crate) fn counts_endpoints(self, has_regions: bool) -> bool {
+        match self {
+            Self::Auto => !has_regions,
+            Self::Overlap | Self::PreferZone => false,
+        }
+    }
+
     /// The value of the topology annotation that selects this heuristic.
     pub fn annotation(self) -> &'static str {
         match self {

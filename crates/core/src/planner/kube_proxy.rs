@@ -98,7 +98,11 @@ pub fn mode(endpoints: impl IntoIterator<Item = ReadyEndpoint>) -> TrafficMode {
         TrafficMode::Cluster(FallbackCause::NoReadyEndpoint)
     } else if !any_nodes(HintMatch::Nothing) && any_nodes(HintMatch::This) {
         TrafficMode::PreferSameNode
-    } else if !follows_hints(endpoints.iter().map(|it| it.zones != HintMatch::Nothing)) {
+    } else if !follows_hints(
+        endpoints
+            .iter()
+            .map(|endpoint| endpoint.zones != HintMatch::Nothing),
+    ) {
         TrafficMode::Cluster(FallbackCause::EndpointWithoutHint)
     } else if any_zones(HintMatch::This) {
         TrafficMode::PreferSameZone
@@ -128,7 +132,8 @@ impl RoutedEndpoint {
     /// Each zone in `hints`, once.
     pub(crate) fn distinct_hints(&self) -> impl Iterator<Item = usize> {
         let hints = self.hints.iter().enumerate();
-        hints.filter_map(|(index, zone)| (!self.hints[..index].contains(zone)).then_some(*zone))
+        let first_mentions = hints.filter(|(index, zone)| !self.hints[..*index].contains(zone));
+        first_mentions.map(|(_, zone)| *zone)
     }
 
     /// The endpoint as seen from a hinted node in `zone`. Any node hint within the zone counts as a match.
@@ -178,37 +183,48 @@ impl Traffic {
         regions: Option<&Regions>,
         endpoints: &[RoutedEndpoint],
     ) -> Self {
-        let zones = 0..weights.len();
-        let deciding = deciding_endpoints(weights.len(), endpoints);
-        let on_named = |zone: usize| {
-            mode(
-                deciding[zone]
-                    .iter()
-                    .flatten()
-                    .map(|e| e.on_named_node(zone)),
-            )
-        };
-        let elsewhere = |zone: usize| {
-            mode(
-                deciding[zone]
-                    .iter()
-                    .flatten()
-                    .map(|e| e.on_other_node(zone)),
-            )
-        };
-        let modes: Vec<TrafficMode> = zones.clone().map(on_named).collect();
-        let has_loads = !endpoints.is_empty() && !modes.contains(&TrafficMode::PreferSameNode);
-        let evaluation = has_loads.then(|| evaluate(weights, regions, endpoints));
-        let evaluation = evaluation.as_ref();
-        let located = endpoints.iter().filter_map(|endpoint| endpoint.region);
+        let mut modes = Vec::with_capacity(weights.len());
+        let mut modes_elsewhere = Vec::with_capacity(weights.len());
+        for (zone, deciding) in deciding_endpoints(weights.len(), endpoints)
+            .iter()
+            .enumerate()
+        {
+            let deciding = || deciding.iter().flatten();
+            modes.push(mode(
+                deciding().map(|endpoint| endpoint.on_named_node(zone)),
+            ));
+            modes_elsewhere.push(mode(
+                deciding().map(|endpoint| endpoint.on_other_node(zone)),
+            ));
+        }
+
+        let mut region_loads = Vec::new();
+        if let Some(regions) = regions {
+            let located = endpoints.iter().filter_map(|endpoint| endpoint.region);
+            region_loads = regions.loads(weights, located);
+        }
+
+        if endpoints.is_empty() || modes.contains(&TrafficMode::PreferSameNode) {
+            return Self {
+                modes,
+                modes_elsewhere,
+                overload: vec![None; weights.len()],
+                worst_overload: None,
+                in_zone_share: None,
+                in_region_share: None,
+                regions: region_loads,
+            };
+        }
+
+        let evaluation = evaluate(weights, regions, endpoints);
         Self {
-            modes_elsewhere: zones.map(elsewhere).collect(),
-            overload: evaluation.map_or_else(|| vec![None; weights.len()], Evaluation::overloads),
-            worst_overload: evaluation.map(Evaluation::worst_overload),
-            in_zone_share: evaluation.map(Evaluation::in_zone),
-            in_region_share: evaluation.and_then(Evaluation::in_region),
-            regions: regions.map_or_else(Vec::new, |regions| regions.loads(weights, located)),
             modes,
+            modes_elsewhere,
+            overload: evaluation.overloads(),
+            worst_overload: Some(evaluation.worst_overload()),
+            in_zone_share: Some(evaluation.in_zone()),
+            in_region_share: evaluation.in_region(),
+            regions: region_loads,
         }
     }
 }
@@ -221,18 +237,31 @@ pub fn evaluate<'a>(
 ) -> Evaluation<'a> {
     let is_followed = follows_hints(endpoints.iter().map(|endpoint| endpoint.hinted));
     let hints = |endpoint: &RoutedEndpoint| -> ZoneSet {
-        let hints = endpoint.hints.iter().filter(|_| is_followed);
-        hints.filter_map(|zone| number(*zone)).collect()
+        if !is_followed {
+            return ZoneSet::EMPTY;
+        }
+        endpoint
+            .hints
+            .iter()
+            .filter_map(|zone| number(*zone))
+            .collect()
     };
-    let origin = |endpoint: &RoutedEndpoint| {
-        let zone = endpoint.zone.and_then(number);
-        zone.map_or(Origin::Uncounted, Origin::Zone)
+    let origin = |endpoint: &RoutedEndpoint| match endpoint.zone.and_then(number) {
+        Some(zone) => Origin::Zone(zone),
+        None => Origin::Uncounted,
     };
-    let evaluation = Evaluation::of(weights, endpoints.iter().map(|e| (origin(e), hints(e))));
+
+    let by_zone = endpoints
+        .iter()
+        .map(|endpoint| (origin(endpoint), hints(endpoint)));
+    let evaluation = Evaluation::of(weights, by_zone);
     let Some(regions) = regions else {
         return evaluation;
     };
-    evaluation.with_regions(regions, endpoints.iter().map(|e| (e.region, hints(e))))
+    let by_region = endpoints
+        .iter()
+        .map(|endpoint| (endpoint.region, hints(endpoint)));
+    evaluation.with_regions(regions, by_region)
 }
 
 /// For each zone, a few endpoints that give the same [`mode`] as all of them. The mode depends only on whether some
@@ -243,6 +272,8 @@ fn deciding_endpoints(
 ) -> Vec<[Option<&RoutedEndpoint>; 5]> {
     let unhinted = endpoints.iter().find(|endpoint| !endpoint.hinted);
     let without_nodes = endpoints.iter().find(|endpoint| !endpoint.node_hinted);
+
+    // The first two places are for an endpoint that names the zone, and for one that names a node in it.
     let mut deciding = vec![[None, None, unhinted, without_nodes, endpoints.first()]; zones];
     for endpoint in endpoints {
         for (kind, named) in [&endpoint.hints, &endpoint.node_hints]

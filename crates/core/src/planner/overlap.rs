@@ -7,6 +7,10 @@
 //! `s · N / n`, where 1 is the average. A plan maximizes the in-zone share (the traffic that stays in its zone) while
 //! no endpoint's load exceeds `1 + threshold`. The load check has no rounding error.
 //!
+//! Example: three equal zones with 2, 2 and 0 endpoints, which is too few for Auto. Zones a and b use their own two
+//! endpoints, and put a load of 2/3 on each. Zone c uses all four, and adds 1/3. So every load is 1, and two thirds of
+//! the traffic stay in their zone.
+//!
 //! | file | step |
 //! |---|---|
 //! | `planner` | chooses between a fresh plan and plans that keep hints |

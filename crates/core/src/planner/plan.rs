@@ -76,6 +76,7 @@ pub struct Planner<'a> {
     keep: KeepRules,
 }
 
+/// A plan that may not be needed. The fresh plan stays a list of counts until a caller asks for its hints.
 #[derive(Debug)]
 enum Draft {
     Kept(Hints),
@@ -131,8 +132,14 @@ impl<'a> Planner<'a> {
     pub fn plans(&self) -> impl Iterator<Item = Hints> + '_ {
         let fresh = self.fresh();
         let quality = fresh.as_ref().map(|counts| self.quality_of_fresh(counts));
-        let worst = quality.map_or(f64::INFINITY, |fresh| fresh.worst_overload);
-        let kept = self.kept(worst + self.keep.overload + ROUNDING);
+
+        // The kept plan moves hints until its overload is within the margin of the fresh plan's.
+        let max_overload = match quality {
+            Some(fresh) => fresh.worst_overload + self.keep.overload + ROUNDING,
+            None => f64::INFINITY,
+        };
+        let kept = self.kept(max_overload);
+
         let fresh_first = match (&quality, &kept) {
             (Some(fresh), Some(kept)) => self.is_better(fresh, kept),
             _ => true,
@@ -161,7 +168,12 @@ impl<'a> Planner<'a> {
 
     /// Gives each zone `counts[zone]` free endpoints. As many endpoints as possible serve their own zone. Keeping
     /// current hints is the second priority.
+    ///
+    /// Example: zone a has four endpoints and gets three, and zone b has two and gets three. Then three endpoints of a
+    /// are *staying*, one is *leaving*, and b has one *open* place. If an endpoint of a already serves b, it is the one
+    /// to leave.
     fn assign(&self, counts: Vec<u32>) -> Hints {
+        // 1. Each zone fills its places with its own endpoints first.
         let mut open = counts;
         let mut staying = vec![0; self.zones()];
         let mut leaving = vec![0; self.zones()];
@@ -170,36 +182,64 @@ impl<'a> Planner<'a> {
             leaving[zone] = own - staying[zone];
             open[zone] -= staying[zone];
         }
-        let mut hints: Vec<Option<u16>> = vec![None; self.free.len()];
-        for (endpoint, given) in self.free.iter().zip(&mut hints) {
-            *given = endpoint.hint.filter(|&hint| match endpoint.origin {
-                Origin::Zone(home) if home == hint => take(&mut staying[usize::from(home)]),
-                Origin::Zone(home) => {
-                    leaving[usize::from(home)] > 0
-                        && take(&mut open[usize::from(hint)])
-                        && take(&mut leaving[usize::from(home)])
+
+        // 2. An endpoint keeps its current hint if these numbers have room for it.
+        let mut kept: Vec<Option<u16>> = vec![None; self.free.len()];
+        for (endpoint, kept) in self.free.iter().zip(&mut kept) {
+            let Some(hint) = endpoint.hint else {
+                continue;
+            };
+            let served = usize::from(hint);
+            match endpoint.origin {
+                Origin::Zone(home) if home == hint => {
+                    if staying[served] == 0 {
+                        continue;
+                    }
+                    staying[served] -= 1;
                 }
-                Origin::Uncounted => take(&mut open[usize::from(hint)]),
-            });
-        }
-        let mut next = 0;
-        let mut anywhere = || {
-            while !take(&mut open[next]) {
-                next += 1;
+                Origin::Zone(home) => {
+                    let home = usize::from(home);
+                    if leaving[home] == 0 || open[served] == 0 {
+                        continue;
+                    }
+                    leaving[home] -= 1;
+                    open[served] -= 1;
+                }
+                Origin::Uncounted => {
+                    if open[served] == 0 {
+                        continue;
+                    }
+                    open[served] -= 1;
+                }
             }
-            to_zone(next)
-        };
-        let given = self.free.iter().zip(hints);
-        given
-            .map(|(endpoint, given)| match (given, endpoint.origin) {
-                (Some(zone), _) => zone,
-                (None, Origin::Zone(home)) if take(&mut staying[usize::from(home)]) => home,
-                (None, _) => anywhere(),
-            })
-            .collect()
+            *kept = Some(hint);
+        }
+
+        // 3. The others stay in their zone while it has room, and then take the first open place.
+        let mut hints = Vec::with_capacity(self.free.len());
+        let mut first_open = 0;
+        for (endpoint, kept) in self.free.iter().zip(kept) {
+            if let Some(hint) = kept {
+                hints.push(hint);
+            } else if let Origin::Zone(home) = endpoint.origin
+                && staying[usize::from(home)] > 0
+            {
+                staying[usize::from(home)] -= 1;
+                hints.push(home);
+            } else {
+                // The counts add up to the number of free endpoints, so a place is always open.
+                while open[first_open] == 0 {
+                    first_open += 1;
+                }
+                open[first_open] -= 1;
+                hints.push(to_zone(first_open));
+            }
+        }
+        hints
     }
 
     fn quality_of_fresh(&self, counts: &[u32]) -> Quality {
+        // `assign` uses a zone's own endpoints first, so the counts alone tell how many serve their own zone.
         let home = self.own.iter().zip(counts);
         self.quality(counts, home.map(|(own, count)| *own.min(count)))
     }
@@ -221,7 +261,9 @@ impl<'a> Planner<'a> {
         let free = counts.iter().zip(at_home);
         let fixed = self.fixed.hinted.iter().zip(&self.fixed.at_home);
         let zones = free.zip(fixed);
-        let zones = zones.map(|(free, fixed)| (free.0 + fixed.0, free.1 + fixed.1));
+        let zones = zones.map(|((hinted, at_home), (fixed_hinted, fixed_at_home))| {
+            (hinted + fixed_hinted, at_home + fixed_at_home)
+        });
         quality_of_counts(&self.needs, zones)
     }
 }
@@ -237,13 +279,6 @@ pub fn auto(weights: &[u64], threshold: Threshold, origins: &[Origin]) -> Result
     let planner = Planner::new(weights, threshold, KeepRules::default(), &free, &none_fixed)?;
     let plan = planner.plans().next();
     Ok(plan.expect("minima that fit can be had when no hint is fixed"))
-}
-
-/// Decrements `count`. Returns false if it is already zero.
-fn take(count: &mut u32) -> bool {
-    let available = *count > 0;
-    *count -= u32::from(available);
-    available
 }
 
 fn to_count(endpoints: usize) -> u32 {

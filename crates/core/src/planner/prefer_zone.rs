@@ -22,16 +22,20 @@ pub fn hints(
     for zone in zones.iter().flatten() {
         serving[usize::from(*zone)] += 1;
     }
-    let mut order = None;
-    let mut neediest = || {
-        let zone = order
-            .get_or_insert_with(|| neediest_zones(weights, &serving))
-            .next();
-        zone.and_then(|zone| u16::try_from(zone).ok())
-            .unwrap_or_default()
-    };
-    let hint = |zone: Option<u16>| ZoneSet::one(zone.unwrap_or_else(&mut neediest));
-    zones.into_iter().map(hint).collect()
+
+    // Most Services have no endpoint in a zone without weight, so the order is built on first use.
+    let mut neediest = None;
+    let mut hints = Vec::with_capacity(zones.len());
+    for zone in zones {
+        if let Some(zone) = zone {
+            hints.push(ZoneSet::one(zone));
+            continue;
+        }
+        let neediest = neediest.get_or_insert_with(|| neediest_zones(weights, &serving));
+        let zone = neediest.next().unwrap_or_default();
+        hints.push(ZoneSet::one(u16::try_from(zone).unwrap_or_default()));
+    }
+    hints
 }
 
 #[cfg(test)]

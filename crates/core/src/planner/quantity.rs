@@ -67,13 +67,17 @@ fn parse(text: &str, places: i64) -> Result<u64, QuantityError> {
     if parts.negative {
         return Ok(0);
     }
+
+    // The number stays a list of decimal digits, because a quantity can be longer than any integer type.
     let digits = parts.integer.bytes().chain(parts.fraction.bytes());
     let mut digits: Vec<u8> = digits.map(|digit| digit - b'0').collect();
     let fraction = signed(parts.fraction.len());
     let exponent = match scale {
         Scale::Decimal(exponent) => i64::from(exponent),
         Scale::Binary(doublings) => {
-            (0..doublings).for_each(|_| double(&mut digits));
+            for _ in 0..doublings {
+                double(&mut digits);
+            }
             0
         }
     };
@@ -105,7 +109,13 @@ fn split(text: &str) -> Result<Parts<'_>, QuantityError> {
         _ => (false, text),
     };
     let (padded, rest) = take_digits(unsigned);
-    let (fraction, suffix) = rest.strip_prefix('.').map_or(("", rest), take_digits);
+    let (fraction, suffix) = match rest.strip_prefix('.') {
+        Some(after_point) => take_digits(after_point),
+        None => ("", rest),
+    };
+
+    // A suffix of the wrong shape is a `Format` error. One of the right shape may still be unknown, which is a `Suffix`
+    // error.
     let exponent = suffix.trim_start_matches(|c| "eEinumkKMGTP".contains(c));
     let exponent = exponent.strip_prefix(['-', '+']).unwrap_or(exponent);
     if !exponent.bytes().all(|b| b.is_ascii_digit()) {
@@ -136,12 +146,15 @@ fn interpret_suffix(suffix: &str) -> Result<Scale, QuantityError> {
     if let Some((doublings, _)) = binary.find(|(_, known)| *known == suffix) {
         return Ok(Scale::Binary(doublings));
     }
-    let exponent = suffix.strip_prefix(['e', 'E']);
-    let exponent: Option<i64> = exponent.and_then(|exponent| exponent.parse().ok());
+
+    let exponent = suffix
+        .strip_prefix(['e', 'E'])
+        .ok_or(QuantityError::Suffix)?;
+    let exponent: i64 = exponent.parse().map_err(|_| QuantityError::Suffix)?;
     // Kubernetes truncates the exponent to 32 bits without a check.
     #[expect(clippy::cast_possible_truncation)]
-    let scale = exponent.map(|exponent| Scale::Decimal(exponent as i32));
-    scale.ok_or(QuantityError::Suffix)
+    let exponent = exponent as i32;
+    Ok(Scale::Decimal(exponent))
 }
 
 /// Whether apimachinery takes its fast path for small numbers. That path reads a number without digits as zero.
@@ -177,17 +190,21 @@ fn round_up(digits: &[u8], exponent: i64) -> u64 {
     let digits = &digits[first..];
     let int_digits = signed(digits.len()).saturating_add(exponent);
     if int_digits <= 0 {
+        // The value is above 0 and below 1.
         return 1;
     }
     let int_digits = usize::try_from(int_digits).unwrap_or(usize::MAX);
     if int_digits > CAP_DIGITS {
         return Millicores::MAX.0;
     }
-    let integer = (0..int_digits).fold(0, |sum, i| {
-        sum * 10 + u64::from(digits.get(i).copied().unwrap_or(0))
-    });
-    let rest = digits.iter().skip(int_digits).any(|&digit| digit != 0);
-    (integer + u64::from(rest)).min(Millicores::MAX.0)
+
+    // A positive exponent pads the digits with zeros.
+    let padded = digits.iter().copied().chain(std::iter::repeat(0));
+    let integer = padded
+        .take(int_digits)
+        .fold(0, |sum, digit| sum * 10 + u64::from(digit));
+    let has_fraction = digits.iter().skip(int_digits).any(|&digit| digit != 0);
+    (integer + u64::from(has_fraction)).min(Millicores::MAX.0)
 }
 
 #[cfg(test)]

@@ -18,7 +18,10 @@ impl<T: PartialOrd + Copy> Ranking<T> {
         for zone in 0..zones {
             ranking.nodes[leaves + zone] = value(zone).map(|value| (zone, value));
         }
-        (1..leaves).rev().for_each(|node| ranking.play(node));
+        // A match needs the winners of the two below it, so the root comes last.
+        for node in (1..leaves).rev() {
+            ranking.play(node);
+        }
         ranking
     }
 
@@ -58,7 +61,8 @@ mod tests {
             for step in 0..100 {
                 let all = (0..zones).filter_map(|zone| Some((zone, values[zone]?)));
                 assert_eq!(ranking.best(), all.rev().max_by_key(|(_, value)| *value));
-                let (zone, value) = (step * 23 % zones, (step % 4 > 0).then_some(step % 5));
+                let zone = step * 23 % zones;
+                let value = (step % 4 > 0).then_some(step % 5);
                 values[zone] = value;
                 ranking.set(zone, value);
             }

@@ -218,14 +218,19 @@ impl Reason {
                 threshold,
                 ..
             } => {
-                let local = load.average().map_or(1.0, |all| load.local_average() / all);
-                *worst_overload = worst_overload.scaled(local);
+                let local_share = match load.average() {
+                    Some(average) => load.local_average() / average,
+                    None => 1.0,
+                };
+                *worst_overload = worst_overload.scaled(local_share);
                 *threshold = configured;
             }
             _ => {}
         }
-        let (region, reason) = (load.name.clone(), Box::new(self));
-        Self::InRegion { region, reason }
+        Self::InRegion {
+            region: load.name.clone(),
+            reason: Box::new(self),
+        }
     }
 
     /// The name used in JSON, metrics and logs.

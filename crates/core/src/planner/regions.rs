@@ -35,14 +35,19 @@ impl Regions {
     /// result is a single region.
     pub(super) fn of(zones: &[&CpuByRegion<'_>]) -> Option<Self> {
         let majorities = zones.iter().map(|labels| {
+            // `max_by_key` would let the last name win a tie.
             let largest = labels.iter().min_by_key(|(_, cpu)| Reverse(**cpu));
             largest.map_or(UNLABELLED, |(name, _)| *name)
         });
         let mut names: Vec<&str> = majorities.clone().collect();
         names.sort_unstable();
         names.dedup();
+        if names.len() < 2 {
+            return None;
+        }
+
         let indices: BTreeMap<&str, u16> = names.iter().copied().zip(0..).collect();
-        (names.len() > 1).then(|| Self {
+        Some(Self {
             by_zone: majorities.map(|name| indices[name]).collect(),
             mixed_zones: (0..zones.len()).filter(|&i| zones[i].len() > 1).collect(),
             names: names.into_iter().map(Arc::from).collect(),
@@ -70,7 +75,9 @@ impl Regions {
         let regions = || by_region.iter().copied().zip(counts.iter().copied());
         let unserved = regions().filter(|(_, endpoints)| *endpoints == 0);
         let unserved_weight = unserved.map(|(weight, _)| weight).sum();
-        let (total_weight, total_endpoints) = (weights.iter().sum(), counts.iter().sum());
+        let total_weight = weights.iter().sum();
+        let total_endpoints = counts.iter().sum();
+
         let load = |((weight, endpoints), name): (_, &Arc<str>)| RegionLoad {
             name: name.clone(),
             weight,
@@ -117,8 +124,12 @@ impl RegionLoad {
 
     /// The average load of its endpoints as a multiple of the cluster's average; `None` without endpoints.
     pub fn average(&self) -> Option<f64> {
+        if self.endpoints == 0 {
+            return None;
+        }
+        // Traffic from regions without endpoints is spread over all endpoints, so each gets that share of the average.
         let remote = ratio(self.unserved_weight, self.total_weight);
-        (self.endpoints > 0).then(|| self.local_average() + remote)
+        Some(self.local_average() + remote)
     }
 
     /// Converts `load` from a multiple of the cluster's average to a multiple of the region's; `None` if that is zero.
@@ -151,10 +162,14 @@ impl RegionLoad {
     /// The fewest additional endpoints that bring the region within `limit`; `None` if no number is enough.
     pub fn missing_endpoints(&self, limit: RegionLimit) -> Option<usize> {
         let (ceiling, unit) = limit.0.ceiling();
+        // Each new endpoint lowers the excess by this much. It raises the allowed traffic, but it also raises the
+        // region's traffic, because that is measured against the cluster's average.
         let relief = u128::from(ceiling) * u128::from(self.total_weight)
             - u128::from(unit) * u128::from(self.weight + self.unserved_weight);
-        let missing = (relief > 0).then(|| self.excess(limit).div_ceil(relief));
-        missing?.try_into().ok()
+        if relief == 0 {
+            return None;
+        }
+        self.excess(limit).div_ceil(relief).try_into().ok()
     }
 
     /// The traffic from the region itself and from other regions, in units of `1 / (total_weight · total_endpoints)`.
@@ -166,7 +181,9 @@ impl RegionLoad {
 
     /// The traffic above `limit`, in the units of [`Self::traffic`] times the limit's denominator.
     fn excess(&self, limit: RegionLimit) -> u128 {
-        let ((local, remote), (ceiling, unit)) = (self.traffic(), limit.0.ceiling());
+        let (local, remote) = self.traffic();
+        let (ceiling, unit) = limit.0.ceiling();
+        // This is the traffic that the region's endpoints would get at the cluster's average load.
         let fair = u128::from(self.total_weight) * u128::from(self.endpoints);
         ((local + remote) * u128::from(unit)).saturating_sub(fair * u128::from(ceiling))
     }

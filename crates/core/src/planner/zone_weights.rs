@@ -49,6 +49,7 @@ impl ZoneWeights {
     /// # Errors
     /// [`WeightsError`].
     pub fn parse(text: &str) -> Result<Self, WeightsError> {
+        // One entry more than the limit is enough to refuse a long list.
         let items: Vec<&str> = entries::split(text).take(MAX_ZONES + 1).collect();
         if items.len() > MAX_ZONES {
             return Err(WeightsError::TooMany);
@@ -56,7 +57,10 @@ impl ZoneWeights {
         if items.is_empty() {
             return Err(WeightsError::Syntax(String::new()));
         }
-        let (mut zones, mut typed, mut names) = (Vec::new(), Vec::new(), BTreeSet::new());
+
+        let mut zones = Vec::new();
+        let mut typed = Vec::new();
+        let mut names = BTreeSet::new();
         for item in items {
             let (name, weight) = match item.split_once('=') {
                 Some((name, weight)) if !name.is_empty() => (name.trim(), weight.trim()),
@@ -73,6 +77,7 @@ impl ZoneWeights {
             }
             zones.push((name, weight));
         }
+
         check_percentages(&typed, zones.iter().map(|(_, weight)| weight).sum())?;
         Ok(zones.into_iter().collect())
     }
@@ -91,8 +96,10 @@ impl ZoneWeights {
     pub fn of(&self, zone: &str) -> u64 {
         let name = |index: &usize| &*self.by_name[*index].0;
         let first = self.sorted.partition_point(|index| name(index) < zone);
-        let named = self.sorted.get(first).filter(|index| name(index) == zone);
-        named.map_or(0, |index| self.by_name[*index].1)
+        match self.sorted.get(first) {
+            Some(index) if name(index) == zone => self.by_name[*index].1,
+            _ => 0,
+        }
     }
 }
 
@@ -130,8 +137,8 @@ impl fmt::Display for ZoneWeights {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, (name, weight)) in self.by_name.iter().enumerate() {
             let comma = if index == 0 { "" } else { "," };
-            let (integer, fraction) = (weight / MILLION, weight % MILLION);
-            let fraction = format!(".{fraction:06}");
+            let integer = weight / MILLION;
+            let fraction = format!(".{:06}", weight % MILLION);
             write!(
                 f,
                 "{comma}{name}={integer}{}",

@@ -48,7 +48,8 @@ impl Zoneless {
             1 => ("Endpoint", "has"),
             _ => ("Endpoints", "have"),
         };
-        let (first, more) = (self.first.join(", "), and_more(self.more));
+        let first = self.first.join(", ");
+        let more = and_more(self.more);
         let lacks = if *self.causes == [Cause::UnknownRegion] {
             "region"
         } else {

@@ -26,11 +26,6 @@ pub(in crate::decide) trait Strategy {
         Err(reason)
     }
 
-    /// Whether it counts each zone's endpoints instead of comparing loads. It then allows one zone in each hint.
-    fn counts_endpoints(&self) -> bool {
-        false
-    }
-
     /// Whether slices that share no port get separate plans. Otherwise all ports have hints, or none has.
     fn separates_ports(&self) -> bool {
         true
@@ -105,12 +100,15 @@ impl Area<'_> {
         if !self.is_named_later() {
             return stored;
         }
+
         let hinted = || stored.iter().filter(|zones| !zones.is_empty());
         let is_everywhere = |zone: &u16| hinted().all(|zones| zones.contains(*zone));
         let everywhere: Vec<u16> = self.zones.with_weight().filter(is_everywhere).collect();
+        // If a hint has only these zones, the heuristic planned them itself. Removing them would leave that hint empty.
         if hinted().any(|zones| zones.zones().len() == everywhere.len()) {
             return stored;
         }
+
         let without = |zones: &ZoneSet| {
             let zones = zones.zones().iter().copied();
             zones.filter(|zone| !everywhere.contains(zone)).collect()
@@ -119,7 +117,9 @@ impl Area<'_> {
     }
 
     pub(super) fn stored(&self, endpoints: &[Endpoint<'_>]) -> Vec<ZoneSet> {
-        let stored = endpoints.iter().map(|it| self.zones.zone_set(it.stored));
-        stored.collect()
+        endpoints
+            .iter()
+            .map(|endpoint| self.zones.zone_set(endpoint.stored))
+            .collect()
     }
 }

@@ -14,7 +14,8 @@ const BLOCKED: Reason = Reason::SiblingsOutOfStep { siblings: 0 };
 
 impl Strategy for Auto {
     fn plan(&self, area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
-        let (weights, rules) = (&area.zones.weights, area.rules);
+        let weights = &area.zones.weights;
+        let rules = area.rules;
         let mut fixed = Fixed::none(weights.len());
         let mut free = Vec::with_capacity(endpoints.len());
         for endpoint in endpoints {
@@ -28,13 +29,19 @@ impl Strategy for Auto {
                 }),
             }
         }
+
         let floor = &area.zones.floor;
         let planner =
             Planner::with_floor(weights, rules.threshold, floor, rules.keep, &free, &fixed);
         let best = planner.map_err(Reason::Shortfall)?.plans().next();
-        let mut best = best.ok_or(BLOCKED)?.into_iter();
-        let hint = |it: &Endpoint<'_>| it.fixed.unwrap_or_else(|| best.next().into());
-        Ok(endpoints.iter().map(hint).collect())
+        let mut free_hints = best.ok_or(BLOCKED)?.into_iter();
+
+        // The plan has hints only for the free endpoints, in their order.
+        let hints = endpoints.iter().map(|endpoint| match endpoint.fixed {
+            Some(fixed) => fixed,
+            None => free_hints.next().into(),
+        });
+        Ok(hints.collect())
     }
 
     fn check(
@@ -52,10 +59,6 @@ impl Strategy for Auto {
             hinted: short.hinted,
             minimum: short.minimum,
         })
-    }
-
-    fn counts_endpoints(&self) -> bool {
-        true
     }
 
     /// As in Kubernetes.

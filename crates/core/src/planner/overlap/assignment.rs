@@ -29,6 +29,7 @@ pub(super) fn assign(groups: &[Group], endpoints: &[Assignee]) -> Vec<ZoneMask> 
     for home in homes {
         assignment.assign_zone(home);
     }
+
     let given = assignment.given.into_iter().zip(endpoints);
     given
         .map(|(given, endpoint)| given.unwrap_or(endpoint.mask))
@@ -37,6 +38,7 @@ pub(super) fn assign(groups: &[Group], endpoints: &[Assignee]) -> Vec<ZoneMask> 
 
 struct Assignment<'a> {
     endpoints: &'a [Assignee],
+    /// The hints that each endpoint has been given so far.
     given: Vec<Option<ZoneMask>>,
     /// Slices that have foreign hints.
     foreign_slices: BTreeSet<u32>,
@@ -46,7 +48,11 @@ struct Assignment<'a> {
 
 impl<'a> Assignment<'a> {
     fn new(groups: &[Group], endpoints: &'a [Assignee]) -> Self {
-        let gives = |home: usize| groups.iter().any(|g| g.home == home && g.is_foreign());
+        let gives = |home: usize| {
+            groups
+                .iter()
+                .any(|group| group.home == home && group.is_foreign())
+        };
         let giving_homes: BTreeSet<usize> = (0..=UNCOUNTED).filter(|&home| gives(home)).collect();
         let mut assignment = Self {
             endpoints,
@@ -54,6 +60,7 @@ impl<'a> Assignment<'a> {
             foreign_slices: BTreeSet::new(),
             giving: BTreeMap::new(),
         };
+
         for (index, endpoint) in endpoints.iter().enumerate() {
             if !endpoint.free {
                 assignment.give(index, endpoint.mask);
@@ -69,10 +76,15 @@ impl<'a> Assignment<'a> {
     fn assign_zone(&mut self, groups: &[Group]) {
         let mut order = self.foreign_first(groups[0].home);
         let mut groups: Vec<&Group> = groups.iter().collect();
+        // Foreign groups pick first, so that they get the endpoints at the front of `order`.
         groups.sort_by_key(|group| !group.is_foreign());
+
         // 1. Endpoints that already have a group's hints keep them.
-        let left = groups.iter().map(|group| self.keep(group, &order));
-        let left: Vec<usize> = left.collect();
+        let mut left = Vec::with_capacity(groups.len());
+        for group in &groups {
+            left.push(self.keep(group, &order));
+        }
+
         // 2. The other endpoints get the remaining hints.
         order.retain(|&index| self.given[index].is_none());
         let mut others = order.into_iter();
@@ -89,10 +101,12 @@ impl<'a> Assignment<'a> {
         let mut keeping: Vec<usize> = indices
             .filter(|&index| self.endpoints[index].mask == group.mask)
             .collect();
+        // Same-zone hints stay with the endpoints at the back. Those at the front are the best place for foreign hints.
         if !group.is_foreign() {
             keeping.reverse();
         }
         keeping.truncate(group.count as usize);
+
         for &index in &keeping {
             self.give(index, group.mask);
         }
@@ -118,6 +132,7 @@ impl<'a> Assignment<'a> {
         for &index in &indices {
             *in_slice.entry(self.endpoints[index].slice).or_default() += 1;
         }
+
         indices.sort_by_cached_key(|&index| {
             let slice = self.endpoints[index].slice;
             let is_clean = !self.foreign_slices.contains(&slice);

@@ -97,7 +97,10 @@ pub(super) fn some(
     if served_by == 0 || served_by == input.endpoints || input.shared.has(zone) {
         return None;
     }
-    (served_by >= input.minimum[zone]).then(|| Choice {
+    if served_by < input.minimum[zone] {
+        return None;
+    }
+    Some(Choice {
         own,
         foreign,
         served_by,
@@ -109,6 +112,7 @@ pub(super) fn some(
 
 /// Serves the zone with all endpoints. Returns `None` if the fixed hints prevent that.
 pub(super) fn shared(input: &Population, zone: usize, fixed: &FixedCounts) -> Option<Choice> {
+    // A zone uses all endpoints only if all hints name it or none does. The free endpoints must follow the fixed ones.
     let naming = match (fixed.serving, fixed.all) {
         (0, 0) if !input.names_every_zone => NamedBy::AllOrNone,
         (0, _) if !input.names_every_zone => NamedBy::None,
@@ -128,29 +132,35 @@ pub(super) fn shared(input: &Population, zone: usize, fixed: &FixedCounts) -> Op
 /// A zone's highest possible contribution to the in-zone share, ignoring the other zones.
 pub(super) fn best_in_zone(input: &Population, zone: usize) -> f64 {
     let fixed = FixedCounts::of(input, zone);
+    // The most traffic stays in the zone if it uses all of its own endpoints, and borrows only up to its minimum.
     let own = input.free[zone];
     let foreign = fixed.missing(input.minimum[zone]).saturating_sub(own);
     let at_best = [
         some(input, zone, &fixed, own, foreign),
         shared(input, zone, &fixed),
     ];
+
     let in_zone = at_best.iter().flatten().map(|choice| choice.in_zone);
     in_zone.fold(0.0, f64::max)
 }
 
-/// A zone's choices that contribute at least `floor` to the in-zone share, best first.
+/// A zone's choices that contribute at least `min_in_zone` to the in-zone share, best first.
 ///
 /// For large Services, only some endpoint counts are tried, to bound the work.
-pub(super) fn for_zone(input: &Population, zone: usize, floor: f64) -> Vec<Choice> {
+pub(super) fn for_zone(input: &Population, zone: usize, min_in_zone: f64) -> Vec<Choice> {
     let fixed = FixedCounts::of(input, zone);
     let elsewhere = input.free() - input.free[zone];
     let mut choices: Vec<Choice> = shared(input, zone, &fixed).into_iter().collect();
+
+    // Counting down from all own endpoints puts the small steps where the in-zone share is highest. More foreign
+    // endpoints than needed lower that share, but they also make each part smaller and so easier to pack.
     for own in steps(0, input.free[zone]).map(|fewer| input.free[zone] - fewer) {
         let needed = fixed.missing(input.minimum[zone]).saturating_sub(own);
         let counts = steps(needed, elsewhere);
         choices.extend(counts.filter_map(|foreign| some(input, zone, &fixed, own, foreign)));
     }
-    choices.retain(|choice| choice.in_zone >= floor);
+    choices.retain(|choice| choice.in_zone >= min_in_zone);
+
     // On a tie, prefer fewer foreign and more own endpoints, which is closer to Kubernetes' hints.
     choices.sort_by(|a, b| {
         let better = b.in_zone.total_cmp(&a.in_zone);
@@ -161,11 +171,16 @@ pub(super) fn for_zone(input: &Population, zone: usize, floor: f64) -> Vec<Choic
     choices
 }
 
-/// From `first` to `last`: one by one at first, then in growing steps.
+/// From `first` to `last`: one by one at first, then in growing steps. From 0, that is 0, 1, …, 32, 37, 42, …, 67, 76,
+/// ….
 fn steps(first: u32, last: u32) -> impl Iterator<Item = u32> {
     let next = move |&step: &u32| {
+        if step >= last {
+            return None;
+        }
         let stride = 1 + (step - first) / 32 * 4;
-        (step < last).then(|| (step + stride).min(last))
+        Some((step + stride).min(last))
     };
-    std::iter::successors((first <= last).then_some(first), next)
+    let start = if first <= last { Some(first) } else { None };
+    std::iter::successors(start, next)
 }

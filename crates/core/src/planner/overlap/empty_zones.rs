@@ -22,25 +22,37 @@ pub(super) fn share(
     mut best: Vec<Group>,
     in_zone: f64,
 ) -> (ZoneMask, Vec<Group>) {
-    let mut empty: Vec<usize> = (0..input.zones).filter(|it| input.free[*it] == 0).collect();
+    let mut empty: Vec<usize> = (0..input.zones)
+        .filter(|zone| input.free[*zone] == 0)
+        .collect();
     empty.sort_by_key(|zone| Reverse(input.weights[*zone]));
-    // `failed` skips zones with the weight of one that failed, because they would fail too.
-    let (mut shared, mut budget, mut failed) = (ZoneMask::NONE, BUDGET, None);
+
+    let mut shared = ZoneMask::NONE;
+    let mut budget = BUDGET;
+    let mut failed_weight = None;
     for zone in empty {
         let wanted = shared.with(ZoneMask::one(zone));
         if is_shared(best.iter().map(|group| group.mask), zone) {
             shared = wanted;
-        } else if failed != Some(input.weights[zone]) {
-            let input = Population {
-                shared: wanted,
-                ..input.clone()
-            };
-            let found = search(&input, in_zone - 2.0 * ROUNDING, budget);
-            budget -= found.expansions;
-            match found.groups {
-                Some(groups) => (shared, best) = (wanted, groups),
-                None => failed = Some(input.weights[zone]),
-            }
+            continue;
+        }
+        // Empty zones with the same weight are interchangeable. If one failed, the others would fail too.
+        if failed_weight == Some(input.weights[zone]) {
+            continue;
+        }
+
+        let input = Population {
+            shared: wanted,
+            ..input.clone()
+        };
+        // The search must beat its bound by `ROUNDING`. Lowering the bound by twice that admits a tie.
+        let found = search(&input, in_zone - 2.0 * ROUNDING, budget);
+        budget -= found.expansions;
+        if let Some(groups) = found.groups {
+            shared = wanted;
+            best = groups;
+        } else {
+            failed_weight = Some(input.weights[zone]);
         }
     }
     (shared, best)

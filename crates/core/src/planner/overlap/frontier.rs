@@ -9,11 +9,13 @@ use super::population::{ByZone, MAX_ZONES};
 
 /// A best-first queue. It starts with each zone's best choice; a successor moves one zone to its next choice.
 pub(super) struct Frontier {
+    /// For each zone, its choices, best first.
     lists: Vec<Vec<Choice>>,
     /// For each zone, the previous zone that is interchangeable with it.
     peers: Vec<Option<usize>>,
     /// Combinations must exceed this in-zone share.
-    floor: f64,
+    to_beat: f64,
+    /// Every combination that has entered the queue.
     states: Vec<Combination>,
     /// Indices into `states`: highest in-zone share first, then oldest first.
     queue: BinaryHeap<(Score, Reverse<usize>)>,
@@ -24,7 +26,8 @@ pub(super) struct Frontier {
 struct Combination {
     in_zone: f64,
     indices: ByZone<u16>,
-    /// The first zone that a successor may change. This limit prevents duplicate combinations.
+    /// The first zone that a successor may change. This limit prevents duplicate combinations: the indices (1, 1)
+    /// follow from (1, 0), but not from (0, 1).
     from: usize,
 }
 
@@ -37,7 +40,7 @@ impl Frontier {
     pub(super) fn new(
         lists: Vec<Vec<Choice>>,
         peers: Vec<Option<usize>>,
-        floor: f64,
+        to_beat: f64,
     ) -> Option<Self> {
         let best: Vec<f64> = lists
             .iter()
@@ -46,7 +49,7 @@ impl Frontier {
         let mut frontier = Self {
             lists,
             peers,
-            floor,
+            to_beat,
             states: Vec::new(),
             queue: BinaryHeap::new(),
         };
@@ -62,11 +65,14 @@ impl Frontier {
     pub(super) fn next(&mut self) -> Option<Choices> {
         let (_, Reverse(number)) = self.queue.pop()?;
         let state = self.states[number];
+
+        // No successor is better than its predecessor, so the best remaining combination is always in the queue.
         for zone in state.from..self.lists.len() {
             if let Some(next) = self.step(&state, zone) {
                 self.add(next);
             }
         }
+
         let mut choices = [Choice::EMPTY; MAX_ZONES];
         for (zone, list) in self.lists.iter().enumerate() {
             choices[zone] = list[usize::from(state.indices[zone])];
@@ -75,7 +81,8 @@ impl Frontier {
     }
 
     fn add(&mut self, state: Combination) {
-        if state.in_zone > self.floor {
+        if state.in_zone > self.to_beat {
+            // Rounding can leave a sum just below zero, and the bits of a negative float would sort above all others.
             let score = Score(state.in_zone.max(0.0).to_bits());
             self.queue.push((score, Reverse(self.states.len())));
             self.states.push(state);
@@ -89,6 +96,7 @@ impl Frontier {
         if self.peers[zone].is_some_and(|peer| state.indices[peer] <= index) {
             return None;
         }
+
         let list = &self.lists[zone];
         let next = list.get(usize::from(index) + 1)?;
         let mut indices = state.indices;

@@ -33,16 +33,24 @@ impl<'a> Packer<'a> {
     /// Hints every free endpoint (one whose hints may change) without exceeding the ceiling. Returns `None` if it finds
     /// no such packing within the step limit.
     pub(super) fn pack(&mut self, choices: &Choices) -> Option<Vec<Group>> {
+        // Even a combination that the bound rules out costs a step, so that the budget ends every search.
         self.expansions_left = self.expansions_left.checked_sub(1)?;
         if !self.could_fit(choices) {
             return None;
         }
+
         let max_steps = MAX_STEPS.min(self.expansions_left);
         let mut attempt = Attempt::new(self.input, choices, max_steps);
         let packed = attempt.start() && attempt.place_from(0);
         self.expansions_left -= max_steps - attempt.steps;
-        self.gave_up |= !packed && attempt.steps == 0;
-        packed.then(|| attempt.packed())
+        if packed {
+            return Some(attempt.packed());
+        }
+
+        if attempt.steps == 0 {
+            self.gave_up = true;
+        }
+        None
     }
 
     /// Rules out packings by a lower bound on the number of bins.
@@ -53,17 +61,20 @@ impl<'a> Packer<'a> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn could_fit(&self, choices: &Choices) -> bool {
         let zones = || choices[..self.input.zones].iter();
+        // A shared zone has an item in every bin, so it only makes the bins smaller.
         let shared = zones().filter(|choice| choice.naming.is_shared());
         let taken: f64 = shared.map(|choice| choice.part).sum();
         // Enlarge the bin slightly, so that rounding never rejects a valid packing.
         let bin = self.input.ceiling.limit() - taken + ROUNDING;
+
         (1..=4_u32).all(|k| {
-            let parts = f64::from(k + 1) / bin;
+            let points_per_load = f64::from(k + 1) / bin;
             let others = zones().filter(|choice| !choice.naming.is_shared());
-            let counts = others.map(|choice| {
-                u64::from((choice.part * parts) as u32) * u64::from(choice.served_by)
+            let points = others.map(|choice| {
+                let per_item = (choice.part * points_per_load) as u32;
+                u64::from(per_item) * u64::from(choice.served_by)
             });
-            counts.sum::<u64>() <= u64::from(k) * u64::from(self.input.endpoints)
+            points.sum::<u64>() <= u64::from(k) * u64::from(self.input.endpoints)
         })
     }
 }
@@ -76,6 +87,7 @@ struct Attempt<'a> {
     shared: ZoneMask,
     /// The other zones, largest items first.
     order: Vec<usize>,
+    /// The free endpoints. Placing items appends groups, so backtracking only has to truncate the list.
     bins: Vec<Bins>,
     /// A stack of indices into `bins`: the candidates for each zone in progress.
     usable: Vec<usize>,
@@ -87,6 +99,7 @@ struct Attempt<'a> {
 #[derive(Clone, Copy)]
 struct Bins {
     group: Group,
+    /// The load of each of these endpoints; 1 is the average load.
     load: f64,
 }
 
@@ -119,20 +132,23 @@ impl<'a> Attempt<'a> {
         let shared = self.shared.zones();
         let named_by_all = shared.filter(|&zone| self.choices[zone].naming == NamedBy::All);
         let named_by_all = ZoneMask::all(named_by_all);
+
         for home in 0..=UNCOUNTED {
-            let at_home = self.order.contains(&home) && self.uses_all_own(home);
-            let group = Group {
-                home,
-                mask: named_by_all.with(ZoneMask::all(at_home.then_some(home))),
-                count: self.input.free[home],
-            };
-            if group.count > 0 {
-                self.bins.push(Bins {
-                    group,
-                    load: self.load(group.mask),
-                });
+            let count = self.input.free[home];
+            if count == 0 {
+                continue;
             }
+            let mut mask = named_by_all;
+            if self.order.contains(&home) && self.uses_all_own(home) {
+                mask = mask.with(ZoneMask::one(home));
+            }
+            self.bins.push(Bins {
+                group: Group { home, mask, count },
+                load: self.load(mask),
+            });
         }
+
+        // Fixed endpoints get no further item, but their load depends on the choices too.
         let free = self.bins.iter().map(|bins| bins.group);
         let mut all = free.chain(self.input.fixed.iter().copied());
         all.all(|group| self.allows(self.load(group.mask), group.mask))
@@ -150,6 +166,7 @@ impl<'a> Attempt<'a> {
         if !self.order[next..].iter().all(|&zone| self.still_fits(zone)) {
             return false;
         }
+
         let demand = self.demand(zone);
         let first = self.usable.len();
         self.find_usable(zone, demand);
@@ -158,6 +175,7 @@ impl<'a> Attempt<'a> {
         placed
     }
 
+    /// The items of a zone that [`Self::start`] has not placed.
     fn demand(&self, zone: usize) -> Demand {
         let Choice { own, foreign, .. } = self.choices[zone];
         let is_placed = self.uses_all_own(zone);
@@ -170,6 +188,7 @@ impl<'a> Attempt<'a> {
     /// Whether a zone's items still fit, ignoring the other unplaced zones. This detects dead ends early.
     fn still_fits(&self, zone: usize) -> bool {
         let part = self.choices[zone].part;
+        // This test may only err on the generous side. `find_usable` makes the exact one.
         let max = self.input.ceiling.limit() * (1.0 + ROUNDING);
         let mut left = self.demand(zone);
         for bins in &self.bins {
@@ -194,6 +213,7 @@ impl<'a> Attempt<'a> {
                 self.usable.push(index);
             }
         }
+
         let bins = &self.bins;
         self.usable[first..]
             .sort_by(|&a, &b| bins[a].load.total_cmp(&bins[b].load).then(a.cmp(&b)));
@@ -201,6 +221,7 @@ impl<'a> Attempt<'a> {
 
     /// Puts one zone's items into the `usable` bins, preferring the first bins, and then places the remaining zones.
     fn distribute(&mut self, next: usize, mut usable: Range<usize>, demand: Demand) -> bool {
+        // A step is one complete placement of one zone.
         if demand.own + demand.foreign == 0 {
             self.steps = self.steps.saturating_sub(1);
             return self.place_from(next + 1);
@@ -208,17 +229,22 @@ impl<'a> Attempt<'a> {
         let Some(first) = usable.next().map(|index| self.usable[index]) else {
             return false;
         };
+
         let zone = self.order[next];
         let is_own = self.bins[first].group.home == zone;
         let wants = demand.of(is_own);
+        // The first group must take at least the items that the remaining groups have no space for.
         let min = wants.saturating_sub(self.space(&usable, zone, is_own));
         let max = wants.min(self.bins[first].group.count);
+
         for taken in (min..=max).rev() {
             let before = self.bins.len();
             self.put(zone, first, taken);
             if self.distribute(next, usable.clone(), demand.minus(is_own, taken)) {
                 return true;
             }
+
+            // This is a dead end. Undo `put`, and try with one item less in this group.
             self.bins.truncate(before);
             self.bins[first].group.count += taken;
             if self.steps == 0 {
@@ -242,6 +268,7 @@ impl<'a> Attempt<'a> {
         if count == 0 {
             return;
         }
+        // The filled bins differ from the rest of their group, so they become a group of their own.
         let from = &mut self.bins[index];
         from.group.count -= count;
         let mut filled = *from;
@@ -251,6 +278,7 @@ impl<'a> Attempt<'a> {
         self.bins.push(filled);
     }
 
+    /// Whether every endpoint can get a hint. One endpoint without a hint would make kube-proxy ignore all hints.
     fn all_can_name_a_zone(&self) -> bool {
         let names_none = |bins: &Bins| bins.group.count > 0 && bins.group.mask.is_empty();
         self.nameable().is_some() || !self.bins.iter().any(names_none)
@@ -266,15 +294,18 @@ impl<'a> Attempt<'a> {
     fn packed(&self) -> Vec<Group> {
         let groups = self.bins.iter().map(|bins| bins.group);
         let mut groups = merge(groups.filter(|group| group.count > 0).collect());
-        if groups.iter().any(|group| group.mask.is_empty()) {
-            let zone = self.nameable().map_or(ZoneMask::NONE, ZoneMask::one);
+        if groups.iter().any(|group| group.mask.is_empty())
+            && let Some(zone) = self.nameable()
+        {
+            // The zone uses all endpoints either way, so naming it everywhere changes no load.
             for group in &mut groups {
-                group.mask = group.mask.with(zone);
+                group.mask = group.mask.with(ZoneMask::one(zone));
             }
         }
         groups
     }
 
+    /// The approximate load of an endpoint with these hints, including the load from the shared zones.
     fn load(&self, mask: ZoneMask) -> f64 {
         let zones = mask.with(self.shared).zones();
         zones.map(|zone| self.choices[zone].part).sum()
@@ -294,9 +325,12 @@ impl Demand {
     }
 
     fn minus(self, own: bool, count: u32) -> Self {
-        Self {
-            own: self.own - if own { count } else { 0 },
-            foreign: self.foreign - if own { 0 } else { count },
+        let mut left = self;
+        if own {
+            left.own -= count;
+        } else {
+            left.foreign -= count;
         }
+        left
     }
 }

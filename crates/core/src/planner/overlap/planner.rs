@@ -56,11 +56,20 @@ struct Bounds {
 
 impl Bounds {
     fn new(in_zone_without_hints: f64, fresh: Option<&Quality>, keep: KeepRules) -> Self {
-        let in_zone = |fresh: &Quality| fresh.in_zone - keep.in_zone - 2.0 * ROUNDING;
-        let overload = |fresh: &Quality| fresh.worst_overload + keep.overload + ROUNDING;
+        let Some(fresh) = fresh else {
+            return Self {
+                in_zone: in_zone_without_hints.max(0.0),
+                overload: f64::INFINITY,
+            };
+        };
+
+        // Hints that are worse by exactly a margin still stay. `hold_for` adds `ROUNDING` once, so this subtracts it
+        // twice.
+        let in_zone = fresh.in_zone - keep.in_zone - 2.0 * ROUNDING;
         Self {
-            in_zone: fresh.map_or(0.0, in_zone).max(in_zone_without_hints),
-            overload: fresh.map_or(f64::INFINITY, overload),
+            // Whatever the margin, kept hints must be better than no hints.
+            in_zone: in_zone.max(in_zone_without_hints),
+            overload: fresh.worst_overload + keep.overload + ROUNDING,
         }
     }
 
@@ -86,6 +95,7 @@ impl<'a> OverlapPlanner<'a> {
         if counted.is_empty() || endpoints.is_empty() {
             return Err(PlanError::NoBetterThanNone);
         }
+
         let only_counted = |endpoint: &OverlapEndpoint| -> ZoneSet {
             let zones = endpoint.hints.zones().iter().copied();
             zones.filter(|zone| counted.contains(zone)).collect()
@@ -108,11 +118,13 @@ impl<'a> OverlapPlanner<'a> {
         let without_hints = input.in_zone_without_hints();
         let found = search(&input, without_hints, FRESH_BUDGET);
         let fresh = found.groups.and_then(|groups| self.fresh(&input, groups));
+
         // 2. Keep the current hints unless the fresh plan is better by more than the margins in `keep`.
         let quality = fresh.as_ref().map(|fresh| &fresh.quality);
         let bounds = Bounds::new(without_hints, quality, keep);
         let mut expansions_left = OTHER_BUDGET;
         let kept = self.kept(&bounds, &mut expansions_left);
+
         match kept.or(fresh) {
             Some(best) => Ok(Plan {
                 hints: self.with_fixed(best.hints),
@@ -126,11 +138,13 @@ impl<'a> OverlapPlanner<'a> {
 
     /// Turns the best `groups` into hints. Without fixed endpoints, [`empty_zones`] breaks a tie.
     fn fresh(&mut self, input: &Population, groups: Vec<Group>) -> Option<ScoredHints> {
-        let score = |groups: &[Group]| self.score(self.assign(groups, |it| self.is_free(it)));
+        let score = |groups: &[Group]| self.score(self.assign(groups, |index| self.is_free(index)));
         let best = score(&groups)?;
-        if !input.fixed.is_empty() || !input.free[..input.zones].contains(&0) {
+        let has_empty_zone = input.free[..input.zones].contains(&0);
+        if !input.fixed.is_empty() || !has_empty_zone {
             return Some(best);
         }
+
         let (shared, groups) = empty_zones::share(input, groups, best.quality.in_zone);
         let Some(sharing) = score(&groups) else {
             return Some(best);
@@ -148,26 +162,38 @@ impl<'a> OverlapPlanner<'a> {
             .filter(|&index| self.is_free(index) && !self.hints[index].is_empty())
             .peekable();
         hinted.peek()?;
+
         // Each attempt costs a step, so that the budget also limits the number of attempts.
-        let mut without = |one: Option<usize>| {
+        let mut keep_all_except = |exception: Option<usize>| {
             *expansions_left = expansions_left.checked_sub(1)?;
-            let may_change = |index| is_new(index) || Some(index) == one;
+            let may_change = |index| is_new(index) || Some(index) == exception;
             self.around(may_change, bounds, expansions_left)
         };
+
         // 1. Keep all hints.
-        let all = without(None);
-        if all.is_some() {
-            return all;
+        if let Some(plan) = keep_all_except(None) {
+            return Some(plan);
         }
+
         // 2. Keep all but one. Endpoints with the same zone and hints are interchangeable, so try only the first.
         let mut seen = BTreeSet::new();
-        let different =
-            hinted.filter(|&index| seen.insert((self.endpoints[index].origin, self.hints[index])));
-        let plans = different.filter_map(|index| without(Some(index)));
-        plans.reduce(|best, next| {
-            let is_better = next.quality.in_zone > best.quality.in_zone + ROUNDING;
-            if is_better { next } else { best }
-        })
+        let mut best: Option<ScoredHints> = None;
+        for index in hinted {
+            let is_first = seen.insert((self.endpoints[index].origin, self.hints[index]));
+            if !is_first {
+                continue;
+            }
+            let Some(plan) = keep_all_except(Some(index)) else {
+                continue;
+            };
+            if best
+                .as_ref()
+                .is_none_or(|best| plan.quality.in_zone > best.quality.in_zone + ROUNDING)
+            {
+                best = Some(plan);
+            }
+        }
+        best
     }
 
     /// Plans the endpoints that match `may_change`; the others keep their hints.
@@ -198,21 +224,28 @@ impl<'a> OverlapPlanner<'a> {
         let origins = self.endpoints.iter().map(|endpoint| endpoint.origin);
         let endpoints = origins.zip(hints.iter().copied());
         let evaluation = Evaluation::of(self.all_weights, endpoints);
+
         let is_named = !self.limits.names_every_zone || evaluation.names_every_zone();
         let masks = || hints.iter().map(|hint| self.mask(*hint));
-        let shares = (self.shared.zones()).all(|zone| empty_zones::is_shared(masks(), zone));
+        let mut shared = self.shared.zones();
+        let keeps_shared = shared.all(|zone| empty_zones::is_shared(masks(), zone));
         let has_floor = self.limits.floor.holds(&evaluation);
-        let meets = is_named && shares && has_floor && evaluation.meets(self.threshold);
+        if !(is_named && keeps_shared && has_floor && evaluation.meets(self.threshold)) {
+            return None;
+        }
+
         let quality = evaluation.quality();
-        meets.then_some(ScoredHints { hints, quality })
+        Some(ScoredHints { hints, quality })
     }
 
     /// Restores the original hints of fixed endpoints, including zones without weight.
-    fn with_fixed(&self, hints: Vec<ZoneSet>) -> Vec<ZoneSet> {
-        let planned = self.endpoints.iter().zip(hints);
-        let fixed = |e: &OverlapEndpoint| e.fixed.then_some(e.hints);
-        let hints = planned.map(|(endpoint, planned)| fixed(endpoint).unwrap_or(planned));
-        hints.collect()
+    fn with_fixed(&self, mut hints: Vec<ZoneSet>) -> Vec<ZoneSet> {
+        for (hint, endpoint) in hints.iter_mut().zip(self.endpoints) {
+            if endpoint.fixed {
+                *hint = endpoint.hints;
+            }
+        }
+        hints
     }
 
     /// Groups all endpoints. An endpoint is free if it matches `may_change`.
@@ -231,6 +264,7 @@ impl<'a> OverlapPlanner<'a> {
                 });
             }
         }
+
         let fixed = population::merge(fixed);
         let mut population = Population::new(
             &self.weights,
@@ -240,6 +274,8 @@ impl<'a> OverlapPlanner<'a> {
             self.limits.names_every_zone,
         );
         population.shared = self.shared;
+
+        // To the search, a floor is only a higher minimum.
         for (minimum, &zone) in population.minimum.iter_mut().zip(&self.counted) {
             let floor = self.limits.floor.of(zone.into(), population.endpoints);
             *minimum = floor.max(*minimum);
@@ -257,10 +293,13 @@ impl<'a> OverlapPlanner<'a> {
             free: may_change(index),
         });
         let assigned = assignment::assign(groups, &assignees.collect::<Vec<_>>());
+
+        // The search numbers only the counted zones, so its masks are converted back to the caller's indices.
         let numbers = |mask: ZoneMask| mask.zones().map(|index| self.counted[index]).collect();
         assigned.into_iter().map(numbers).collect()
     }
 
+    /// The index of an endpoint's zone among the counted zones, or [`UNCOUNTED`].
     fn home(&self, origin: Origin) -> usize {
         let zone = match origin {
             Origin::Zone(zone) => self.counted.binary_search(&zone).ok(),
@@ -277,7 +316,8 @@ impl<'a> OverlapPlanner<'a> {
 
 /// Explains why an exhaustive search found no plan.
 fn plan_error(input: &Population, expansions_left: u32) -> PlanError {
-    // Without fixed endpoints, the trivial plan always exists: every endpoint serves every zone.
+    // Without fixed endpoints, the trivial plan always exists: every endpoint serves every zone. With them, a search
+    // with a negative bound shows whether any plan meets the ceiling.
     if input.fixed.is_empty() || search(input, -1.0, expansions_left).groups.is_some() {
         PlanError::NoBetterThanNone
     } else {

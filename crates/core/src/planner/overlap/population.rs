@@ -59,9 +59,13 @@ impl ZoneMask {
     pub(super) fn zones(self) -> impl Iterator<Item = usize> + Clone {
         let mut bits = self.0;
         std::iter::from_fn(move || {
+            if bits == 0 {
+                return None;
+            }
             let zone = bits.trailing_zeros() as usize;
-            bits &= bits.wrapping_sub(1);
-            (zone < MAX_ZONES).then_some(zone)
+            // This clears the lowest set bit.
+            bits &= bits - 1;
+            Some(zone)
         })
     }
 }
@@ -90,8 +94,10 @@ pub(super) fn is_foreign(home: usize, mask: ZoneMask) -> bool {
 pub(super) fn merge(mut groups: Vec<Group>) -> Vec<Group> {
     groups.sort_unstable();
     groups.dedup_by(|next, group| {
-        let same = (next.home, next.mask) == (group.home, group.mask);
-        group.count += if same { next.count } else { 0 };
+        let same = next.home == group.home && next.mask == group.mask;
+        if same {
+            group.count += next.count;
+        }
         same
     });
     groups
@@ -172,12 +178,16 @@ impl Population {
     /// The nearest earlier zone with the same weight and minimum, and as many free endpoints as `zone`. `None` if any endpoint is
     /// fixed.
     pub(super) fn previous_peer(&self, zone: usize) -> Option<usize> {
+        if !self.fixed.is_empty() {
+            return None;
+        }
         let signature = |zone: usize| {
             let needs = (self.weights[zone], self.minimum[zone]);
             (needs, self.free[zone], self.shared.has(zone))
         };
-        let mut before = (0..zone).rev();
-        before.find(|&other| self.fixed.is_empty() && signature(other) == signature(zone))
+        (0..zone)
+            .rev()
+            .find(|&other| signature(other) == signature(zone))
     }
 
     pub(super) fn in_zone_without_hints(&self) -> f64 {

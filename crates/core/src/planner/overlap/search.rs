@@ -21,13 +21,14 @@ pub(super) struct SearchResult {
     pub(super) expansions: u32,
 }
 
-/// Searches for the best hints for the free endpoints. The in-zone share must exceed `floor`.
-pub(super) fn search(input: &Population, floor: f64, budget: u32) -> SearchResult {
+/// Searches for the best hints for the free endpoints. The in-zone share must exceed `to_beat`.
+pub(super) fn search(input: &Population, to_beat: f64, budget: u32) -> SearchResult {
     let mut search = PlanSearch {
         input,
         packer: Packer::new(input, budget),
         best: None,
-        floor: floor + ROUNDING,
+        // A gain that may be a rounding error is no gain.
+        to_beat: to_beat + ROUNDING,
     };
     let exhaustive = search.run();
     SearchResult {
@@ -42,7 +43,7 @@ struct PlanSearch<'a> {
     packer: Packer<'a>,
     best: Option<Vec<Group>>,
     /// Plans must exceed this in-zone share.
-    floor: f64,
+    to_beat: f64,
 }
 
 impl PlanSearch<'_> {
@@ -52,11 +53,17 @@ impl PlanSearch<'_> {
         let best: Vec<f64> = zones
             .map(|zone| choice::best_in_zone(self.input, zone))
             .collect();
+
+        // No plan is better than one in which every zone gets its best choice.
         let upper_bound: f64 = best.iter().sum();
-        if upper_bound > self.floor {
+        if upper_bound > self.to_beat {
             self.try_single();
         }
-        upper_bound <= self.floor || self.best_first(&best)
+        // Step 1 raises `to_beat`, and may already have reached the bound.
+        if upper_bound <= self.to_beat {
+            return true;
+        }
+        self.best_first(&best)
     }
 
     /// Step 1.
@@ -64,23 +71,30 @@ impl PlanSearch<'_> {
         let subsets = ZoneMask::subsets(self.input.zones);
         let mut plans: Vec<Choices> = subsets
             .filter_map(|shared| single::choose(self.input, shared))
-            .filter(|choices| in_zone(choices) > self.floor)
+            .filter(|choices| in_zone(choices) > self.to_beat)
             .collect();
         plans.sort_by(|a, b| in_zone(b).total_cmp(&in_zone(a)));
-        plans.iter().any(|choices| self.try_pack(choices));
+
+        for choices in &plans {
+            if self.try_pack(choices) {
+                return;
+            }
+        }
     }
 
     /// Step 2. `best` is each zone's highest possible in-zone share. Returns whether the search was exhaustive.
     fn best_first(&mut self, best: &[f64]) -> bool {
         let zones = 0..self.input.zones;
         // If one zone falls short of its `best` by more than this, the total can't beat the best plan so far.
-        let slack = best.iter().sum::<f64>() - self.floor;
+        let slack = best.iter().sum::<f64>() - self.to_beat;
         let list = |zone| choice::for_zone(self.input, zone, best[zone] - slack);
         let lists = zones.clone().map(list).collect();
         let peers = zones.map(|zone| self.input.previous_peer(zone)).collect();
-        let Some(mut frontier) = Frontier::new(lists, peers, self.floor) else {
+        let Some(mut frontier) = Frontier::new(lists, peers, self.to_beat) else {
+            // A zone has no choice that is good enough, so no better plan exists.
             return true;
         };
+
         while let Some(choices) = frontier.next() {
             if self.try_pack(&choices) {
                 return true;
@@ -95,12 +109,11 @@ impl PlanSearch<'_> {
     /// Looks for hints that match `choices` and meet the load ceiling. On success, the result becomes the best plan so
     /// far.
     fn try_pack(&mut self, choices: &Choices) -> bool {
-        let packed = self.packer.pack(choices);
-        let found = packed.is_some();
-        if found {
-            self.best = packed;
-            self.floor = in_zone(choices) + ROUNDING;
-        }
-        found
+        let Some(groups) = self.packer.pack(choices) else {
+            return false;
+        };
+        self.best = Some(groups);
+        self.to_beat = in_zone(choices) + ROUNDING;
+        true
     }
 }

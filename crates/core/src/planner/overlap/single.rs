@@ -19,14 +19,17 @@ struct Counts {
 /// endpoints. Leftover endpoints serve their own zone. Returns `None` if there are too few endpoints.
 pub(super) fn choose(input: &Population, shared: ZoneMask) -> Option<Choices> {
     let mut choices = [Choice::EMPTY; MAX_ZONES];
+    // The shared zones load every endpoint, so the other zones have only the rest of the ceiling.
     let mut ceiling = input.ceiling.limit();
     for zone in shared.zones() {
         choices[zone] = choice::shared(input, zone, &FixedCounts::of(input, zone))?;
         ceiling -= choices[zone].part;
     }
+
     let others = ZoneMask::first(input.zones).without(shared);
     let mut counts = Counts::needed(input, others, ceiling)?;
     counts.give(others)?;
+
     for zone in others.zones() {
         let fixed = FixedCounts::of(input, zone);
         let own = counts.own[zone] + counts.spare[zone];
@@ -58,11 +61,14 @@ impl Counts {
         if missing > self.spare.iter().sum() {
             return None;
         }
+
+        // These endpoints run in a shared zone or in no counted zone, so lending them costs no in-zone traffic.
         for home in (0..=UNCOUNTED).filter(|&home| home == UNCOUNTED || !zones.has(home)) {
             let gives = missing.min(self.spare[home]);
             self.spare[home] -= gives;
             missing -= gives;
         }
+
         for _ in 0..missing {
             let richest = zones
                 .zones()
@@ -77,8 +83,12 @@ impl Counts {
 /// `packing` step repeats this check in exact arithmetic.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 fn needed(input: &Population, zone: usize, ceiling: f64) -> Option<u32> {
-    let all = input.ceiling.part(input.weights[zone], 1);
-    let needed = (all / ceiling - ROUNDING).ceil();
-    let fits = ceiling > 0.0 && needed <= f64::from(input.endpoints);
-    fits.then(|| input.minimum[zone].max(needed as u32))
+    let load_on_one = input.ceiling.part(input.weights[zone], 1);
+    // A quotient such as 3.0000000001 is a rounding error, and must not cost a fourth endpoint.
+    let needed = (load_on_one / ceiling - ROUNDING).ceil();
+    if ceiling > 0.0 && needed <= f64::from(input.endpoints) {
+        Some(input.minimum[zone].max(needed as u32))
+    } else {
+        None
+    }
 }

@@ -15,6 +15,8 @@ impl Planner<'_> {
         if self.free.iter().all(|endpoint| endpoint.hint.is_none()) {
             return None;
         }
+
+        // 1. Each endpoint keeps its hint, and a new one serves its own zone.
         let mut hinted = self.fixed.hinted.clone();
         let mut unplaced = Vec::new();
         let mut hints = Vec::with_capacity(self.free.len());
@@ -29,7 +31,9 @@ impl Planner<'_> {
             hints.push(zone);
             hinted[usize::from(zone)] += 1;
         }
-        // Until its turn, an unplaced endpoint counts for zone 0.
+
+        // 2. A new endpoint in a zone without capacity goes to the zone that is furthest below its target. Until its
+        // turn, it counts for zone 0. Most Services have none, so the ranking is built on first use.
         let mut neediest = None;
         for index in unplaced {
             let neediest = neediest.get_or_insert_with(|| self.needs.furthest_below(&hinted));
@@ -40,6 +44,8 @@ impl Planner<'_> {
             neediest.set(zone, Some(-self.needs.surplus(zone, hinted[zone])));
             hints[index] = to_zone(zone);
         }
+
+        // 3. Move hints, first to reach the minima and then to lower the worst overload.
         let mut rebalancer = Rebalancer {
             needs: &self.needs,
             free: self.free,
@@ -62,28 +68,45 @@ struct Rebalancer<'a> {
     hints: Hints,
     /// The number of hints per zone, including fixed hints.
     hinted: Vec<u32>,
+    /// Built at the first move, because most plans need none.
     movable: Option<Movable>,
 }
 
 impl Rebalancer<'_> {
     /// Brings every zone to its minimum. Returns false if that is impossible.
     fn fill_minima(&mut self) -> bool {
-        let mut receivers = self.needs.below_minimum(&self.hinted).into_iter();
-        receivers.all(|receiver| self.shift_to(receiver, f64::INFINITY).is_some())
+        for receiver in self.needs.below_minimum(&self.hinted) {
+            // A minimum is required, so any giver that keeps its own minimum qualifies, whatever its load.
+            if self.shift_to(receiver, f64::INFINITY).is_none() {
+                return false;
+            }
+        }
+        true
     }
 
     /// Moves endpoints to the busiest zone while its overload exceeds `limit` and a move helps.
     fn unload(&mut self, limit: f64) {
         let average = 1.0 / f64::from(self.needs.endpoints());
-        let served = |this: &Self, zone: usize| (this.hinted[zone] > 0).then(|| this.load(zone, 0));
-        let mut busiest = Ranking::new(self.needs.zones(), |zone| served(self, zone));
+        let max_load = (1.0 + limit) * average;
+
+        let mut busiest = Ranking::new(self.needs.zones(), |zone| self.current_load(zone));
         while let Some((receiver, load)) = busiest.best()
-            && load > (1.0 + limit) * average
-            && let Some(giver) = self.shift_to(receiver, load)
+            && load > max_load
         {
-            busiest.set(giver, served(self, giver));
-            busiest.set(receiver, served(self, receiver));
+            let Some(giver) = self.shift_to(receiver, load) else {
+                return;
+            };
+            busiest.set(giver, self.current_load(giver));
+            busiest.set(receiver, self.current_load(receiver));
         }
+    }
+
+    /// A zone's load per endpoint; `None` if no endpoint serves it.
+    fn current_load(&self, zone: usize) -> Option<f64> {
+        if self.hinted[zone] == 0 {
+            return None;
+        }
+        Some(self.load(zone, 0))
     }
 
     /// A zone's load per endpoint after it gives up `given` endpoints, as a fraction of all traffic.
@@ -92,7 +115,9 @@ impl Rebalancer<'_> {
     }
 
     /// Moves one hint to `receiver` from another zone. That zone must keep its minimum number of endpoints, and its
-    /// load must stay below `load`, which may not rise from call to call. Returns that zone, if one qualifies.
+    /// load must stay below `load`. Returns that zone, if one qualifies.
+    ///
+    /// `load` must not rise from call to call, because a zone that fails this test leaves the ranking of givers.
     fn shift_to(&mut self, receiver: usize, load: f64) -> Option<usize> {
         let mut movable = self.movable.take().unwrap_or_else(|| {
             Movable::new(self.free, &self.hints, self.needs.zones(), |zone| {
@@ -105,10 +130,12 @@ impl Rebalancer<'_> {
                 && self.load(zone, 1) < load
         };
         let index = movable.take_for(receiver, can_give, |zone| self.surplus(zone))?;
+
         let giver = usize::from(self.hints[index]);
         self.hinted[giver] -= 1;
         self.hinted[receiver] += 1;
         self.hints[index] = to_zone(receiver);
+
         movable.rank(giver, self.surplus(giver));
         movable.rank(receiver, self.surplus(receiver));
         self.movable = Some(movable);
@@ -139,7 +166,8 @@ struct MovableGroup {
     indices: Vec<usize>,
 }
 
-/// The kinds of move to a zone other than the endpoint's own, best first.
+/// The kinds of move to a zone other than the endpoint's own, best first. Moving a new endpoint changes no stored hint,
+/// and moving one that already serves another zone costs no in-zone traffic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Move {
     NewEndpoint,
@@ -170,7 +198,9 @@ impl Movable {
             .chunk_by(|&a, &b| key(a) == key(b))
             .map(group)
             .collect();
-        let (mut serving, mut away) = (vec![Vec::new(); zones], vec![Vec::new(); zones]);
+
+        let mut serving = vec![Vec::new(); zones];
+        let mut away = vec![Vec::new(); zones];
         for (number, group) in groups.iter().enumerate() {
             serving[usize::from(group.serves)].push(number);
             if let Origin::Zone(home) = group.origin
@@ -182,23 +212,28 @@ impl Movable {
         for numbers in &mut serving {
             numbers.sort_unstable_by_key(|&number| Reverse((groups[number].kind(), number)));
         }
+
         let mut movable = Self {
             groups,
             serving,
             away,
             givers: Ranking::new(zones, |_| None),
         };
-        (0..zones).for_each(|zone| movable.rank(zone, surplus(zone)));
+        for zone in 0..zones {
+            movable.rank(zone, surplus(zone));
+        }
         movable
     }
 
     /// Updates the rank of a zone whose hints have changed.
     fn rank(&mut self, zone: usize, surplus: i128) {
         let serving = &mut self.serving[zone];
-        while serving
-            .pop_if(|group| self.groups[*group].indices.is_empty())
-            .is_some()
-        {}
+        while let Some(&group) = serving.last()
+            && self.groups[group].indices.is_empty()
+        {
+            serving.pop();
+        }
+
         let best = serving.last().map(|&group| self.groups[group].kind());
         self.givers
             .set(zone, best.map(|kind| (Reverse(kind), surplus)));
@@ -216,9 +251,12 @@ impl Movable {
         let away = self.away[receiver].iter().copied();
         let away =
             away.filter(|group| !self.groups[*group].indices.is_empty() && can_give(serves(group)));
+        // The zone with the largest surplus gives. `min_by_key` lets the first group win a tie; `max_by_key` would pick
+        // the last.
         if let Some(group) = away.min_by_key(|group| -surplus(serves(group))) {
             return self.groups[group].indices.pop();
         }
+
         loop {
             let (zone, _) = self.givers.best()?;
             if can_give(zone) {

@@ -13,6 +13,7 @@ impl Overload {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     pub fn of(fraction: f64) -> Self {
         Self {
+            // Without the tolerance, a rounding error could turn 20% into 20.1%.
             thousandths: (fraction * 1000.0 - 1e-6).ceil().max(0.0) as u32,
         }
     }

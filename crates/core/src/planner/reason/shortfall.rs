@@ -45,10 +45,13 @@ impl Shortfall {
         }
     }
 
-    /// The fewest additional ready endpoints that give Auto a plan. A single pod may be a primary that must stay alone.
+    /// The fewest additional ready endpoints that give Auto a plan.
     fn remedy(&self) -> Option<String> {
-        let more = extra_needed(&self.weights, self.endpoints, self.threshold);
-        let more = more.filter(|_| self.endpoints > 1)?;
+        // A single pod may be a primary that must stay alone.
+        if self.endpoints <= 1 {
+            return None;
+        }
+        let more = extra_needed(&self.weights, self.endpoints, self.threshold)?;
         Some(format!(
             "add {}",
             words::count(more as usize, "ready endpoint")

@@ -27,7 +27,8 @@ fn three_nodes_are_named_and_the_rest_counted() {
 #[test]
 #[expect(clippy::too_many_lines, reason = "it lists every reason")]
 fn every_reason_has_a_name_and_a_cause_and_most_have_a_remedy() {
-    let (threshold, worst_overload) = (Threshold::KUBERNETES, Overload::of(0.5));
+    let threshold = Threshold::KUBERNETES;
+    let worst_overload = Overload::of(0.5);
     let shortfall = |endpoints| {
         let needs = Needs::new(&[1, 1, 1], endpoints, threshold);
         Reason::Shortfall(needs.unwrap_err())
@@ -126,7 +127,8 @@ fn every_reason_has_a_name_and_a_cause_and_most_have_a_remedy() {
     assert_eq!(names, Reason::names().collect());
     for reason in &reasons {
         let message = reason.message();
-        let (cause, remedy) = (reason.cause(), reason.remedy());
+        let cause = reason.cause();
+        let remedy = reason.remedy();
         // These need no action, or `explain` searches for their remedies.
         let may_lack_remedy = matches!(
             reason,

@@ -323,9 +323,10 @@ fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> Explanation {
 /// Truncates untrusted text for use in a message.
 fn shortened(text: &str) -> &str {
     const MAX_CHARS: usize = 100;
-    text.char_indices()
-        .nth(MAX_CHARS)
-        .map_or(text, |(end, _)| &text[..end])
+    match text.char_indices().nth(MAX_CHARS) {
+        Some((end, _)) => &text[..end],
+        None => text,
+    }
 }
 
 fn describe(missing: &Missing) -> String {
