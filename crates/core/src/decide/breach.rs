@@ -10,7 +10,7 @@
 use std::sync::Arc;
 
 use super::isolation::Isolated;
-use super::merge::{self, Merged, Port};
+use super::merge::{self, Merged};
 use super::overloaded::{self, Overloaded};
 use super::policy::{PlanParams, Policy};
 use super::safety;
@@ -50,17 +50,21 @@ impl Breach {
     ///
     /// Only an opted-in Service in mode `Active` can have one: zonewise promises nothing for the hints of others.
     pub fn find(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
-        let state = snapshot.service().filter(|it| it.service.is_some())?;
+        let state = snapshot.service().filter(|state| state.service.is_some())?;
         let policy = Policy::of(snapshot, name, settings);
-        let is_ours = policy.mode == Mode::Active && !policy.is_reserved && snapshot.is_synced();
-        let params = policy.params().filter(|_| is_ours)?;
+        if policy.mode != Mode::Active || policy.is_reserved || !snapshot.is_synced() {
+            return None;
+        }
+        let params = policy.params()?;
+
+        // Slices without hints do no harm, except that they let traffic into an isolated zone.
         let is_isolating = !snapshot.capacity().isolation.is_empty();
         let mut address_types = [AddressType::Ipv4, AddressType::Ipv6].into_iter();
         address_types.find_map(|address_type| {
-            let hinted = state.slices.iter().find(|it| {
-                it.address_type == address_type
-                    && !is_ignored(it, settings)
-                    && (is_isolating || it.has_zone_hints())
+            let hinted = state.slices.iter().find(|slice| {
+                slice.address_type == address_type
+                    && !is_ignored(slice, settings)
+                    && (is_isolating || slice.has_zone_hints())
             })?;
             let slices = with_siblings(state, hinted, settings);
             Self::among(snapshot, &slices, &params, settings)
@@ -89,34 +93,37 @@ impl Breach {
 
     fn in_plan(merged: &Merged<'_>) -> Option<Self> {
         let isolated = Isolated::plan(merged);
-        let enters = |port: &Port<'_>| {
-            Some(Self::EntersIsolatedZone {
-                zone: merged
-                    .zones
-                    .name(isolated.as_ref()?.entered_zone(port)?.into()),
-                port: port.name().map(Into::into),
-            })
-        };
-        let is_allowed = |port| {
-            isolated
-                .as_ref()
-                .is_some_and(|it| it.allows(merged, port, None))
-        };
-        let mut ports = merged.ports.iter().filter(|port| !is_allowed(port));
-        merged.ports.iter().find_map(enters).or_else(|| {
-            ports.find_map(|port| match overloaded::find(merged, port, None) {
-                Some(overloaded) => Some(Self::Overloaded(overloaded)),
-                None if merged.rules.names_every_zone => Self::zone_not_named(merged, port),
-                None => None,
-            })
-        })
-    }
+        if let Some(isolated) = &isolated {
+            for port in &merged.ports {
+                if let Some(zone) = isolated.entered_zone(port) {
+                    return Some(Self::EntersIsolatedZone {
+                        zone: merged.zones.name(zone.into()),
+                        port: port.name().map(Into::into),
+                    });
+                }
+            }
+        }
 
-    fn zone_not_named(merged: &Merged<'_>, port: &Port<'_>) -> Option<Self> {
-        Some(Self::ZoneNotNamed {
-            zone: merged.zones.name(safety::unnamed_zone(merged, port)?),
-            port: port.name().map(Into::into),
-        })
+        for port in &merged.ports {
+            // An isolation outranks the ceiling, so an overload that it needs is no breach.
+            if let Some(isolated) = &isolated
+                && isolated.allows(merged, port, None)
+            {
+                continue;
+            }
+            if let Some(overloaded) = overloaded::find(merged, port, None) {
+                return Some(Self::Overloaded(overloaded));
+            }
+            if merged.rules.names_every_zone
+                && let Some(zone) = safety::unnamed_zone(merged, port)
+            {
+                return Some(Self::ZoneNotNamed {
+                    zone: merged.zones.name(zone),
+                    port: port.name().map(Into::into),
+                });
+            }
+        }
+        None
     }
 
     /// One sentence, without its full stop.

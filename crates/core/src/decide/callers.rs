@@ -126,6 +126,7 @@ fn count(
     if spread.is_empty() {
         return Err(CallerProblem::NoReadyEndpoints);
     }
+
     let zones = snapshot.capacity.capacity.zones.iter();
     let mut count = CallerCount {
         zones: zones.map(|zone| (zone.name.clone(), 0)).collect(),
@@ -133,6 +134,7 @@ fn count(
     };
     let windows = state.spread_on_windows(&snapshot.capacity);
     for &(location, ready) in spread {
+        // kube-proxy on Windows ignores hints, so clients there add no weight to their zone.
         let found = windows.binary_search_by_key(&location, |(location, _)| *location);
         let on_windows = found.map_or(0, |index| windows[index].1);
         count.on_windows += on_windows;

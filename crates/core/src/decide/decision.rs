@@ -115,19 +115,22 @@ impl Decision {
 
     /// Returns `stored` with the decided hints. The decision must have been made for that slice.
     pub fn apply(&self, stored: &SliceRecord) -> SliceRecord {
-        let keeps_hints = matches!(self.action, Action::Keep(_) | Action::Leave);
+        let node_hints = match self.action {
+            Action::Keep(_) | Action::Leave => stored.node_hints.clone(),
+            Action::Hint(_) | Action::Strip => None,
+        };
         SliceRecord {
-            node_hints: stored.node_hints.clone().filter(|_| keeps_hints),
+            node_hints,
             ..stored.with_zone_hints(|index, _| self.hints_of(index, stored))
         }
     }
 
     /// The zone weights used for the decision, in zone order.
     pub fn weights(&self) -> Vec<u64> {
-        self.params.as_ref().map_or_else(
-            || self.capacity.weights.to_vec(),
-            |params| params.zones(&self.capacity).weights.into_owned(),
-        )
+        match &self.params {
+            Some(params) => params.zones(&self.capacity).weights.into_owned(),
+            None => self.capacity.weights.to_vec(),
+        }
     }
 
     /// The callers, if they determine the Service's zone weights.

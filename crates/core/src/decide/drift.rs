@@ -38,7 +38,9 @@ impl SliceWrite {
         stored: &SliceRecord,
         left_behind: bool,
     ) -> Option<Self> {
-        let service = snapshot.service().and_then(|it| it.service.as_deref());
+        let service = snapshot
+            .service()
+            .and_then(|state| state.service.as_deref());
         if let Some(strip) = strip_stale(service, decision, stored, left_behind) {
             return Some(Self::Remove(strip));
         }
@@ -48,7 +50,10 @@ impl SliceWrite {
         {
             return Some(Self::Weights(weights.cloned()));
         }
-        decision.differs(stored).then_some(Self::Resubmit)
+        if decision.differs(stored) {
+            return Some(Self::Resubmit);
+        }
+        None
     }
 
     /// Whether the leader skips this write. `was_written` is true if another client just wrote a slice of the Service.
@@ -77,15 +82,18 @@ pub fn sort_writes<T>(
     if hinted < 2 {
         return;
     }
+
+    // Each try plans the whole Service, so a large Service gets fewer.
     let all = snapshot
         .service()
         .into_iter()
-        .flat_map(|it| it.slices.iter());
+        .flat_map(|state| state.slices.iter());
     let endpoints: usize = all.map(|slice| slice.endpoints.len()).sum();
     let tries = (MAX_TRIED_ENDPOINTS / endpoints.max(1)).min(MAX_TRIES);
     let safe = drifted[..hinted.min(tries)].iter().position(|(slice, _)| {
         let reason = decide_stored(snapshot, Some(service), slice, settings).reason;
         !matches!(reason, Some(Reason::SiblingsOutOfStep { .. }))
     });
+    // This moves the safe slice to the front, and keeps the order of the others.
     drifted[..=safe.unwrap_or(0)].rotate_right(1);
 }

@@ -144,6 +144,7 @@ impl<'a> EndpointSet<'a> {
         };
         // A Service with too many ports gets no plan anyway.
         let groups = LazyCell::new(|| ports::uneven(slices).unwrap_or_default());
+
         for same in all.chunk_by(|a, b| a.key() == b.key()) {
             let start = set.entries.len();
             if let [only] = same {
@@ -152,11 +153,16 @@ impl<'a> EndpointSet<'a> {
                 set.has_duplicates = true;
                 set.entries.extend(rank(same, slices, snapshot));
             }
+
+            // Even if the best duplicate is not ready, kube-proxy may use a ready one on a port that the best lacks.
             let used = match &set.entries[start..] {
                 [best, ..] if best.record.ready => Some(*best),
                 ranked => used_behind_some_port(ranked, &groups).copied(),
             };
-            let source = used.map_or(HintSource::AnyZone, |it| set.add(it, start, snapshot));
+            let source = match used {
+                Some(used) => set.add(used, start, snapshot),
+                None => HintSource::AnyZone,
+            };
             for entry in same.iter().filter(|entry| entry.record.ready) {
                 set.sources[entry.slice][entry.index] = source;
             }
@@ -185,7 +191,10 @@ impl<'a> EndpointSet<'a> {
     pub(super) fn part(&self, members: &[usize]) -> Self {
         Self {
             entries: self.entries.clone(),
-            members: members.iter().map(|it| self.members[*it].clone()).collect(),
+            members: members
+                .iter()
+                .map(|member| self.members[*member].clone())
+                .collect(),
             sources: Vec::new(),
             ..*self
         }
@@ -212,27 +221,35 @@ impl<'a> EndpointSet<'a> {
     /// The ready entries that kube-proxy may pick, best first. Skips terminating entries unless every ready entry is
     /// terminating.
     pub(super) fn usable(&self, backend: Backend<'_>) -> impl Iterator<Item = &SliceEntry<'a>> {
-        let mut best = None;
+        let mut first_is_terminating = None;
         let ready = self.entries(backend).filter(|entry| entry.record.ready);
-        ready.take_while(move |it| {
-            *best.get_or_insert(it.record.terminating) == it.record.terminating
+        // Terminating entries are sorted last, so the usable ones end where that flag changes.
+        ready.take_while(move |entry| {
+            let first_is_terminating =
+                *first_is_terminating.get_or_insert(entry.record.terminating);
+            entry.record.terminating == first_is_terminating
         })
     }
 
     /// Whether kube-proxy may pick an unready duplicate of the backend. The endpoint then gets no traffic.
     pub fn may_be_absent(&self, backend: Backend<'_>) -> bool {
         let mut records = self.entries(backend).map(|entry| entry.record);
-        let best = records.next();
-        best.is_some_and(|best| records.any(|it| !it.ready && it.terminating == best.terminating))
+        let Some(best) = records.next() else {
+            return false;
+        };
+        // kube-proxy prefers entries that are not terminating, but it does not prefer ready ones.
+        records.any(|other| !other.ready && other.terminating == best.terminating)
     }
 
     /// The best ready entry behind the backend's port, or else the entry that represents the member.
     pub fn used_entry(&self, backend: Backend<'_>) -> &SliceEntry<'a> {
+        if let Some(ready) = self.entries(backend).find(|entry| entry.record.ready) {
+            return ready;
+        }
         let member = &self.members[backend.member];
-        let counts = |entry: &&SliceEntry<'_>| std::ptr::eq(entry.record, member.record);
-        let used = self.entries(backend).find(|entry| entry.record.ready);
         let all = &self.entries[member.entries.clone()];
-        used.or_else(|| all.iter().find(counts)).unwrap_or(&all[0])
+        let represents = |entry: &&SliceEntry<'_>| std::ptr::eq(entry.record, member.record);
+        all.iter().find(represents).unwrap_or(&all[0])
     }
 
     /// The ready backends of a port group: one for each member and port number. A backend is ready if its best entry
@@ -271,7 +288,7 @@ impl<'a> EndpointSet<'a> {
 /// The entries of the slices that have a usable port, with duplicates next to each other.
 fn sorted_entries<'a>(slices: &[&'a SliceRecord]) -> Vec<SliceEntry<'a>> {
     let variants = ports::variants(slices);
-    let mut entries = Vec::with_capacity(slices.iter().map(|it| it.endpoints.len()).sum());
+    let mut entries = Vec::with_capacity(slices.iter().map(|slice| slice.endpoints.len()).sum());
     let usable = slices.iter().enumerate();
     for (number, slice) in usable.filter(|(_, slice)| !slice.ports.is_empty()) {
         let entry = |(index, record): (usize, &'a EndpointRecord)| SliceEntry {
@@ -298,9 +315,15 @@ fn rank<'a>(
     let mut ranked = duplicates.to_vec();
     ranked.sort_unstable_by_key(|entry| (entry.slice, entry.rank_in_slice()));
     ranked.dedup_by_key(|entry| entry.slice);
-    ranked.sort_by_key(|it| {
-        let (zone, name) = (snapshot.zone_of(it.record), &slices[it.slice].name);
-        (duplicate_rank(it.record), zone, name)
+
+    // The zone and the slice's name break ties, so that every write of every slice picks the same duplicate.
+    ranked.sort_by_key(|entry| {
+        let zone = snapshot.zone_of(entry.record);
+        (
+            duplicate_rank(entry.record),
+            zone,
+            &slices[entry.slice].name,
+        )
     });
     ranked
 }
@@ -312,11 +335,16 @@ fn used_behind(
     group: &PortGroup<'_>,
 ) -> impl Iterator<Item = (usize, usize)> {
     let number = |entry: &SliceEntry<'_>| group.number_in(entry.slice);
-    let ready = entries.iter().enumerate().filter(|(_, it)| it.record.ready);
+    let ready = entries
+        .iter()
+        .enumerate()
+        .filter(|(_, entry)| entry.record.ready);
     ready.filter_map(move |(index, entry)| {
         let own = number(entry)?;
-        let is_best = entries[..index].iter().all(|it| number(it) != Some(own));
-        is_best.then_some((index, own))
+        let is_hidden = entries[..index]
+            .iter()
+            .any(|better| number(better) == Some(own));
+        if is_hidden { None } else { Some((index, own)) }
     })
 }
 
@@ -325,6 +353,8 @@ fn used_behind_some_port<'e, 'a>(
     entries: &'e [SliceEntry<'a>],
     uneven_ports: &[PortGroup<'_>],
 ) -> Option<&'e SliceEntry<'a>> {
-    let used = uneven_ports.iter().flat_map(|it| used_behind(entries, it));
+    let used = uneven_ports
+        .iter()
+        .flat_map(|group| used_behind(entries, group));
     used.min().map(|(best, _)| &entries[best])
 }

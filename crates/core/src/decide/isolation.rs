@@ -19,6 +19,7 @@ use super::plan_rules::PlanRules;
 use super::safety::{self, Write};
 use super::target::target;
 use crate::cluster::name_hash::NameHash;
+use crate::cluster::slice::HintSet;
 use crate::planner::auto::Origin;
 use crate::planner::counts::ROUNDING;
 use crate::planner::evaluation::Evaluation;
@@ -43,19 +44,7 @@ impl<'a> Isolated<'a> {
     /// `None` if no isolation applies to the Service, or if its hints cannot name all zones.
     pub fn plan(merged: &'a Merged<'a>) -> Option<Self> {
         let split = Split::of(merged)?;
-        let target = split.own_zones().or_else(|| {
-            let planned = split.plan_others(target);
-            // These reasons rule out hints that keep traffic in its region.
-            let by_region = !matches!(
-                planned,
-                Err(Reason::RegionOverloaded { .. }
-                    | Reason::DuplicatesDisagree { .. }
-                    | Reason::NoZoneSpecified(_))
-            );
-            let planned = planned.ok().and_then(|hints| split.complete(hints));
-            let evenly = || split.evenly(by_region).or_else(|| split.evenly(false));
-            planned.or_else(evenly)
-        })?;
+        let target = split.target()?;
         Some(Self { split, target })
     }
 
@@ -64,7 +53,7 @@ impl<'a> Isolated<'a> {
         let except = Some(slice);
         let planned = self
             .split
-            .plan_others(|it| plan(it, Start::Fixed { except }));
+            .plan_others(|others| plan(others, Start::Fixed { except }));
         self.split.complete(planned.ok()?)
     }
 
@@ -77,12 +66,16 @@ impl<'a> Isolated<'a> {
             return true;
         };
         let Merged { zones, rules, .. } = state;
-        let names: HashSet<&NameHash> = stored.iter().flat_map(|it| it.zones()).collect();
+
+        // With `topology-mode: Auto`, the stored hints must name every zone that the target names.
+        let names: HashSet<&NameHash> = stored.iter().flat_map(|hints| hints.zones()).collect();
         let planned = || port.members.iter().map(|member| self.target[*member]);
         let is_named = |zone: &u16| names.contains(&state.snapshot.capacity().zone_hash(*zone));
         if rules.names_every_zone && !planned().all(|hint| hint.zones().iter().all(is_named)) {
             return false;
         }
+
+        // The highest load outside the isolated zones, and the highest inside. Neither counts as less than the average.
         let peaks = |hints: Vec<ZoneSet>| {
             let endpoints = hints.iter().map(|hint| (Origin::Uncounted, *hint));
             let evaluation = Evaluation::of(&zones.weights, endpoints);
@@ -93,7 +86,7 @@ impl<'a> Isolated<'a> {
             }
             peaks
         };
-        let stored = peaks(stored.iter().map(|it| zones.zone_set(it)).collect());
+        let stored = peaks(stored.iter().map(|hints| zones.zone_set(hints)).collect());
         let limit = |peak: f64| peak * (1.0 + rules.threshold.as_fraction()) + ROUNDING;
         let limits = peaks(planned().collect()).map(limit);
         stored
@@ -107,15 +100,21 @@ impl<'a> Isolated<'a> {
         let merged = self.split.merged;
         let capacity = merged.snapshot.capacity();
         let number = |zone: &NameHash| capacity.zone_number(*zone);
-        let stored = match followed_hints(merged, port, None) {
-            Some(hints) => (hints.iter())
-                .map(|it| it.zones().iter().filter_map(number).collect())
-                .collect(),
+        let zone_set = |hints: &HintSet| hints.zones().iter().filter_map(number).collect();
+        let stored: Vec<ZoneSet> = match followed_hints(merged, port, None) {
+            Some(hints) => hints.into_iter().map(zone_set).collect(),
             None => vec![ZoneSet::EMPTY; port.members.len()],
         };
-        let planned: Vec<ZoneSet> = port.members.iter().map(|it| self.target[*it]).collect();
-        let is_avoidable = self.split.entered_zone(port, &planned).is_none();
-        (self.split.entered_zone(port, &stored)).filter(|_| is_avoidable)
+
+        let planned: Vec<ZoneSet> = port
+            .members
+            .iter()
+            .map(|member| self.target[*member])
+            .collect();
+        if self.split.entered_zone(port, &planned).is_some() {
+            return None;
+        }
+        self.split.entered_zone(port, &stored)
     }
 }
 
@@ -128,17 +127,44 @@ impl<'a> Split<'a> {
         }
         let zones = &capacity.capacity.zones;
         let mut is_closed = vec![false; zones.len()];
-        for zone in merged
-            .set
-            .members()
-            .iter()
-            .filter_map(|it| it.zone.counted())
-        {
+        let members = merged.set.members().iter();
+        for zone in members.filter_map(|member| member.zone.counted()) {
             let zone = usize::from(zone);
             is_closed[zone] = capacity.isolation.until(&zones[zone].name).is_some();
         }
+
         let split = Self { merged, is_closed };
-        (split.is_closed.contains(&true) && split.others().next().is_some()).then_some(split)
+        if !split.is_closed.contains(&true) || split.others().next().is_none() {
+            return None;
+        }
+        Some(split)
+    }
+
+    /// The first option that can name all zones: same-zone hints, a plan for the other zones, or even sharing among
+    /// them.
+    fn target(&self) -> Option<Vec<ZoneSet>> {
+        if let Some(hints) = self.own_zones() {
+            return Some(hints);
+        }
+
+        let planned = self.plan_others(target);
+        // These reasons rule out hints that keep traffic in its region.
+        let by_region = !matches!(
+            planned,
+            Err(Reason::RegionOverloaded { .. }
+                | Reason::DuplicatesDisagree { .. }
+                | Reason::NoZoneSpecified(_))
+        );
+        if let Ok(planned) = planned
+            && let Some(hints) = self.complete(planned)
+        {
+            return Some(hints);
+        }
+
+        if by_region && let Some(hints) = self.evenly(true) {
+            return Some(hints);
+        }
+        self.evenly(false)
     }
 
     /// The member's zone, if that is isolated.
@@ -149,7 +175,7 @@ impl<'a> Split<'a> {
 
     /// The members outside the isolated zones.
     fn others(&self) -> impl Iterator<Item = usize> {
-        (0..self.merged.set.members().len()).filter(|it| self.closed_zone(*it).is_none())
+        (0..self.merged.set.members().len()).filter(|member| self.closed_zone(*member).is_none())
     }
 
     /// Each endpoint serves its own zone, if the usual limits allow that. Such a Service often needs no write.
@@ -158,7 +184,11 @@ impl<'a> Split<'a> {
         let own = |member: usize| set.members()[member].zone.counted().map(ZoneSet::one);
         let hints = self.complete(self.others().map(own).collect::<Option<_>>()?)?;
         let holds = |port| safety::holds(self.merged, port, Write::All(&hints));
-        ports.iter().all(holds).then_some(hints)
+        if ports.iter().all(holds) {
+            Some(hints)
+        } else {
+            None
+        }
     }
 
     /// Runs `plan` on [`Self::others`], as if the isolated zones sent no traffic.
@@ -170,16 +200,20 @@ impl<'a> Split<'a> {
         if zones.with_weight().next().is_none() {
             return Err(Reason::WeighedZonesWithoutCapacity);
         }
+
+        // A zone that no hint names would use all endpoints, including the isolated ones.
         let rules = PlanRules {
             names_every_zone: true,
             ..self.merged.rules
         };
         let others: Vec<usize> = self.others().collect();
         let hints = plan(&self.merged.part(&others, &zones, rules))?;
+
+        // The plan names the isolated zones too, as zones without traffic. They must use only their own endpoints.
         let open = |hint: &ZoneSet| {
             let zones = hint.zones().iter().copied();
             zones
-                .filter(|it| !self.is_closed[usize::from(*it)])
+                .filter(|zone| !self.is_closed[usize::from(*zone)])
                 .collect()
         };
         Ok(hints.iter().map(open).collect())
@@ -198,11 +232,13 @@ impl<'a> Split<'a> {
     /// Turns the hints of [`Self::others`] into hints for all members that name every zone.
     fn complete(&self, of_others: Vec<ZoneSet>) -> Option<Vec<ZoneSet>> {
         let mut of_others = of_others.into_iter();
-        let hints = (0..self.merged.set.members().len()).map(|it| match self.closed_zone(it) {
+        let members = 0..self.merged.set.members().len();
+        let hints = members.map(|member| match self.closed_zone(member) {
             Some(zone) => Some(ZoneSet::one(zone)),
             None => of_others.next().filter(|hint| !hint.is_empty()),
         });
         let mut hints: Vec<ZoneSet> = hints.collect::<Option<_>>()?;
+
         // A port without another endpoint must keep working. Only with `topology-mode: Auto` does that take names.
         let names_all = self.merged.rules.names_every_zone;
         for port in &self.merged.ports {
@@ -213,12 +249,15 @@ impl<'a> Split<'a> {
             if port.members.is_empty() || !(is_split || names_all) {
                 continue;
             }
+
             let mut is_named = vec![false; self.is_closed.len()];
             let own = inside.iter().filter_map(|member| self.closed_zone(*member));
             let named = outside.iter().flat_map(|member| hints[*member].zones());
             for zone in named.copied().chain(own) {
                 is_named[usize::from(zone)] = true;
             }
+
+            // The unnamed zones use the isolated endpoints only if the port has no others.
             let unnamed = (0..).zip(is_named).filter(|(_, is_named)| !is_named);
             let serving = if outside.is_empty() { inside } else { outside };
             let unnamed = unnamed.map(|(zone, _)| zone);
@@ -233,9 +272,11 @@ impl<'a> Split<'a> {
         for zone in hints.iter().flat_map(ZoneSet::zones) {
             is_named[usize::from(*zone)] = true;
         }
+        // A zone that no hint names uses all endpoints, so it enters every isolated zone.
         let has_unnamed = is_named.contains(&false);
         port.members.iter().zip(hints).find_map(|(member, hint)| {
-            let is_entered = |zone: &u16| has_unnamed || hint.zones().iter().any(|it| it != zone);
+            let is_entered =
+                |zone: &u16| has_unnamed || hint.zones().iter().any(|served| served != zone);
             self.closed_zone(*member).filter(is_entered)
         })
     }

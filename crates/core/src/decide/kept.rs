@@ -40,21 +40,32 @@ impl KeptHints {
         zones: &Zones<'_>,
         zone_of: impl Fn(&EndpointRecord) -> EndpointZone,
     ) -> Self {
-        let is_hint = |(_, hints): &(EndpointHints, &HintSet)| **hints != HintSet::Empty;
-        let from_stored = |index: usize| match stored {
-            StoredHints::AsSent => None,
-            StoredHints::Of(stored) => {
-                let stored = stored.get(index)?.as_ref()?;
-                Some((EndpointHints::Stored(stored.index), &stored.zones)).filter(is_hint)
+        let from_stored = |index: usize| {
+            let StoredHints::Of(stored) = stored else {
+                return None;
+            };
+            let stored = stored.get(index)?.as_ref()?;
+            if stored.zones == HintSet::Empty {
+                return None;
             }
+            Some((EndpointHints::Stored(stored.index), &stored.zones))
         };
         let from_sent = |index: usize| {
             let hints = &sent.endpoints[index].hints;
-            Some((EndpointHints::Sent(index), hints)).filter(is_hint)
+            if *hints == HintSet::Empty {
+                return None;
+            }
+            Some((EndpointHints::Sent(index), hints))
         };
+
         let complete = |source| complete(sent, source, &from_stored, zones, &zone_of);
-        let kept = complete(&from_stored).or_else(|| complete(&from_sent));
-        Self(kept.unwrap_or_else(|| vec![EndpointHints::Empty; sent.endpoints.len()]))
+        if let Some(kept) = complete(&from_stored) {
+            return Self(kept);
+        }
+        if let Some(kept) = complete(&from_sent) {
+            return Self(kept);
+        }
+        Self(vec![EndpointHints::Empty; sent.endpoints.len()])
     }
 
     /// The hints of the endpoint at `index` of the sent slice.
@@ -78,6 +89,8 @@ fn complete<'a>(
     let ready = endpoints().filter(|(_, endpoint)| endpoint.ready);
     let ready = ready.map(|(index, _)| source(index));
     let ready: Vec<(EndpointHints, &HintSet)> = ready.collect::<Option<_>>()?;
+
+    // `served` goes by name and `serving` by number. Only names work before the caches sync.
     let mut served: HashMap<NameHash, EndpointHints> = HashMap::new();
     let mut serving = vec![0; zones.weights.len()];
     for (from, hints) in &ready {
@@ -89,6 +102,7 @@ fn complete<'a>(
         }
     }
     let known = ServedZones::new(&zones.weights, serving);
+
     let not_ready = |endpoint: &EndpointRecord, own: Option<(EndpointHints, &HintSet)>| {
         let own_zones = own.map_or(&[][..], |(_, hints)| hints.zones());
         if let Some((from, _)) = own
@@ -106,6 +120,7 @@ fn complete<'a>(
         let first = ready.first().map(|(from, _)| *from);
         matching.or(first).unwrap_or(EndpointHints::Empty)
     };
+
     let kept = endpoints().map(|(index, endpoint)| match source(index) {
         Some((from, _)) if endpoint.ready => from,
         hints => not_ready(endpoint, stored(index).or(hints)),
@@ -150,7 +165,8 @@ mod tests {
 
     /// Describes the patch in a cluster with `zones`: `0/hints a+b` sets a hint, `-0/hints` removes one.
     fn kept_in(zones: &[&str], object: &Slice, old: Option<&Slice>) -> Vec<String> {
-        let (sent, stored) = (SliceRecord::read(object), StoredHints::of(object, old));
+        let sent = SliceRecord::read(object);
+        let stored = StoredHints::of(object, old);
         let zone = |name: &&str| Zone {
             name: (*name).into(),
             cpu: Millicores(1),

@@ -78,11 +78,12 @@ impl<'a> Merged<'a> {
     pub fn part(&self, members: &[usize], zones: &'a Zones<'a>, rules: PlanRules) -> Self {
         let port = |port: &Port<'a>| {
             let index = |member: &usize| members.binary_search(member).ok();
-            let numbers = port.members.iter().zip(&port.numbers);
+            let numbered = port.members.iter().zip(&port.numbers);
+            let numbered = numbered.filter(|(member, _)| index(member).is_some());
             Port {
                 group: port.group.clone(),
                 members: port.members.iter().filter_map(index).collect(),
-                numbers: (numbers.filter_map(|(it, number)| index(it).map(|_| *number))).collect(),
+                numbers: numbered.map(|(_, number)| *number).collect(),
             }
         };
         Self {
@@ -131,15 +132,14 @@ impl<'a> Merged<'a> {
     ) -> Evaluation<'a> {
         let members = self.set.members();
         let by_zone = hints.clone();
-        let by_zone = by_zone.map(|(it, zones)| (self.zones.origin(members[it].zone), zones));
+        let by_zone =
+            by_zone.map(|(member, zones)| (self.zones.origin(members[member].zone), zones));
         let evaluation = Evaluation::of(&self.zones.weights, by_zone);
         let Some(regions) = self.zones.regions() else {
             return evaluation;
         };
-        evaluation.with_regions(
-            regions,
-            hints.map(|(it, zones)| (members[it].region, zones)),
-        )
+        let by_region = hints.map(|(member, zones)| (members[member].region, zones));
+        evaluation.with_regions(regions, by_region)
     }
 }
 
@@ -176,20 +176,27 @@ pub(super) fn groups<'a>(
     if ports.is_empty() || !strategy(heuristic).separates_ports() {
         return Ok(vec![slices.to_vec()]);
     }
+
+    // 1. Link the slices that share a port.
     let mut links = Links::none(slices.len());
     for pair in ports.iter().flat_map(|port| port.slices.windows(2)) {
         links.join(pair[0], pair[1]);
     }
+
+    // 2. Link the groups without traffic to the first group with traffic.
     let roots: Vec<usize> = (0..slices.len()).map(|slice| links.root(slice)).collect();
     let mut has_traffic = vec![false; slices.len()];
     for (slice, &root) in slices.iter().zip(&roots) {
-        has_traffic[root] |= !slice.ports.is_empty() && slice.endpoints.iter().any(|it| it.ready);
+        has_traffic[root] |=
+            !slice.ports.is_empty() && slice.endpoints.iter().any(|endpoint| endpoint.ready);
     }
     let mut by_port = ports.iter().map(|port| roots[port.slices[0]]);
     let first = by_port.find(|root| has_traffic[*root]).unwrap_or(0);
     for slice in (0..slices.len()).filter(|slice| !has_traffic[roots[*slice]]) {
         links.join(slice, first);
     }
+
+    // 3. A root is the lowest index of its group, so the group of `slices[0]` comes first.
     let mut groups: BTreeMap<usize, Vec<&SliceRecord>> = BTreeMap::new();
     for (index, slice) in slices.iter().enumerate() {
         groups.entry(links.root(index)).or_default().push(slice);

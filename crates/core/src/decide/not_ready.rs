@@ -49,8 +49,11 @@ impl<'a> ServedByPort<'a> {
         if slice.ports.is_empty() || slice.endpoints.iter().all(|endpoint| endpoint.ready) {
             return;
         }
-        let running = Some(self.served(index, false)).filter(|it| it.busiest().is_some());
-        let served = running.unwrap_or_else(|| self.served(index, true));
+
+        let mut served = self.served(index, false);
+        if served.busiest().is_none() {
+            served = self.served(index, true);
+        }
         for (endpoint, hint) in slice.endpoints.iter().zip(hints) {
             if !endpoint.ready {
                 let stored = zones.zone_set(&endpoint.hints);
@@ -73,11 +76,12 @@ impl<'a> ServedByPort<'a> {
     }
 
     fn count(&self, with_terminating: bool) -> Counts {
-        let (set, zones) = (&self.merged.set, self.merged.zones.weights.len());
+        let set = &self.merged.set;
+        let zones = self.merged.zones.weights.len();
         let serving = |backends: &mut dyn Iterator<Item = Backend<'_>>| {
-            let counted =
-                backends.filter(|it| with_terminating || !set.used_entry(*it).record.terminating);
-            let named = counted.flat_map(|it| self.plan[it.member].zones());
+            let counted = backends
+                .filter(|backend| with_terminating || !set.used_entry(*backend).record.terminating);
+            let named = counted.flat_map(|backend| self.plan[backend.member].zones());
             count(named.copied(), zones)
         };
         let on_port = |port: &Port<'_>| serving(&mut port.backends());
@@ -115,11 +119,16 @@ impl ServedZones {
             EndpointZone::Counted(zone) => ZoneSet::one(zone),
             EndpointZone::NoCapacity | EndpointZone::Unknown => ZoneSet::EMPTY,
         };
-        let mut choices = [stored, own].into_iter().map(|zones| self.filter(zones));
-        let choice = choices.find(|zones| !zones.is_empty());
-        choice.or_else(|| self.busiest().map(ZoneSet::one))
+        for choice in [stored, own] {
+            let served = self.filter(choice);
+            if !served.is_empty() {
+                return Some(served);
+            }
+        }
+        self.busiest().map(ZoneSet::one)
     }
 
+    /// Marks the zones for which `serving` counts no endpoint as unserved.
     fn keep_served(&mut self, serving: &[u32]) {
         self.busiest.take();
         for (weight, &serving) in self.weights.iter_mut().zip(serving) {
@@ -140,10 +149,14 @@ impl ServedZones {
     /// The zone with the highest load per endpoint. The first zone wins a tie.
     fn busiest(&self) -> Option<u16> {
         *self.busiest.get_or_init(|| {
+            // `neediest_zone` adds one endpoint to each count.
             let others: Vec<u32> = self.serving.iter().map(|n| n.saturating_sub(1)).collect();
             let busiest = neediest_zone(&self.weights, &others);
             let is_served = self.weights.get(busiest).is_some_and(|weight| *weight > 0);
-            is_served.then(|| u16::try_from(busiest).ok()).flatten()
+            if !is_served {
+                return None;
+            }
+            u16::try_from(busiest).ok()
         })
     }
 }

@@ -38,11 +38,14 @@ pub(super) enum Start {
 pub(super) fn plan(merged: &Merged<'_>, start: Start) -> Result<Vec<ZoneSet>, Reason> {
     zoneless::check(merged)?;
     let endpoints = endpoints(merged, start);
+
     let mut hints = match merged.zones.regions() {
         Some(regions) if !endpoints.is_empty() => regions::plan(merged, regions, &endpoints)?,
         _ => plan_cluster(merged, &endpoints)?,
     };
+
     let naming_fault = naming::name_zones_with_traffic(merged, &mut hints)?;
+    // The heuristic has checked each port, but neither the added names nor the unready duplicates.
     if merged.has_several_views() {
         check_ports(merged, &hints, naming_fault)?;
     }
@@ -54,7 +57,8 @@ pub(super) fn plan(merged: &Merged<'_>, start: Start) -> Result<Vec<ZoneSet>, Re
 fn endpoints<'a>(merged: &Merged<'a>, start: Start) -> Vec<Endpoint<'a>> {
     let port_sets = port_set_ids(merged.slices);
     // Slices are numbered by their first address, so that the plan does not depend on their order.
-    let (mut numbers, mut next) = (vec![None; merged.slices.len()], 0..);
+    let mut numbers = vec![None; merged.slices.len()];
+    let mut next = 0..;
     let members = merged.set.members().iter().enumerate();
     let endpoints = members.map(|(index, member)| {
         let backend = Backend::behind_all(index);
@@ -62,6 +66,7 @@ fn endpoints<'a>(merged: &Merged<'a>, start: Start) -> Vec<Endpoint<'a>> {
             Start::Stored => (merged.stored(backend, None), None),
             Start::Fresh => (&HintSet::Empty, None),
             Start::Fixed { except } => match merged.stored(backend, except) {
+                // No other slice has a hint for this member, so it is free.
                 HintSet::Empty => (merged.stored(backend, None), None),
                 fixed => (fixed, Some(merged.zones.zone_set(fixed))),
             },
@@ -93,7 +98,10 @@ fn plan_cluster(merged: &Merged<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<Z
         is_region: false,
         has_several_slices: merged.slices.len() > 1,
     };
-    let ports = merged.ports.iter().map(|it| (it.name(), &*it.members));
+    let ports = merged
+        .ports
+        .iter()
+        .map(|port| (port.name(), &*port.members));
     ports::plan(&area, endpoints, &ports.collect::<Vec<_>>())
 }
 
@@ -107,19 +115,24 @@ fn check_ports(
     let Some(port) = ports.find(|port| !safety::holds(merged, port, Write::All(hints))) else {
         return Ok(());
     };
-    if let Some(absent) = port.backends().find(|it| merged.set.may_be_absent(*it)) {
+
+    if let Some(absent) = port
+        .backends()
+        .find(|backend| merged.set.may_be_absent(*backend))
+    {
         let address = merged.set.members()[absent.member].record.address;
         return Err(Reason::DuplicatesDisagree {
             address: address.to_string().into(),
             across_regions: false,
         });
     }
-    Err(naming_fault.unwrap_or_else(|| {
-        let evaluation = merged.evaluate(port.members.iter().map(|&it| (it, hints[it])));
-        Reason::PortOverloaded {
-            port: port.name().unwrap_or_default().into(),
-            worst_overload: Overload::of(evaluation.worst_overload()),
-            threshold: merged.rules.threshold,
-        }
-    }))
+    if let Some(reason) = naming_fault {
+        return Err(reason);
+    }
+    let evaluation = merged.evaluate(port.members.iter().map(|&member| (member, hints[member])));
+    Err(Reason::PortOverloaded {
+        port: port.name().unwrap_or_default().into(),
+        worst_overload: Overload::of(evaluation.worst_overload()),
+        threshold: merged.rules.threshold,
+    })
 }

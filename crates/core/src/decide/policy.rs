@@ -55,7 +55,9 @@ impl Policy {
         settings: &Settings,
     ) -> Self {
         let opt_in = read(service, namespace, settings);
+        let is_reserved = settings.is_reserved(name);
         let source = match &opt_in {
+            _ if service.hints_unused.is_some() || is_reserved => None,
             Ok(OptIn::Heuristic(source, _)) => Some(*source),
             Ok(_) => None,
             Err(error) => Some(match error.owner {
@@ -64,15 +66,15 @@ impl Policy {
                 Owner::Namespace => OptInSource::Namespace,
             }),
         };
+
         let params = check_eligible(name, service, namespace)
             .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
         let keeps_hints = matches!(&params, Err(no_plan) if !no_plan.strips());
         let mode = mode(namespace, settings);
-        let is_reserved = settings.is_reserved(name);
         Self {
             mode: mode.unwrap_or(settings.mode),
             is_reserved,
-            source: source.filter(|_| service.hints_unused.is_none() && !is_reserved),
+            source,
             params: match mode {
                 // An invalid `zonewise.dev/mode` may be a misspelt `Off` or `Observe`, so keep the hints.
                 Err(invalid) if !keeps_hints => {
@@ -93,26 +95,9 @@ impl Policy {
             .and_then(|state| state.service.as_deref());
         let service = known.unwrap_or(&unknown);
         let policy = Self::resolve(name, service, snapshot.namespace(), settings);
-        let params = policy.params.and_then(|mut params| {
-            let stored = snapshot.weights.as_ref();
-            let stored = stored.filter(|it| params.callers.is_some() || params.has_learned(it));
-            let weights = stored.map(|stored| stored.zones().collect()).or_else(|| {
-                let callers = params.callers.as_ref()?;
-                Some(CallerCounts::take(snapshot, name, callers, settings).weights())
-            });
-            if let Some(weights) = weights {
-                // Capacity applies if no zone with capacity has weight.
-                let zones = Zones::of(&snapshot.capacity, Some(&weights));
-                let is_usable = zones.with_weight().next().is_some();
-                let weights = is_usable.then_some(weights);
-                params.zone_weights = weights.map(|weights| (Owner::Service, Arc::new(weights)));
-            } else if let Some((owner, weights)) = &params.zone_weights
-                && let Some(invalid) = unknown_zone(snapshot, weights)
-            {
-                return Err(invalid_annotation(name, *owner, &invalid));
-            }
-            Ok(params)
-        });
+        let params = policy
+            .params
+            .and_then(|params| with_current_weights(params, snapshot, name, settings));
         Self { params, ..policy }
     }
 
@@ -127,6 +112,43 @@ impl Policy {
     }
 }
 
+/// Gives `params` the stored weights, or else those of the callers.
+///
+/// # Errors
+/// Neither applies, and `zone-weights` names an unknown zone.
+fn with_current_weights(
+    mut params: PlanParams,
+    snapshot: &Snapshot<'_>,
+    name: &str,
+    settings: &Settings,
+) -> Result<PlanParams, NoPlan> {
+    let weights: ZoneWeights = if let Some(stored) = &snapshot.weights
+        && (params.callers.is_some() || params.has_learned(stored))
+    {
+        stored.zones().collect()
+    } else if let Some(callers) = &params.callers {
+        // The leader has not stored any weights yet.
+        CallerCounts::take(snapshot, name, callers, settings).weights()
+    } else {
+        if let Some((owner, weights)) = &params.zone_weights
+            && let Some(invalid) = unknown_zone(snapshot, weights)
+        {
+            return Err(invalid_annotation(name, *owner, &invalid));
+        }
+        return Ok(params);
+    };
+
+    // Capacity applies if no zone with capacity has weight.
+    let zones = Zones::of(&snapshot.capacity, Some(&weights));
+    let is_usable = zones.with_weight().next().is_some();
+    params.zone_weights = if is_usable {
+        Some((Owner::Service, Arc::new(weights)))
+    } else {
+        None
+    };
+    Ok(params)
+}
+
 /// The mode for a Namespace. Its annotation overrides the global mode, except that a global `Off` always wins.
 ///
 /// # Errors
@@ -135,9 +157,12 @@ fn mode<'a>(
     namespace: Option<&'a NamespaceRecord>,
     settings: &Settings,
 ) -> Result<Mode, &'a InvalidValue> {
+    if settings.mode == Mode::Off {
+        return Ok(Mode::Off);
+    }
     match namespace.and_then(|namespace| namespace.annotations.mode.as_ref()) {
-        _ if settings.mode == Mode::Off => Ok(Mode::Off),
-        Some(mode) => mode.as_ref().copied().map_err(|invalid| &**invalid),
+        Some(Ok(mode)) => Ok(*mode),
+        Some(Err(invalid)) => Err(invalid),
         None => Ok(settings.mode),
     }
 }
@@ -300,27 +325,32 @@ fn read(
     if let Some(opt_in) = own {
         return Ok(opt_in);
     }
-    let by_distribution = match service.traffic_distribution {
+
+    let prefers_same_zone = match service.traffic_distribution {
         Some(TrafficDistribution::SameNode) => return Ok(OptIn::SameNode),
-        Some(TrafficDistribution::SameZone) => Some(settings.traffic_distribution),
+        Some(TrafficDistribution::SameZone) => true,
+        None => false,
+    };
+    if prefers_same_zone && let Some(heuristic) = settings.traffic_distribution {
+        return Ok(OptIn::Heuristic(
+            OptInSource::TrafficDistribution,
+            heuristic,
+        ));
+    }
+
+    let inherited = match namespace {
+        Some(namespace) => by_annotation(&namespace.annotations, Owner::Namespace, service)?,
         None => None,
     };
-    if let Some(Some(heuristic)) = by_distribution {
-        let source = OptInSource::TrafficDistribution;
-        return Ok(OptIn::Heuristic(source, heuristic));
+    match inherited {
+        // The Service itself asks for Kubernetes' hints, which an opt-out of its Namespace does not undo.
+        None | Some(OptIn::Disabled { .. }) if prefers_same_zone => Ok(OptIn::LeftToKubernetes),
+        Some(opt_in) => Ok(opt_in),
+        None => match settings.default_mode {
+            Some(heuristic) => Ok(OptIn::Heuristic(OptInSource::DefaultMode, heuristic)),
+            None => Ok(OptIn::Unset),
+        },
     }
-    let inherited = namespace.map(|n| by_annotation(&n.annotations, Owner::Namespace, service));
-    let inherited = inherited.transpose()?.flatten();
-    if by_distribution.is_some() {
-        let opt_in = inherited.filter(|opt_in| !matches!(opt_in, OptIn::Disabled { .. }));
-        return Ok(opt_in.unwrap_or(OptIn::LeftToKubernetes));
-    }
-    if let Some(opt_in) = inherited {
-        return Ok(opt_in);
-    }
-    Ok(settings.default_mode.map_or(OptIn::Unset, |heuristic| {
-        OptIn::Heuristic(OptInSource::DefaultMode, heuristic)
-    }))
 }
 
 /// The value of `zonewise.dev/heuristic`, unless the same object says `Disabled`.
@@ -328,8 +358,10 @@ fn by_own_key(
     annotations: &Annotations,
     owner: Owner,
 ) -> Result<Option<Heuristic>, AnnotationError> {
-    let is_disabled = matches!(annotations.topology_mode, Some((_, TopologyMode::Disabled)));
-    let value = annotations.heuristic.as_ref().filter(|_| !is_disabled);
+    if let Some((_, TopologyMode::Disabled)) = annotations.topology_mode {
+        return Ok(None);
+    }
+    let value = annotations.heuristic.as_ref();
     Ok(first_set([(owner, value)])?.map(|(_, heuristic)| *heuristic))
 }
 
@@ -443,16 +475,23 @@ fn merge_params(
             inherited.and_then(|a| a.weights_from.as_ref()),
         ),
     ])?;
-    let callers = own.callers.as_ref().filter(|_| own.zone_weights.is_none());
-    let callers = first_set([(Owner::Service, callers)])?;
-    let inherited = inherited.filter(|_| callers.is_none());
+
+    // The Service's `zone-weights` override its callers, which override the Namespace's `zone-weights`. An overridden
+    // annotation is not read, so it may be invalid.
+    let callers = if own.zone_weights.is_some() {
+        None
+    } else {
+        first_set([(Owner::Service, own.callers.as_ref())])?
+    };
+    let inherited_weights = match inherited {
+        Some(inherited) if callers.is_none() => inherited.zone_weights.as_ref(),
+        _ => None,
+    };
     let zone_weights = first_set([
         (Owner::Service, own.zone_weights.as_ref()),
-        (
-            Owner::Namespace,
-            inherited.and_then(|a| a.zone_weights.as_ref()),
-        ),
+        (Owner::Namespace, inherited_weights),
     ])?;
+
     let weights_from = match (weights_from, zone_weights) {
         (_, Some((Owner::Service, _))) | (None, Some(_)) => WeightsFrom::Capacity,
         (Some((_, weights_from)), _) => *weights_from,
@@ -489,6 +528,7 @@ fn first_set<T, const N: usize>(
 /// Returns an error if `zone_weights` names a zone without Nodes. Any Node is enough, even one that adds no capacity.
 fn unknown_zone(snapshot: &Snapshot<'_>, zone_weights: &ZoneWeights) -> Option<InvalidValue> {
     let zones = &snapshot.capacity.capacity.zones;
+    // Most zones have capacity, so the list of all zones is rarely needed.
     let all = LazyCell::new(|| snapshot.cluster.node_zones());
     let exists = |zone: &str| {
         let zone = NameHash::of(zone);

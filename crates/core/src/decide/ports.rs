@@ -53,6 +53,8 @@ pub fn are_even(slices: &[&SliceRecord]) -> bool {
     if usable(slices).any(|slice| slice.ports != first.ports) {
         return false;
     }
+
+    // If two different lists of numbers agree on one port, that port has fewer distinct numbers than there are lists.
     let mut distinct: Vec<&[i64]> = usable(slices).map(|slice| &*slice.port_numbers).collect();
     distinct.sort_unstable();
     distinct.dedup();
@@ -73,7 +75,7 @@ fn are_identical(slices: &[&SliceRecord]) -> bool {
 
 /// Whether two slices have the same ports and port numbers.
 pub(crate) fn are_same(one: &SliceRecord, other: &SliceRecord) -> bool {
-    (&one.ports, &one.port_numbers) == (&other.ports, &other.port_numbers)
+    one.ports == other.ports && one.port_numbers == other.port_numbers
 }
 
 fn usable<'s>(slices: &'s [&SliceRecord]) -> impl Iterator<Item = &'s SliceRecord> {
@@ -110,6 +112,8 @@ fn groups<'a>(slices: &[&'a SliceRecord]) -> Vec<PortGroup<'a>> {
             by_port.entry(port).or_default().push((index, *number));
         }
     }
+
+    // Two ports have the same endpoints if the same slices have them, and their numbers are equal in the same slices.
     let mut by_slices: BTreeMap<(Vec<usize>, Vec<usize>), Vec<&PortKey>> = BTreeMap::new();
     for (port, numbers) in by_port {
         let mut known: BTreeMap<i64, usize> = BTreeMap::new();
@@ -119,6 +123,7 @@ fn groups<'a>(slices: &[&'a SliceRecord]) -> Vec<PortGroup<'a>> {
         });
         by_slices.entry(numbered.unzip()).or_default().push(port);
     }
+
     let group = |((slices, numbers), ports)| PortGroup {
         ports,
         slices,
@@ -148,6 +153,7 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
     if total(slices) > MAX_PORTS || are_identical(slices) {
         return Vec::new();
     }
+
     let numbered = |(index, slice): (usize, &&'a SliceRecord)| {
         let ports = slice.ports.iter().zip(&*slice.port_numbers);
         ports.map(move |(port, number)| (port, number, index))
@@ -156,6 +162,7 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
         slices.iter().enumerate().flat_map(numbered).collect();
     ports.sort_unstable();
     let mut links = Links::new(&ports, slices.len());
+
     // Order linked slices by their ports, so that the result does not depend on slice order.
     let mut order = Vec::new();
     let mut linked: BTreeMap<usize, Vec<&PortKey>> = BTreeMap::new();
@@ -167,6 +174,9 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
         });
         ports.push(port);
     }
+
+    // Sets of linked slices that have a port in common differ in its number, so they need different IDs. `next` has the
+    // lowest ID that is still free for each port.
     let mut variants = vec![0; slices.len()];
     let mut next: BTreeMap<&PortKey, usize> = BTreeMap::new();
     for root in order {
@@ -203,6 +213,7 @@ impl Links {
     /// The representative of the slice's set.
     pub fn root(&mut self, mut slice: usize) -> usize {
         while self.0[slice] != slice {
+            // Pointing at the grandparent halves the path for later calls.
             self.0[slice] = self.0[self.0[slice]];
             slice = self.0[slice];
         }
@@ -211,7 +222,8 @@ impl Links {
 
     /// Links two slices.
     pub fn join(&mut self, one: usize, other: usize) {
-        let (one, other) = (self.root(one), self.root(other));
+        let one = self.root(one);
+        let other = self.root(other);
         self.0[one.max(other)] = one.min(other);
     }
 }
@@ -253,7 +265,8 @@ mod tests {
     #[test]
     fn different_port_numbers_give_different_variants_unless_linked() {
         let variants = |slices: &[&[(&str, i64)]]| query_slices(slices, variants);
-        let (http, other_http): (&[_], &[_]) = (&[("http", 80)], &[("http", 8080)]);
+        let http: &[_] = &[("http", 80)];
+        let other_http: &[_] = &[("http", 8080)];
         assert_eq!(variants(&[other_http, http, other_http]), [1, 0, 1]);
         assert_eq!(variants(&[http, &[("grpc", 90)], other_http]), [0, 0, 1]);
         let both: &[_] = &[("grpc", 90), ("http", 80)];

@@ -41,6 +41,7 @@ pub(super) fn one(merged: &Merged<'_>, changes_endpoints: bool) -> Result<Vec<Zo
         return one_isolated(merged, &isolated, changes_endpoints);
     }
     check_capacity(merged)?;
+
     let has_siblings = merged.slices.len() > 1;
     let is_safe_as_stored = || {
         let mut ports = merged.ports_of(SENT);
@@ -53,6 +54,7 @@ pub(super) fn one(merged: &Merged<'_>, changes_endpoints: bool) -> Result<Vec<Zo
     {
         return Ok(hints);
     }
+
     let target = target(merged).map_err(|reason| refusal(merged, reason, Some(SENT)))?;
     if !has_siblings {
         return Ok(Projection::new(merged, &target).onto(SENT));
@@ -81,15 +83,25 @@ fn one_isolated(
             })
         })
     };
-    let repair = || if_allowed(&changes_endpoints.then(|| isolated.repair(SENT))??);
-    let hints = if_allowed(&isolated.target).or_else(repair);
-    hints.ok_or(Reason::SiblingsOutOfStep { siblings })
+
+    if let Some(hints) = if_allowed(&isolated.target) {
+        return Ok(hints);
+    }
+    if changes_endpoints
+        && let Some(repair) = isolated.repair(SENT)
+        && let Some(hints) = if_allowed(&repair)
+    {
+        return Ok(hints);
+    }
+    Err(Reason::SiblingsOutOfStep { siblings })
 }
 
 /// Only an isolation gives hints despite an obstacle in the capacity.
 fn check_capacity(merged: &Merged<'_>) -> Result<(), Reason> {
-    let obstacle = merged.snapshot.capacity().capacity.obstacle();
-    obstacle.map_or(Ok(()), Err)
+    match merged.snapshot.capacity().capacity.obstacle() {
+        Some(reason) => Err(reason),
+        None => Ok(()),
+    }
 }
 
 /// The hints of each endpoint of each slice, once all slices have the target.
@@ -105,7 +117,7 @@ pub(super) fn all(merged: &Merged<'_>) -> Result<Vec<Vec<ZoneSet>>, Reason> {
     };
     let projection = Projection::new(merged, &target);
     Ok((0..merged.slices.len())
-        .map(|it| projection.onto(it))
+        .map(|slice| projection.onto(slice))
         .collect())
 }
 
@@ -165,30 +177,41 @@ fn if_safe_by(
     let capacity = merged.snapshot.capacity();
     let written = merged.slices[SENT].with_zone_hints(|index, _| capacity.hint_set(&hints[index]));
     let slices = [&[&written], &merged.slices[1..]].concat();
+
     // A repair copies the hint of a duplicate, which may name no zone with traffic.
-    let mut ready = written.endpoints.iter().filter(|it| it.ready);
-    let is_complete = written.ports.is_empty() || ready.all(|it| !it.hints.zones().is_empty());
+    let mut ready = written.endpoints.iter().filter(|endpoint| endpoint.ready);
+    let is_complete =
+        written.ports.is_empty() || ready.all(|endpoint| !endpoint.hints.zones().is_empty());
     let write = Write::Slice(SENT, plan);
     let is_safe = merged
         .ports_of(SENT)
         .all(|port| safety::serves_unready_zones(merged, port, write, &slices));
-    (is_complete && is_safe && holds(&slices)).then_some(hints)
+    if is_complete && is_safe && holds(&slices) {
+        Some(hints)
+    } else {
+        None
+    }
 }
 
-/// [`Reason::NoBetterThanNone`] can leave the hints to Kubernetes, which hints each endpoint for its own zone. Changes
-/// that reason unless the ceiling holds with such hints in all slices, with them only in the slice `written`, and with
-/// the stored hints.
+/// The reason to report if there is no target.
+///
+/// [`Reason::NoBetterThanNone`] can leave the hints to Kubernetes, which hints each endpoint for its own zone. That is
+/// safe only if the ceiling holds at every stage: with the stored hints, with same-zone hints only in the slice
+/// `written`, and with same-zone hints in all slices. Otherwise the reason becomes [`Reason::NoOverlap`], which strips
+/// the slice.
 fn refusal(merged: &Merged<'_>, reason: Reason, written: Option<usize>) -> Reason {
     let may_leave = matches!(reason, Reason::NoBetterThanNone { zoneless: None });
     if !may_leave || merged.zones.regions().is_some() {
         return reason;
     }
+
     let members = merged.set.members().iter();
     let own = members.map(|member| match merged.zones.origin(member.zone) {
         Origin::Zone(zone) => ZoneSet::one(zone),
         Origin::Uncounted => ZoneSet::EMPTY,
     });
     let own: Vec<ZoneSet> = own.collect();
+
     let is_safe = merged.ports.iter().all(|port| {
         let holds = |write| safety::holds(merged, port, write);
         holds(Write::All(&own))

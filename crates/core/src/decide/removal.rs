@@ -24,11 +24,11 @@ impl OptInState {
     /// Takes one decision for each address type.
     pub fn of<'a>(decisions: &(impl Iterator<Item = &'a Decision> + Clone)) -> Self {
         let any = |test: fn(&Decision) -> bool| decisions.clone().any(test);
-        if any(|it| it.params.is_some()) {
+        if any(|decision| decision.params.is_some()) {
             Self::Active
-        } else if any(|it| it.verdict() == Verdict::Kept) {
+        } else if any(|decision| decision.verdict() == Verdict::Kept) {
             Self::Unknown
-        } else if any(|it| it.reason != Some(Reason::NotOptedIn)) {
+        } else if any(|decision| decision.reason != Some(Reason::NotOptedIn)) {
             Self::Replaced
         } else {
             Self::Withdrawn
@@ -61,7 +61,10 @@ pub fn strip_stale(
         }
         _ => false,
     };
-    is_stale.then(|| Decision::bare(reason.clone()))
+    if !is_stale {
+        return None;
+    }
+    Some(Decision::bare(reason.clone()))
 }
 
 /// Whether a hint names a zone other than the endpoint's own. For a `trafficDistribution`, the EndpointSlice controller
@@ -75,7 +78,10 @@ pub fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
 pub(crate) fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
     SliceRecord {
         node_hints: None,
-        ..slice.with_zone_hints(|_, it| it.zone.into_iter().filter(|_| it.ready).collect())
+        ..slice.with_zone_hints(|_, endpoint| match endpoint.zone {
+            Some(zone) if endpoint.ready => HintSet::One(zone),
+            _ => HintSet::Empty,
+        })
     }
 }
 

@@ -12,7 +12,8 @@ pub struct Unsettled;
 ///
 /// ```
 /// # use zonewise_core::decide::rounds::{Rounds, Unsettled};
-/// let (mut outdated, mut count) = (2, 0);
+/// let mut outdated = 2;
+/// let mut count = 0;
 /// let mut rounds = Rounds::default();
 /// while rounds.needs_another()? {
 ///     count += 1;
@@ -60,7 +61,8 @@ mod tests {
 
     /// The number of rounds that run if the first `changing` rounds change something.
     fn run(changing: u32) -> Result<u32, Unsettled> {
-        let (mut rounds, mut count) = (Rounds::default(), 0);
+        let mut rounds = Rounds::default();
+        let mut count = 0;
         while rounds.needs_another()? {
             count += 1;
             if count <= changing {

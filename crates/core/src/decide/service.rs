@@ -32,6 +32,8 @@ pub fn decide_service(
         slices.filter(|slice| !slice.ports.is_empty() || slice.malformed_field.is_some());
     let included = included.filter(|slice| !is_ignored(slice, settings));
     let included: Vec<&SliceRecord> = included.collect();
+
+    // The joined slice replaces the cached ones, which must not count as its siblings.
     let empty = snapshot.with_slices(Vec::new());
     let decide_on = |slice: &SliceRecord| ServiceDecision {
         decision: decide_stored(&empty, Some(service), slice, settings),
@@ -44,8 +46,10 @@ pub fn decide_service(
     let of_type = |address_type: AddressType| -> Option<ServiceDecision> {
         let slices = included.iter().copied();
         let slices: Vec<_> = slices.filter(|s| s.address_type == address_type).collect();
-        let can_join = !slices.is_empty() && ports::are_even(&slices);
-        can_join.then(|| decide_on(&joined(address_type, &slices)))
+        if slices.is_empty() || !ports::are_even(&slices) {
+            return None;
+        }
+        Some(decide_on(&joined(address_type, &slices)))
     };
     types.into_iter().filter_map(of_type).collect()
 }
@@ -53,15 +57,14 @@ pub fn decide_service(
 /// Merges slices with the same ports into one.
 pub(crate) fn joined(address_type: AddressType, slices: &[&SliceRecord]) -> SliceRecord {
     let endpoints = slices.iter().flat_map(|slice| slice.endpoints.iter());
-    SliceRecord {
-        ports: slices
-            .first()
-            .map_or_else(Default::default, |s| s.ports.clone()),
-        port_numbers: slices
-            .first()
-            .map_or_else(Default::default, |s| s.port_numbers.clone()),
+    let mut joined = SliceRecord {
         endpoints: endpoints.cloned().collect(),
         malformed_field: slices.iter().find_map(|slice| slice.malformed_field),
         ..SliceRecord::empty(address_type)
+    };
+    if let Some(first) = slices.first() {
+        joined.ports = first.ports.clone();
+        joined.port_numbers = first.port_numbers.clone();
     }
+    joined
 }

@@ -50,15 +50,21 @@ impl Settling {
     ) -> Option<StoredWeights> {
         let stored = current.stored.as_ref();
         let before = self.callers.replace(current.callers.clone());
+        // The first weights, and those for a changed list of callers, are stored without a wait.
         let is_new = stored.is_none() || before.is_some_and(|before| before != current.callers);
         let is_settled = is_new || holds(stored, &current.weights());
         // If another leader stored the weights, the counts must settle again. Otherwise two leaders would keep
         // overwriting each other's weights.
         let is_foreign = current.stored != self.stored && current.stored != self.proposed;
         self.stored.clone_from(&current.stored);
+
         if is_settled || is_foreign {
             let histories = current.counts.iter().map(|count| CountHistory {
-                settled: is_settled.then(|| count.zones.clone()),
+                settled: if is_settled {
+                    Some(count.zones.clone())
+                } else {
+                    None
+                },
                 pending: None,
             });
             self.histories = histories.collect();
@@ -66,9 +72,12 @@ impl Settling {
                 return None;
             }
         }
+
         for (history, count) in self.histories.iter_mut().zip(&current.counts) {
             history.observe(&count.zones, period, now);
         }
+
+        // Every caller needs a settled count before there are weights to propose.
         let settled = self
             .histories
             .iter()
@@ -78,6 +87,8 @@ impl Settling {
         if holds(stored, &weights) {
             return None;
         }
+
+        // A proposal that is still on its way is repeated with its timestamp, so that all slices get the same value.
         if self.proposed <= self.stored || !holds(self.proposed.as_ref(), &weights) {
             // The new timestamp must also be later than the last proposal's. That proposal may already be on the
             // slices, even if the cache does not show it yet.
@@ -104,7 +115,11 @@ impl CountHistory {
         if self.settled.as_ref() == Some(zones) {
             self.pending = None;
         } else if pending.is_none_or(|pending| pending.zones != *zones) {
-            let deadline = pending.map_or(after(MAX_UNREST), |pending| pending.deadline);
+            // Each change restarts the period, but the deadline counts from the first change.
+            let deadline = match pending {
+                Some(pending) => pending.deadline,
+                None => after(MAX_UNREST),
+            };
             self.pending = Some(PendingCount {
                 zones: zones.clone(),
                 settles_at: after(period).min(deadline),

@@ -36,14 +36,12 @@ pub fn decide(
 ) -> Decision {
     let policy = Policy::of(snapshot, service.unwrap_or_default(), settings);
     let allowed = may_hint(snapshot, service, sent, settings, &policy);
-    let planned = allowed
-        .as_ref()
-        .map_err(NoPlan::clone)
-        .and_then(|(state, params)| {
-            plan_one(snapshot, state, &stored.apply_to(sent), params, settings)
-        });
+    let planned = match &allowed {
+        Ok((state, params)) => plan_one(snapshot, state, &stored.apply_to(sent), params, settings),
+        Err(no_plan) => Err(no_plan.clone()),
+    };
     let params = allowed.ok().map(|(_, params)| params);
-    conclude(snapshot, (sent, stored), policy.mode, params, planned)
+    conclude(snapshot, sent, stored, policy.mode, params, planned)
 }
 
 /// Decides the hints that the Service's cached slices have once all of them are written. Returns one decision for each
@@ -56,30 +54,34 @@ pub fn decide_all(
     settings: &Settings,
 ) -> Vec<Decision> {
     let policy = Policy::of(snapshot, service.unwrap_or_default(), settings);
+    let Some(cached) = snapshot.service() else {
+        return Vec::new();
+    };
+
+    // The first slice of an address type plans for its siblings too. Their results wait here for their turn.
     let mut waiting = BTreeMap::new();
-    let slices = snapshot
-        .service()
-        .into_iter()
-        .flat_map(|it| it.slices.iter());
-    let decisions = slices.map(|slice| {
+    let decisions = cached.slices.iter().map(|slice| {
         let allowed = may_hint(snapshot, service, slice, settings, &policy);
-        let planned = allowed
-            .as_ref()
-            .map_err(NoPlan::clone)
-            .and_then(|(state, params)| {
+        let planned = match &allowed {
+            Ok((state, params)) => {
                 if !waiting.contains_key(&*slice.name) {
                     let slices = with_siblings(state, slice, settings);
-                    let planned = plan_all(snapshot, &slices, params, settings);
-                    waiting.extend(planned.unwrap_or_else(|it| repeat(&slices, &it)));
+                    match plan_all(snapshot, &slices, params, settings) {
+                        Ok(planned) => waiting.extend(planned),
+                        Err(no_plan) => waiting.extend(repeat(&slices, &no_plan)),
+                    }
                 }
                 waiting
                     .remove(&*slice.name)
                     .expect("a slice is among the planned slices")
-            });
+            }
+            Err(no_plan) => Err(no_plan.clone()),
+        };
         let params = allowed.ok().map(|(_, params)| params);
         conclude(
             snapshot,
-            (slice, &StoredHints::AsSent),
+            slice,
+            &StoredHints::AsSent,
             policy.mode,
             params,
             planned,
@@ -88,9 +90,11 @@ pub fn decide_all(
     decisions.collect()
 }
 
+/// Turns the result of planning into a decision.
 fn conclude(
     snapshot: &Snapshot<'_>,
-    (sent, stored): (&SliceRecord, &StoredHints),
+    sent: &SliceRecord,
+    stored: &StoredHints,
     mode: Mode,
     params: Option<PlanParams>,
     planned: Planned,
@@ -102,8 +106,10 @@ fn conclude(
                 Verdict::Hints | Verdict::Strip => Action::Strip,
                 Verdict::Kept => {
                     let capacity = &snapshot.capacity;
-                    let zones = params.as_ref().map(|params| params.zones(capacity));
-                    let zones = zones.unwrap_or_else(|| Zones::of(capacity, None));
+                    let zones = match &params {
+                        Some(params) => params.zones(capacity),
+                        None => Zones::of(capacity, None),
+                    };
                     let zone_of = |record: &EndpointRecord| snapshot.zone_of(record);
                     Action::Keep(KeptHints::of(sent, stored, &zones, zone_of))
                 }
@@ -183,6 +189,8 @@ fn plan_one(
     let groups = merge::groups(&slices, params.heuristic).map_err(NoPlan::strip)?;
     let cached = state.slices.get(&slice.name);
     let changes_endpoints = cached.is_none_or(|cached| !has_same_endpoints(cached, slice));
+
+    // `slice` is the first of `slices`, so it is in the first group.
     Merged::new(snapshot, &zones, params.rules(settings), &groups[0])
         .and_then(|merged| project::one(&merged, changes_endpoints))
         .map_err(|reason| without_plan(reason, params, &zones))
@@ -200,12 +208,11 @@ fn plan_all<'a>(
     for group in merge::groups(slices, params.heuristic).map_err(NoPlan::strip)? {
         let merged = Merged::new(snapshot, &zones, params.rules(settings), &group);
         match merged.and_then(|merged| project::all(&merged)) {
-            Ok(hints) => planned.extend(
-                group
-                    .iter()
-                    .zip(hints)
-                    .map(|(it, hints)| (&*it.name, Ok(hints))),
-            ),
+            Ok(hints) => {
+                for (slice, hints) in group.iter().zip(hints) {
+                    planned.push((&*slice.name, Ok(hints)));
+                }
+            }
             Err(reason) => planned.extend(repeat(&group, &without_plan(reason, params, &zones))),
         }
     }
@@ -219,7 +226,15 @@ fn repeat<'a>(slices: &[&'a SliceRecord], no_plan: &NoPlan) -> Vec<(&'a str, Pla
 
 /// Whether two versions of a slice are the same to a plan, apart from their hints.
 fn has_same_endpoints(one: &SliceRecord, other: &SliceRecord) -> bool {
-    let facts = |it: &EndpointRecord| (it.address, it.zone, it.node, it.ready, it.terminating);
+    let facts = |endpoint: &EndpointRecord| {
+        (
+            endpoint.address,
+            endpoint.zone,
+            endpoint.node,
+            endpoint.ready,
+            endpoint.terminating,
+        )
+    };
     let endpoints = one.endpoints.iter().map(facts);
     ports::are_same(one, other) && endpoints.eq(other.endpoints.iter().map(facts))
 }
@@ -230,27 +245,31 @@ pub(super) fn usable_zones<'a>(
     slices: &[&SliceRecord],
     params: &PlanParams,
 ) -> Result<Zones<'a>, NoPlan> {
-    let is_malformed = |slice: &&&SliceRecord| slice.malformed_field.is_some();
-    if let Some(malformed) = slices.iter().find(is_malformed) {
-        let (name, field) = (
-            malformed.name.clone(),
-            malformed.malformed_field.unwrap_or_default(),
-        );
-        let kind = "EndpointSlice";
-        return Err(NoPlan::kept(Reason::UnreadableObject { kind, name, field }));
+    // A malformed slice has unknown endpoints, so no plan for its siblings could be trusted either.
+    for slice in slices {
+        if let Some(field) = slice.malformed_field {
+            return Err(NoPlan::kept(Reason::UnreadableObject {
+                kind: "EndpointSlice",
+                name: slice.name.clone(),
+                field,
+            }));
+        }
     }
+
+    // An isolation needs hints despite an obstacle in the capacity.
     let capacity = &snapshot.capacity.capacity;
     let can_isolate = (2..=MAX_ZONES).contains(&capacity.zones.len());
-    let is_outranked = can_isolate && !snapshot.capacity.isolation.is_empty();
-    if let Some(reason) = capacity.obstacle().filter(|_| !is_outranked) {
+    let is_isolating = can_isolate && !snapshot.capacity.isolation.is_empty();
+    if !is_isolating && let Some(reason) = capacity.obstacle() {
         return Err(NoPlan::strip(reason));
     }
+
     let zones = params.zones(&snapshot.capacity);
     if zones.weights.iter().all(|weight| *weight == 0) {
         return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
     }
     let stored = snapshot.weights.as_ref();
-    if stored.is_some_and(|it| params.has_learned(it)) {
+    if stored.is_some_and(|stored| params.has_learned(stored)) {
         return Ok(zones.with_floor(params.threshold));
     }
     Ok(zones)

@@ -70,9 +70,14 @@ impl<'a> Snapshot<'a> {
         };
         // Drop the stored weights if the list of callers changes, because the leader replaces the weights immediately.
         let has_same_callers = self.service().and_then(|known| known.callers()) == state.callers();
+        let weights = if has_same_callers {
+            self.weights.clone()
+        } else {
+            None
+        };
         Self {
             service: Some(Arc::new(state)),
-            weights: self.weights.clone().filter(|_| has_same_callers),
+            weights,
             ..self.clone()
         }
     }
@@ -117,10 +122,13 @@ impl<'a> Snapshot<'a> {
             Location::Node(node) => self.cluster.zone_of_node(node),
             Location::Unknown => None,
         };
-        let number = |zone| self.capacity.zone_number(zone);
-        zone.map_or(EndpointZone::Unknown, |zone| {
-            number(zone).map_or(EndpointZone::NoCapacity, EndpointZone::Counted)
-        })
+        let Some(zone) = zone else {
+            return EndpointZone::Unknown;
+        };
+        match self.capacity.zone_number(zone) {
+            Some(number) => EndpointZone::Counted(number),
+            None => EndpointZone::NoCapacity,
+        }
     }
 }
 

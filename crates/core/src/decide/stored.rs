@@ -41,12 +41,13 @@ impl StoredHints {
         let before = |(index, endpoint): (usize, Option<&Endpoint<T>>)| {
             let wanted = identity(endpoint?)?;
             let at = |index: usize| stored.get(index)?.get();
-            let is_same = |index: &usize| at(*index).and_then(identity) == Some(wanted);
-            let same = Some(index).filter(is_same).or_else(|| {
+            // Most writes keep the order of the endpoints, so the map is built only if one is not at its old index.
+            let index = if at(index).and_then(identity) == Some(wanted) {
+                index
+            } else {
                 let identities = identities.get_or_init(|| by_identity(stored));
-                identities.get(&wanted).copied()
-            });
-            let index = same?;
+                *identities.get(&wanted)?
+            };
             Some(StoredHint {
                 index,
                 zones: at(index).map_or(HintSet::Empty, zones),
@@ -61,14 +62,15 @@ impl StoredHints {
         let Self::Of(stored) = self else {
             return Cow::Borrowed(sent);
         };
-        Cow::Owned(sent.with_zone_hints(|index, _| {
-            let stored = stored.get(index).and_then(Option::as_ref);
-            stored.map_or(HintSet::Empty, |stored| stored.zones.clone())
+        Cow::Owned(sent.with_zone_hints(|index, _| match stored.get(index) {
+            Some(Some(stored)) => stored.zones.clone(),
+            _ => HintSet::Empty,
         }))
     }
 }
 
 fn by_identity<T: WireText>(stored: &[Loose<Endpoint<T>>]) -> HashMap<(&str, &str), usize> {
+    // A later entry overwrites an earlier one, so reversing lets the first duplicate win.
     let stored = stored.iter().enumerate().rev();
     stored
         .filter_map(|(index, endpoint)| Some((identity(endpoint.get()?)?, index)))

@@ -20,7 +20,10 @@ pub(super) fn target(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
     if merged.has_several_views() || may_break_a_tie(merged) {
         return stored_or_fresh(merged);
     }
-    unfinished_fresh_plan(merged).map_or_else(|| plan(merged, Start::Stored), Ok)
+    if let Some(fresh) = unfinished_fresh_plan(merged) {
+        return Ok(fresh);
+    }
+    plan(merged, Start::Stored)
 }
 
 /// Whether Overlap plans several slices, and a zone with traffic has no endpoint. Its tie-break has no keep margin, so
@@ -47,32 +50,39 @@ fn may_break_a_tie(merged: &Merged<'_>) -> bool {
 fn stored_or_fresh(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
     let fresh = plan(merged, Start::Fresh);
     let mut members = 0..merged.set.members().len();
-    if members.any(|member| *stored(merged, member) == HintSet::Empty)
-        || fresh
-            .as_ref()
-            .is_ok_and(|fresh| keeps_stored(merged, fresh))
+    if members.any(|member| *stored(merged, member) == HintSet::Empty) {
+        return fresh;
+    }
+    if let Ok(hints) = &fresh
+        && keeps_stored(merged, hints)
     {
         return fresh;
     }
-    let kept = plan(merged, Start::Fixed { except: None }).ok();
-    let is_valid =
-        |kept: &Vec<ZoneSet>| !kept.contains(&ZoneSet::EMPTY) && keeps_stored(merged, kept);
-    let Some(kept) = kept.filter(is_valid) else {
+
+    // Planning with every hint fixed puts the stored hints through the same checks as any plan.
+    let Ok(kept) = plan(merged, Start::Fixed { except: None }) else {
         return fresh;
     };
+    if kept.contains(&ZoneSet::EMPTY) || !keeps_stored(merged, &kept) {
+        return fresh;
+    }
+
     let is_beaten = |port: &Port<'_>| {
-        let evaluate =
-            |plan: &[ZoneSet]| merged.evaluate(port.members.iter().map(|&it| (it, plan[it])));
-        let (kept, keep) = (evaluate(&kept), merged.rules.keep);
-        match &fresh {
-            Ok(fresh) => {
-                let fresh = evaluate(fresh);
-                let wins_tie =
-                    strategy(merged.rules.heuristic).breaks_ties() && fresh.wins_tie(&kept);
-                wins_tie || keep.prefers_fresh(&kept.quality(), &fresh.quality())
-            }
-            Err(_) => !kept.gains(),
-        }
+        let evaluate = |plan: &[ZoneSet]| {
+            merged.evaluate(port.members.iter().map(|&member| (member, plan[member])))
+        };
+        let kept = evaluate(&kept);
+        let Ok(fresh) = &fresh else {
+            // Without a fresh plan, the alternative is no hints.
+            return !kept.gains();
+        };
+        let fresh = evaluate(fresh);
+        let wins_tie = strategy(merged.rules.heuristic).breaks_ties() && fresh.wins_tie(&kept);
+        wins_tie
+            || merged
+                .rules
+                .keep
+                .prefers_fresh(&kept.quality(), &fresh.quality())
     };
     let mut used = merged.ports.iter().filter(|port| !port.members.is_empty());
     if used.any(is_beaten) { fresh } else { Ok(kept) }
@@ -85,10 +95,11 @@ fn stored_or_fresh(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
 /// them 12, 6 and 6. New pods serve their own zone while the overload is within `--keep-overload`, so the second of two
 /// slices would stop at 11, 7 and 6.
 fn unfinished_fresh_plan(merged: &Merged<'_>) -> Option<Vec<ZoneSet>> {
-    let is_waiting =
-        |it: &&SliceRecord| !it.has_zone_hints() && it.endpoints.iter().any(|e| e.ready);
+    let is_waiting = |slice: &&SliceRecord| {
+        !slice.has_zone_hints() && slice.endpoints.iter().any(|endpoint| endpoint.ready)
+    };
     let slices = || merged.slices.iter();
-    if !slices().any(is_waiting) || !slices().any(|it| it.has_zone_hints()) {
+    if !slices().any(is_waiting) || !slices().any(|slice| slice.has_zone_hints()) {
         return None;
     }
     let fresh = plan(merged, Start::Fresh).ok();

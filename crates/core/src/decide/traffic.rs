@@ -30,8 +30,8 @@ impl PortTraffic {
         for (from, share) in demand.iter().enumerate() {
             let uses_all = self.traffic.modes[from] != TrafficMode::PreferSameZone;
             let endpoints = self.endpoints.iter();
-            let used = endpoints.filter(|it| uses_all || it.hints.contains(&from));
-            let inside = used.clone().filter(|it| it.zone == Some(zone));
+            let used = endpoints.filter(|endpoint| uses_all || endpoint.hints.contains(&from));
+            let inside = used.clone().filter(|endpoint| endpoint.zone == Some(zone));
             received += share * ratio(inside.count() as u64, used.count() as u64);
         }
         received
@@ -66,7 +66,9 @@ pub fn by_port(
         }
     };
     let traffic = |ports: Vec<&PortKey>, backends: Vec<Backend<'_>>| {
-        let pods = backends.iter().map(|it| set.used_entry(*it).record.pod);
+        let pods = backends
+            .iter()
+            .map(|backend| set.used_entry(*backend).record.pod);
         let pods = pods.collect();
         let endpoints: Vec<RoutedEndpoint> = backends.into_iter().map(endpoint).collect();
         PortTraffic {
@@ -76,6 +78,7 @@ pub fn by_port(
             pods,
         }
     };
+
     // A Service with too many port groups has no hints, so one entry is enough.
     let groups = ports::uneven(slices).unwrap_or_default();
     if groups.is_empty() {

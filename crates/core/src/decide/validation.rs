@@ -52,26 +52,42 @@ pub fn validate_hints(
     params: &PlanParams,
     settings: &Settings,
 ) -> Vec<HintFault> {
-    let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
-    let unhinted = ready.clone().filter(|e| e.hints == HintSet::Empty).count();
-    let ready = ready.count();
     if slice.malformed_field.is_some() {
         return Vec::new();
     }
+    let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+    let unhinted = ready
+        .clone()
+        .filter(|endpoint| endpoint.hints == HintSet::Empty)
+        .count();
+    let ready = ready.count();
+    let partial = HintFault::Partial { unhinted, ready };
+
     let not_ready = not_ready_alone(snapshot, slice, settings);
     if unhinted == ready {
         return not_ready.into_iter().collect();
     }
-    let partial = (unhinted > 0).then_some(HintFault::Partial { unhinted, ready });
+    // Without usable capacity, neither the zones nor the load can be judged.
     if snapshot.capacity().capacity.obstacle().is_some() {
-        return partial.or(not_ready).into_iter().collect();
+        if unhinted > 0 {
+            return vec![partial];
+        }
+        return not_ready.into_iter().collect();
     }
-    let faults = [
-        zone_without_capacity(snapshot, slice).or(not_ready),
-        partial
-            .or_else(|| overloaded(snapshot, slice, params, settings).map(HintFault::Overloaded)),
-    ];
-    faults.into_iter().flatten().collect()
+
+    let mut faults = Vec::new();
+    if let Some(fault) = zone_without_capacity(snapshot, slice) {
+        faults.push(fault);
+    } else if let Some(fault) = not_ready {
+        faults.push(fault);
+    }
+    // kube-proxy ignores partial hints, so they can't overload an endpoint.
+    if unhinted > 0 {
+        faults.push(partial);
+    } else if let Some(overloaded) = overloaded(snapshot, slice, params, settings) {
+        faults.push(HintFault::Overloaded(overloaded));
+    }
+    faults
 }
 
 fn not_ready_alone(
@@ -79,7 +95,9 @@ fn not_ready_alone(
     slice: &SliceRecord,
     settings: &Settings,
 ) -> Option<HintFault> {
+    // Only a hinted unready endpoint can have this fault. Without one, the pass over all siblings is not needed.
     find_hint(slice, |endpoint, _| !endpoint.ready)?;
+
     let slices = with_siblings(snapshot.service()?, slice, settings).into_iter();
     let ready = slices.flat_map(|slice| slice.endpoints.iter().filter(|e| e.ready));
     let served = ready.flat_map(|endpoint| endpoint.hints.zones());

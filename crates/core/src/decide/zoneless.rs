@@ -37,6 +37,7 @@ pub(super) fn check(merged: &Merged<'_>) -> Result<(), Reason> {
     if count == 0 || (tolerates_some && count < set.members().len()) {
         return Ok(());
     }
+
     let listed = zoneless().take(MAX_LISTED);
     let mut causes = Vec::new();
     for cause in listed.clone().map(|member| cause(snapshot, slices, member)) {
@@ -59,12 +60,18 @@ pub(super) fn check(merged: &Merged<'_>) -> Result<(), Reason> {
 
 fn cause(snapshot: &Snapshot<'_>, slices: &[&SliceRecord], member: &Member<'_>) -> Cause {
     let slice = slices[member.slice];
-    match (member.record.node, &slice.manager) {
-        _ if member.zone == EndpointZone::NoCapacity => Cause::UnknownRegion,
-        (Some(node), _) => name_of(snapshot, node)
-            .map_or(Cause::UnknownNode, |node| Cause::UnlabelledNode { node }),
-        (_, Manager::EndpointSliceMirroringController) => Cause::Mirrored,
-        (_, manager) => Cause::Slice {
+    if member.zone == EndpointZone::NoCapacity {
+        return Cause::UnknownRegion;
+    }
+    if let Some(node) = member.record.node {
+        return match name_of(snapshot, node) {
+            Some(node) => Cause::UnlabelledNode { node },
+            None => Cause::UnknownNode,
+        };
+    }
+    match &slice.manager {
+        Manager::EndpointSliceMirroringController => Cause::Mirrored,
+        manager => Cause::Slice {
             slice: slice.name.clone(),
             manager: manager.as_str().map(Into::into),
         },

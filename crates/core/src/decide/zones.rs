@@ -30,15 +30,22 @@ pub struct Zones<'a> {
 impl<'a> Zones<'a> {
     /// Weights the zones by `zone_weights` if given, otherwise by capacity.
     pub fn of(capacity: &'a MeasuredCapacity, zone_weights: Option<&ZoneWeights>) -> Self {
-        let own = zone_weights.map(|weights| {
+        let mut weights = Cow::Borrowed(&*capacity.weights);
+        if let Some(zone_weights) = zone_weights {
             // An isolation lists zones without counted nodes too. They send no traffic.
-            let weight = |zone: &Zone| weights.of(&zone.name) * u64::from(zone.nodes > 0);
-            let zones = capacity.capacity.zones.iter();
-            zones.map(weight).collect::<Vec<u64>>()
-        });
-        // An isolation needs hints, even if the weights name no zone with capacity.
-        let own = own.filter(|it| capacity.isolation.is_empty() || it.iter().any(|it| *it > 0));
-        let weights = own.map_or(Cow::Borrowed(&*capacity.weights), Cow::Owned);
+            let weight = |zone: &Zone| {
+                if zone.nodes > 0 {
+                    zone_weights.of(&zone.name)
+                } else {
+                    0
+                }
+            };
+            let own: Vec<u64> = capacity.capacity.zones.iter().map(weight).collect();
+            // An isolation needs hints, so it falls back to capacity if the weights name no zone with capacity.
+            if capacity.isolation.is_empty() || own.iter().any(|weight| *weight > 0) {
+                weights = Cow::Owned(own);
+            }
+        }
         Self {
             capacity,
             weights,
@@ -83,23 +90,25 @@ impl<'a> Zones<'a> {
     /// Converts a zone's number in the cluster; `None` if the zone has no traffic or is in another region.
     fn own_number(&self, zone: u16) -> Option<u16> {
         match &self.in_cluster {
-            None => self.has_weight(zone).then_some(zone),
+            None if self.has_weight(zone) => Some(zone),
+            None => None,
             Some(numbers) => numbers.binary_search(&zone).ok()?.try_into().ok(),
         }
     }
 
     /// The reverse of [`Self::own_number`].
     pub(super) fn cluster_number(&self, zone: u16) -> u16 {
-        self.in_cluster
-            .as_ref()
-            .map_or(zone, |numbers| numbers[usize::from(zone)])
+        match &self.in_cluster {
+            Some(numbers) => numbers[usize::from(zone)],
+            None => zone,
+        }
     }
 
     /// Converts hints to zone numbers and drops zones without traffic.
     pub(super) fn zone_set(&self, hints: &HintSet) -> ZoneSet {
         match hints.zones() {
             [only] => self.number(*only).into(),
-            zones => zones.iter().filter_map(|it| self.number(*it)).collect(),
+            zones => zones.iter().filter_map(|zone| self.number(*zone)).collect(),
         }
     }
 
@@ -114,8 +123,12 @@ impl<'a> Zones<'a> {
 
     /// The origin of an endpoint in `zone`: `Uncounted` if the zone is unknown, or has no capacity or weight.
     pub(super) fn origin(&self, zone: EndpointZone) -> Origin {
-        let zone = zone.counted().and_then(|zone| self.own_number(zone));
-        zone.map_or(Origin::Uncounted, Origin::Zone)
+        if let Some(zone) = zone.counted()
+            && let Some(number) = self.own_number(zone)
+        {
+            return Origin::Zone(number);
+        }
+        Origin::Uncounted
     }
 
     /// Whether the zone has a share of the traffic.
@@ -155,10 +168,10 @@ impl<'a> Zones<'a> {
 
     /// Maps a zone number to its name.
     pub fn name(&self, zone: usize) -> Arc<str> {
-        let zone = self
-            .in_cluster
-            .as_ref()
-            .map_or(zone, |numbers| numbers[zone].into());
+        let zone = match &self.in_cluster {
+            Some(numbers) => numbers[zone].into(),
+            None => zone,
+        };
         self.capacity.capacity.zones[zone].name.clone()
     }
 }

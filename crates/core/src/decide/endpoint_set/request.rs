@@ -12,18 +12,22 @@ impl<'a> EndpointSet<'a> {
     /// Like [`Self::gather_stored`]. The first slice is the request's, and the others are its siblings.
     pub fn gather(slices: &[&'a SliceRecord], snapshot: &Snapshot<'_>) -> Self {
         let mut set = Self::gather_stored(slices, snapshot);
-        set.request = slices.first().map(|_| 0);
+        if !slices.is_empty() {
+            set.request = Some(0);
+        }
         for source in set.sources.first().into_iter().flatten() {
             if let HintSource::Member(member) = source {
                 set.members[*member].needs_hint = true;
             }
         }
-        let runs_in_sibling =
-            |it: &&SliceEntry<'_>| it.record.ready && !it.record.terminating && it.slice > 0;
+
+        let runs_in_sibling = |entry: &&SliceEntry<'_>| {
+            entry.record.ready && !entry.record.terminating && entry.slice > 0
+        };
         for member in &mut set.members {
             let entries = set.entries[member.entries.clone()].iter();
-            let records = entries.filter(runs_in_sibling).map(|it| it.record);
-            member.in_sibling = records.min_by_key(|it| it.hints.zones().is_empty());
+            let records = entries.filter(runs_in_sibling).map(|entry| entry.record);
+            member.in_sibling = records.min_by_key(|record| record.hints.zones().is_empty());
             member.in_request = member.slice == 0;
         }
         set
@@ -41,8 +45,10 @@ impl<'a> EndpointSet<'a> {
 
     /// Maps hints from member order to the endpoint order of the request's slice.
     pub fn project(&self, hints: &[ZoneSet]) -> Vec<ZoneSet> {
-        let project = |slice| self.project_onto(slice, hints);
-        self.request.map(project).unwrap_or_default()
+        match self.request {
+            Some(slice) => self.project_onto(slice, hints),
+            None => Vec::new(),
+        }
     }
 
     /// The port set ID of the member's best entry. `ports` holds each slice's ID. The lowest ID wins a tie.
@@ -55,13 +61,18 @@ impl<'a> EndpointSet<'a> {
     /// Links slices that have non-terminating duplicates with the same port and port number.
     pub fn links(&self, slices: usize, groups: &[PortGroup<'_>]) -> Links {
         let mut links = Links::none(slices);
-        for member in self.members.iter().filter(|it| it.entries.len() > 1) {
+        for member in self
+            .members
+            .iter()
+            .filter(|member| member.entries.len() > 1)
+        {
             for group in groups {
                 let mut known = BTreeMap::new();
                 let entries = self.entries[member.entries.clone()].iter();
                 for entry in entries.filter(|entry| !entry.record.terminating) {
                     if let Some(number) = group.number_in(entry.slice) {
-                        links.join(*known.entry(number).or_insert(entry.slice), entry.slice);
+                        let first = *known.entry(number).or_insert(entry.slice);
+                        links.join(first, entry.slice);
                     }
                 }
             }

@@ -13,44 +13,47 @@ pub(super) struct Overlap;
 
 impl Strategy for Overlap {
     fn plan(&self, area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
-        if let Some(fixed) = endpoints.iter().map(|it| it.fixed).collect() {
+        // If every hint is fixed, there is nothing to plan.
+        if let Some(fixed) = endpoints.iter().map(|endpoint| endpoint.fixed).collect() {
             return Ok(fixed);
         }
         let in_zone = |hints: &[ZoneSet]| area.evaluate(endpoints, hints).in_zone();
         let keeps = |hints: &[ZoneSet]| keeps_stored(area, endpoints, hints);
         let or_evenly = |reason| Ok(vec![self.last_resort(area, reason)?; endpoints.len()]);
-        let auto = Auto.plan(area, endpoints).and_then(|hints| {
-            overlap::accepts_auto(&area.evaluate(endpoints, &hints), area.is_region)
-                .then_some(hints)
-                .ok_or(Reason::NoBetterThanNone { zoneless: None })
-        });
+
+        let auto = accepted_auto(area, endpoints);
         // Above a floor, Auto has few endpoints to move. Only shared endpoints can then carry uneven weights.
         let needs_search = auto.is_err() && !area.zones.floor.is_none();
         if !overlap::can_search(endpoints.len()) && !needs_search {
             return auto.or_else(or_evenly);
         }
+        // No search can beat a plan that keeps all traffic in its zone and changes no hint.
         if let Ok(hints) = &auto
             && in_zone(hints) > 1.0 - ROUNDING
             && keeps(hints)
         {
             return auto;
         }
-        match (auto, search(area, endpoints).or_else(or_evenly)) {
-            (Ok(auto), Ok(shared)) => {
-                let margin = match (keeps(&auto), keeps(&shared)) {
-                    (true, false) => area.rules.keep.in_zone,
-                    (false, true) => -area.rules.keep.in_zone,
-                    _ => 0.0,
-                };
-                let is_better = in_zone(&shared) > in_zone(&auto) + margin + ROUNDING;
-                let evaluate = |hints| area.evaluate(endpoints, hints);
-                let wins_tie = evaluate(&shared).wins_tie(&evaluate(&auto));
-                Ok(if is_better || wins_tie { shared } else { auto })
-            }
-            (Ok(hints), Err(_)) => Ok(hints),
+
+        let shared = search(area, endpoints).or_else(or_evenly);
+        let Ok(auto) = auto else {
             // The search reports the actual obstacle; Auto only reports its own requirements.
-            (Err(_), shared) => shared,
-        }
+            return shared;
+        };
+        let Ok(shared) = shared else {
+            return Ok(auto);
+        };
+
+        // If only one plan keeps the stored hints, the other must beat it by the keep margin.
+        let margin = match (keeps(&auto), keeps(&shared)) {
+            (true, false) => area.rules.keep.in_zone,
+            (false, true) => -area.rules.keep.in_zone,
+            _ => 0.0,
+        };
+        let is_better = in_zone(&shared) > in_zone(&auto) + margin + ROUNDING;
+        let evaluate = |hints| area.evaluate(endpoints, hints);
+        let wins_tie = evaluate(&shared).wins_tie(&evaluate(&auto));
+        Ok(if is_better || wins_tie { shared } else { auto })
     }
 
     fn check(
@@ -71,11 +74,14 @@ impl Strategy for Overlap {
 
     /// In a region, each endpoint serves all zones. That keeps the traffic in the region.
     fn last_resort(&self, area: &Area<'_>, reason: Reason) -> Result<ZoneSet, Reason> {
-        match area.zones.with_weight().count() {
-            _ if !area.is_region => Err(reason),
-            zones if zones > ZoneSet::MAX => Err(Reason::TooManyZones { zones }),
-            _ => Ok(area.zones.with_weight().collect()),
+        if !area.is_region {
+            return Err(reason);
         }
+        let zones = area.zones.with_weight().count();
+        if zones > ZoneSet::MAX {
+            return Err(Reason::TooManyZones { zones });
+        }
+        Ok(area.zones.with_weight().collect())
     }
 
     fn plans_zoneless(&self) -> bool {
@@ -89,6 +95,15 @@ impl Strategy for Overlap {
     fn can_learn(&self) -> bool {
         true
     }
+}
+
+/// Auto's plan, if Overlap may take it.
+fn accepted_auto(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
+    let hints = Auto.plan(area, endpoints)?;
+    if !overlap::accepts_auto(&area.evaluate(endpoints, &hints), area.is_region) {
+        return Err(Reason::NoBetterThanNone { zoneless: None });
+    }
+    Ok(hints)
 }
 
 fn search(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
@@ -107,6 +122,7 @@ fn search(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, R
         slice: endpoint.slice,
     };
     let input: Vec<OverlapEndpoint> = endpoints.iter().zip(stored).map(input).collect();
+
     let limits = Limits {
         names_every_zone,
         floor: area.zones.floor.clone(),
@@ -128,7 +144,8 @@ fn search(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, R
 
 /// Whether `hints` change no stored hint, once they name the zones that they must.
 fn keeps_stored(area: &Area<'_>, endpoints: &[Endpoint<'_>], hints: &[ZoneSet]) -> bool {
-    let is_added = |zone: &u16| area.is_named_later() && !hints.iter().any(|it| it.contains(*zone));
+    let is_added =
+        |zone: &u16| area.is_named_later() && !hints.iter().any(|hint| hint.contains(*zone));
     let added: Vec<u16> = area.zones.with_weight().filter(is_added).collect();
     endpoints.iter().zip(hints).all(|(endpoint, zones)| {
         let named: ZoneSet = zones.zones().iter().chain(&added).copied().collect();

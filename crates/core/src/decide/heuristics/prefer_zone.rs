@@ -13,7 +13,10 @@ impl Strategy for PreferZone {
     fn plan(&self, area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
         let plan = |stored: Vec<ZoneSet>| {
             let endpoints = endpoints.iter().zip(stored);
-            let kept = endpoints.map(|(it, stored)| (it.origin, it.fixed.unwrap_or(stored).only()));
+            let kept = endpoints.map(|(endpoint, stored)| {
+                let hint = endpoint.fixed.unwrap_or(stored);
+                (endpoint.origin, hint.only())
+            });
             prefer_zone::hints(&area.zones.weights, kept)
         };
         let kept = plan(area.stored_before_naming(endpoints));
@@ -30,14 +33,18 @@ impl Strategy for PreferZone {
         port: Option<&str>,
     ) -> Result<(), Reason> {
         let mut zones = area.zones.with_weight();
-        if let Some(zone) = zones.find(|zone| area.is_region && hints.endpoints_in(*zone) == 0) {
+        if area.is_region
+            && let Some(zone) = zones.find(|zone| hints.endpoints_in(*zone) == 0)
+        {
             return Err(Reason::ZoneWithoutEndpoints {
                 zone: area.zones.name(zone.into()),
                 port: port.map(Into::into),
             });
         }
+        if area.accepts(hints) {
+            return Ok(());
+        }
         match port {
-            _ if area.accepts(hints) => Ok(()),
             Some(port) => Err(area.port_overloaded(hints, port)),
             None => Err(Reason::OwnZonesOverloaded {
                 worst_overload: Overload::of(hints.worst_overload()),

@@ -33,24 +33,38 @@ pub(super) fn name_zones_without_traffic(
 ) -> Result<(), Reason> {
     let zones = (0..).take(merged.zones.weights.len());
     let counted = &merged.snapshot.capacity().capacity.zones;
-    let is_idle = |it: &u16| !merged.zones.has_weight(*it) && counted[usize::from(*it)].nodes > 0;
+    let is_idle =
+        |zone: &u16| !merged.zones.has_weight(*zone) && counted[usize::from(*zone)].nodes > 0;
     let mut idle = zones.filter(is_idle).peekable();
     if !merged.rules.names_every_zone || idle.peek().is_none() {
         return Ok(());
     }
-    let mut busy: Vec<_> = (merged.zones.with_weight())
+
+    let mut regions_with_traffic: Vec<_> = (merged.zones.with_weight())
         .map(|zone| region_of(merged, zone))
         .collect();
-    busy.sort_unstable();
-    let own_if_idle = |member: usize, _| {
-        let own = merged.set.members()[member].zone.counted();
-        ZoneSet::from(own.filter(|own| busy.binary_search(&region_of(merged, *own)).is_err()))
+    regions_with_traffic.sort_unstable();
+    let has_traffic = |zone: u16| {
+        regions_with_traffic
+            .binary_search(&region_of(merged, zone))
+            .is_ok()
     };
-    add_unnamed(merged, hints, idle, own_if_idle).map(drop)
+    let own_if_idle = |member: usize, _| match merged.set.members()[member].zone.counted() {
+        Some(own) if !has_traffic(own) => ZoneSet::one(own),
+        _ => ZoneSet::EMPTY,
+    };
+    // These zones send no traffic, so naming them can't cause a fault.
+    add_unnamed(merged, hints, idle, own_if_idle)?;
+    Ok(())
 }
 
-/// On each port, adds each of `zones` that no member `names`, given its hint: to the endpoints of the zone's region, or to all if the
-/// region has none. Returns a reason that describes the first addition.
+/// On each port, adds those of `zones` that no member names. A zone goes to the endpoints of its region, or to all if
+/// the region has none. `names` takes a member and its hint, and returns the zones that count as named by it.
+///
+/// Returns a reason that describes the first addition.
+///
+/// # Errors
+/// A hint has no room for another zone.
 fn add_unnamed(
     merged: &Merged<'_>,
     hints: &mut [ZoneSet],
@@ -66,21 +80,32 @@ fn add_unnamed(
         }
         is_named
     };
+    // All ports are examined before any hint changes, because an addition for one port can show up on another.
     let ports = merged.ports.iter().filter(|port| !port.members.is_empty());
     let ports: Vec<_> = ports.map(|port| (port, named_by(port))).collect();
+
     let mut first = None;
     for zone in zones {
-        for (port, _) in ports.iter().filter(|it| !it.1[usize::from(zone)]) {
+        for (port, is_named) in &ports {
+            if is_named[usize::from(zone)] {
+                continue;
+            }
             let reason = Reason::ZoneNotNamed {
                 zone: merged.zones.name(zone.into()),
                 port: port.name().map(Into::into),
             };
+
             let region = region_of(merged, zone);
-            let is_near = |member: &&usize| merged.set.members()[**member].region == region;
-            let has_near = port.members.iter().any(|member| is_near(&member));
-            let mut serving = port.members.iter().filter(|it| !has_near || is_near(it));
-            if !serving.all(|member| hints[*member].insert(zone)) {
-                return Err(reason);
+            let is_near = |member: usize| merged.set.members()[member].region == region;
+            let has_near = port.members.iter().any(|&member| is_near(member));
+            for &member in &port.members {
+                if has_near && !is_near(member) {
+                    continue;
+                }
+                let fits = hints[member].insert(zone);
+                if !fits {
+                    return Err(reason);
+                }
             }
             first.get_or_insert(reason);
         }

@@ -31,20 +31,28 @@ pub(super) fn plan(
 ) -> Result<Vec<ZoneSet>, Reason> {
     let is_uneven = !endpoints.is_empty() && ports.iter().any(|(name, _)| name.is_some());
     let in_turn = |parts: fn(&[Endpoint<'_>], &[Port<'_>]) -> Vec<Vec<usize>>| {
-        let hints = is_uneven.then(|| plan_in_turn(area, endpoints, parts(endpoints, ports)))??;
-        check(area, endpoints, ports, &hints).ok().map(|()| hints)
+        if !is_uneven {
+            return None;
+        }
+        let hints = plan_in_turn(area, endpoints, parts(endpoints, ports))?;
+        check(area, endpoints, ports, &hints).ok()?;
+        Some(hints)
     };
+
     if let Some(hints) = in_turn(by_port_set) {
         return Ok(hints);
     }
+
     let together = area.strategy().plan(area, endpoints);
     let together = together.map_err(|reason| name_port(area, reason, ports))?;
     let Err(reason) = check(area, endpoints, ports, &together) else {
         return Ok(together);
     };
+
     if let Some(hints) = in_turn(by_port) {
         return Ok(hints);
     }
+
     let hint = area.strategy().last_resort(area, reason)?;
     Ok(vec![hint; endpoints.len()])
 }
@@ -61,8 +69,10 @@ fn by_port_set(endpoints: &[Endpoint<'_>], _: &[Port<'_>]) -> Vec<Vec<usize>> {
 fn by_port(endpoints: &[Endpoint<'_>], ports: &[Port<'_>]) -> Vec<Vec<usize>> {
     let mut lists: Vec<Vec<usize>> = ports.iter().map(|(_, behind)| behind.to_vec()).collect();
     lists.retain(|list| !list.is_empty());
+    // An endpoint with several numbers on one port appears several times, but has one hint.
     lists.iter_mut().for_each(Vec::dedup);
     lists.sort_by_key(Vec::len);
+    // The last part covers any endpoint that no port lists.
     lists.push((0..endpoints.len()).collect());
     lists
 }
@@ -73,7 +83,7 @@ fn plan_in_turn(
     endpoints: &[Endpoint<'_>],
     parts: Vec<Vec<usize>>,
 ) -> Option<Vec<ZoneSet>> {
-    let mut hints: Vec<Option<ZoneSet>> = endpoints.iter().map(|it| it.fixed).collect();
+    let mut hints: Vec<Option<ZoneSet>> = endpoints.iter().map(|endpoint| endpoint.fixed).collect();
     for part in parts {
         let endpoint = |&index: &usize| Endpoint {
             fixed: hints[index],
@@ -94,27 +104,40 @@ fn check(
     ports: &[Port<'_>],
     hints: &[ZoneSet],
 ) -> Result<(), Reason> {
-    let mut used = ports.iter().filter(|(_, behind)| !behind.is_empty());
-    used.try_for_each(|(name, behind)| {
-        let behind = behind.iter().map(|&it| (endpoints[it].origin, hints[it]));
+    for (name, behind) in ports {
+        if behind.is_empty() {
+            continue;
+        }
+        let behind = behind
+            .iter()
+            .map(|&index| (endpoints[index].origin, hints[index]));
         let evaluation = Evaluation::of(&area.zones.weights, behind);
-        area.strategy().check(area, &evaluation, *name)
-    })
+        area.strategy().check(area, &evaluation, *name)?;
+    }
+    Ok(())
 }
 
 /// If all endpoints together are too few, reports the first port that has too few.
 fn name_port(area: &Area<'_>, reason: Reason, ports: &[Port<'_>]) -> Reason {
-    let (Reason::Shortfall(all), [(Some(_), _), ..]) = (&reason, ports) else {
-        return reason;
+    let has_uneven_ports = matches!(ports.first(), Some((Some(_), _)));
+    let together = match reason {
+        Reason::Shortfall(shortfall) if has_uneven_ports => shortfall,
+        other => return other,
     };
-    let on_port = ports.iter().find_map(|(name, behind)| {
-        let endpoints = u32::try_from(behind.len()).ok().filter(|it| *it > 0)?;
-        let shortfall = Needs::new(&area.zones.weights, endpoints, area.rules.threshold).err()?;
-        Some((shortfall, PortScope::Port((*name)?.into())))
-    });
-    let (shortfall, behind) = on_port.unwrap_or_else(|| (all.clone(), PortScope::SomePort));
+
+    for (name, behind) in ports {
+        if let Some(name) = *name
+            && let Ok(endpoints @ 1..) = u32::try_from(behind.len())
+            && let Err(shortfall) = Needs::new(&area.zones.weights, endpoints, area.rules.threshold)
+        {
+            return Reason::Shortfall(Shortfall {
+                behind: PortScope::Port(name.into()),
+                ..shortfall
+            });
+        }
+    }
     Reason::Shortfall(Shortfall {
-        behind,
-        ..shortfall
+        behind: PortScope::SomePort,
+        ..together
     })
 }

@@ -32,9 +32,12 @@ pub(super) fn plan(
     for region in split(merged, regions)? {
         for (&member, planned) in region.members.iter().zip(region.plan(merged, endpoints)?) {
             let planned = planned.zones().iter();
-            hints[member] = planned.map(|it| region.zones.cluster_number(*it)).collect();
+            hints[member] = planned
+                .map(|zone| region.zones.cluster_number(*zone))
+                .collect();
         }
     }
+
     // Hints that are the same for all endpoints of a port do not change how kube-proxy routes traffic.
     let differ = |pair: &[usize]| hints[pair[0]] != hints[pair[1]];
     let has_effect = |port: &Port<'_>| port.members.windows(2).any(differ);
@@ -66,6 +69,8 @@ fn check_duplicates(merged: &Merged<'_>) -> Result<(), Reason> {
     Ok(())
 }
 
+/// Splits the members, and those of each port, by region.
+///
 /// # Errors
 /// [`Reason::RegionOverloaded`].
 fn split<'a>(merged: &Merged<'a>, regions: &Regions) -> Result<Vec<Region<'a>>, Reason> {
@@ -76,14 +81,17 @@ fn split<'a>(merged: &Merged<'a>, regions: &Regions) -> Result<Vec<Region<'a>>, 
     };
     let by_region = merged.zones.by_region(regions).into_iter();
     let mut split: Vec<Region<'a>> = by_region.map(region).collect();
+
     let members = merged.set.members();
     let region_of = |member: usize| members[member].region.unwrap_or_default();
+    // Each member's index among the members of its region.
     let mut in_region = Vec::with_capacity(members.len());
     for member in 0..members.len() {
         let region = &mut split[usize::from(region_of(member))];
         in_region.push(region.members.len());
         region.members.push(member);
     }
+
     let limit = merged.rules.region_limit;
     for (number, port) in merged.ports.iter().enumerate() {
         let located = port.members.iter().map(|member| region_of(*member));
@@ -113,6 +121,7 @@ impl Region<'_> {
         let Some(strictest) = loads.clone().map(|(_, load)| load).min_by_key(local) else {
             return Ok(Vec::new());
         };
+
         let area = Area {
             zones: &self.zones,
             rules: PlanRules {
@@ -122,19 +131,26 @@ impl Region<'_> {
             is_region: true,
             has_several_slices: merged.slices.len() > 1,
         };
+        // The region has its own zone numbers, so origins and fixed hints are converted again.
         let endpoint = |&member: &usize| Endpoint {
             origin: self.zones.origin(merged.set.members()[member].zone),
             fixed: (all[member].fixed).map(|_| self.zones.zone_set(all[member].stored)),
             ..all[member]
         };
         let endpoints: Vec<Endpoint<'_>> = self.members.iter().map(endpoint).collect();
-        let ports = self.ports.iter().map(|(name, _, it)| (*name, &**it));
+        let ports = self
+            .ports
+            .iter()
+            .map(|(name, _, behind)| (*name, &**behind));
+
         ports::plan(&area, &endpoints, &ports.collect::<Vec<_>>()).map_err(|reason| {
-            let overloaded = match &reason {
-                Reason::PortOverloaded { port, .. } => loads.find(|(name, _)| *name == Some(port)),
-                _ => None,
-            };
-            let load = overloaded.map_or(strictest, |(_, load)| load);
+            // The message rescales the overload, so it needs the region's load on the port that failed.
+            let mut load = strictest;
+            if let Reason::PortOverloaded { port, .. } = &reason
+                && let Some((_, on_port)) = loads.find(|(name, _)| *name == Some(port))
+            {
+                load = on_port;
+            }
             reason.in_region(load, merged.rules.threshold)
         })
     }
@@ -145,8 +161,13 @@ impl Region<'_> {
 fn hint_idle_regions(merged: &Merged<'_>, regions: &Regions, hints: &mut [ZoneSet]) {
     let members = merged.set.members().iter().zip(hints);
     for (member, zones) in members.filter(|(_, zones)| zones.is_empty()) {
+        if let Some(own) = member.zone.counted() {
+            *zones = ZoneSet::one(own);
+            continue;
+        }
         let mut all = (0..).zip(&regions.by_zone);
-        let first = || Some(all.find(|(_, region)| Some(**region) == member.region)?.0);
-        *zones = member.zone.counted().or_else(first).into();
+        if let Some((first, _)) = all.find(|(_, region)| Some(**region) == member.region) {
+            *zones = ZoneSet::one(first);
+        }
     }
 }
