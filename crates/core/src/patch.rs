@@ -24,7 +24,10 @@ pub fn patch<T: WireText>(
         if let Some(endpoint) = endpoint.get()
             && !desired.is_met_by(endpoint)
         {
-            if let (Some(version), true) = (guard, patch.text.is_empty()) {
+            // The test precedes the first change, so that a patch without changes stays empty.
+            if let Some(version) = guard
+                && patch.text.is_empty()
+            {
                 patch.test_version(version);
             }
             patch.set_hints(index, endpoint, &desired);
@@ -39,21 +42,29 @@ pub fn is_stored<T: WireText>(
     sent: &EndpointSlice<T>,
     stored: &EndpointSlice<T>,
 ) -> bool {
-    let endpoints = (sent.endpoints.items(), stored.endpoints.items());
-    let has_hints = |index: usize| {
-        let before = endpoints.1[index].get();
-        let before = before.filter(|_| endpoints.0[index].get().is_some());
-        before.is_some_and(|before| {
-            DesiredHints::of(decision, index, sent, Some(stored)).is_met_by(before)
-        })
-    };
-    endpoints.0.len() == endpoints.1.len() && (0..endpoints.0.len()).all(has_hints)
+    let sent_endpoints = sent.endpoints.items();
+    let stored_endpoints = stored.endpoints.items();
+    if sent_endpoints.len() != stored_endpoints.len() {
+        return false;
+    }
+
+    for (index, (after, before)) in sent_endpoints.iter().zip(stored_endpoints).enumerate() {
+        // An endpoint that can't be read counts as changed.
+        let (Some(_), Some(before)) = (after.get(), before.get()) else {
+            return false;
+        };
+        if !DesiredHints::of(decision, index, sent, Some(stored)).is_met_by(before) {
+            return false;
+        }
+    }
+    true
 }
 
 enum DesiredHints<'a, T: WireText> {
     Empty,
     /// Hints for one or more zones, and no node hints. The set holds indexes into the zone list.
     Zones(ZoneSet, &'a [Zone]),
+    /// The hints of an endpoint in the sent or the stored slice, including its node hints.
     Exactly(&'a Hints<T>),
 }
 
@@ -72,9 +83,13 @@ impl<'a, T: WireText> DesiredHints<'a, T> {
             EndpointHints::Sent(index) => (Some(sent), index),
             EndpointHints::Stored(index) => (stored, index),
         };
-        let endpoint = slice.and_then(|slice| slice.endpoints.items().get(index)?.get());
-        let hints = endpoint.and_then(|endpoint| endpoint.hints.get());
-        hints.map_or(Self::Empty, Self::Exactly)
+        if let Some(slice) = slice
+            && let Some(endpoint) = slice.endpoints.items().get(index).and_then(Loose::get)
+            && let Some(hints) = endpoint.hints.get()
+        {
+            return Self::Exactly(hints);
+        }
+        Self::Empty
     }
 
     fn is_met_by(&self, endpoint: &Endpoint<T>) -> bool {
@@ -89,6 +104,7 @@ impl<'a, T: WireText> DesiredHints<'a, T> {
 }
 
 fn names(zones: ZoneSet, known: &[Zone]) -> impl Iterator<Item = &str> {
+    // The iterator owns `zones`, so it goes by index instead of borrowing from it.
     let count = zones.zones().len();
     (0..count).map(move |index| &*known[usize::from(zones.zones()[index])].name)
 }
@@ -149,6 +165,7 @@ impl Patch {
         serde_json::to_writer(&mut self.text, value).expect("writing to a Vec succeeds");
     }
 
+    /// Writes an operation up to the opening quote of its path.
     fn begin(&mut self, op: &str) {
         self.write(if self.text.is_empty() { "[" } else { "," });
         self.write(r#"{"op":""#);

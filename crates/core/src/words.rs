@@ -18,10 +18,10 @@ pub fn in_percent(fraction: f64) -> f64 {
 
 /// Formats a fraction as in `35%`, or `-` if it is unknown.
 pub fn share(fraction: Option<f64>) -> String {
-    fraction.map_or_else(
-        || "-".into(),
-        |known| format!("{:.0}%", in_percent(known).abs()),
-    )
+    match fraction {
+        Some(known) => format!("{:.0}%", in_percent(known).abs()),
+        None => "-".into(),
+    }
 }
 
 /// Formats a load above the average as in `+8%` or `even`, or `-` if it is unknown.
@@ -35,23 +35,29 @@ pub fn busiest(overload: Option<f64>) -> String {
 
 /// Formats an amount as in `$1,234`, or with cents if it is under $10: `$0.42`.
 pub fn dollars(amount: f64) -> String {
+    // From 9.995 on, the cents would round to `10.00`.
     let decimals = if amount.abs() < 9.995 { 2 } else { 0 };
     let mut text = format!("{:.decimals$}", amount.abs());
     if decimals == 0 {
+        // Going from the right keeps the earlier positions valid.
         for end in (1..text.len()).rev().skip(2).step_by(3) {
             text.insert(end, ',');
         }
     }
+    // An amount that rounds to zero gets no sign.
     let sign = if amount <= -0.005 { "-" } else { "" };
     format!("{sign}${text}")
 }
 
 /// Formats bytes a second with up to three digits, as in `12.3 MB/s`. A kB has 1,000 bytes.
 pub fn byte_rate(bytes_per_second: f64) -> String {
-    let (mut number, mut unit) = (bytes_per_second.abs(), "B");
+    let mut number = bytes_per_second.abs();
+    let mut unit = "B";
     for larger in ["kB", "MB", "GB", "TB", "PB"] {
+        // From 999.5 on, the number would round to four digits.
         if number >= 999.5 {
-            (number, unit) = (number / 1000.0, larger);
+            number /= 1000.0;
+            unit = larger;
         }
     }
     let decimals = usize::from(number < 99.95 && unit != "B");
@@ -71,7 +77,9 @@ pub fn nearest<'a>(text: &str, all: impl IntoIterator<Item = &'a str>) -> Option
     let distance = |other: &str| strsim::damerau_levenshtein(&text, &other.to_lowercase());
     let nearest = all.into_iter().min_by_key(|other| distance(other))?;
     let similarity = strsim::normalized_damerau_levenshtein(&text, &nearest.to_lowercase());
-    (similarity >= MIN_SIMILARITY || distance(nearest) <= text.len() / 3).then_some(nearest)
+    // One typo in a short word costs much similarity, so one edit for every three bytes is accepted too.
+    let is_typo = similarity >= MIN_SIMILARITY || distance(nearest) <= text.len() / 3;
+    if is_typo { Some(nearest) } else { None }
 }
 
 /// The suffix of a truncated list: `, +2 more`.
@@ -113,18 +121,16 @@ pub fn truncate(text: &str, max: usize) -> String {
         return text.to_owned();
     }
     let limit = max.saturating_sub(DOTS.len());
-    let end = text
-        .char_indices()
-        .nth(limit)
-        .map_or(text.len(), |(at, _)| at);
-    let kept = &text[..end];
-    let between_words = kept
-        .rfind(' ')
-        .filter(|space| kept.len() - space <= max / 8);
-    kept[..between_words.unwrap_or(end)]
-        .trim_end_matches([' ', ',', ';', ':'])
-        .to_owned()
-        + DOTS
+    let mut kept = match text.char_indices().nth(limit) {
+        Some((end, _)) => &text[..end],
+        None => text,
+    };
+    if let Some(space) = kept.rfind(' ')
+        && kept.len() - space <= max / 8
+    {
+        kept = &kept[..space];
+    }
+    kept.trim_end_matches([' ', ',', ';', ':']).to_owned() + DOTS
 }
 
 /// Formats an error with its chain of causes. Skips a cause that the text already includes.
@@ -145,7 +151,8 @@ pub fn with_causes(error: &dyn Error) -> String {
 fn has_cause(text: &str, cause: &str) -> bool {
     let mut found = text.match_indices(cause);
     found.any(|(start, _)| {
-        let (before, after) = (&text[..start], &text[start + cause.len()..]);
+        let before = &text[..start];
+        let after = &text[start + cause.len()..];
         (before.is_empty() || before.ends_with(": "))
             && (after.is_empty() || after.starts_with(": "))
     })
@@ -153,7 +160,10 @@ fn has_cause(text: &str, cause: &str) -> bool {
 
 /// ` behind port "http"`, or an empty string without a port.
 pub(crate) fn behind_port(port: Option<&str>) -> String {
-    port.map_or_else(String::new, |port| format!(" behind port {port:?}"))
+    match port {
+        Some(port) => format!(" behind port {port:?}"),
+        None => String::new(),
+    }
 }
 
 /// A problem and what to do about it. Neither part has a final period.

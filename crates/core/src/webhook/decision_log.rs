@@ -25,9 +25,12 @@ pub struct DecisionLogEntry {
 impl DecisionLogEntry {
     /// Logs the decision if it differs from the last one for this Service and address type.
     pub fn log(&self) {
-        let (service, address_type) = (&*self.service, self.address_type.as_str());
-        let (decision, reason) = (self.decision.verdict().as_str(), self.decision.reason_str());
+        let service = &*self.service;
+        let address_type = self.address_type.as_str();
+        let decision = self.decision.verdict().as_str();
+        let reason = self.decision.reason_str();
         let message = || self.decision.message();
+        // A tracing macro needs its level at compile time, so each level has its own call.
         match self.level() {
             Some(Level::INFO) => {
                 tracing::info!(service, address_type, decision, reason, "{}", message());
@@ -48,21 +51,27 @@ impl DecisionLogEntry {
         if let Some(Reason::SiblingsOutOfStep { .. }) = self.decision.reason {
             return Some(Level::DEBUG);
         }
+
         let slot = &self.state.last_logged[self.address_type as usize];
         let before = LogState::unpack(slot.load(Ordering::Relaxed));
         if self.decision.verdict() == Verdict::Hints && self.has_another(before.short_slice) {
             return None;
         }
+
+        // Requests run concurrently. Comparing with the swapped value lets only one of them log a change.
         let now = self.hashes();
-        let changed =
-            LogState::unpack(slot.swap(now.pack(), Ordering::Relaxed)).outcome != now.outcome;
+        let replaced = LogState::unpack(slot.swap(now.pack(), Ordering::Relaxed));
+        if replaced.outcome == now.outcome {
+            return None;
+        }
+
+        // It is no news that zonewise leaves a Service alone, unless it has logged another decision for it.
         let is_unmanaged = before.outcome == 0 && self.decision.verdict() == Verdict::Untouched;
-        let level = if is_unmanaged {
+        Some(if is_unmanaged {
             Level::DEBUG
         } else {
             Level::INFO
-        };
-        changed.then_some(level)
+        })
     }
 
     fn hashes(&self) -> LogState {
@@ -80,7 +89,7 @@ impl DecisionLogEntry {
     }
 }
 
-/// Hashes of the last logged decision. Zero means none.
+/// Hashes of the last logged decision. Zero means none. Both fit into one atomic, so that logging takes no lock.
 struct LogState {
     outcome: u32,
     /// The slice that had too few endpoints for a port (`PortBelowMinimum`).
@@ -101,7 +110,7 @@ impl LogState {
     }
 }
 
-/// Never zero.
+/// Never zero, because [`LogState`] uses zero for none.
 fn hash(value: impl Hash) -> u32 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);

@@ -154,9 +154,11 @@ impl<'a> Reader<'a> {
 
     /// Takes `bytes` from the memory budget. Returns false, and takes nothing, if too little remains.
     pub fn reserve(&mut self, bytes: usize) -> bool {
-        let left = self.budget.checked_sub(bytes);
-        self.budget = left.unwrap_or(self.budget);
-        left.is_some()
+        if bytes > self.budget {
+            return false;
+        }
+        self.budget -= bytes;
+        true
     }
 
     /// An error at the current position.
@@ -222,10 +224,12 @@ impl<'a> Reader<'a> {
         prefix: &str,
         member: impl FnMut(&mut Self, Cow<'a, str>) -> Result<()>,
     ) -> Result<()> {
+        // The caller has already compared the text, so only tests pay for a second comparison.
         assert!(
             !cfg!(test) || self.continues_with(prefix),
             "the text is what was read before"
         );
+        // The prefix includes the opening brace.
         self.offset += prefix.len();
         self.depth += 1;
         if self.comma_or(b'}')? {
@@ -324,6 +328,7 @@ impl<'a> Reader<'a> {
             self.accept(b"+-");
             self.digits()?;
         }
+        // A digit can remain only after a leading zero, as in `01`, which JSON forbids.
         if self.next().is_some_and(|byte| byte.is_ascii_digit()) {
             return Err(self.error(ErrorKind::Number));
         }
@@ -358,7 +363,8 @@ impl<'a> Reader<'a> {
         match self.peek()? {
             // Keys in managedFields have escapes, which would be slow to decode.
             b'{' => self.sequence(*b"{}", |reader| {
-                reader.raw_key().and_then(|_| reader.skip())
+                reader.raw_key()?;
+                reader.skip()
             }),
             b'[' => self.list(Self::skip),
             b'"' => self.raw_string(ErrorKind::Value).map(drop),
@@ -373,8 +379,10 @@ impl<'a> Reader<'a> {
     #[inline]
     fn key(&mut self) -> Result<Cow<'a, str>> {
         let (raw, escaped) = self.raw_key()?;
-        let decoded = if escaped { self.decode(raw) } else { None };
-        Ok(decoded.map_or(Cow::Borrowed(raw), Cow::Owned))
+        if escaped && let Some(decoded) = self.decode(raw) {
+            return Ok(Cow::Owned(decoded));
+        }
+        Ok(Cow::Borrowed(raw))
     }
 
     /// Reads a key and its colon. Returns the undecoded key, and whether it has escapes.
@@ -438,6 +446,7 @@ impl<'a> Reader<'a> {
         self.offset += 1;
         let start = self.offset;
         self.offset += plain_bytes(&self.text.as_bytes()[start..]);
+        // Anything but the closing quote is an escape or an error. `escapes` tells them apart.
         let escaped = self.next() != Some(b'"');
         if escaped {
             self.escapes()?;
@@ -465,13 +474,19 @@ impl<'a> Reader<'a> {
         self.offset += 1;
         let digits = if self.next() == Some(b'u') { 4 } else { 0 };
         self.one_of(b"\"\\/bfnrtu", ErrorKind::Escape)?;
-        (0..digits).try_for_each(|_| self.one_of(b"0123456789abcdefABCDEF", ErrorKind::Escape))
+        for _ in 0..digits {
+            self.one_of(b"0123456789abcdefABCDEF", ErrorKind::Escape)?;
+        }
+        Ok(())
     }
 
     #[cold]
     fn decode(&mut self, raw: &str) -> Option<String> {
-        self.reserve(raw.len() + HEAP_OVERHEAD)
-            .then(|| unescape(raw))
+        // Decoding never makes a string longer.
+        if !self.reserve(raw.len() + HEAP_OVERHEAD) {
+            return None;
+        }
+        Some(unescape(raw))
     }
 
     fn digits(&mut self) -> Result<()> {
@@ -485,7 +500,10 @@ impl<'a> Reader<'a> {
         if self.accept(bytes) {
             return Ok(());
         }
-        Err(self.error(self.next().map_or(ErrorKind::End, |_| otherwise)))
+        match self.next() {
+            Some(_) => Err(self.error(otherwise)),
+            None => Err(self.error(ErrorKind::End)),
+        }
     }
 
     fn next(&self) -> Option<u8> {
@@ -502,6 +520,7 @@ impl<'a> Reader<'a> {
     #[inline]
     fn literal(&mut self, word: &str) -> Result<()> {
         if !self.text.as_bytes()[self.offset..].starts_with(word.as_bytes()) {
+            // Input such as `tru` is cut off, not wrong.
             let ended = word.starts_with(&self.text[self.offset..]);
             return Err(self.error(if ended {
                 ErrorKind::End
@@ -527,12 +546,15 @@ pub fn plain_string_after<'a>(text: &'a str, prefix: &str) -> Option<(&'a str, &
     Some((string, rest.strip_prefix('"')?))
 }
 
+/// The lowest bit of each of eight bytes. Multiplying it by a byte repeats that byte eight times.
 const LOW_BITS: u64 = 0x0101_0101_0101_0101;
 
 /// Sets the high bit of each byte that is a quote, a backslash or a control character. False positives occur only after
 /// the first real match.
 #[inline]
 fn special_bytes(word: u64) -> u64 {
+    // Subtracting `n` from a byte below `n` sets its high bit, and `& !word` drops the bytes that already had it. XOR
+    // turns the wanted byte into zero, which is the only byte below 1.
     let zeros = |word: u64| word.wrapping_sub(LOW_BITS) & !word;
     let quotes = zeros(word ^ (LOW_BITS * u64::from(b'"')));
     let backslashes = zeros(word ^ (LOW_BITS * u64::from(b'\\')));
@@ -547,6 +569,7 @@ fn plain_bytes(bytes: &[u8]) -> usize {
     while let Some(eight) = bytes[offset..].first_chunk() {
         let special = special_bytes(u64::from_le_bytes(*eight));
         if special != 0 {
+            // The word is little-endian, so its lowest set bit belongs to the first match.
             return offset + special.trailing_zeros() as usize / 8;
         }
         offset += 8;
@@ -564,6 +587,7 @@ fn last_plain_bytes(bytes: &[u8]) -> usize {
 
 /// Decodes a validated string. As in Go, an unpaired surrogate becomes U+FFFD.
 fn unescape(raw: &str) -> String {
+    // A character above U+FFFF is escaped as two UTF-16 units. Going through UTF-16 joins such pairs.
     let mut units = Vec::with_capacity(raw.len());
     let mut characters = raw.chars();
     while let Some(character) = characters.next() {
@@ -582,7 +606,7 @@ fn unescape(raw: &str) -> String {
                 characters = rest.chars();
                 u16::from_str_radix(digits, 16).unwrap_or_default()
             }
-            // A quote or a slash.
+            // A quote, a slash or a backslash.
             itself => itself as u16,
         });
     }
@@ -594,6 +618,7 @@ fn unescape(raw: &str) -> String {
 
 /// Appends `text` as a JSON string.
 pub fn write_string(json: &mut Vec<u8>, text: &str) {
+    // Only a text that needs escapes takes the slower way through serde.
     if plain_bytes(text.as_bytes()) < text.len() {
         serde_json::to_writer(json, text).expect("writing to a Vec can't fail");
         return;

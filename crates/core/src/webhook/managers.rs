@@ -10,13 +10,18 @@ pub fn agree(one: &str, other: &str, annotation: Option<&str>) -> bool {
     if one.len().max(other.len()) > MAX_BYTES {
         return false;
     }
+
+    // In FieldsV1, the key of a field is `f:` and its name. Without an annotation, the path is empty and omits nothing.
     let field = annotation.map(|annotation| format!("f:{annotation}"));
     let path = field
         .iter()
         .flat_map(|field| ["fieldsV1", "f:metadata", "f:annotations", field]);
     let path: Vec<&str> = path.collect();
-    let text = |list: &str| normalize(list, &path).ok();
-    text(one).is_some_and(|one| text(other) == Some(one))
+
+    let Ok(one) = normalize(one, &path) else {
+        return false;
+    };
+    normalize(other, &path) == Ok(one)
 }
 
 /// Returns comparable text for a list, without timestamps and without the field at `path` in each entry.
@@ -24,6 +29,7 @@ fn normalize(list: &str, path: &[&str]) -> Result<String> {
     let mut text = String::with_capacity(list.len());
     let mut reader = Reader::new(list);
     reader.list(|reader| {
+        // The line break keeps the members of different entries apart.
         text.push('\n');
         reader.object(|reader, key| match &*key {
             "time" => reader.skip(),
@@ -39,6 +45,7 @@ fn copy_member(reader: &mut Reader<'_>, key: &str, path: &[&str], copy: &mut Str
     match path {
         [last] if key == *last => reader.skip(),
         [first, rest @ ..] if key == *first && reader.peek()? == b'{' => {
+            // The object is copied first, and taken back if it turns out to be empty.
             let length = copy.len();
             copy.push_str(reader.since(start));
             copy.push('{');

@@ -35,18 +35,22 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
     if let Some(service) = &service {
         settings.inject_panic(service);
     }
+
     let sent = SliceRecord::read(object);
+    // The cache can lag behind the API server, so either version of the slice may have newer weights.
     let snapshot = Snapshot::take(cluster, service.as_deref())
         .with_weights(sent.weights.clone())
         .with_weights(request.stored().and_then(StoredWeights::read));
     let stored = StoredHints::of(object, request.stored());
     let decision = decide(&snapshot, service.as_deref(), &sent, &stored, settings);
+
     let patch = match decision.mode {
         Mode::Active => {
             let old = request.stored();
             let mut patch = patch(&decision, object, old, None);
             let action = WeightsAction::of(&snapshot, &decision);
-            if !weights::apply(&mut patch, action, &request) {
+            let changes_weights = weights::apply(&mut patch, action, &request);
+            if !changes_weights {
                 trigger_time::restore(&mut patch, &decision, object, old, || request.no_op());
             } else if sent.manager == Manager::EndpointSliceMirroringController {
                 weights::restore_order(&mut patch, &stored);
@@ -55,27 +59,35 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
         }
         Mode::Observe | Mode::Off => None,
     };
-    let state = snapshot.service().filter(|_| !request.is_dry_run());
-    let is_replaced =
-        patch.is_some() && decision.differs(&sent) && is_manual_edit(&request, &sent, settings);
-    let warnings = probe::warning(&request, &settings.replica).into_iter();
-    let warnings: Vec<String> = warnings
-        .chain(is_replaced.then(|| warning(REPLACED)))
-        .collect();
-    Ok(Answer {
+
+    let mut warnings = Vec::new();
+    warnings.extend(probe::warning(&request, &settings.replica));
+    if patch.is_some() && decision.differs(&sent) && is_manual_edit(&request, &sent, settings) {
+        warnings.push(warning(REPLACED));
+    }
+
+    let mut answer = Answer {
         body: review::allow(&request, patch.as_deref(), &warnings),
         operation,
         decision: decision.verdict().as_str(),
         reason: decision.reason_str(),
-        log_entry: state.zip(service).map(|(state, service)| DecisionLogEntry {
+        log_entry: None,
+        notice: None,
+    };
+    // A dry run stores nothing, so it must not count as the Service's last decision.
+    if !request.is_dry_run()
+        && let Some(state) = snapshot.service()
+        && let Some(service) = service
+    {
+        answer.log_entry = Some(DecisionLogEntry {
             state: state.clone(),
             service,
             slice: sent.name,
             address_type: sent.address_type,
             decision,
-        }),
-        notice: None,
-    })
+        });
+    }
+    Ok(answer)
 }
 
 /// The warning for a person whose hints are overridden.
@@ -84,12 +96,13 @@ const REPLACED: &str =
 
 /// Whether a person set hints by hand: on a new slice, or on otherwise unchanged endpoints. False if validation is off.
 fn is_manual_edit(request: &Request<'_>, sent: &SliceRecord, settings: &Settings) -> bool {
-    settings.validation != Validation::Off
-        && request.user.is_person()
-        && match request.operation() {
-            Operation::Create => sent.has_zone_hints(),
-            _ => request.object.changes_only_hints_of(&request.old_object),
-        }
+    if settings.validation == Validation::Off || !request.user.is_person() {
+        return false;
+    }
+    match request.operation() {
+        Operation::Create => sent.has_zone_hints(),
+        _ => request.object.changes_only_hints_of(&request.old_object),
+    }
 }
 
 /// Allows the write without a patch.

@@ -36,10 +36,12 @@ impl User<'_> {
 /// # Errors
 /// If the JSON is invalid.
 pub fn read_groups(reader: &mut Reader<'_>) -> Result<bool> {
-    let mut is_system = false;
     if reader.peek()? != b'[' {
-        return reader.skip().map(|()| false);
+        reader.skip()?;
+        return Ok(false);
     }
+
+    let mut is_system = false;
     reader.list(|reader| {
         if reader.peek()? != b'"' {
             return reader.skip();

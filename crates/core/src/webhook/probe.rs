@@ -16,7 +16,11 @@ pub fn warning(request: &Request<'_>, replica: &str) -> Option<String> {
         return None;
     }
     let nonce = request.slice()?.metadata()?.label(LABEL)?;
-    is_name(nonce).then(|| message(replica, nonce))
+    // The warning repeats the nonce, so it must be short and free of quotes and control characters.
+    if !is_name(nonce) {
+        return None;
+    }
+    Some(message(replica, nonce))
 }
 
 fn message(replica: &str, nonce: &str) -> String {

@@ -86,7 +86,8 @@ pub fn parse(body: &[u8]) -> Result<Request<'_>, BadReview> {
     let read = || {
         let mut reader = Reader::of_bytes(body)?;
         let review = read_review(&mut reader)?;
-        reader.end().map(|()| review)
+        reader.end()?;
+        Ok(review)
     };
     let (api_version, request) = read().map_err(|error: RawError| error.locate(body))?;
     let request = request.ok_or(BadReview::NoRequest)?;
@@ -101,7 +102,8 @@ pub fn parse(body: &[u8]) -> Result<Request<'_>, BadReview> {
 
 /// Reads an `AdmissionReview` of admission.k8s.io/v1: its version and its request.
 fn read_review<'a>(reader: &mut Reader<'a>) -> json::Result<(Cow<'a, str>, Option<Request<'a>>)> {
-    let (mut api_version, mut request) = (Cow::default(), None);
+    let mut api_version = Cow::default();
+    let mut request = None;
     if reader.peek()? != b'{' {
         return Err(type_error(reader, "it", "an object"));
     }
@@ -127,26 +129,34 @@ fn read_request<'a>(reader: &mut Reader<'a>) -> json::Result<Option<Request<'a>>
             "subResource" => request.sub_resource = text(reader, "request.subResource")?,
             "dryRun" => request.dry_run = flag(reader, "request.dryRun")?,
             "userInfo" => request.user = read_user(reader)?,
+            // Whichever of the two comes second can reuse the endpoints of the first.
             "object" => {
-                (request.object, request.texts[0]) = read_object(reader, &request.old_object)?;
+                let (slice, json) = read_object(reader, &request.old_object)?;
+                request.object = slice;
+                request.texts[0] = json;
             }
             "oldObject" => {
-                (request.old_object, request.texts[1]) = read_object(reader, &request.object)?;
+                let (slice, json) = read_object(reader, &request.object)?;
+                request.old_object = slice;
+                request.texts[1] = json;
             }
             _ => reader.skip()?,
         }
         Ok(())
     })?;
-    Ok(is_present.then_some(request))
+    Ok(if is_present { Some(request) } else { None })
 }
 
+/// Reads `object` or `oldObject`. Returns it as a slice, and as raw JSON for the other kinds.
 fn read_object<'a>(
     reader: &mut Reader<'a>,
     other: &SentSlice<'a>,
 ) -> json::Result<(SentSlice<'a>, &'a str)> {
+    // Peeking skips white space, so that the JSON starts at the value.
     reader.peek()?;
     let start = reader.offset();
-    Ok((SentSlice::read(reader, other)?, reader.since(start)))
+    let slice = SentSlice::read(reader, other)?;
+    Ok((slice, reader.since(start)))
 }
 
 fn read_user<'a>(reader: &mut Reader<'a>) -> json::Result<User<'a>> {
@@ -249,13 +259,18 @@ impl<'a> Request<'a> {
 
     /// The new slice, if the request creates or updates a discovery.k8s.io/v1 EndpointSlice.
     pub fn slice(&self) -> Option<&EndpointSlice<Text<'a>>> {
-        let is_slice = self.writes("discovery.k8s.io", "EndpointSlice");
-        self.object.slice.get().filter(|_| is_slice)
+        if !self.writes("discovery.k8s.io", "EndpointSlice") {
+            return None;
+        }
+        self.object.slice.get()
     }
 
     /// The raw JSON of `object` and `oldObject`. `None` unless the request creates or updates this core/v1 `kind`.
     pub fn core_json(&self, kind: &str) -> Option<[&'a str; 2]> {
-        self.writes("", kind).then_some(self.texts)
+        if !self.writes("", kind) {
+            return None;
+        }
+        Some(self.texts)
     }
 
     /// Whether the request creates or updates a v1 object of this kind. Subresources do not count.
@@ -302,6 +317,7 @@ impl<'a> Request<'a> {
 
 /// Builds a response that allows the request, with an optional JSON patch (RFC 6902) and warnings.
 pub fn allow(request: &Request<'_>, patch: Option<&[u8]>, warnings: &[String]) -> Vec<u8> {
+    // Base64 needs four bytes for every three. Knowing the length lets the patch be encoded in place.
     let length = patch.map_or(0, |patch| patch.len().div_ceil(3) * 4);
     let mut answer = begin(request, length);
     answer.extend_from_slice(br#","allowed":true"#);
@@ -329,6 +345,7 @@ pub fn deny(request: &Request<'_>, message: &str, warnings: &[String]) -> Vec<u8
 
 /// Writes the response up to its uid, and reserves `length` bytes for the patch or message.
 fn begin(request: &Request<'_>, length: usize) -> Vec<u8> {
+    // This is room for the fixed JSON, the version and the uid.
     const OVERHEAD: usize = 256;
     let mut answer = Vec::with_capacity(OVERHEAD + length);
     answer.extend_from_slice(br#"{"apiVersion":"#);

@@ -86,6 +86,7 @@ fn metadata<'a>(
     reader: &mut Reader<'a>,
     raw: &mut RawFields<'a>,
 ) -> Result<Loose<Metadata<Text<'a>>>> {
+    // If `metadata` appears twice, the last one wins.
     raw.managed_fields = None;
     record(reader, |reader, metadata: &mut Metadata<_>, key| {
         let start = reader.key_offset();
@@ -101,6 +102,7 @@ fn metadata<'a>(
             "labels" => metadata.labels = pairs(reader)?,
             _ => reader.skip()?,
         }
+        // These may differ in a write that changes nothing. `no_op` compares the first two by their own rules.
         let may_change = [
             "managedFields",
             "annotations",
@@ -121,6 +123,7 @@ fn endpoints<'a>(
     parts: &mut Vec<EndpointText<'a>>,
     other: &SentSlice<'a>,
 ) -> Result<Endpoints<'a>> {
+    // If `endpoints` appears twice, the last one wins.
     parts.clear();
     let mut conditions = LastConditions::default();
     list(reader, MAX_ENDPOINTS, |reader| {

@@ -7,6 +7,7 @@ use crate::cluster::wire::EndpointSlice;
 use crate::decide::{Action, Decision};
 use crate::patch::{Patch, is_stored};
 
+/// The annotation as a JSON pointer, in which `~1` stands for a slash.
 const PATH: &str = "/metadata/annotations/endpoints.kubernetes.io~1last-change-trigger-time";
 
 /// A write that changes only hints, the trigger time and the timestamps in managedFields.
@@ -16,7 +17,8 @@ pub struct NoOp<'a> {
     pub managed_fields: Option<&'a str>,
 }
 
-/// Restores the stored trigger time if the patched write would change nothing else. `no_op` is the last check to run.
+/// Restores the stored trigger time if the patched write would change nothing else. `no_op` compares the whole slices,
+/// so it runs only if the cheaper checks pass.
 pub fn restore<'a, T: WireText>(
     patch: &mut Patch,
     decision: &Decision,
@@ -53,6 +55,7 @@ fn add_operations<T: WireText>(
         Some(time) if annotations(sent).is_some() => {
             patch.add("add", PATH, Some(&time.to_string()));
         }
+        // A JSON patch can't add a key to a map that does not exist.
         Some(time) => {
             let annotations = serde_json::json!({TRIGGER_TIME: time}).to_string();
             patch.add("add", "/metadata/annotations", Some(&annotations));
@@ -101,7 +104,8 @@ mod tests {
 
     #[test]
     fn the_trigger_time_is_put_back_when_nothing_else_changes() {
-        let (sent, stored) = (slice(TWO, HINTED), slice(ONE, ""));
+        let sent = slice(TWO, HINTED);
+        let stored = slice(ONE, "");
         let patch = stripped(&sent, &stored, NO_OP);
         let operation = format!(r#"{{"op":"add","path":"{PATH}","value":"1"}}"#);
         assert!(patch.contains("/endpoints/0/hints"), "{patch}");
@@ -119,7 +123,8 @@ mod tests {
             action: Action::Leave,
             ..Decision::bare(Reason::NotOptedIn)
         };
-        let (sent, stored) = (slice(TWO, ""), slice(ONE, ""));
+        let sent = slice(TWO, "");
+        let stored = slice(ONE, "");
         let mut patch = Patch::default();
         restore(&mut patch, &leave, &sent, Some(&stored), || NO_OP);
         assert_eq!(patch.finish(), None);

@@ -48,15 +48,17 @@ pub fn validate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<A
             return Ok(answer(&request, ValidationVerdict::Allowed, reason, &[]));
         }
     };
-    let enforces = settings.validation == Validation::Enforce;
-    let denying = |fault: &&Fault| enforces && fault.is_new;
-    let denied = faults.iter().find(denying);
-    let (verdict, first) = match denied {
-        Some(fault) => (ValidationVerdict::Denied, Some(fault)),
-        None if faults.is_empty() => (ValidationVerdict::Allowed, None),
-        None => (ValidationVerdict::Warned, faults.first()),
+
+    // Only a fault that this write introduces is denied. An older one must not block unrelated edits.
+    let (verdict, reason) = if settings.validation == Validation::Enforce
+        && let Some(new) = faults.iter().find(|fault| fault.is_new)
+    {
+        (ValidationVerdict::Denied, new.reason)
+    } else if let Some(first) = faults.first() {
+        (ValidationVerdict::Warned, first.reason)
+    } else {
+        (ValidationVerdict::Allowed, "")
     };
-    let reason = first.map_or("", |fault| fault.reason);
     Ok(answer(&request, verdict, reason, &faults))
 }
 
@@ -85,6 +87,7 @@ fn find_faults(
     if request.is_being_deleted() {
         return Err(SkipReason("BeingDeleted"));
     }
+
     if let Some(texts) = request.core_json("Service") {
         return service::faults(request, texts, cluster, settings);
     }
@@ -134,20 +137,24 @@ fn answer(
         let message = sentences(&refused) + ENFORCED;
         review::deny(request, &message, &warnings)
     };
-    let is_logged = verdict != ValidationVerdict::Allowed && !request.is_dry_run();
+
+    let mut notice = None;
+    if verdict != ValidationVerdict::Allowed && !request.is_dry_run() {
+        notice = Some(ValidationNotice {
+            verdict,
+            user: request.user.name.to_string(),
+            object: request.object_name(),
+            reason,
+            sentence: sentences(&faults.iter().collect::<Vec<_>>()),
+        });
+    }
     Answer {
         body,
         operation: request.operation(),
         decision: verdict.as_str(),
         reason,
         log_entry: None,
-        notice: is_logged.then(|| ValidationNotice {
-            verdict,
-            user: request.user.name.to_string(),
-            object: request.object_name(),
-            reason,
-            sentence: sentences(&faults.iter().collect::<Vec<_>>()),
-        }),
+        notice,
     }
 }
 

@@ -16,6 +16,7 @@ use crate::settings::FIELD_MANAGER;
 /// The API server rejects larger annotations (k8s.io/apimachinery `TotalAnnotationSizeLimitB`).
 const MAX_ANNOTATION_BYTES: usize = 256 << 10;
 
+/// The annotation as a JSON pointer, in which `~1` stands for a slash.
 const PATH: &str = "/metadata/annotations/zonewise.dev~1weights";
 
 /// Adds the operations for `action` to the patch. Returns whether they change the annotation.
@@ -24,22 +25,25 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
     let (WeightsAction::Set(desired), Some(metadata)) = (action, metadata) else {
         return false;
     };
-    let (sent, desired) = (
-        metadata.annotation(WEIGHTS),
-        desired.map(StoredWeights::as_str),
-    );
+    let sent = metadata.annotation(WEIGHTS);
+    let desired = desired.map(StoredWeights::as_str);
+
+    // A write that brings new weights normally comes from the leader.
     if sent.is_some() && sent != request.stored().and_then(annotation) {
         drop_own_manager(patch, request);
     }
+
     if sent == desired || metadata.annotations.is_malformed() {
         return false;
     }
     match desired {
         None => patch.add("remove", PATH, None),
+        // Oversized annotations would make the API server reject the whole write.
         Some(value) if !fits(metadata, value) => return false,
         Some(value) if metadata.annotations.get().is_some() => {
             patch.add("add", PATH, Some(&json!(value).to_string()));
         }
+        // A JSON patch can't add a key to a map that does not exist.
         Some(value) => {
             let annotations = json!({WEIGHTS: value}).to_string();
             patch.add("add", "/metadata/annotations", Some(&annotations));
@@ -56,6 +60,9 @@ pub(super) fn restore_order(patch: &mut Patch, stored: &StoredHints) {
     let StoredHints::Of(stored) = stored else {
         return;
     };
+
+    // This is an insertion sort, with one `move` for each insertion. A move shifts only the endpoints that are already
+    // sorted, so `from` stays valid for the later ones.
     let mut sorted = Vec::new();
     for (from, hint) in stored.iter().enumerate() {
         let rank = hint.as_ref().map_or(usize::MAX, |hint| hint.index);

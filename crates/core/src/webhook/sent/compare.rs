@@ -11,20 +11,32 @@ impl<'a> SentSlice<'a> {
     ///
     /// Comparing raw JSON is enough, because the API server serializes both slices the same way.
     pub fn no_op(&self, stored: &Self) -> Option<NoOp<'a>> {
-        let (raw, stored_raw) = (&self.raw, &stored.raw);
+        let raw = &self.raw;
+        let stored_raw = &stored.raw;
+        let is_same = are_same(&raw.members, &stored_raw.members)
+            && are_same(&raw.metadata, &stored_raw.metadata)
+            && self.has_endpoints_of(stored)
+            && self.other_annotations()? == stored.other_annotations()?;
+        if !is_same {
+            return None;
+        }
+
         // If both slices have a trigger time, a change of its field manager is a real change and must be stored.
         let both_have_time = self.has_trigger_time() && stored.has_trigger_time();
-        let ignored = (!both_have_time).then_some(TRIGGER_TIME);
+        let ignored = if both_have_time {
+            None
+        } else {
+            Some(TRIGGER_TIME)
+        };
         let same_managers = match (raw.managed_fields, stored_raw.managed_fields) {
             (Some(sent), Some(stored)) => managers::agree(sent, stored, ignored),
             (sent, stored) => sent == stored,
         };
-        let no_op = are_same(&raw.members, &stored_raw.members)
-            && are_same(&raw.metadata, &stored_raw.metadata)
-            && self.has_endpoints_of(stored)
-            && self.other_annotations()? == stored.other_annotations()?
-            && same_managers;
-        no_op.then_some(NoOp {
+        if !same_managers {
+            return None;
+        }
+
+        Some(NoOp {
             managed_fields: stored_raw.managed_fields,
         })
     }
@@ -37,13 +49,15 @@ impl<'a> SentSlice<'a> {
                 .any(|(one, other)| one.get().map(|e| &e.hints) != other.get().map(|e| &e.hints))
     }
 
+    /// Whether both slices have the same endpoints in the same order, apart from their hints.
     fn has_endpoints_of(&self, stored: &Self) -> bool {
         let is_read = |sent: &Self| {
             sent.slice
                 .get()
                 .is_some_and(|slice| !slice.endpoints.is_malformed())
         };
-        let (ours, theirs) = (&self.raw.endpoints, &stored.raw.endpoints);
+        let ours = &self.raw.endpoints;
+        let theirs = &stored.raw.endpoints;
         let mut pairs = ours.iter().zip(theirs);
         is_read(self)
             && is_read(stored)
@@ -69,5 +83,6 @@ impl<'a> SentSlice<'a> {
 }
 
 fn are_same(members: &[&str], others: &[&str]) -> bool {
+    // A longer list was cut off, so it may differ in a member that was not kept.
     members.len() <= MAX_MEMBERS && members == others
 }

@@ -12,6 +12,8 @@ pub(super) const MAX_ADDRESSES: usize = 100;
 pub(super) const MAX_HINTS: usize = 8;
 
 /// An endpoint's JSON, split around its `hints` member. Both parts are empty if the JSON can't be split.
+///
+/// Example: `{"zone":"a","hints":{…}}` and `{"zone":"a"}` both become `{"zone":"a"` and `}`, so they are equal.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct EndpointText<'a> {
     before: &'a str,
@@ -23,9 +25,11 @@ pub(super) struct EndpointText<'a> {
 impl<'a> EndpointText<'a> {
     /// `text` is the endpoint's JSON. `hints` is the byte range of its `hints` member.
     fn new(text: &'a str, hints: Option<(usize, usize)>, cost: usize) -> Self {
+        // Without hints, the text is split before its closing brace.
         let (begin, end) = hints.unwrap_or((text.len() - 1, text.len() - 1));
         let before = text[..begin].trim_ascii_end();
         let before = before.strip_suffix(',').unwrap_or(before);
+        // If no member precedes the hints, the comma after them would make equal endpoints differ.
         if before == "{" {
             return Self::default();
         }
@@ -48,6 +52,7 @@ impl<'a> EndpointText<'a> {
     pub fn equals(&self, other: &Self) -> bool {
         let texts = |text: &Self| (text.before, text.after);
         let bytes = |text: &Self| text.before.bytes().chain(text.after.bytes());
+        // Equal text can be split at different places, if only one endpoint has hints and they are not its last member.
         self.is_known() && (texts(self) == texts(other) || bytes(self).eq(bytes(other)))
     }
 }
@@ -64,12 +69,22 @@ pub(super) fn endpoint<'a>(
         parts.push(EndpointText::default());
         return absent_or_malformed(reader);
     }
-    let (start, budget) = (reader.offset(), reader.budget());
-    let peer = peer.filter(|(_, parts)| parts.is_next(reader) && reader.reserve(parts.cost));
-    let known = peer.map(|(peer, parts)| (peer.without_hints(), parts.before));
-    let known = known.or_else(|| pod_endpoint(reader, last_conditions));
-    let (mut endpoint, prefix) = known.unwrap_or_default();
-    let (mut hints_at, mut hints_members) = (None, 0);
+    let start = reader.offset();
+    let budget = reader.budget();
+
+    // Two shortcuts can supply the first members, so that only the text after `prefix` is parsed. The skipped members
+    // still take memory, so both shortcuts charge the budget.
+    let (mut endpoint, prefix) = if let Some((peer, peer_text)) = peer
+        && peer_text.is_next(reader)
+        && reader.reserve(peer_text.cost)
+    {
+        (peer.without_hints(), peer_text.before)
+    } else {
+        pod_endpoint(reader, last_conditions).unwrap_or_default()
+    };
+
+    let mut hints_at = None;
+    let mut hints_members = 0;
     let member = |reader: &mut Reader<'a>, key: Cow<'a, str>| {
         match &*key {
             "addresses" => endpoint.addresses = list(reader, MAX_ADDRESSES, text)?,
@@ -91,7 +106,9 @@ pub(super) fn endpoint<'a>(
         "" => reader.object(member)?,
         prefix => reader.object_after(prefix, member)?,
     }
+
     let cost = budget - reader.budget();
+    // With several `hints` members, one split can't cut all of them out.
     parts.push(match hints_members {
         0 | 1 => EndpointText::new(reader.since(start), hints_at, cost),
         _ => EndpointText::default(),
@@ -108,15 +125,26 @@ pub(super) fn pod_endpoint<'a>(
 ) -> Option<(Endpoint<Text<'a>>, &'a str)> {
     let start = reader.rest();
     let (address, rest) = plain_string_after(start, r#"{"addresses":[""#)?;
-    let conditions = Some(last.text).filter(|text| !text.is_empty())?;
+    // Only the previous endpoint's conditions are known without parsing.
+    if last.text.is_empty() {
+        return None;
+    }
     let rest = rest
         .strip_prefix(r#"],"conditions":"#)?
-        .strip_prefix(conditions)?;
+        .strip_prefix(last.text)?;
     let (_, rest) = plain_string_after(rest, r#","targetRef":{"kind":"Pod","namespace":""#)?;
     let (name, rest) = plain_string_after(rest, r#","name":""#)?;
     let (uid, rest) = plain_string_after(rest, r#","uid":""#)?;
     let (node, rest) = plain_string_after(rest, r#"},"nodeName":""#)?;
     let (zone, rest) = plain_string_after(rest, r#","zone":""#)?;
+    if !rest.starts_with([',', '}']) {
+        return None;
+    }
+    // Parsing would charge the budget for the one item of `addresses`.
+    if !reader.reserve(size_of::<Loose<Text<'_>>>()) {
+        return None;
+    }
+
     let mut addresses = FirstItem::default();
     addresses.extend([borrowed(address)]);
     let endpoint = Endpoint {
@@ -131,8 +159,7 @@ pub(super) fn pod_endpoint<'a>(
         hints: Loose::Absent,
     };
     let matched = &start[..start.len() - rest.len()];
-    let is_complete = rest.starts_with([',', '}']);
-    (is_complete && reader.reserve(size_of::<Loose<Text<'_>>>())).then_some((endpoint, matched))
+    Some((endpoint, matched))
 }
 
 fn borrowed(text: &str) -> Loose<Text<'_>> {
@@ -149,7 +176,8 @@ pub(super) struct LastConditions<'a> {
 impl<'a> LastConditions<'a> {
     pub fn read(&mut self, reader: &mut Reader<'a>) -> Result<Loose<Conditions>> {
         reader.peek()?;
-        if self.text.is_empty() || !reader.skip_if_next(self.text) {
+        let is_repeated = !self.text.is_empty() && reader.skip_if_next(self.text);
+        if !is_repeated {
             let start = reader.offset();
             self.conditions = conditions(reader)?;
             self.text = reader.since(start);
@@ -171,8 +199,9 @@ fn target_ref<'a>(reader: &mut Reader<'a>) -> Result<Loose<TargetRef<Text<'a>>>>
 }
 
 fn hints<'a>(reader: &mut Reader<'a>) -> Result<Loose<Hints<Text<'a>>>> {
-    // Most hints name one zone.
-    let (start, cost) = (reader.rest(), size_of::<Loose<HintName<Text<'_>>>>());
+    // Most hints name one zone, so that text is matched directly. `cost` is what parsing would charge for its one item.
+    let start = reader.rest();
+    let cost = size_of::<Loose<HintName<Text<'_>>>>();
     if let Some((zone, rest)) = plain_string_after(start, r#"{"forZones":[{"name":""#)
         && let Some(rest) = rest.strip_prefix("}]}")
         && reader.budget() >= cost
@@ -187,6 +216,7 @@ fn hints<'a>(reader: &mut Reader<'a>) -> Result<Loose<Hints<Text<'a>>>> {
             for_nodes: Loose::Absent,
         }));
     }
+
     let names = |reader: &mut Reader<'a>| list(reader, MAX_HINTS, hint_name);
     wire_record!(reader, Hints<_>, {
         "forZones" => for_zones = names,

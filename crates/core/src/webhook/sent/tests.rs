@@ -170,7 +170,8 @@ fn reusing_an_endpoint_of_the_other_slice_gives_the_same_result() {
         (r#"{"hints":{}}"#.to_owned(), "{}".to_owned()),
     ] {
         let slice = |endpoint: &str| format!(r#"{{"endpoints":[{endpoint}]}}"#);
-        let (sent, stored) = (slice(&sent), slice(&stored));
+        let sent = slice(&sent);
+        let stored = slice(&stored);
         let text = format!("[{sent},{stored}]");
         let (_, beside) = read_both(&mut Reader::new(&text));
         assert_eq!(beside.slice, read(&stored).slice, "{text}");
@@ -212,7 +213,8 @@ fn a_no_op_may_differ_in_hints_and_timestamps() {
                 "annotations":{{"a":"b","{TRIGGER_TIME}":"{time}"}},"managedFields":[{{"manager":"m","time":"{time}"}}]"#
         )
     };
-    let (sent, stored) = (metadata("2", "7"), metadata("1", "6"));
+    let sent = metadata("2", "7");
+    let stored = metadata("1", "6");
     assert!(no_op([&sent, &bare, ""], [&stored, &hinted, ""]));
     assert!(no_op([&sent, &hinted, ""], [&stored, &bare, ""]));
     assert!(no_op(["", "", ""], ["", "", ""]), "no endpoints");

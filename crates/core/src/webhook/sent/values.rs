@@ -44,9 +44,14 @@ pub(super) fn list<'a, T, L: Default + Extend<Loose<T>>>(
     if reader.peek()? != b'[' {
         return absent_or_malformed(reader);
     }
-    let (mut items, mut count) = (Some(L::default()), 0);
+
+    let mut items = Some(L::default());
+    let mut count = 0;
     reader.list(|reader| {
-        items.take_if(|_| count == max || !reader.reserve(size_of::<Loose<T>>()));
+        // Once the list is dropped, its other items are still skipped, so that parsing can continue after it.
+        if items.is_some() && (count == max || !reader.reserve(size_of::<Loose<T>>())) {
+            items = None;
+        }
         let Some(items) = &mut items else {
             return reader.skip();
         };
@@ -65,7 +70,11 @@ pub(super) fn pairs<'a>(reader: &mut Reader<'a>) -> Result<Loose<Pairs<Text<'a>>
     }
     let mut pairs = Some(Vec::new());
     reader.object(|reader, key| {
-        pairs.take_if(|pairs| pairs.len() == MAX_PAIRS || !reader.reserve(PAIR));
+        if let Some(read) = &pairs
+            && (read.len() == MAX_PAIRS || !reader.reserve(PAIR))
+        {
+            pairs = None;
+        }
         let Some(pairs) = &mut pairs else {
             return reader.skip();
         };
@@ -98,8 +107,10 @@ pub(super) fn integer(reader: &mut Reader<'_>) -> Result<Loose<i64>> {
     }
     let number = reader.number()?;
     // serde_json, which parses watched objects, treats -0 as a float. Both parsers must agree.
-    let integer = number.parse().ok().filter(|_| number != "-0");
-    Ok(integer.map_or(Loose::Malformed, Loose::Value))
+    if number == "-0" {
+        return Ok(Loose::Malformed);
+    }
+    Ok(number.parse().map_or(Loose::Malformed, Loose::Value))
 }
 
 /// Consumes `null` or a value of an unexpected type.
@@ -114,8 +125,11 @@ pub(super) fn absent_or_malformed<T>(reader: &mut Reader<'_>) -> Result<Loose<T>
 
 /// The JSON of the next value, or `None` for `null`.
 pub(super) fn raw_value<'a>(reader: &mut Reader<'a>) -> Result<Option<&'a str>> {
-    let is_present = reader.peek()? != b'n';
+    if reader.peek()? == b'n' {
+        reader.null()?;
+        return Ok(None);
+    }
     let start = reader.offset();
     reader.skip()?;
-    Ok(is_present.then(|| reader.since(start)))
+    Ok(Some(reader.since(start)))
 }

@@ -11,14 +11,16 @@ pub(super) fn without_effect(isolation: &Isolation, cluster: &Cluster) -> Option
     }
     let is_alone = cluster.node_zones().len() == 1;
     let sentence = isolation.zones().find_map(|(zone, _)| {
-        if cluster.has_zone(zone) {
-            is_alone.then(|| {
-                format!("isolate: {zone} is the only zone, so its isolation changes nothing")
-            })
-        } else {
+        if !cluster.has_zone(zone) {
             Some(format!(
                 "isolate: no Node is in zone {zone}; check the name"
             ))
+        } else if is_alone {
+            Some(format!(
+                "isolate: {zone} is the only zone, so its isolation changes nothing"
+            ))
+        } else {
+            None
         }
     })?;
     Some(Fault {

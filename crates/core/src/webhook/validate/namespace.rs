@@ -23,6 +23,8 @@ pub(super) fn faults(
     let object = read(object).ok_or(SkipReason(ReasonName::UnreadableObject.as_str()))?;
     let stored = read(stored);
     let record = NamespaceRecord::read(&object);
+
+    // The policy of a Service without annotations shows the Namespace's mode.
     let policy = Policy::resolve("", &ServiceRecord::default(), Some(&record), settings);
     let is_own = settings.own_namespace() == Some(&object.full_name());
     // The mode of zonewise's own Namespace says nothing about the Services that an isolation affects.
@@ -30,10 +32,12 @@ pub(super) fn faults(
     if mode == Mode::Off {
         return Err(SkipReason(ReasonName::ModeOff.as_str()));
     }
+
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors_on_namespace();
     let written = [object.metadata(), stored];
     let mut faults = if is_own {
+        // Only zonewise's own Namespace can request an isolation.
         let requested = Isolation::read(object.metadata());
         let errors = errors.chain(requested.clone().err().map(|error| *error));
         let mut faults = annotation_faults(errors, misplaced_on_own_namespace, written);

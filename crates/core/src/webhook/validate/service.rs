@@ -25,6 +25,7 @@ pub(super) fn faults(
     let stored = read(stored);
     let name = request.object_name();
     let snapshot = snapshot(cluster, &name, settings)?;
+
     let record = ServiceRecord::read(&object);
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
@@ -35,6 +36,8 @@ pub(super) fn faults(
         let counts = CallerCounts::take(&snapshot, &name, callers, settings);
         faults.extend(caller_faults(&counts, &name));
     }
+
+    // The cache still has the old Service, so the decision uses the one from the request.
     let opts_in = has_own_annotations(&record, object.metadata());
     let snapshot = snapshot.with_service(record);
     let all = decide_service(&snapshot, &name, settings);
@@ -55,8 +58,11 @@ pub(super) fn faults(
 fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = Fault> {
     let callers = counts.callers.names().zip(&counts.counts);
     callers.filter_map(move |(caller, count)| {
-        let problem = count.problem.filter(|_| caller != service)?;
-        (problem != CallerProblem::NoReadyEndpoints).then(|| Fault {
+        let problem = count.problem?;
+        if caller == service || problem == CallerProblem::NoReadyEndpoints {
+            return None;
+        }
+        Some(Fault {
             reason: "UnknownCaller",
             sentence: format!("caller {caller} {}", problem.message()),
             is_new: false,
@@ -89,8 +95,12 @@ fn decision_fault(result: &ServiceDecision, opts_in: bool) -> Option<Fault> {
                 problem,
             },
         ) => {
-            let of_namespace = (*kind == "Namespace").then(|| format!("Namespace {name}: "));
-            of_namespace.unwrap_or_default() + &unusable(key, value, problem)
+            let sentence = unusable(key, value, problem);
+            if *kind == "Namespace" {
+                format!("Namespace {name}: {sentence}")
+            } else {
+                sentence
+            }
         }
         (Verdict::Kept, _) => format!("hints stay as they are: {}", message(reason)),
         (Verdict::Strip, _) => format!("no hints: {}", message(reason)),

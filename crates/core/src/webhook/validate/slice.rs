@@ -30,19 +30,28 @@ pub(super) fn faults(
     if slice.address_type == AddressType::Other {
         return Err(SkipReason(ReasonName::UnsupportedAddressType.as_str()));
     }
+
     // Deny only edits to the hints of otherwise unchanged endpoints. A create may restore a backup, and a user who
     // changes endpoints can't know which hints they need.
     let is_new = request.operation() == Operation::Update
         && request.object.changes_only_hints_of(&request.old_object);
-    let fault = |(reason, sentence)| Fault {
-        reason,
-        sentence,
-        is_new,
-    };
-    let faults = validate_hints(&snapshot, &slice, &policy, settings).into_iter();
-    let faults = faults.map(|fault| ((&fault).into(), sentence(&fault, object)));
-    let for_nodes = hinted_for_nodes(object).map(|sentence| ("NodeHints", sentence));
-    Ok(faults.chain(for_nodes).map(fault).collect())
+
+    let mut faults = Vec::new();
+    for fault in validate_hints(&snapshot, &slice, &policy, settings) {
+        faults.push(Fault {
+            reason: (&fault).into(),
+            sentence: sentence(&fault, object),
+            is_new,
+        });
+    }
+    if let Some(sentence) = hinted_for_nodes(object) {
+        faults.push(Fault {
+            reason: "NodeHints",
+            sentence,
+            is_new,
+        });
+    }
+    Ok(faults)
 }
 
 /// Reports node hints, because kube-proxy prefers them to zone hints.
