@@ -154,7 +154,7 @@ $(PAGE_MODULES): tests/page/package-lock.json
 
 test-cluster: prometheus-tools $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
-	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- --skip traffic:: $(TEST_THREADS)
+	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
 
 ci: ## Run all checks that a change must pass
 	@$(run_steps) $(CI_STEPS)
@@ -184,7 +184,7 @@ test-panic:
 
 test-traffic: traffic-tools $(CONTROLPLANE)
 	$(call step,real connections through kube-proxy)
-	@$(CLUSTER_ENV) cargo test --workspace --test cluster -- --include-ignored --skip long:: traffic::
+	@$(CLUSTER_ENV) cargo test --workspace --test cluster -- --ignored --skip long:: traffic::
 
 test-load-loop: $(CONTROLPLANE)
 	$(call step,the load loop for 240 windows)
