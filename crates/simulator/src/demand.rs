@@ -14,7 +14,7 @@ use self::day::{Day, MINUTES_PER_DAY, WARM_UP};
 pub use self::outcome::Outcome;
 use self::outcome::Tally;
 use self::population::ZONES;
-use self::service::{Played, Reading, WINDOW};
+use self::service::{Reading, SimulatedService, WINDOW};
 use self::steady::{Steady, Window};
 use super::ReplayConfig;
 use super::random::SplitMix64;
@@ -81,17 +81,22 @@ pub fn zone_cpu() -> [u32; ZONES.len()] {
 /// Plays `model.services` Services, rounded up to whole chains. The population depends only on the seed. Returns the
 /// outcomes with weights from capacity and from load.
 pub fn compare(scenario: Scenario, model: Model, config: &ReplayConfig) -> [Outcome; 2] {
+    // Each chain has its own seed, so both kinds of weights meet the same pods and the same demand.
     let mut random = SplitMix64(model.seed);
     let chains = model.services.div_ceil(scenario.chain_length());
     let seeds: Vec<u64> = (0..chains).map(|_| random.next()).collect();
-    let size = (WINDOWS_PER_CLUSTER / model.windows).min(CHAINS_PER_CLUSTER);
-    let [mut capacity, mut load] = [(); 2].map(|()| Tally::new(scenario, model));
-    for seeds in seeds.chunks(size) {
-        let [by_capacity, by_load] = [WeightsFrom::Capacity, WeightsFrom::Load].map(|it| {
-            let mut config = config.clone();
-            config.settings.weights_from = it;
-            play_cluster(scenario, model, seeds, &config)
-        });
+    let play = |seeds: &[u64], weights_from| {
+        let mut config = config.clone();
+        config.settings.weights_from = weights_from;
+        play_cluster(scenario, model, seeds, &config)
+    };
+
+    let mut capacity = Tally::new(scenario, model);
+    let mut load = Tally::new(scenario, model);
+    let chains_per_cluster = (WINDOWS_PER_CLUSTER / model.windows).min(CHAINS_PER_CLUSTER);
+    for seeds in seeds.chunks(chains_per_cluster) {
+        let by_capacity = play(seeds, WeightsFrom::Capacity);
+        let by_load = play(seeds, WeightsFrom::Load);
         for (by_capacity, by_load) in by_capacity.iter().zip(&by_load) {
             capacity.add(by_capacity, by_capacity);
             load.add(by_load, by_capacity);
@@ -106,23 +111,28 @@ fn play_cluster(
     model: Model,
     seeds: &[u64],
     config: &ReplayConfig,
-) -> Vec<Played> {
+) -> Vec<SimulatedService> {
     let mut chains: Vec<Chain> = seeds
         .iter()
-        .map(|it| Chain::new(scenario, model, *it, config))
+        .map(|seed| Chain::new(scenario, model, *seed, config))
         .collect();
-    let mut random = SplitMix64(model.seed ^ seeds[0]);
-    let count = usize::from(scenario == Scenario::Day) * NEW_LEADERS_PER_DAY * model.windows
-        / MINUTES_PER_DAY;
-    let new_leaders: Vec<usize> = (0..count)
-        .map(|_| random.between(WARM_UP, model.windows - 1))
-        .collect();
-    let (mut zones, mut now) = (ZoneWatch::default(), Timestamp::UNIX_EPOCH);
+
+    let mut new_leaders = Vec::new();
+    if scenario == Scenario::Day {
+        let mut random = SplitMix64(model.seed ^ seeds[0]);
+        for _ in 0..NEW_LEADERS_PER_DAY * model.windows / MINUTES_PER_DAY {
+            new_leaders.push(random.between(WARM_UP, model.windows - 1));
+        }
+    }
+
+    let mut zones = ZoneWatch::default();
+    let mut now = Timestamp::UNIX_EPOCH;
     for window in 0..model.windows {
         now += WINDOW;
         if new_leaders.contains(&window) {
+            // A new leader has only the stored weights. What the old one kept in memory is lost.
             zones = ZoneWatch::default();
-            for service in chains.iter_mut().flat_map(|it| &mut it.services) {
+            for service in chains.iter_mut().flat_map(|chain| &mut chain.services) {
                 service.tracker = Tracker::default();
             }
         }
@@ -134,10 +144,13 @@ fn play_cluster(
                 }
             }
         }
-        let services = chains.iter().flat_map(|it| &it.services);
-        zones.observe(services.map(|it| &it.tracker), now);
+        let services = chains.iter().flat_map(|chain| &chain.services);
+        zones.observe(services.map(|service| &service.tracker), now);
     }
-    chains.into_iter().flat_map(|it| it.services).collect()
+    chains
+        .into_iter()
+        .flat_map(|chain| chain.services)
+        .collect()
 }
 
 impl Scenario {
@@ -153,13 +166,15 @@ impl Scenario {
 
 /// The first Service gets the scenario's demand. Each other one is called by the pods of the one before.
 struct Chain {
-    services: Vec<Played>,
+    services: Vec<SimulatedService>,
     world: World,
     random: SplitMix64,
 }
 
+/// The source of a chain's pods, demand and CPU.
 enum World {
     Day(Day),
+    /// The Services of the chain, and what the first one faces.
     Steady(Vec<Steady>, Window),
 }
 
@@ -170,23 +185,21 @@ impl Chain {
             let day = Day::new(&mut random, model);
             (vec![day.pods(0)], World::Day(day))
         } else {
-            let all =
-                (0..scenario.chain_length()).map(|_| Steady::new(scenario, &mut random, model));
-            let all: Vec<Steady> = all.collect();
-            (
-                all.iter().map(Steady::pods).collect(),
-                World::Steady(all, Window::default()),
-            )
+            let mut all = Vec::new();
+            for _ in 0..scenario.chain_length() {
+                all.push(Steady::new(scenario, &mut random, model));
+            }
+            let pods = all.iter().map(Steady::pods).collect();
+            (pods, World::Steady(all, Window::default()))
         };
-        let lifetime = model
-            .connection_minutes
-            .unwrap_or(scenario.connection_minutes());
+        let default_lifetime = scenario.connection_minutes();
+        let lifetime = model.connection_minutes.unwrap_or(default_lifetime);
+        let mut services = Vec::new();
+        for (pods, link) in pods.iter().zip(0..) {
+            services.push(SimulatedService::new(seed ^ link, pods, lifetime, config));
+        }
         Self {
-            services: pods
-                .iter()
-                .zip(0..)
-                .map(|(pods, link)| Played::new(seed ^ link, pods, lifetime, config))
-                .collect(),
+            services,
             world,
             random,
         }
@@ -200,12 +213,13 @@ impl Chain {
             World::Steady(all, first) => {
                 first.advance(scenario, number, windows, random);
                 let mut window = *first;
-                let readings = all.iter().zip(&mut self.services).map(|(steady, service)| {
-                    let readings = steady.play(window, service, random);
+                let mut readings = Vec::new();
+                for (steady, service) in all.iter().zip(&mut self.services) {
+                    readings.push(steady.play(window, service, random));
+                    // The pods that receive the requests send them on to the next Service.
                     window.demand = service.truths[number].received;
-                    readings
-                });
-                readings.collect()
+                }
+                readings
             }
         }
     }

@@ -80,8 +80,9 @@ fn header(rng: &mut SplitMix64, seed: u64, regions: usize) -> Header {
     for region in 1..=regions {
         let (min, max) = if regions == 1 { (2, 4) } else { (1, 3) };
         let zones = rng.between(min, max);
-        let zones = names.by_ref().take(zones);
-        by_zone.extend(zones.map(|zone| (zone, format!("region-{region}"))));
+        for zone in names.by_ref().take(zones) {
+            by_zone.insert(zone, format!("region-{region}"));
+        }
     }
     Header {
         version: VERSION,
@@ -113,6 +114,7 @@ impl Generator {
         self.events.len() > self.shape.events
     }
 
+    /// Drops the event if the trace is full, so that a trace can end in the middle of a scenario.
     fn emit(&mut self, event: Event) {
         if !self.is_done() {
             self.topology
@@ -129,6 +131,8 @@ impl Generator {
                 nodes.push(self.new_node(zone.clone()));
             }
         }
+        // Scheduling a pod needs the nodes and the earlier pods. So they are applied to the topology one by one, which is then
+        // reset, because `emit` applies them again as one event.
         let with_nodes = Event::Start {
             nodes: nodes.clone(),
             pods: Vec::new(),
@@ -148,6 +152,7 @@ impl Generator {
     }
 
     fn scenario(&mut self) {
+        // The length of each range is the scenario's chance in percent.
         let drawn = self.rng.below(100);
         match self.shape.node_changes {
             NodeChanges::Few => match drawn {
@@ -187,10 +192,13 @@ impl Generator {
     }
 
     fn replace(&mut self, pod: String) {
-        let avoided = self.topology.pods()[&pod].node.clone();
-        // Usually schedule the replacement on another node.
-        let avoided = (self.rng.below(5) > 0).then_some(avoided);
-        let by = self.new_pod(avoided.as_deref());
+        let old_node = self.topology.pods()[&pod].node.clone();
+        // Four times in five, the replacement runs on another node.
+        let by = if self.rng.below(5) > 0 {
+            self.new_pod(Some(&old_node))
+        } else {
+            self.new_pod(None)
+        };
         self.emit(Event::PodReplaced { pod, by });
     }
 
@@ -232,18 +240,18 @@ impl Generator {
         let nodes = self.topology.ready_nodes();
         let spare = nodes.filter(|node| self.nodes_in(&node.zone) > 1);
         let spare: Vec<&str> = spare.map(|node| node.node.as_str()).collect();
-        (!spare.is_empty()).then(|| self.rng.choose(&spare).to_owned())
+        if spare.is_empty() {
+            return None;
+        }
+        Some(self.rng.choose(&spare).to_owned())
     }
 
     fn drain_node(&mut self) {
         let Some(node) = self.spare_node() else {
             return;
         };
-        let on_node = self
-            .topology
-            .pods()
-            .iter()
-            .filter(|(_, pod)| pod.node == node);
+        let pods = self.topology.pods().iter();
+        let on_node = pods.filter(|(_, pod)| pod.node == node);
         let on_node: Vec<String> = on_node.map(|(name, _)| name.clone()).collect();
         for pod in on_node {
             let by = self.new_pod(Some(&node));
@@ -274,7 +282,8 @@ impl Generator {
     fn restart_pod(&mut self) {
         let mut pods = self.pods();
         if !pods.is_empty() {
-            let pod = pods.swap_remove(self.rng.below(pods.len()));
+            let index = self.rng.below(pods.len());
+            let pod = pods.swap_remove(index);
             self.emit(Event::PodRemoved { pod });
             self.add_pods(1);
         }
@@ -298,6 +307,7 @@ impl Generator {
         let before = self.topology.pods().len();
         self.emit(Event::ZoneLost { zone: zone.clone() });
         self.add_pods(before - self.topology.pods().len());
+        // Up to two other scenarios happen while the zone is lost.
         for _ in 0..self.rng.below(3) {
             self.scenario();
         }
@@ -346,12 +356,18 @@ impl Generator {
             pods * 1_000_000 / self.topology.nodes()[name].milli_cpu
         };
         let mut nodes: Vec<&SimulatedNode> = self.topology.ready_nodes().collect();
+        // The avoided node is used if it is the only one.
         if nodes.iter().any(|node| Some(&*node.node) != avoided) {
             nodes.retain(|node| Some(&*node.node) != avoided);
         }
-        let drawn = [(); 2].map(|()| draw_by_cpu(&mut self.rng, &nodes));
-        let best = drawn.into_iter().min_by_key(|name| load(name));
-        best.expect("two are drawn").to_owned()
+        let first = draw_by_cpu(&mut self.rng, &nodes);
+        let second = draw_by_cpu(&mut self.rng, &nodes);
+        let best = if load(second) < load(first) {
+            second
+        } else {
+            first
+        };
+        best.to_owned()
     }
 
     /// The next free address in the node's subnet. As on a real node, allocation is sequential and wraps around.
@@ -361,10 +377,10 @@ impl Generator {
             .addresses
             .get_mut(node)
             .expect("every node has a network");
+        // Each node has a /24, and its pods' addresses begin at .2.
+        let first = Ipv4Addr::new(10, 64, 0, 2).to_bits() + *number * 256;
         loop {
-            let ip = Ipv4Addr::from_bits(
-                Ipv4Addr::new(10, 64, 0, 2).to_bits() + *number * 256 + *allocated % PER_NODE,
-            );
+            let ip = Ipv4Addr::from_bits(first + *allocated % PER_NODE);
             *allocated += 1;
             if self.topology.pods().values().all(|pod| pod.ip != ip) {
                 return ip;

@@ -83,6 +83,7 @@ pub fn replay(
 ) {
     let mut simulator = Simulator::new(trace, heuristic, config.clone());
     let mut before: Option<MeasuredState> = None;
+    // `measurements` may already hold earlier traces, but a point counts only the changes of this one.
     let changes_at_start = measurements.total.hint_changes;
     for event in &trace.events {
         let writes = simulator.apply(event).expect("traces are validated");

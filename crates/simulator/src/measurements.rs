@@ -31,7 +31,10 @@ impl Guarantee<'_> {
         regions: Option<&Regions>,
         endpoints: &[RoutedEndpoint],
     ) -> bool {
-        let weight = |(zone, cpu): (&&str, &u64)| self.weights.map_or(*cpu, |w| w.of(zone));
+        let weight = |(zone, cpu): (&&str, &u64)| match self.weights {
+            Some(weights) => weights.of(zone),
+            None => *cpu,
+        };
         let weights: Vec<u64> = cpu_by_zone.iter().map(weight).collect();
         evaluate(&weights, regions, endpoints).holds(self.heuristic, self.threshold)
     }
@@ -67,7 +70,10 @@ impl MeasuredState {
         if sent.iter().all(|callers| *callers == 0) {
             sent = zones.values().copied().collect();
         }
-        let labels: Vec<&str> = zones.keys().filter_map(|z| topology.region_of(z)).collect();
+        let labels: Vec<&str> = zones
+            .keys()
+            .filter_map(|zone| topology.region_of(zone))
+            .collect();
         let regions = regions(&labels);
         let regions = regions.as_ref();
         let index = |zone: &str| zones.keys().position(|name| *name == zone);
@@ -78,35 +84,50 @@ impl MeasuredState {
                 zone: index(&endpoint.zone),
                 region: regions.and_then(|all| all.index(topology.region_of(&endpoint.zone)?)),
                 hinted: !endpoint.hints.is_empty(),
-                hints: endpoint.hints.iter().filter_map(|z| index(z)).collect(),
+                hints: endpoint
+                    .hints
+                    .iter()
+                    .filter_map(|zone| index(zone))
+                    .collect(),
                 ..Default::default()
             });
             hints.insert(endpoint.pod.clone(), endpoint.hints.clone());
         }
-        let traffic = (!sent.is_empty()).then(|| Traffic::follow(&sent, regions, &routed));
-        let traffic = traffic.as_ref();
-        let is_hinted = !routed.is_empty() && follows_hints(routed.iter().map(|it| it.hinted));
-        Self {
-            is_hinted,
-            // If the load is even, rounding can make the overload slightly negative.
-            worst_overload: traffic.and_then(|t| t.worst_overload).map(|o| o.max(0.0)),
-            in_zone_share: traffic.and_then(|t| t.in_zone_share),
-            // If only one region is left, all traffic stays in it.
-            in_region_share: traffic
-                .filter(|_| !labels.is_empty() && !routed.is_empty())
-                .map(|t| t.in_region_share.unwrap_or(1.0)),
-            is_violation: is_hinted && !guarantee.holds(&zones, regions, &routed),
+        let is_hinted =
+            !routed.is_empty() && follows_hints(routed.iter().map(|endpoint| endpoint.hinted));
+        let mut state = Self {
             hints,
+            is_hinted,
+            worst_overload: None,
+            in_zone_share: None,
+            in_region_share: None,
+            is_violation: is_hinted && !guarantee.holds(&zones, regions, &routed),
+        };
+        if sent.is_empty() {
+            return state;
         }
+
+        let traffic = Traffic::follow(&sent, regions, &routed);
+        // If the load is even, rounding can make the overload slightly negative.
+        state.worst_overload = traffic.worst_overload.map(|overload| overload.max(0.0));
+        state.in_zone_share = traffic.in_zone_share;
+        if !labels.is_empty() && !routed.is_empty() {
+            // If only one region is left, all traffic stays in it.
+            state.in_region_share = Some(traffic.in_region_share.unwrap_or(1.0));
+        }
+        state
     }
 
     /// Returns `(changes, moves)` for the pods present in both states. A move is a change between two non-empty hints.
     fn changes_since(&self, before: &Self) -> (u64, u64) {
-        let (mut changes, mut moves) = (0, 0);
+        let mut changes = 0;
+        let mut moves = 0;
         for (pod, hints) in &self.hints {
-            if let Some(before) = before.hints.get(pod).filter(|before| *before != hints) {
+            if let Some(old_hints) = before.hints.get(pod)
+                && old_hints != hints
+            {
                 changes += 1;
-                moves += u64::from(!before.is_empty() && !hints.is_empty());
+                moves += u64::from(!old_hints.is_empty() && !hints.is_empty());
             }
         }
         (changes, moves)
@@ -117,8 +138,11 @@ impl MeasuredState {
 /// many nodes are NotReady.
 fn regions(labels: &[&str]) -> Option<Regions> {
     let names: BTreeSet<&str> = labels.iter().copied().collect();
+    if names.len() < 2 {
+        return None;
+    }
     let indices: BTreeMap<&str, u16> = names.iter().copied().zip(0..).collect();
-    (names.len() > 1).then(|| Regions {
+    Some(Regions {
         names: names.into_iter().map(Arc::from).collect(),
         by_zone: labels.iter().map(|label| indices[label]).collect(),
         mixed_zones: Vec::new(),
@@ -210,14 +234,17 @@ impl Measurements {
         self.controller_writes += writes.controller;
         self.drift_writes += writes.drift;
         if let Some(share) = after.in_zone_share {
-            self.mean_in_zone_share = self.in_zone.push(share);
+            self.in_zone.push(share);
+            self.mean_in_zone_share = self.in_zone.mean();
         }
         if let Some(share) = after.in_region_share {
-            self.mean_in_region_share = Some(self.in_region.push(share));
+            self.in_region.push(share);
+            self.mean_in_region_share = Some(self.in_region.mean());
         }
         if let Some(overload) = after.worst_overload {
             self.worst_overload = self.worst_overload.max(overload);
-            self.mean_overload = self.overload.push(overload);
+            self.overload.push(overload);
+            self.mean_overload = self.overload.mean();
         }
     }
 }
@@ -229,9 +256,12 @@ struct RunningMean {
 }
 
 impl RunningMean {
-    fn push(&mut self, value: f64) -> f64 {
+    fn push(&mut self, value: f64) {
         self.sum += value;
         self.values += 1.0;
+    }
+
+    fn mean(self) -> f64 {
         self.sum / self.values
     }
 }

@@ -19,6 +19,7 @@ impl SplitMix64 {
         usize::try_from(self.next() % bound as u64).expect("less than a usize")
     }
 
+    /// Both bounds are included.
     pub(super) fn between(&mut self, min: usize, max: usize) -> usize {
         min + self.below(max - min + 1)
     }
@@ -28,10 +29,13 @@ impl SplitMix64 {
     }
 
     pub(super) fn shuffle<T>(&mut self, items: &mut [T]) {
-        (1..items.len()).for_each(|last| items.swap(last, self.below(last + 1)));
+        for last in 1..items.len() {
+            let other = self.below(last + 1);
+            items.swap(last, other);
+        }
     }
 
-    /// Uniform in (0, 1).
+    /// Uniform in (0, 1). It is never 0, so its logarithm is finite.
     pub(super) fn fraction(&mut self) -> f64 {
         const STEPS: u64 = 1 << 32;
         ratio(self.next() % STEPS + 1, STEPS + 1)
@@ -40,6 +44,7 @@ impl SplitMix64 {
     /// A factor with the median 1, whose logarithm is normal with the standard deviation `spread` (Box-Muller).
     pub(super) fn factor(&mut self, spread: f64) -> f64 {
         let radius = (-2.0 * self.fraction().ln()).sqrt();
-        (spread * radius * (TAU * self.fraction()).cos()).exp()
+        let angle = TAU * self.fraction();
+        (spread * radius * angle.cos()).exp()
     }
 }

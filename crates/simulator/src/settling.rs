@@ -45,7 +45,9 @@ impl CallerScenario {
             ip: (0x0a00_0000 + self.pods_created).into(),
             caller,
         };
-        self.callers.extend(caller.then(|| pod.clone()));
+        if caller {
+            self.callers.push(pod.clone());
+        }
         pod
     }
 
@@ -83,7 +85,8 @@ impl CallerScenario {
     /// For each zone, replaces the oldest caller in a single event.
     fn replace(mut self, zones: &str) -> Self {
         for zone in zones.chars() {
-            let (pod, by) = (self.callers.remove(0).pod, self.pod(zone, true));
+            let pod = self.callers.remove(0).pod;
+            let by = self.pod(zone, true);
             self.events.push(Event::PodReplaced { pod, by });
         }
         self
@@ -108,7 +111,8 @@ impl CallerScenario {
         let trace = Trace { header, events };
         for heuristic in [Heuristic::Auto, Heuristic::Overlap] {
             for config in [100, 5].map(ReplayConfig::with_slice_size) {
-                let (mut measured, mut totals) = (Measurements::default(), vec![0]);
+                let mut measured = Measurements::default();
+                let mut totals = vec![0];
                 replay(&trace, heuristic, &config, &mut measured, |point| {
                     totals.push(point.hint_changes);
                 });

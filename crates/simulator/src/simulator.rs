@@ -63,6 +63,7 @@ impl Simulator {
     pub(crate) fn new(trace: &Trace, heuristic: Heuristic, config: ReplayConfig) -> Self {
         let now = Timestamp::UNIX_EPOCH;
         let mut writer = Writer::new(config.store.clone());
+        // Empty lists mark the cache as synced.
         for resource in Resource::ALL {
             writer.begin(resource);
             writer.finish(resource, now);
@@ -129,11 +130,13 @@ impl Simulator {
             .expect("no trace is that long");
         // Store the weights that settled since the previous event, as the real leader would.
         let mut drift = self.settle(&mut on_write);
+        // Kubernetes reacts to the event.
         self.topology.apply(event)?;
         self.sync_nodes(event);
         let callers = slices::to_wire(CALLER, CALLER, &self.endpoints_of(CALLER), None);
         self.writer.apply_slice(&callers);
         let controller = self.reconcile(&mut on_write);
+        // zonewise's controller reacts to Kubernetes.
         drift += self.settle(&mut on_write);
         let is_unsettled = self.repair_drift(&mut drift, &mut on_write).is_err();
         Ok(WriteCounts {
@@ -160,26 +163,22 @@ impl Simulator {
     fn reconcile(&mut self, on_write: &mut impl FnMut(&Self, WriteKind)) -> u64 {
         let desired = self.endpoints_of(SERVICE);
         let changes = slices::reconcile(&self.slices, desired, self.config.slice_size);
-        let mut writes = 0;
-        let created = changes.create.into_iter().map(|e| (None, e));
-        let updated = changes.update.into_iter().map(|(name, e)| (Some(name), e));
-        for (name, endpoints) in created.chain(updated) {
-            let name = name.unwrap_or_else(|| {
-                self.slices_created += 1;
-                format!("{SERVICE}-{:04}", self.slices_created)
-            });
-            let endpoints = self.admit(&name, endpoints);
-            self.store(name, endpoints);
-            on_write(self, WriteKind::Admitted);
-            writes += 1;
+        let writes = changes.create.len() + changes.update.len() + changes.delete.len();
+
+        for endpoints in changes.create {
+            self.slices_created += 1;
+            let name = format!("{SERVICE}-{:04}", self.slices_created);
+            self.write_slice(name, endpoints, on_write);
+        }
+        for (name, endpoints) in changes.update {
+            self.write_slice(name, endpoints, on_write);
         }
         for name in changes.delete {
             self.slices.remove(&name);
             self.writer.remove_slice(&format!("{NAMESPACE}/{name}"));
             on_write(self, WriteKind::Deleted);
-            writes += 1;
         }
-        writes
+        writes as u64
     }
 
     fn endpoints_of(&self, service: &str) -> Vec<SliceEndpoint> {
@@ -199,13 +198,15 @@ impl Simulator {
     fn settle(&mut self, on_write: &mut impl FnMut(&Self, WriteKind)) -> u64 {
         if self.slices.is_empty() {
             // Weights are stored on the slices, so deleting the last slice deletes them too.
-            (self.settling, self.weights) = Default::default();
+            self.settling = Settling::default();
+            self.weights = None;
             return 0;
         }
         let Some(callers) = self.params().callers else {
             return 0;
         };
-        let (settings, period) = (&self.config.settings, self.config.callers_settle);
+        let settings = &self.config.settings;
+        let period = self.config.callers_settle;
         let counts = CallerCounts::take(&self.snapshot(), &self.service, &callers, settings);
         let Some(weights) = self.settling.observe(&counts, period, self.now) else {
             return 0;
@@ -243,9 +244,7 @@ impl Simulator {
     ) -> u64 {
         self.weights = Some(weights);
         for (name, endpoints) in self.slices.clone() {
-            let endpoints = self.admit(&name, endpoints);
-            self.store(name, endpoints);
-            on_write(self, WriteKind::Admitted);
+            self.write_slice(name, endpoints, on_write);
         }
         self.slices.len() as u64
     }
@@ -262,9 +261,8 @@ impl Simulator {
                 let Some(name) = self.next_drifted() else {
                     return Ok(());
                 };
-                let endpoints = self.admit(&name, self.slices[&name].clone());
-                self.store(name, endpoints);
-                on_write(self, WriteKind::Admitted);
+                let endpoints = self.slices[&name].clone();
+                self.write_slice(name, endpoints, on_write);
                 *writes += 1;
                 rounds.note_change();
             }
@@ -274,35 +272,49 @@ impl Simulator {
 
     /// The slice that the leader would resubmit next.
     fn next_drifted(&self) -> Option<String> {
-        let (snapshot, settings) = (self.snapshot(), &self.config.settings);
+        let snapshot = self.snapshot();
+        let settings = &self.config.settings;
         let slices = snapshot.service()?.slices.iter().map(|slice| &**slice);
         let decided = slices.zip(decide_all(&snapshot, Some(&self.service), settings));
-        let mut drifted: Vec<_> = decided.filter(|(slice, it)| it.differs(slice)).collect();
+        let mut drifted: Vec<_> = decided
+            .filter(|(slice, decision)| decision.differs(slice))
+            .collect();
         sort_writes(&snapshot, &self.service, &mut drifted, settings);
         drifted.first().map(|(slice, _)| slice.name.to_string())
     }
 
-    fn decide(&self, name: &str, sent: &[SliceEndpoint]) -> (SliceRecord, Decision) {
+    /// Sends a slice through the webhook, and stores the result.
+    fn write_slice(
+        &mut self,
+        name: String,
+        sent: Vec<SliceEndpoint>,
+        on_write: &mut impl FnMut(&Self, WriteKind),
+    ) {
+        let decision = self.decide(&name, &sent);
+        let admitted = self.with_hints(&name, sent, &decision);
+
+        let slice = slices::to_wire(SERVICE, &name, &admitted, self.weights.as_ref());
+        self.writer.apply_slice(&slice);
+        self.slices.insert(name, admitted);
+        on_write(self, WriteKind::Admitted);
+    }
+
+    /// The webhook's decision for a write of the slice `name`.
+    fn decide(&self, name: &str, sent: &[SliceEndpoint]) -> Decision {
         let object = slices::to_wire(SERVICE, name, sent, self.weights.as_ref());
         let stored = self.slices.get(name);
         let old = stored.map(|endpoints| slices::to_wire(SERVICE, name, endpoints, None));
         let record = SliceRecord::read(&object);
-        let decision = decide(
+        decide(
             &self.snapshot().with_weights(StoredWeights::read(&object)),
             Some(&self.service),
             &record,
             &StoredHints::of(&object, old.as_ref()),
             &self.config.settings,
-        );
-        (record, decision)
+        )
     }
 
     /// The `sent` endpoints with their hints after admission.
-    fn admit(&self, name: &str, sent: Vec<SliceEndpoint>) -> Vec<SliceEndpoint> {
-        let (_, decision) = self.decide(name, &sent);
-        self.with_hints(name, sent, &decision)
-    }
-
     fn with_hints(
         &self,
         name: &str,
@@ -316,21 +328,17 @@ impl Simulator {
             EndpointHints::Empty => Vec::new(),
             EndpointHints::Zones(hint) => hint.zones().iter().map(name).collect(),
             EndpointHints::Sent(index) => sent[index].hints.clone(),
-            EndpointHints::Stored(index) => {
-                stored.map_or_else(Vec::new, |stored| stored[index].hints.clone())
-            }
+            EndpointHints::Stored(index) => match stored {
+                Some(stored) => stored[index].hints.clone(),
+                None => Vec::new(),
+            },
         };
+        // An endpoint may get the hints of another sent endpoint, so all are read before any is replaced.
         let hints: Vec<_> = (0..sent.len()).map(hints).collect();
         for (endpoint, hints) in sent.iter_mut().zip(hints) {
             endpoint.hints = hints;
         }
         sent
-    }
-
-    fn store(&mut self, name: String, endpoints: Vec<SliceEndpoint>) {
-        let slice = slices::to_wire(SERVICE, &name, &endpoints, self.weights.as_ref());
-        self.writer.apply_slice(&slice);
-        self.slices.insert(name, endpoints);
     }
 }
 

@@ -71,21 +71,21 @@ pub(crate) fn to_wire(
     weights: Option<&StoredWeights>,
 ) -> wire::EndpointSlice<Box<str>> {
     let pairs = |json| Loose::Value(serde_json::from_value(json).expect("it is an object"));
+    let annotations = match weights {
+        Some(weights) => pairs(json!({WEIGHTS: weights.as_str()})),
+        None => Loose::Absent,
+    };
+    let endpoints = endpoints.iter().map(SliceEndpoint::to_wire);
     wire::EndpointSlice {
         metadata: Loose::Value(wire::Metadata {
             name: text(name),
             namespace: text(NAMESPACE),
             labels: pairs(json!({SERVICE_NAME_LABEL: service})),
-            annotations: weights.map_or(Loose::Absent, |w| pairs(json!({WEIGHTS: w.as_str()}))),
+            annotations,
             ..Default::default()
         }),
         address_type: text("IPv4"),
-        endpoints: Loose::Value(
-            endpoints
-                .iter()
-                .map(|e| Loose::Value(e.to_wire()))
-                .collect(),
-        ),
+        endpoints: Loose::Value(endpoints.map(Loose::Value).collect()),
         ports: Loose::Value(vec![Loose::Value(wire::Port {
             name: text("http"),
             port: Loose::Value(8080),
@@ -112,13 +112,20 @@ pub(crate) fn reconcile(
     desired: Vec<SliceEndpoint>,
     max: usize,
 ) -> SliceChanges {
-    let mut desired: BTreeMap<String, SliceEndpoint> =
-        desired.into_iter().map(|e| (e.pod.clone(), e)).collect();
+    let mut desired: BTreeMap<String, SliceEndpoint> = desired
+        .into_iter()
+        .map(|endpoint| (endpoint.pod.clone(), endpoint))
+        .collect();
     let mut changes = SliceChanges::default();
+    // 1. Remove the endpoints that are gone. Those that remain in `desired` are in no slice yet.
     let mut unchanged = BTreeSet::new();
     for (name, endpoints) in stored {
-        let kept = endpoints.iter().filter_map(|e| desired.remove(&e.pod));
-        let kept: Vec<SliceEndpoint> = kept.collect();
+        let mut kept = Vec::new();
+        for endpoint in endpoints {
+            if let Some(wanted) = desired.remove(&endpoint.pod) {
+                kept.push(wanted);
+            }
+        }
         if kept.len() == endpoints.len() {
             unchanged.insert(name.as_str());
         } else if kept.is_empty() {
@@ -127,8 +134,11 @@ pub(crate) fn reconcile(
             changes.update.insert(name.clone(), kept);
         }
     }
+    // 2. Fill the slices that are written anyway.
     let mut new: Vec<SliceEndpoint> = desired.into_values().collect();
     fill_changed(&mut changes.update, &mut new, max);
+
+    // 3. Put the rest into an unchanged slice that takes all of them, or else into new slices.
     while !new.is_empty() {
         if let Some(name) = best_fit(stored, &unchanged, new.len(), max) {
             unchanged.remove(name);
@@ -149,13 +159,9 @@ fn fill_changed(changed: &mut SliceMap, new: &mut Vec<SliceEndpoint>, max: usize
     let mut fullest: Vec<&mut Vec<SliceEndpoint>> = changed.values_mut().collect();
     fullest.sort_by_key(|endpoints| std::cmp::Reverse(endpoints.len()));
     for endpoints in fullest {
-        fill(endpoints, new, max);
+        let free = max.saturating_sub(endpoints.len()).min(new.len());
+        endpoints.extend(new.drain(..free));
     }
-}
-
-fn fill(endpoints: &mut Vec<SliceEndpoint>, new: &mut Vec<SliceEndpoint>, max: usize) {
-    let free = max.saturating_sub(endpoints.len()).min(new.len());
-    endpoints.extend(new.drain(..free));
 }
 
 /// The fullest unchanged slice that can take all `new` endpoints.
@@ -165,10 +171,16 @@ fn best_fit<'a>(
     new: usize,
     max: usize,
 ) -> Option<&'a str> {
-    let free = |name: &&str| max.checked_sub(stored[*name].len() + new);
-    let fits = unchanged.iter().filter(|_| new < max);
-    let fits = fits.filter_map(|name| Some((free(name)?, *name)));
-    fits.min().map(|(_, name)| name)
+    if new >= max {
+        return None;
+    }
+    let size = |name: &&str| stored[*name].len();
+    let fitting = unchanged
+        .iter()
+        .copied()
+        .filter(|name| size(name) + new <= max);
+    // On a tie, this takes the first name.
+    fitting.min_by_key(|name| max - size(name))
 }
 
 fn unhinted(endpoints: &[SliceEndpoint]) -> Vec<SliceEndpoint> {

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+// The layout, in pixels: the width, the margins, the height of a panel, and the gap between two panels.
 const WIDTH: f64 = 960.0;
 const LEFT: f64 = 90.0;
 const RIGHT: f64 = 30.0;
@@ -79,25 +80,29 @@ impl<P> Chart<'_, P> {
         let mut svg = svg_header(self, bottom + BOTTOM);
         text(&mut svg, LEFT, 30.0, "start", "title", self.title);
         legend(&mut svg, self.lines);
-        let points = self.lines.iter().map(|line| line.points.len()).max();
+        let longest = self.lines.iter().map(|line| line.points.len()).max();
+        // The time axis is never empty, because `Frame::x` divides by its length.
+        let end = self.interval * f64_of(longest.unwrap_or(0).max(1));
         for (number, panel) in self.panels.iter().enumerate() {
             let top = TOP + f64_of(number) * (PANEL + GAP);
             let values = self.lines.iter().flat_map(|line| line.points);
             let max = values
                 .filter_map(panel.value)
                 .fold(panel.min_range, f64::max);
+            let step = nice_step(max);
             let frame = Frame {
                 top,
                 interval: self.interval,
-                end: self.interval * f64_of(points.unwrap_or(0).max(1)),
-                step: nice_step(max),
-                max: (max / nice_step(max)).ceil() * nice_step(max),
+                end,
+                step,
+                max: (max / step).ceil() * step,
             };
             text(&mut svg, LEFT, top - 10.0, "start", "panel", panel.title);
             frame.axes(&mut svg, panel.unit);
             frame.marks(&mut svg, self.marks, number == 0);
             if number + 1 == self.panels.len() {
-                let (x, y) = (f64::midpoint(LEFT, WIDTH - RIGHT), bottom + 40.0);
+                let x = f64::midpoint(LEFT, WIDTH - RIGHT);
+                let y = bottom + 40.0;
                 let label = format!("{} since the start", self.time_unit);
                 text(&mut svg, x, y, "middle", "unit", &label);
             }
@@ -145,6 +150,7 @@ fn legend<P>(svg: &mut String, lines: &[ChartLine<'_, P>]) {
             r#"<line x1="{x}" y1="48" x2="{end}" y2="48" class="line" stroke="{colour}" stroke-dasharray="{dashes}"/>"#
         );
         text(svg, end + 8.0, 52.0, "start", "name", name);
+        // The width of the name is an estimate: 9 pixels for each character.
         x = end + 30.0 + 9.0 * f64_of(name.chars().count());
     }
 }
@@ -168,7 +174,8 @@ impl Frame {
     }
 
     fn axes(&self, svg: &mut String, unit: &str) {
-        let (right, bottom) = (WIDTH - RIGHT, self.top + PANEL);
+        let right = WIDTH - RIGHT;
+        let bottom = self.top + PANEL;
         for value in ticks(self.max, self.step) {
             let y = self.y(value);
             let _ = writeln!(
@@ -184,14 +191,16 @@ impl Frame {
             top = self.top
         );
         for time in ticks(self.end, nice_step(self.end)) {
-            let (x, y) = (self.x(time), bottom + 18.0);
+            let x = self.x(time);
+            let y = bottom + 18.0;
             text(svg, x, y, "middle", "tick", &time.to_string());
         }
     }
 
     fn marks(&self, svg: &mut String, marks: &[Mark<'_>], with_labels: bool) {
         for Mark { time, label } in marks {
-            let (x, top) = (self.x(*time), self.top);
+            let x = self.x(*time);
+            let top = self.top;
             let _ = writeln!(svg, r#"<path d="M{x:.1} {top}v{PANEL}" class="axis"/>"#);
             if with_labels {
                 text(svg, x + 4.0, top + PANEL - 8.0, "start", "mark", label);
@@ -215,7 +224,9 @@ impl Frame {
                 continue;
             };
             let command = if pen_is_up { 'M' } else { 'L' };
-            let (x, y) = (self.x(self.interval * f64_of(number + 1)), self.y(value));
+            // A point shows the state at the end of its interval.
+            let x = self.x(self.interval * f64_of(number + 1));
+            let y = self.y(value);
             let _ = write!(path, "{command}{x:.1} {y:.1}");
             pen_is_up = false;
         }

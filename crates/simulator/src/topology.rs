@@ -23,8 +23,10 @@ pub(crate) fn invalid<T>(
     field: impl Into<String>,
     problem: impl Into<String>,
 ) -> Result<T, FieldError> {
-    let (field, problem) = (field.into(), problem.into());
-    Err(FieldError { field, problem })
+    Err(FieldError {
+        field: field.into(),
+        problem: problem.into(),
+    })
 }
 
 /// Nodes and pods, by name.
@@ -91,8 +93,13 @@ impl Topology {
     pub(crate) fn apply(&mut self, event: &Event) -> Result<(), FieldError> {
         match event {
             Event::Start { nodes, pods } => {
-                nodes.iter().try_for_each(|node| self.add_node(node))?;
-                pods.iter().try_for_each(|pod| self.add_pod(pod))
+                for node in nodes {
+                    self.add_node(node)?;
+                }
+                for pod in pods {
+                    self.add_pod(pod)?;
+                }
+                Ok(())
             }
             Event::PodAdded(pod) => self.add_pod(pod),
             Event::PodRemoved { pod } => self.remove_pod(pod),
@@ -110,15 +117,12 @@ impl Topology {
     }
 
     fn add_pod(&mut self, pod: &Pod) -> Result<(), FieldError> {
-        match self.nodes.get(&pod.node) {
-            None => return invalid("node", format!("there is no node {} now", pod.node)),
-            Some(node) if !self.is_ready(node) => {
-                return invalid(
-                    "node",
-                    format!("{} is not ready: its zone is lost", pod.node),
-                );
-            }
-            Some(_) => {}
+        let Some(node) = self.nodes.get(&pod.node) else {
+            return invalid("node", format!("there is no node {} now", pod.node));
+        };
+        if !self.is_ready(node) {
+            let problem = format!("{} is not ready: its zone is lost", pod.node);
+            return invalid("node", problem);
         }
         if let Some((other, _)) = self.pods.iter().find(|(_, other)| other.ip == pod.ip) {
             return invalid("ip", format!("{} is already used by {other}", pod.ip));
@@ -162,19 +166,18 @@ impl Topology {
 
     fn resize_node(&mut self, node: &str, milli_cpu: u64) -> Result<(), FieldError> {
         check_cpu(milli_cpu)?;
-        match self.nodes.get_mut(node) {
-            Some(state) => {
-                state.milli_cpu = milli_cpu;
-                Ok(())
-            }
-            None => invalid("node", format!("there is no node {node} now")),
-        }
+        let Some(state) = self.nodes.get_mut(node) else {
+            return invalid("node", format!("there is no node {node} now"));
+        };
+        state.milli_cpu = milli_cpu;
+        Ok(())
     }
 
     fn lose_zone(&mut self, zone: &str) -> Result<(), FieldError> {
-        if !self.zones.contains(zone) || !self.lost_zones.insert(zone.to_owned()) {
+        if !self.zones.contains(zone) || self.lost_zones.contains(zone) {
             return invalid("zone", format!("there is no zone {zone} now"));
         }
+        self.lost_zones.insert(zone.to_owned());
         let nodes = &self.nodes;
         self.pods.retain(|_, pod| nodes[&pod.node].zone != zone);
         Ok(())

@@ -60,7 +60,10 @@ pub fn read(file: &str, mut lines: impl BufRead) -> Result<Vec<Trace>, TraceErro
             // A file may end its lines with a carriage return alone.
             let parts = line.trim_end_matches(['\r', '\n']).split('\r');
             for (index, part) in parts.enumerate() {
-                number += usize::from(index > 0);
+                if index > 0 {
+                    number += 1;
+                }
+                // Any line may begin with a byte order mark, because files can be concatenated.
                 reader.read_line(part.trim_start_matches('\u{feff}'))?;
             }
         }
@@ -117,7 +120,8 @@ impl TraceReader {
                 return invalid("", format!("{problem}; write each event on one line"));
             }
             Err(error) => {
-                let (problem, column) = (json_problem(&error), error.column());
+                let problem = json_problem(&error);
+                let column = error.column();
                 return invalid("", format!("{problem}, at column {column}"));
             }
         };
@@ -159,7 +163,9 @@ impl TraceReader {
         let Some(trace) = self.traces.last_mut() else {
             return invalid("", "a trace begins with a line {\"header\":…}");
         };
-        if trace.events.is_empty() != matches!(event, Event::Start { .. }) {
+        let is_first = trace.events.is_empty();
+        let is_start = matches!(event, Event::Start { .. });
+        if is_first != is_start {
             let problem = "must occur exactly once, directly after the header";
             return invalid("start", problem);
         }
@@ -192,6 +198,7 @@ impl TraceReader {
 fn parse<T: DeserializeOwned>(parent: &str, value: &serde_json::Value) -> Result<T, FieldError> {
     serde_path_to_error::deserialize(value).map_err(|error| {
         let path = error.path().to_string();
+        // `serde_path_to_error` writes the empty path as a dot.
         let field = match (parent, path.as_str()) {
             (parent, ".") => parent.to_owned(),
             ("", path) => path.to_owned(),

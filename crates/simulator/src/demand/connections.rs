@@ -29,10 +29,16 @@ impl Connections {
     /// From the start of `minute` on, new connections follow `split`.
     pub(super) fn route(&mut self, minute: usize, split: Split) {
         let now = float(minute);
+        // Forget the splits that no open connection follows.
         let oldest_opened = now - self.lifetime;
-        if let Some(last) = self.splits.iter().position(|it| it.0 <= oldest_opened) {
+        if let Some(last) = self
+            .splits
+            .iter()
+            .position(|(since, _)| *since <= oldest_opened)
+        {
             self.splits.truncate(last + 1);
         }
+        // The connections that are open at the start follow the first split too.
         let since = if self.splits.is_empty() {
             f64::NEG_INFINITY
         } else {
@@ -57,6 +63,7 @@ impl Connections {
         let mut reopened = Demand::default();
         let mut until = time;
         for (since, split) in &self.splits {
+            // The connections that were opened from `from` to `until` follow this split.
             let from = since.max(time - self.lifetime);
             let share = (until - from) / self.lifetime;
             until = from;

@@ -10,22 +10,23 @@ use std::rc::Rc;
 
 use self::workload::{DayPod, Moves};
 use super::population::{self, Demand, ZONES};
-use super::service::{PlacedPod, Played, Reading};
+use super::service::{PlacedPod, Reading, SimulatedService};
 use super::{Model, float};
 use crate::random::SplitMix64;
 
 pub(super) const MINUTES_PER_DAY: usize = 1440;
 
-/// The figures leave out the first hour, which shows only how fast the starting weights are left.
+/// In minutes. The figures leave out the first hour, because it mostly shows the starting weights.
 pub(super) const WARM_UP: usize = 60;
 
-/// The shares of the Services whose callers move twice a day, that have a dead zone for one to three hours, and that
-/// have a pod with twice the CPU.
+/// The share of the Services whose callers move twice a day.
 const MOVING: f64 = 0.3;
+/// The share of the Services that have a dead zone for one to three hours.
 const OUTAGES: f64 = 0.2;
+/// The share of the Services that have a pod with twice the CPU.
 const HOT: f64 = 0.05;
 
-/// A new pod burns one more unit of CPU, which decays with this many minutes.
+/// A new pod burns one more unit of CPU, which decays exponentially with this time constant in minutes.
 const WARMING: f64 = 1.5;
 
 /// The idle shares of the Services begin at that of the model, and span this much.
@@ -37,8 +38,30 @@ struct Outage {
     zone: usize,
 }
 
+impl Outage {
+    /// If the zone's clients leave too, it moves their `demand` to the other zones.
+    fn draw(random: &mut SplitMix64, demand: &mut [Demand]) -> Self {
+        // It begins after the warm-up and, if the day is long enough, at least five hours before its end.
+        let possible_starts = demand.len().saturating_sub(WARM_UP + 300).max(1);
+        let start = WARM_UP + random.below(possible_starts);
+        let zone = random.below(ZONES.len());
+        let minutes = random.between(60, 180);
+        if random.fraction() < 0.5 {
+            for demand in demand.iter_mut().skip(start).take(minutes) {
+                *demand = population::without(*demand, zone);
+            }
+        }
+        Self {
+            minutes: start..start + minutes,
+            zone,
+        }
+    }
+}
+
 pub(super) struct Day {
+    /// For each minute. Minutes without a change share their list.
     pods: Vec<Rc<[DayPod]>>,
+    /// For each minute.
     demand: Vec<Demand>,
     outage: Option<Outage>,
     model: Model,
@@ -51,31 +74,22 @@ impl Day {
     pub(super) fn new(random: &mut SplitMix64, model: Model) -> Self {
         let size = float(population::size(random));
         let mut demand = demand(random, size, model.windows);
-        let load: Vec<f64> = demand
-            .iter()
-            .map(|it| it.iter().sum::<f64>() / size)
-            .collect();
+        let relative_load = |sent: &Demand| sent.iter().sum::<f64>() / size;
+        let load: Vec<f64> = demand.iter().map(relative_load).collect();
         let pods = workload::history(random, size, &load, &Moves::default());
-        let outage = (random.fraction() < OUTAGES).then(|| {
-            let start = WARM_UP + random.below(model.windows.saturating_sub(WARM_UP + 300).max(1));
-            let (zone, minutes) = (random.below(ZONES.len()), random.between(60, 180));
-            if random.fraction() < 0.5 {
-                for demand in demand.iter_mut().skip(start).take(minutes) {
-                    *demand = population::without(*demand, zone);
-                }
-            }
-            Outage {
-                minutes: start..start + minutes,
-                zone,
-            }
-        });
+
+        let mut outage = None;
+        if random.fraction() < OUTAGES {
+            outage = Some(Outage::draw(random, &mut demand));
+        }
         let idle = (model.idle + IDLE_SPAN * random.fraction()).min(1.0);
+        let is_hot = random.fraction() < HOT;
         Self {
             pods,
             demand,
             outage,
             model: Model { idle, ..model },
-            is_hot: random.fraction() < HOT,
+            is_hot,
             biases: BTreeMap::new(),
         }
     }
@@ -83,9 +97,9 @@ impl Day {
     pub(super) fn pods(&self, minute: usize) -> Vec<PlacedPod> {
         self.pods[minute]
             .iter()
-            .map(|it| PlacedPod {
-                number: it.number,
-                zone: it.zone,
+            .map(|pod| PlacedPod {
+                number: pod.number,
+                zone: pod.zone,
             })
             .collect()
     }
@@ -94,65 +108,60 @@ impl Day {
     pub(super) fn play(
         &mut self,
         minute: usize,
-        service: &mut Played,
+        service: &mut SimulatedService,
         random: &mut SplitMix64,
     ) -> Vec<Reading> {
         if minute > 0 && !Rc::ptr_eq(&self.pods[minute - 1], &self.pods[minute]) {
             service.set_pods(&self.pods(minute));
         }
-        let (pods, demand) = (&self.pods[minute], self.demand[minute]);
-        let dead = self
-            .outage
-            .as_ref()
-            .filter(|it| it.minutes.contains(&minute))
-            .map(|it| it.zone);
+        let demand = self.demand[minute];
+        let dead = match &self.outage {
+            Some(outage) if outage.minutes.contains(&minute) => Some(outage.zone),
+            _ => None,
+        };
         let split = service.route(population::shares(demand), dead);
         self.biases.retain(|number, _| split.contains_key(number));
-        let Model {
-            idle, bias, noise, ..
-        } = self.model;
-        let readings = pods.iter().enumerate().map(|(index, pod)| {
+        let idle = self.model.idle;
+        let mut readings = Vec::new();
+        for (index, pod) in self.pods[minute].iter().enumerate() {
             let known = self.biases.entry(pod.number);
-            let bias = known.or_insert_with(|| random.factor(bias));
-            let mut work = 0.0;
-            if dead != Some(pod.zone) {
-                let parts = split[&pod.number].iter().zip(demand);
-                work = parts.map(|(part, sent)| part * sent).sum();
+            let bias = *known.or_insert_with(|| random.factor(self.model.bias));
+            let noise = random.factor(self.model.noise);
+            let work = if dead == Some(pod.zone) {
+                0.0
+            } else {
+                population::received(split[&pod.number], demand)
+            };
+            let warming = match pod.born {
+                Some(born) => (-float(minute - born) / WARMING).exp(),
+                None => 0.0,
+            };
+            let mut cpu = (idle + (1.0 - idle) * work) * bias * noise + warming;
+            if self.is_hot && index == 0 {
+                cpu *= 2.0;
             }
-            let warming = pod
-                .born
-                .map_or(0.0, |born| (-float(minute - born) / WARMING).exp());
-            let cpu = (idle + (1.0 - idle) * work) * *bias * random.factor(noise) + warming;
-            Reading {
+            readings.push(Reading {
                 pod: pod.number,
-                cpu: if self.is_hot && index == 0 {
-                    2.0 * cpu
-                } else {
-                    cpu
-                },
+                cpu,
                 template: pod.template,
-            }
-        });
-        readings.collect()
+            });
+        }
+        readings
     }
 }
 
 /// The traffic of one to three callers, each a workload of its own. On average, it keeps `size` pods busy.
 fn demand(random: &mut SplitMix64, size: f64, minutes: usize) -> Vec<Demand> {
-    let (phase, moves) = (random.fraction(), moves(random, minutes));
-    let (mut demand, mut usual) = (vec![Demand::default(); minutes], 0.0);
+    // All callers share the phase of the daily wave, and move at the same times.
+    let phase = random.fraction();
+    let moves = moves(random, minutes);
+
+    let mut demand = vec![Demand::default(); minutes];
+    let mut usual = 0.0;
     for _ in 0..random.choose(&[1, 1, 2, 3]) {
-        let (callers, rate) = (
-            float(population::size(random)),
-            random.choose(&[1.0, 1.0, 2.0, 5.0]),
-        );
-        // A daily wave of 50 %, times a wander of 20 % with a memory of 20 minutes.
-        let mut wander = random.factor(0.2);
-        let load = (0..minutes).map(|minute| {
-            wander = wander.powf((-0.05_f64).exp()) * random.factor(0.2 * 0.1_f64.sqrt());
-            wander * (1.0 + 0.5 * (TAU * (float(minute) / float(MINUTES_PER_DAY) + phase)).sin())
-        });
-        let load: Vec<f64> = load.collect();
+        let callers = float(population::size(random));
+        let rate = random.choose(&[1.0, 1.0, 2.0, 5.0]);
+        let load = caller_load(random, phase, minutes);
         let history = workload::history(random, callers, &load, &moves);
         for ((demand, pods), load) in demand.iter_mut().zip(history).zip(load) {
             for pod in &*pods {
@@ -161,22 +170,39 @@ fn demand(random: &mut SplitMix64, size: f64, minutes: usize) -> Vec<Demand> {
         }
         usual += callers * rate;
     }
-    demand
-        .into_iter()
-        .map(|it| it.map(|sent| sent * size / usual))
-        .collect()
+    let scaled = |zones: Demand| zones.map(|sent| sent * size / usual);
+    demand.into_iter().map(scaled).collect()
+}
+
+/// A caller's factor on its usual traffic in each minute: a daily wave of 50 %, times a random drift of 20 % with a memory
+/// of 20 minutes.
+fn caller_load(random: &mut SplitMix64, phase: f64, minutes: usize) -> Vec<f64> {
+    // Each minute, the drift's logarithm shrinks by e^(-1/20) and takes a random step. A step of 0.2 × √(2/20) keeps its
+    // standard deviation at about 0.2.
+    let decay = (-0.05_f64).exp();
+    let step = 0.2 * 0.1_f64.sqrt();
+
+    let mut drift = random.factor(0.2);
+    let mut load = Vec::with_capacity(minutes);
+    for minute in 0..minutes {
+        drift = drift.powf(decay) * random.factor(step);
+        let time_of_day = float(minute) / float(MINUTES_PER_DAY) + phase;
+        load.push(drift * (1.0 + 0.5 * (TAU * time_of_day).sin()));
+    }
+    load
 }
 
 /// Half of the moving callers move at once, and the others one pod in 15 minutes.
 fn moves(random: &mut SplitMix64, minutes: usize) -> Moves {
-    let count = usize::from(random.fraction() < MOVING) * 2 * minutes / MINUTES_PER_DAY;
-    let by_minute = (0..count).map(|_| {
-        let mut liking = random.choose(&[[1, 1, 0], [3, 1, 1], [3, 1, 0], [1, 1, 1]]);
-        random.shuffle(&mut liking);
-        (random.between(WARM_UP, minutes - 1), liking)
-    });
-    Moves {
-        by_minute: by_minute.collect(),
-        pace: random.choose(&[0, 15]),
+    let mut by_minute = BTreeMap::new();
+    if random.fraction() < MOVING {
+        for _ in 0..2 * minutes / MINUTES_PER_DAY {
+            let mut preference = random.choose(&[[1, 1, 0], [3, 1, 1], [3, 1, 0], [1, 1, 1]]);
+            random.shuffle(&mut preference);
+            let minute = random.between(WARM_UP, minutes - 1);
+            by_minute.insert(minute, preference);
+        }
     }
+    let pace = random.choose(&[0, 15]);
+    Moves { by_minute, pace }
 }

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::day::WARM_UP;
 use super::population::{Demand, ZONES};
-use super::service::{Played, Truth};
+use super::service::{SimulatedService, Truth};
 use super::{Model, Scenario, float};
 use zonewise_core::planner::counts::ratio;
 
@@ -91,7 +91,11 @@ impl Quotient {
     }
 
     fn value(&self) -> Option<f64> {
-        (self.whole > 0.0).then(|| self.part / self.whole)
+        if self.whole > 0.0 {
+            Some(self.part / self.whole)
+        } else {
+            None
+        }
     }
 }
 
@@ -101,21 +105,21 @@ impl Tally {
             is_day: scenario == Scenario::Day,
             ..Self::default()
         };
-        tally.sums.windows = model.lists_windows.then(Vec::new);
+        if model.lists_windows {
+            tally.sums.windows = Some(Vec::new());
+        }
         tally
     }
 
     /// `by_capacity` is the same Service with weights from capacity.
-    pub(super) fn add(&mut self, service: &Played, by_capacity: &Played) {
-        let (sums, last) = (
-            &mut self.sums,
-            service.truths.last().copied().unwrap_or_default(),
-        );
+    pub(super) fn add(&mut self, service: &SimulatedService, by_capacity: &SimulatedService) {
+        let sums = &mut self.sums;
+        let last = service.truths.last().copied().unwrap_or_default();
         sums.population.push(Member::of(&last));
         sums.above_20 += above(&last, 0.2);
         sums.above_35 += above(&last, 0.35);
         sums.above_50 += above(&last, 0.5);
-        // A day never comes to rest, so its last window is no result.
+        // A day keeps changing, so its last window is not typical. Its result is the mean after the warm-up.
         let results = match service.truths.get(WARM_UP..) {
             Some(after_warm_up @ [_, ..]) if self.is_day => after_warm_up,
             _ => std::slice::from_ref(&last),
@@ -124,22 +128,22 @@ impl Tally {
             sums.in_zone_share += truth.in_zone / float(results.len());
             sums.share_into_last_zone += truth.received[ZONES.len() - 1] / float(results.len());
         }
-        let later = service
-            .truths
-            .iter()
-            .skip(PEAK_WARM_UP)
-            .map(|it| it.overload);
-        sums.peak_overload = later.fold(sums.peak_overload.max(last.overload), f64::max);
+        // The last window always counts, so that a short run has a peak too.
+        sums.peak_overload = sums.peak_overload.max(last.overload);
+        for truth in service.truths.iter().skip(PEAK_WARM_UP) {
+            sums.peak_overload = sums.peak_overload.max(truth.overload);
+        }
         sums.mean_plan_changes += ratio(service.plan_changes, 1);
         sums.most_plan_changes = sums.most_plan_changes.max(service.plan_changes);
         sums.held += f64::from(service.is_held);
-        for (window, (truth, other)) in service.truths.iter().zip(&by_capacity.truths).enumerate() {
+        let windows = service.truths.iter().zip(&by_capacity.truths);
+        for (window, (truth, baseline)) in windows.enumerate() {
             if let Some(zone) = truth.dead {
                 self.share_into_dead_pods.add(truth.received[zone], 1.0);
             } else if window >= WARM_UP {
                 self.windows_above_35.add(above(truth, 0.35), 1.0);
-                self.windows_harmed
-                    .add(above(truth, (other.overload + 0.1).max(0.3)), 1.0);
+                let harmful = (baseline.overload + 0.1).max(0.3);
+                self.windows_harmed.add(above(truth, harmful), 1.0);
                 self.in_zone_of_limit.add(truth.in_zone, limit(truth));
                 if let Some(windows) = &mut sums.windows {
                     windows.push(Member::of(truth));
@@ -149,16 +153,16 @@ impl Tally {
     }
 
     pub(super) fn finish(self) -> Outcome {
-        let mut it = self.sums;
-        let services = float(it.population.len());
+        let mut sums = self.sums;
+        let services = float(sums.population.len());
         for sum in [
-            &mut it.above_20,
-            &mut it.above_35,
-            &mut it.above_50,
-            &mut it.in_zone_share,
-            &mut it.share_into_last_zone,
-            &mut it.mean_plan_changes,
-            &mut it.held,
+            &mut sums.above_20,
+            &mut sums.above_35,
+            &mut sums.above_50,
+            &mut sums.in_zone_share,
+            &mut sums.share_into_last_zone,
+            &mut sums.mean_plan_changes,
+            &mut sums.held,
         ] {
             *sum /= services;
         }
@@ -167,7 +171,7 @@ impl Tally {
             windows_harmed: self.windows_harmed.value(),
             in_zone_of_limit: self.in_zone_of_limit.value(),
             share_into_dead_pods: self.share_into_dead_pods.value(),
-            ..it
+            ..sums
         }
     }
 }
@@ -178,6 +182,8 @@ fn above(truth: &Truth, limit: f64) -> f64 {
 }
 
 /// The most traffic that any router can keep in its zone within +20 %.
+///
+/// Example: a zone with a quarter of the pods can serve 30 % of all traffic. If it sends 50 %, it keeps only those 30 %.
 fn limit(truth: &Truth) -> f64 {
     let all = f64::from(truth.pods.iter().sum::<u32>());
     let zones = truth.demand.iter().zip(truth.pods);

@@ -9,7 +9,7 @@ pub(super) const ZONES: [(&str, u32); 3] = [("zone-a", 110), ("zone-b", 100), ("
 /// Each zone's share of the traffic.
 pub(super) type Demand = [f64; ZONES.len()];
 
-/// The number of pods of a workload.
+/// The number of pods of a workload: from 2 to 24, and uniform in its logarithm, so that small workloads are common.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 pub(super) fn size(random: &mut SplitMix64) -> usize {
     (2.0 * 12f64.powf(random.fraction())).round() as usize
@@ -18,8 +18,10 @@ pub(super) fn size(random: &mut SplitMix64) -> usize {
 /// The zone of each pod of a workload.
 pub(super) fn workload(random: &mut SplitMix64) -> Vec<usize> {
     let pods = size(random);
-    let (peak, first) = (pods * random.choose(&[1, 2]), random.below(ZONES.len()));
-    let mut zones: Vec<usize> = (0..peak).map(|it| (first + it) % ZONES.len()).collect();
+    let peak = pods * random.choose(&[1, 2]);
+    let first = random.below(ZONES.len());
+    // The pods are spread evenly at the peak. Scaling down then removes random ones.
+    let mut zones: Vec<usize> = (0..peak).map(|pod| (first + pod) % ZONES.len()).collect();
     random.shuffle(&mut zones);
     zones.truncate(pods);
     zones
@@ -47,6 +49,15 @@ pub(super) fn without(mut demand: Demand, zone: usize) -> Demand {
     demand = demand.map(|sent| sent + half);
     demand[zone] = 0.0;
     demand
+}
+
+/// The traffic that reaches a pod which gets these `parts` of each zone's `demand`.
+pub(super) fn received(parts: Demand, demand: Demand) -> f64 {
+    parts
+        .iter()
+        .zip(demand)
+        .map(|(part, sent)| part * sent)
+        .sum()
 }
 
 pub(super) fn shares(demand: Demand) -> Demand {

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::connections::{Connections, Split};
 use super::float;
-use super::population::{Demand, ZONES};
+use super::population::{self, Demand, ZONES};
 use crate::ReplayConfig;
 use crate::event::{Event, Pod, SimulatedNode};
 use crate::simulator::Simulator;
@@ -40,22 +40,24 @@ pub(super) struct Reading {
     pub template: u32,
 }
 
-pub(super) struct Played {
-    /// Part of each pod's name. Services with the same pods would count as one witness of a failing zone.
+/// A Service with its own simulated cluster, and the record of its windows.
+pub(super) struct SimulatedService {
+    /// Part of each pod's name. When the leader looks for a failing zone, Services with the same pods count only once.
     id: u64,
     simulator: Simulator,
     pub tracker: Tracker,
     /// The endpoints in the last window.
     endpoints: Vec<SliceEndpoint>,
     connections: Connections,
-    /// Of each window.
+    /// One for each window so far.
     pub truths: Vec<Truth>,
     /// The windows in which a pod that was already running had other hints.
     pub plan_changes: u64,
     pub is_held: bool,
 }
 
-/// Where the new connections of one window go. This does not use the planner's figures, because it judges them.
+/// The ground truth of one window: where its new connections go. It is computed without the planner's code, because it
+/// judges the planner.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Truth {
     pub overload: f64,
@@ -68,7 +70,7 @@ pub(super) struct Truth {
     pub dead: Option<usize>,
 }
 
-impl Played {
+impl SimulatedService {
     /// A connection lasts `lifetime` minutes.
     pub(super) fn new(id: u64, pods: &[PlacedPod], lifetime: usize, config: &ReplayConfig) -> Self {
         let nodes = ZONES.map(|(zone, cpu)| SimulatedNode {
@@ -84,7 +86,7 @@ impl Played {
         };
         let events = vec![Event::Start {
             nodes: nodes.into(),
-            pods: pods.iter().map(|it| pod(id, *it)).collect(),
+            pods: pods.iter().map(|placed| pod(id, *placed)).collect(),
         }];
         let trace = Trace { header, events };
         let mut simulator = Simulator::new(&trace, Heuristic::Overlap, config.clone());
@@ -104,13 +106,12 @@ impl Played {
     /// Replaces, adds and removes pods one by one.
     pub(super) fn set_pods(&mut self, pods: &[PlacedPod]) {
         let running = self.connections.newest().expect("a window was played");
-        let mut added = pods
+        let added = pods
             .iter()
-            .filter(|it| !running.contains_key(&it.number))
-            .map(|it| pod(self.id, *it));
-        let gone = running
-            .keys()
-            .filter(|old| pods.iter().all(|it| it.number != **old));
+            .filter(|placed| !running.contains_key(&placed.number));
+        let mut added = added.map(|placed| pod(self.id, *placed));
+        let is_gone = |number: &&u32| pods.iter().all(|placed| placed.number != **number);
+        let gone = running.keys().filter(is_gone);
         let mut gone = gone.map(|number| name(self.id, *number));
         loop {
             let event = match (gone.next(), added.next()) {
@@ -134,7 +135,9 @@ impl Played {
                     .iter()
                     .any(|old| old.ip == new.ip && old.hints != new.hints)
             };
-            self.plan_changes += u64::from(endpoints.iter().any(differs));
+            if endpoints.iter().any(differs) {
+                self.plan_changes += 1;
+            }
             self.connections.route(minute, split(&endpoints));
             self.endpoints = endpoints;
         }
@@ -147,31 +150,29 @@ impl Played {
         for endpoint in &self.endpoints {
             let home = home(endpoint);
             let parts = new_connections[&number(endpoint)];
-            let share: f64 = parts
-                .iter()
-                .zip(demand)
-                .map(|(part, sent)| part * sent)
-                .sum();
+            let share = population::received(parts, demand);
+            // The average pod gets one part in `endpoints.len()`.
+            let overload = share * float(self.endpoints.len()) - 1.0;
             truth.pods[home] += 1;
             truth.received[home] += share;
             truth.in_zone += parts[home] * demand[home];
-            truth.overload = truth
-                .overload
-                .max(share * float(self.endpoints.len()) - 1.0);
+            truth.overload = truth.overload.max(overload);
         }
         self.truths.push(truth);
+
+        // The sample covers the seconds 30 to 45 of the window, so its middle is at 0.625 of the window.
         let middle_of_sample = (WINDOW - SAMPLE_AGE - SAMPLE / 2).div_duration_f64(WINDOW);
         self.connections.open_at(float(minute) + middle_of_sample)
     }
 
     /// Ends the window at `now`, as the leader would.
     pub(super) fn observe(&mut self, readings: &[Reading], zones: &ZoneWatch, now: Timestamp) {
-        let samples = readings.iter().map(|it| Sample {
-            pod: name(self.id, it.pod).into(),
-            load: CORES * it.cpu,
+        let samples = readings.iter().map(|reading| Sample {
+            pod: name(self.id, reading.pod).into(),
+            load: CORES * reading.cpu,
             from: now - SAMPLE_AGE - SAMPLE,
             to: now - SAMPLE_AGE,
-            revision: Some(Revision::new("pod", &it.template.to_string())),
+            revision: Some(Revision::new("pod", &reading.template.to_string())),
         });
         let samples = Samples::new(samples, IDLE_CORES);
         let observation = self
@@ -186,16 +187,16 @@ impl Played {
 fn split(endpoints: &[SliceEndpoint]) -> Split {
     let mut split: Split = endpoints
         .iter()
-        .map(|it| (number(it), Demand::default()))
+        .map(|endpoint| (number(endpoint), Demand::default()))
         .collect();
-    let is_hinted = endpoints.iter().all(|it| !it.hints.is_empty());
+    let is_hinted = endpoints.iter().all(|endpoint| !endpoint.hints.is_empty());
     for (zone, (name, _)) in ZONES.iter().enumerate() {
-        let names = |it: &SliceEndpoint| it.hints.iter().any(|hint| **hint == **name);
-        let uses_all = !is_hinted || !endpoints.iter().any(names);
-        let used: Vec<_> = endpoints
-            .iter()
-            .filter(|it| uses_all || names(it))
-            .collect();
+        let names_zone =
+            |endpoint: &&SliceEndpoint| endpoint.hints.iter().any(|hint| **hint == **name);
+        let mut used: Vec<_> = endpoints.iter().filter(names_zone).collect();
+        if !is_hinted || used.is_empty() {
+            used = endpoints.iter().collect();
+        }
         for endpoint in &used {
             split.entry(number(endpoint)).or_default()[zone] = 1.0 / float(used.len());
         }
@@ -223,6 +224,7 @@ fn number(endpoint: &SliceEndpoint) -> u32 {
     u32::from(endpoint.ip) - FIRST_ADDRESS
 }
 
+/// The index of the zone in which the pod runs.
 fn home(endpoint: &SliceEndpoint) -> usize {
     let zone = ZONES.iter().position(|(name, _)| *name == endpoint.zone);
     zone.expect("pods run in these zones")

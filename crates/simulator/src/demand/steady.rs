@@ -2,7 +2,7 @@
 
 use super::day::WARM_UP;
 use super::population::{self, Demand, ZONES};
-use super::service::{PlacedPod, Played, Reading};
+use super::service::{PlacedPod, Reading, SimulatedService};
 use super::{Model, Scenario};
 use crate::random::SplitMix64;
 
@@ -23,10 +23,10 @@ impl Steady {
             Scenario::Together => vec![0, 0, 1, 1, 2, 2],
             _ => population::workload(random),
         };
-        let pods = zones
-            .into_iter()
-            .map(|zone| (zone, random.factor(model.bias)))
-            .collect();
+        let mut pods = Vec::new();
+        for zone in zones {
+            pods.push((zone, random.factor(model.bias)));
+        }
         Self { pods, model }
     }
 
@@ -40,27 +40,33 @@ impl Steady {
     pub(super) fn play(
         &self,
         window: Window,
-        service: &mut Played,
+        service: &mut SimulatedService,
         random: &mut SplitMix64,
     ) -> Vec<Reading> {
         let Window { demand, last_cost } = window;
-        let split = service.route(demand, (last_cost == 0.0).then_some(LAST_ZONE));
-        let Model { idle, noise, .. } = self.model;
-        let readings = (0..).zip(&self.pods).map(|(pod, (zone, bias))| {
-            let share: f64 = split[&pod]
-                .iter()
-                .zip(demand)
-                .map(|(part, sent)| part * sent)
-                .sum();
-            let cost = if *zone == LAST_ZONE { last_cost } else { 1.0 };
+        // Dead pods do no work, so a request costs them nothing.
+        let dead = if last_cost == 0.0 {
+            Some(LAST_ZONE)
+        } else {
+            None
+        };
+        let split = service.route(demand, dead);
+
+        let idle = self.model.idle;
+        let mut readings = Vec::new();
+        for (pod, &(zone, bias)) in (0..).zip(&self.pods) {
+            let share = population::received(split[&pod], demand);
+            let cost = if zone == LAST_ZONE { last_cost } else { 1.0 };
+            // With an even load, each pod's work is 1.
             let work = share * super::float(self.pods.len()) * cost;
-            Reading {
+            let noise = random.factor(self.model.noise);
+            readings.push(Reading {
                 pod,
-                cpu: (idle + (1.0 - idle) * work) * bias * random.factor(noise),
+                cpu: (idle + (1.0 - idle) * work) * bias * noise,
                 template: 0,
-            }
-        });
-        readings.collect()
+            });
+        }
+        readings
     }
 }
 

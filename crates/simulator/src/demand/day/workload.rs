@@ -13,15 +13,16 @@ const MAX_PODS: f64 = 32.0;
 /// The share of the workloads that have an autoscaler.
 const AUTOSCALED: f64 = 0.6;
 
-/// The autoscaler ignores a smaller error, and scales down to the highest need of so many minutes.
+/// The autoscaler ignores a smaller error, as the HorizontalPodAutoscaler does by default.
 const TOLERANCE: f64 = 0.1;
+/// The autoscaler scales down to the highest need of this many minutes.
 const STABILIZATION: usize = 5;
 
 const ROLLOUTS_PER_DAY: f64 = 2.0;
 const ROLLOUT_MINUTES: usize = 4;
 
 /// How much a workload prefers each zone.
-pub(super) type Liking = [u8; ZONES.len()];
+pub(super) type Preference = [u8; ZONES.len()];
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct DayPod {
@@ -35,7 +36,7 @@ pub(super) struct DayPod {
 /// When a workload moves to other zones.
 #[derive(Default)]
 pub(super) struct Moves {
-    pub by_minute: BTreeMap<usize, Liking>,
+    pub by_minute: BTreeMap<usize, Preference>,
     /// The minutes between the pods of a move.
     pub pace: usize,
 }
@@ -52,8 +53,8 @@ struct Workload<'a> {
     pods: Vec<DayPod>,
     created: u32,
     template: u32,
-    liking: Liking,
-    /// Half of all workloads look as if they were scaled down from twice their size.
+    preference: Preference,
+    /// 1 or 2. Half of all workloads look as if they were scaled down from twice their size, without regard to zones.
     peak: usize,
 }
 
@@ -64,7 +65,8 @@ pub(super) fn history(
     load: &[f64],
     moves: &Moves,
 ) -> Vec<Rc<[DayPod]>> {
-    let (peak, scales) = (random.choose(&[1, 2]), random.fraction() < AUTOSCALED);
+    let peak = random.choose(&[1, 2]);
+    let scales = random.fraction() < AUTOSCALED;
     let need = |load: &f64| {
         if scales {
             (size * load).clamp((size / 2.0).max(2.0), MAX_PODS)
@@ -78,39 +80,38 @@ pub(super) fn history(
         pods: Vec::new(),
         created: 0,
         template: 0,
-        liking: [1; ZONES.len()],
+        preference: [1; ZONES.len()],
         peak,
     };
     for zone in workload.spread(whole(needs[0])) {
         let pod = workload.create(zone, None);
         workload.pods.push(pod);
     }
-    let (mut queue, mut all) = (VecDeque::new(), Vec::<Rc<[DayPod]>>::new());
+    // The replacements of the running rollout, ordered by minute. A move is a rollout too, and cancels an earlier one.
+    let mut queue = VecDeque::new();
+    let mut all: Vec<Rc<[DayPod]>> = Vec::new();
     for minute in 0..needs.len() {
-        if let Some(liking) = moves.by_minute.get(&minute) {
-            workload.liking = *liking;
+        if let Some(preference) = moves.by_minute.get(&minute) {
+            workload.preference = *preference;
             queue = workload.roll_out(minute, moves.pace * workload.pods.len());
         } else if queue.is_empty()
             && workload.random.fraction() < ROLLOUTS_PER_DAY / float(MINUTES_PER_DAY)
         {
             queue = workload.roll_out(minute, ROLLOUT_MINUTES);
         }
-        let due = queue.partition_point(|it: &Replacement| it.minute <= minute);
+        let due = queue.partition_point(|next: &Replacement| next.minute <= minute);
         for replacement in queue.drain(..due) {
-            if let Some(index) = workload
-                .pods
-                .iter()
-                .position(|it| it.number == replacement.pod)
-            {
-                workload.pods[index] = workload.create(replacement.zone, Some(minute));
-            }
+            workload.replace(&replacement, minute);
         }
-        workload.scale(
-            minute,
-            &needs[(minute + 1).saturating_sub(STABILIZATION)..=minute],
-        );
-        let unchanged = all.last().filter(|last| ***last == *workload.pods).cloned();
-        all.push(unchanged.unwrap_or_else(|| workload.pods.as_slice().into()));
+        let first_recent = (minute + 1).saturating_sub(STABILIZATION);
+        workload.scale(minute, &needs[first_recent..=minute]);
+
+        // `Day::play` detects a change by comparing the pointers.
+        let pods = match all.last() {
+            Some(last) if **last == *workload.pods => Rc::clone(last),
+            _ => workload.pods.as_slice().into(),
+        };
+        all.push(pods);
     }
     all
 }
@@ -126,18 +127,31 @@ impl Workload<'_> {
         }
     }
 
+    /// Does nothing if the autoscaler has removed the pod since the rollout began.
+    fn replace(&mut self, replacement: &Replacement, minute: usize) {
+        let mut pods = self.pods.iter();
+        if let Some(index) = pods.position(|pod| pod.number == replacement.pod) {
+            self.pods[index] = self.create(replacement.zone, Some(minute));
+        }
+    }
+
     /// Where the scheduler puts the next pod, beside pods in the zones `taken`.
     fn emptiest(&mut self, taken: &[usize]) -> usize {
-        let mut zones: Vec<usize> = (0..ZONES.len()).filter(|it| self.liking[*it] > 0).collect();
+        let mut zones: Vec<usize> = (0..ZONES.len())
+            .filter(|zone| self.preference[*zone] > 0)
+            .collect();
+        // `min_by` returns the first minimum, so the shuffle breaks ties at random.
         self.random.shuffle(&mut zones);
-        let pods = |zone: usize| float(taken.iter().filter(|it| **it == zone).count());
-        let fullness = |zone: &usize| (pods(*zone) + 0.5) / f64::from(self.liking[*zone]);
+        let pods = |zone: usize| float(taken.iter().filter(|other| **other == zone).count());
+        // The half pod lets the preference also decide between empty zones.
+        let fullness = |zone: &usize| (pods(*zone) + 0.5) / f64::from(self.preference[*zone]);
         let emptiest = zones
             .into_iter()
             .min_by(|one, other| fullness(one).total_cmp(&fullness(other)));
-        emptiest.expect("a workload likes some zone")
+        emptiest.expect("a workload prefers some zone")
     }
 
+    /// The zones of `pods` new pods. It schedules `peak` times as many, and keeps a random part.
     fn spread(&mut self, pods: usize) -> Vec<usize> {
         let mut zones = Vec::new();
         for _ in 0..self.peak * pods {
@@ -148,6 +162,7 @@ impl Workload<'_> {
         zones
     }
 
+    /// Plans to replace every pod, at an even pace over `minutes`.
     fn roll_out(&mut self, start: usize, minutes: usize) -> VecDeque<Replacement> {
         self.template += 1;
         let zones = self.spread(self.pods.len());
@@ -162,16 +177,18 @@ impl Workload<'_> {
 
     /// `needs` ends with the present minute.
     fn scale(&mut self, minute: usize, needs: &[f64]) {
-        let (pods, need) = (float(self.pods.len()), needs[needs.len() - 1]);
+        let pods = float(self.pods.len());
+        let need = needs[needs.len() - 1];
         let highest = needs.iter().copied().fold(0.0, f64::max);
         while need > (1.0 + TOLERANCE) * pods && self.pods.len() < whole(need) {
-            let taken: Vec<usize> = self.pods.iter().map(|it| it.zone).collect();
+            let taken: Vec<usize> = self.pods.iter().map(|pod| pod.zone).collect();
             let zone = self.emptiest(&taken);
             let pod = self.create(zone, Some(minute));
             self.pods.push(pod);
         }
         while highest < (1.0 - TOLERANCE) * pods && self.pods.len() > whole(highest) {
-            self.pods.remove(self.random.below(self.pods.len()));
+            let index = self.random.below(self.pods.len());
+            self.pods.remove(index);
         }
     }
 }
