@@ -24,7 +24,7 @@ pub(super) use self::table::{Cell, Column, Table, UNLIMITED};
 pub(super) use self::totals::totals;
 pub(super) use self::traffic::{how_to_get_bytes, method as traffic_method, without_bytes};
 use zonewise_core::decide::Verdict;
-use zonewise_core::planner::capacity::Measure;
+use zonewise_core::planner::capacity::{Exclusion, Measure};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::report::{
     CapacityReport, Category, IgnoredNodeReport, QualityReport, Report, Savings, ServiceRow, Totals,
@@ -96,15 +96,19 @@ impl Indent {
 fn terminal_width() -> Option<usize> {
     const MIN: usize = 40;
     static WIDTH: LazyLock<Option<usize>> = LazyLock::new(|| {
-        let columns = std::env::var("COLUMNS").ok();
-        let columns = columns
-            .and_then(|text| text.parse().ok())
-            .filter(|columns| *columns > 0);
-        columns.or_else(|| {
-            terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| width.0.into())
-        })
+        if let Ok(text) = std::env::var("COLUMNS")
+            && let Ok(columns) = text.parse()
+            && columns > 0
+        {
+            return Some(columns);
+        }
+        let (width, _) = terminal_size::terminal_size_of(io::stdout())?;
+        Some(width.0.into())
     });
-    WIDTH.filter(|_| !cfg!(test)).map(|width| width.max(MIN))
+    if cfg!(test) {
+        return None;
+    }
+    WIDTH.map(|width| width.max(MIN))
 }
 
 /// The width for text, in characters.
@@ -120,6 +124,7 @@ pub(super) fn list_width() -> usize {
 /// Prints the long form of each Service, and then the findings about nodes.
 pub(super) fn details(out: &mut impl Write, report: &Report) -> io::Result<()> {
     services(out, report)?;
+    // The heading is printed only if something follows it, so the findings are collected first.
     let mut findings = Vec::new();
     node_problems(&mut findings, &report.capacity, Indent::BLOCK)?;
     ignored_nodes(&mut findings, &report.capacity.ignored_nodes)?;
@@ -132,11 +137,8 @@ pub(super) fn details(out: &mut impl Write, report: &Report) -> io::Result<()> {
 /// Prints the long form of each Service, the zones and the totals.
 pub(super) fn wide(out: &mut impl Write, report: &Report, savings: Savings) -> io::Result<()> {
     services(out, report)?;
-    omitted(
-        out,
-        &report.totals,
-        report.services.iter().map(|it| &it.row),
-    )?;
+    let rows = report.services.iter().map(|record| &record.row);
+    omitted(out, &report.totals, rows)?;
     writeln!(out)?;
     capacity(out, &report.capacity)?;
     totals(out, &report.totals, savings, width())
@@ -158,15 +160,15 @@ fn omitted<'a>(
     totals: &Totals,
     rows: impl Iterator<Item = &'a ServiceRow>,
 ) -> io::Result<()> {
+    // The totals count a Service once, although it has a row for each address type.
     let named = rows.filter(|row| !row.name.is_empty());
     let shown: BTreeSet<_> = named.map(|row| (&row.namespace, &row.name)).collect();
-    match totals.services.saturating_sub(shown.len()) {
-        0 => Ok(()),
-        more => {
-            let more = words::count(more, "more Service");
-            wrapped(out, DIM, &format!("… and {more}, counted in the totals."))
-        }
+    let more = totals.services.saturating_sub(shown.len());
+    if more == 0 {
+        return Ok(());
     }
+    let more = words::count(more, "more Service");
+    wrapped(out, DIM, &format!("… and {more}, counted in the totals."))
 }
 
 fn service_name(row: &ServiceRow) -> String {
@@ -176,7 +178,7 @@ fn service_name(row: &ServiceRow) -> String {
     words::printable(&row.key())
 }
 
-/// Kubernetes has a heuristic named Auto too. Any other name stays as it is.
+/// The name of a heuristic for the terminal. Auto is qualified, because Kubernetes has a heuristic of that name too.
 pub(super) fn heuristic(name: &str) -> &str {
     if name == Heuristic::Auto.as_str() {
         "zonewise's Auto"
@@ -195,8 +197,10 @@ fn decision(row: &ServiceRow) -> &'static str {
 }
 
 fn decision_style(row: &ServiceRow) -> Style {
+    if row.is_preview() {
+        return PLAIN;
+    }
     match row.category {
-        _ if row.is_preview() => PLAIN,
         Category::Hinted => GREEN,
         Category::Stripped | Category::Excluded => YELLOW,
         Category::Kept => CYAN,
@@ -212,7 +216,7 @@ pub(super) struct Figures {
 
 /// Each figure is `33%`, or `33% → 83%` if new hints change it.
 pub(super) fn figures(now: QualityReport, after: QualityReport, changes: bool) -> Figures {
-    let change = |[now, after]: [String; 2]| {
+    let change = |now: String, after: String| {
         if changes && now != after {
             format!("{now} → {after}")
         } else {
@@ -220,8 +224,14 @@ pub(super) fn figures(now: QualityReport, after: QualityReport, changes: bool) -
         }
     };
     Figures {
-        in_zone: change([now, after].map(|it| words::share(it.in_zone_share))),
-        busiest: change([now, after].map(|it| words::busiest(it.worst_overload))),
+        in_zone: change(
+            words::share(now.in_zone_share),
+            words::share(after.in_zone_share),
+        ),
+        busiest: change(
+            words::busiest(now.worst_overload),
+            words::busiest(after.worst_overload),
+        ),
     }
 }
 
@@ -244,13 +254,13 @@ pub(super) fn wrapped(out: &mut impl Write, style: Style, text: &str) -> io::Res
 
 /// Like [`wrapped`], for another width than that of text.
 fn lines(out: &mut impl Write, style: Style, text: &str, width: usize) -> io::Result<()> {
-    let lines = wrap(text, width);
-    lines
-        .iter()
-        .try_for_each(|it| writeln!(out, "{style}{it}{style:#}"))
+    for line in wrap(text, width) {
+        writeln!(out, "{style}{line}{style:#}")?;
+    }
+    Ok(())
 }
 
-/// Prints wrapped text.
+/// Prints wrapped text. An empty text prints nothing.
 pub(super) fn paragraph(
     out: &mut impl Write,
     style: Style,
@@ -292,10 +302,11 @@ fn regions(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
             regions.entry(region).or_default().push(&zone.name);
         }
     }
-    regions.iter().try_for_each(|(region, zones)| {
+    for (region, zones) in &regions {
         let text = format!("region {region}: {}", zones.join(", "));
-        paragraph(out, PLAIN, Indent::HANGING, &text)
-    })
+        paragraph(out, PLAIN, Indent::HANGING, &text)?;
+    }
+    Ok(())
 }
 
 /// Prints the zones' shares, the nodes without zone or CPU, and the ignored nodes.
@@ -348,11 +359,8 @@ fn node_problems(
     if let (Some(reason), Some(message)) = (&capacity.reason, &capacity.message) {
         paragraph(out, RED, indent, &format!("{reason}: {message}"))?;
     } else if !capacity.insufficient_nodes.is_empty() {
-        let names: Vec<&str> = capacity
-            .insufficient_nodes
-            .iter()
-            .map(|node| &*node.name)
-            .collect();
+        let nodes = capacity.insufficient_nodes.iter();
+        let names: Vec<&str> = nodes.map(|node| &*node.name).collect();
         let tolerated = format!(
             "Nodes without zone or CPU, as --node-info-tolerance allows: {}",
             words::short_list(&names)
@@ -371,28 +379,26 @@ fn notes(out: &mut impl Write, notes: &[String], indent: Indent) -> io::Result<(
 
 /// Lists the ignored nodes, grouped by reason.
 fn ignored_nodes(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Result<()> {
-    const REASONS: [(&str, &str); 5] = [
-        ("ControlPlane", "ControlPlane"),
-        ("NotSelected", "NotSelected by --capacity-node-selector"),
-        ("NotReady", "NotReady"),
-        ("Settling", "Settling: new, and still without zone or CPU"),
-        ("Windows", "Windows"),
-    ];
     let mut indent = Indent {
         first: "  Left out: ",
         rest: "            ",
     };
-    for (because, label) in REASONS {
-        let names: Vec<&str> = nodes
-            .iter()
-            .filter(|node| node.because == because)
-            .map(|node| &*node.name)
-            .collect();
-        if !names.is_empty() {
-            let text = format!("{} ({label})", words::short_list(&names));
-            paragraph(out, DIM, indent, &text)?;
-            indent.first = indent.rest;
+    for exclusion in Exclusion::ALL {
+        let code = exclusion.as_str();
+        let excluded = nodes.iter().filter(|node| node.because == code);
+        let names: Vec<&str> = excluded.map(|node| &*node.name).collect();
+        if names.is_empty() {
+            continue;
         }
+        let detail = match exclusion {
+            Exclusion::NotSelected => " by --capacity-node-selector",
+            Exclusion::Settling => ": new, and still without zone or CPU",
+            Exclusion::ControlPlane | Exclusion::NotReady | Exclusion::Windows => "",
+        };
+        let text = format!("{} ({code}{detail})", words::short_list(&names));
+        paragraph(out, DIM, indent, &text)?;
+        // Only the first group is labelled "Left out".
+        indent.first = indent.rest;
     }
     Ok(())
 }
@@ -403,8 +409,7 @@ fn exact_share(fraction: f64) -> String {
 }
 
 fn cores(milli: u64) -> String {
-    let (cores, rest) = (milli / 1000, milli % 1000);
-    match (cores, rest) {
+    match (milli / 1000, milli % 1000) {
         (1, 0) => "1 core".to_owned(),
         (cores, 0) => format!("{cores} cores"),
         (cores, rest) => {
@@ -444,7 +449,8 @@ mod tests {
         for file in files.concat() {
             let objects = Objects::read(&[file]).unwrap();
             let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
-            let (cluster, settings) = (writer.cluster(), Settings::default());
+            let cluster = writer.cluster();
+            let settings = Settings::default();
             let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
             assert_round_trip(&reporter.full(&Filter::default(), Sort::Name), wide);
             let rows = reporter.list(&Filter::default(), Sort::Problems);

@@ -19,6 +19,15 @@ const NONE_OPTED_IN: &str =
 
 const IN_REGIONS: &str = "With hints, a pod's load is compared with the average of its region.";
 
+// The headings of the columns that a narrow terminal or a lack of data can remove.
+const OPT_IN: &str = "OPT-IN";
+const MEASURED: &str = "MEASURED";
+const BUSIEST: &str = "BUSIEST";
+const BYTES: &str = "BYTES";
+const COST: &str = "COST/MO";
+const SAVING: &str = "SAVES/MO";
+const WHY: &str = "WHY";
+
 /// Prints the rows, the totals and the findings about nodes.
 pub(in crate::cli) fn list(
     out: &mut impl Write,
@@ -28,12 +37,9 @@ pub(in crate::cli) fn list(
     rows(out, &report.services, list_width())?;
     omitted(out, &report.totals, report.services.iter())?;
     totals(out, &report.totals, savings, list_width())?;
-    let regions = report
-        .capacity
-        .zones
-        .iter()
-        .filter_map(|it| it.region.as_ref());
-    if regions.collect::<BTreeSet<_>>().len() > 1 {
+    let zones = report.capacity.zones.iter();
+    let regions: BTreeSet<_> = zones.filter_map(|zone| zone.region.as_ref()).collect();
+    if regions.len() > 1 {
         wrapped(out, DIM, IN_REGIONS)?;
     }
     if report.opted_in_services == 0 {
@@ -47,24 +53,23 @@ pub(in crate::cli) fn losses<'a>(
     out: &mut impl Write,
     rows: impl Iterator<Item = &'a ServiceRow>,
 ) -> io::Result<()> {
-    // Both address types of a Service have its whole cost.
+    // The row of each address type has the whole cost of its Service, so the map keeps one price for each Service.
     let mut prices = BTreeMap::new();
     for row in rows.filter(|row| row.loses_by_decision()) {
-        let price = row
-            .after
-            .in_zone_share
-            .and_then(|it| traffic::price_of(row, it));
+        let in_zone = row.after.in_zone_share;
+        let price = in_zone.and_then(|in_zone| traffic::price_of(row, in_zone));
         prices.insert(service_name(row), price.unwrap_or(0.0));
     }
     if prices.is_empty() {
         return Ok(());
     }
     let names = words::short_list(&prices.keys().collect::<Vec<_>>());
-    let price = traffic::amount(Some(prices.values().sum()));
-    let price = price.map(|it| format!(", for {it} a month"));
+    let price = match traffic::amount(Some(prices.values().sum())) {
+        Some(amount) => format!(", for {amount} a month"),
+        None => String::new(),
+    };
     let text = format!(
-        "Warning: once zonewise is active, more traffic crosses zones for {names}{}. `zonewise explain NAMESPACE/NAME` shows what prevents or limits that.",
-        price.unwrap_or_default()
+        "Warning: once zonewise is active, more traffic crosses zones for {names}{price}. `zonewise explain NAMESPACE/NAME` shows what prevents or limits that."
     );
     wrapped(out, YELLOW, &text)
 }
@@ -76,19 +81,20 @@ pub(in crate::cli) fn rows(
     rows: &[ServiceRow],
     width: usize,
 ) -> io::Result<()> {
+    /// OPT-IN stays only if it leaves this many characters for WHY.
     const USUAL_WHY: usize = 30;
     let mut table = list_table(rows);
     let mut hidden = Vec::new();
     if !table.fits_wrapping_at(USUAL_WHY, width) {
-        table.remove("OPT-IN");
-        hidden.push("OPT-IN");
+        table.remove(OPT_IN);
+        hidden.push(OPT_IN);
     }
     if !table.fits(width) {
-        table.remove("BUSIEST");
-        hidden.push("BUSIEST");
+        table.remove(BUSIEST);
+        hidden.push(BUSIEST);
     }
     if !table.fits(width) {
-        for heading in ["BYTES", "COST/MO", "WHY"] {
+        for heading in [BYTES, COST, WHY] {
             table.remove(heading);
         }
         table = table.with(why_column(), |row| why(row, money(row)));
@@ -102,7 +108,7 @@ pub(in crate::cli) fn rows(
         notes.push("drifted: only a running zonewise writes its decision.".to_owned());
     }
     notes.extend(load_legend(&table));
-    if table.has("MEASURED") {
+    if table.has(MEASURED) {
         notes.extend(unmeasured(rows));
     }
     if !hidden.is_empty() {
@@ -119,8 +125,8 @@ fn unmeasured(rows: &[ServiceRow]) -> Vec<String> {
     let mut by_reason: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for row in rows {
         let has_hints = matches!(row.category, Category::Hinted | Category::LeftToKubernetes);
-        let why = row.measured.as_ref().and_then(|it| it.why.as_deref());
-        if let Some(why) = why
+        if let Some(measured) = &row.measured
+            && let Some(why) = &measured.why
             && has_hints
             && row.measured_overload().is_none()
         {
@@ -135,7 +141,7 @@ fn unmeasured(rows: &[ServiceRow]) -> Vec<String> {
 }
 
 fn load_legend<T>(table: &Table<'_, T>) -> Option<String> {
-    let columns = match (table.has("MEASURED"), table.has("BUSIEST")) {
+    let columns = match (table.has(MEASURED), table.has(BUSIEST)) {
         (true, true) => "MEASURED, BUSIEST: the busiest pod's measured and planned",
         (true, false) => "MEASURED: the busiest pod's",
         (false, true) => "BUSIEST: the busiest pod's planned",
@@ -149,23 +155,24 @@ fn list_table(rows: &[ServiceRow]) -> Table<'_, ServiceRow> {
     let planned = |row: &ServiceRow| figures(row.now, row.after, row.changes);
     let mut table = Table::of(rows)
         .with(name_column(), name)
-        .with(Column::left("OPT-IN"), |row| {
-            row.requested.as_deref().map_or("-", heuristic)
+        .with(Column::left(OPT_IN), |row| match &row.requested {
+            Some(name) => heuristic(name),
+            None => "-",
         })
         .with(Column::left("DECISION"), decision_cell)
         .with(Column::left("IN ZONE"), |row| planned(row).in_zone);
     if rows.iter().any(|row| row.measured_overload().is_some()) {
-        table = table.with(Column::left("MEASURED"), |row| {
+        table = table.with(Column::left(MEASURED), |row| {
             let style = if row.is_overloaded() { RED } else { PLAIN };
             Cell::styled(style, words::busiest(row.measured_overload()))
         });
     }
-    table = table.with(Column::left("BUSIEST"), |row| planned(row).busiest);
+    table = table.with(Column::left(BUSIEST), |row| planned(row).busiest);
     if rows.iter().any(|row| row.traffic.is_some()) {
-        table = table.with(Column::left("BYTES"), bytes);
+        table = table.with(Column::left(BYTES), bytes);
     }
     if rows.iter().any(|row| traffic::cost(row).is_some()) {
-        table = table.with(Column::left("COST/MO"), |row| or_dash(traffic::cost(row)));
+        table = table.with(Column::left(COST), |row| or_dash(traffic::cost(row)));
     }
     table.with(why_column(), |row| why(row, None))
 }
@@ -175,7 +182,7 @@ fn name_column() -> Column {
 }
 
 fn why_column() -> Column {
-    Column::left("WHY").overflow(Overflow::Wrap)
+    Column::left(WHY).overflow(Overflow::Wrap)
 }
 
 fn decision_cell(row: &ServiceRow) -> Cell {
@@ -199,15 +206,23 @@ fn or_dash(amount: Option<String>) -> String {
 /// The bytes and the cost in words.
 fn money(row: &ServiceRow) -> Option<String> {
     row.traffic.as_ref()?;
-    let cost = traffic::cost(row).map(|it| format!(", {it} a month"));
-    Some(bytes(row) + &cost.unwrap_or_default())
+    let bytes = bytes(row);
+    Some(match traffic::cost(row) {
+        Some(cost) => format!("{bytes}, {cost} a month"),
+        None => bytes,
+    })
 }
 
 fn why(row: &ServiceRow, money: Option<String>) -> Cell {
     let mut parts = Vec::from_iter(money);
-    parts.extend((!row.why.is_empty()).then(|| row.why.clone()));
-    parts.extend(row.traffic.iter().flat_map(|it| traffic::caveats(it)));
-    Cell::styled(if row.problem { PLAIN } else { DIM }, parts.join("; "))
+    if !row.why.is_empty() {
+        parts.push(row.why.clone());
+    }
+    if let Some(report) = &row.traffic {
+        parts.extend(traffic::caveats(report));
+    }
+    let style = if row.problem { PLAIN } else { DIM };
+    Cell::styled(style, parts.join("; "))
 }
 
 /// Prints what each Service would gain, and how: the command that selects Overlap, and where to move pods.
@@ -244,19 +259,19 @@ pub(in crate::cli) fn gain_rows(
             bold(row.ready_endpoints.to_string())
         })
         .with(Column::left("IN ZONE"), |row| bold(gain(row).in_zone))
-        .with(Column::left("BUSIEST"), |row| bold(gain(row).busiest));
+        .with(Column::left(BUSIEST), |row| bold(gain(row).busiest));
     if rows.iter().any(|row| row.traffic.is_some()) {
-        table = table.with(Column::left("BYTES"), |row| bold(bytes(row)));
+        table = table.with(Column::left(BYTES), |row| bold(bytes(row)));
     }
     if rows.iter().any(|row| traffic::first_saving(row).is_some()) {
-        table = table.with(Column::left("SAVES/MO"), |row| {
+        table = table.with(Column::left(SAVING), |row| {
             bold(or_dash(traffic::first_saving(row)))
         });
     }
     let fits = table.fits(width);
     if !fits {
-        table.remove("BYTES");
-        table.remove("SAVES/MO");
+        table.remove(BYTES);
+        table.remove(SAVING);
     }
     table.print_with(out, width, |out, row| {
         if row.traffic.is_some() && !fits {
@@ -286,17 +301,22 @@ fn gain_steps(out: &mut impl Write, row: &ServiceRow, width: usize) -> io::Resul
     if let Some(line) = row.overlap_command() {
         command(out, INDENT, line, width)?;
     }
-    let report = row.traffic.as_deref();
     if let Some(placement) = &row.placement {
-        let saves = traffic::further_saving(row);
-        let saves = saves.map_or_else(String::new, |it| format!(", and save {it} more a month"));
+        let saves = match traffic::further_saving(row) {
+            Some(saving) => format!(", and save {saving} more a month"),
+            None => String::new(),
+        };
         let text = match row.overlap_command() {
             Some(_) => format!("A further step: {}{saves}.", placement.summary),
             None => format!("{}.", sentence(placement)),
         };
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
-    for note in gain_notes(row).chain(report.into_iter().flat_map(traffic::caveats)) {
+    let mut notes: Vec<String> = gain_notes(row).collect();
+    if let Some(report) = &row.traffic {
+        notes.extend(traffic::caveats(report));
+    }
+    for note in notes {
         paragraph(out, YELLOW, Indent::BLOCK, &format!("Note: {note}."))?;
     }
     Ok(())
@@ -304,8 +324,11 @@ fn gain_steps(out: &mut impl Write, row: &ServiceRow, width: usize) -> io::Resul
 
 /// What speaks against a row's gain.
 pub(in crate::cli) fn gain_notes(row: &ServiceRow) -> impl Iterator<Item = String> {
-    let doubts = row.doubts.iter().filter(|it| !it.is_about_threshold());
-    let doubts = doubts.map(|it| it.summary.to_string());
+    let doubts = row
+        .doubts
+        .iter()
+        .filter(|doubt| !doubt.is_about_threshold());
+    let doubts = doubts.map(|doubt| doubt.summary.to_string());
     lost_by_decision(row).into_iter().chain(doubts)
 }
 
@@ -342,7 +365,8 @@ mod tests {
     fn a_gain_says_so_if_it_only_wins_back_what_the_decision_loses() {
         let objects = Objects::read(&["examples/cluster.yaml".into()]).unwrap();
         let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
-        let (cluster, settings) = (writer.cluster(), Settings::default());
+        let cluster = writer.cluster();
+        let settings = Settings::default();
         let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
         let note = |service| lost_by_decision(&reporter.rows(service)[0]);
         assert!(note("shop/cart").is_some_and(|it| it.contains("38%")));
@@ -358,7 +382,8 @@ mod tests {
             }
         }
         let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
-        let (cluster, settings) = (writer.cluster(), Settings::default());
+        let cluster = writer.cluster();
+        let settings = Settings::default();
         let pods = [(PodId::of("blog-1"), 12e6)];
         let rates = ByteRates::Pods([("shop".into(), pods.into())].into());
         let table = TrafficTable::new(&cluster, &rates, Price::default());

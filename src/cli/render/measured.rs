@@ -13,21 +13,17 @@ pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Res
             figures(out, measured, details)?;
         }
         if let Some(why) = &measured.why {
-            let subject = measured.worst_overload.map_or("load", |_| "demand");
-            paragraph(
-                out,
-                DIM,
-                indent,
-                &format!("The {subject} is not measured: {why}."),
-            )?;
+            // If the load is known, only the demand that would explain it can be missing.
+            let subject = match measured.worst_overload {
+                Some(_) => "demand",
+                None => "load",
+            };
+            let text = format!("The {subject} is not measured: {why}.");
+            paragraph(out, DIM, indent, &text)?;
         }
         if let Some(hold) = &measured.hold {
-            paragraph(
-                out,
-                YELLOW,
-                indent,
-                &format!("The weights stay: {}.", hold.message),
-            )?;
+            let text = format!("The weights stay: {}.", hold.message);
+            paragraph(out, YELLOW, indent, &text)?;
         }
     }
     if service.row.is_overloaded() && service.load_remedies.len() > 1 {
@@ -40,16 +36,17 @@ pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Res
 }
 
 pub(super) fn step(out: &mut impl Write, remedy: &LoadRemedy) -> io::Result<()> {
-    // The loop's result rests on a demand that may be wrong, so only the JSON has it.
-    let mut result = None;
-    if !remedy.is_conditional() && remedy.result.in_zone_share.is_some() {
+    // A conditional result holds only if the measured load is the demand of the zones, so only the JSON has it.
+    let text = if remedy.is_conditional() || remedy.result.in_zone_share.is_none() {
+        remedy.message.clone()
+    } else {
         let in_zone = share(remedy.result.in_zone_share);
         let load = busiest(remedy.result.worst_overload);
-        result = Some(format!(
-            " Result: in zone {in_zone}, busiest {load}, under the measured demand."
-        ));
-    }
-    let text = format!("{}{}", remedy.message, result.unwrap_or_default());
+        format!(
+            "{} Result: in zone {in_zone}, busiest {load}, under the measured demand.",
+            remedy.message
+        )
+    };
     paragraph(out, PLAIN, Indent::BULLET, &text)?;
     for line in &remedy.commands {
         command(out, "    ", line, width())?;

@@ -46,7 +46,11 @@ pub(in crate::cli) fn no_gains(
 ) -> io::Result<()> {
     let groups = grouped(rows, |row| {
         let is_named = row.doubt_against_opt_in().is_some();
-        (!is_named).then(|| cause(row, capacity))
+        if is_named {
+            None
+        } else {
+            Some(cause(row, capacity))
+        }
     });
     for (cause, names) in groups {
         paragraph(out, PLAIN, Indent::HANGING, &format!("{names}: {cause}"))?;
@@ -54,27 +58,39 @@ pub(in crate::cli) fn no_gains(
     Ok(())
 }
 
+/// Why a Service does not gain. If several causes apply, it names the first.
 fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
-    let doubt = row.doubts.iter().find(|doubt| doubt.withholds_advice);
-    let in_zone = row.after.in_zone_share.map(|it| words::share(Some(it)));
-    match (row.category, row.reason_name()) {
-        _ if row.mode == Mode::Off => "the mode is Off",
-        (Category::Kept, _) => "zonewise can't decide",
-        (Category::Ineligible | Category::Excluded, _) => row.category.label(),
-        (_, Some(ReasonName::OptedOut)) => "opted out",
-        (_, Some(ReasonName::OtherHeuristic)) => "topology-mode names another implementation",
-        _ if row.ready_endpoints == 0 => "no endpoint is ready",
-        _ if !capacity.usable => "the nodes allow no hints",
-        _ if !capacity.isolated_zones.is_empty() => "a zone is isolated",
-        _ if row.is_overloaded() || row.lacks_ceiling() => {
-            "it has an overload; `zonewise explain NAMESPACE/NAME` shows the ways out"
-        }
-        _ => match (doubt, in_zone.as_deref()) {
-            (Some(doubt), _) => &doubt.summary,
-            (_, None) => "the share of traffic in zone is unknown",
-            (_, Some("100%")) => "the decision already keeps all traffic in zone",
-            _ if row.ready_endpoints == 1 => "one pod serves all zones, whatever the hints",
-            _ => "no step keeps more traffic in zone under the ceiling",
-        },
+    /// From here on, a share is printed as 100%.
+    const ALL_IN_PERCENT: f64 = 99.5;
+    let reason = row.reason_name();
+    let in_zone = row.after.in_zone_share;
+    if row.mode == Mode::Off {
+        "the mode is Off"
+    } else if row.category == Category::Kept {
+        "zonewise can't decide"
+    } else if matches!(row.category, Category::Ineligible | Category::Excluded) {
+        row.category.label()
+    } else if reason == Some(ReasonName::OptedOut) {
+        "opted out"
+    } else if reason == Some(ReasonName::OtherHeuristic) {
+        "topology-mode names another implementation"
+    } else if row.ready_endpoints == 0 {
+        "no endpoint is ready"
+    } else if !capacity.usable {
+        "the nodes allow no hints"
+    } else if !capacity.isolated_zones.is_empty() {
+        "a zone is isolated"
+    } else if row.is_overloaded() || row.lacks_ceiling() {
+        "it has an overload; `zonewise explain NAMESPACE/NAME` shows the ways out"
+    } else if let Some(doubt) = row.doubts.iter().find(|doubt| doubt.withholds_advice) {
+        &doubt.summary
+    } else if in_zone.is_none() {
+        "the share of traffic in zone is unknown"
+    } else if in_zone.is_some_and(|share| words::in_percent(share) >= ALL_IN_PERCENT) {
+        "the decision already keeps all traffic in zone"
+    } else if row.ready_endpoints == 1 {
+        "one pod serves all zones, whatever the hints"
+    } else {
+        "no step keeps more traffic in zone under the ceiling"
     }
 }

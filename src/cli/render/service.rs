@@ -30,46 +30,63 @@ pub(in crate::cli) fn service(
     let is_cluster_wide = row.reason_name().is_some_and(|name| {
         name != ReasonName::IncompleteInput && Some(name) == capacity.reason_name()
     });
-    let reason = is_cluster_wide.then_some("(nodes allow no hints)");
-    let reason = reason.or(row.reason.as_deref()).unwrap_or_default();
+    let reason = if is_cluster_wide {
+        "(nodes allow no hints)"
+    } else {
+        row.reason.as_deref().unwrap_or_default()
+    };
+
     heading(out, row, reason)?;
     answer(out, service)?;
     if !is_cluster_wide {
-        let style = if row.category <= Category::Hinted {
-            PLAIN
-        } else {
-            DIM
-        };
-        paragraph(out, style, Indent::BLOCK, &service.cause)?;
-        for sentence in service.weights.sentences() {
-            paragraph(out, DIM, Indent::HANGING, &sentence)?;
-        }
-        if !matches!(
-            row.category,
-            Category::Kept | Category::Idle | Category::Ineligible
-        ) {
-            port_groups(out, service)?;
-        }
-        if !matches!(row.category, Category::Idle | Category::Ineligible) {
-            measured(out, service)?;
-        }
-        traffic::service(out, service)?;
-        // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
-        if row.lacks_ceiling() {
-            placement(out, service)?;
-        }
-        remedies(out, service)?;
-        trade_offs(out, service)?;
-        if !row.lacks_ceiling() {
-            placement(out, service)?;
-        }
-        if let Some(demand) = &service.demand {
-            traffic::demand(out, demand)?;
-        }
+        cause_and_figures(out, service)?;
+        advice(out, service)?;
     }
     notes(out, &service.notes, Indent::BLOCK)?;
-    let if_down = service.if_down.as_ref().map_or("", |it| &it.message);
-    paragraph(out, DIM, Indent::BLOCK, if_down)
+    if let Some(if_down) = &service.if_down {
+        paragraph(out, DIM, Indent::BLOCK, &if_down.message)?;
+    }
+    Ok(())
+}
+
+/// Prints the reason for the decision, the weights, the zones, the measured load and the bytes.
+fn cause_and_figures(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+    let category = service.row.category;
+    // Categories are ordered by how much attention they need.
+    let style = if category <= Category::Hinted {
+        PLAIN
+    } else {
+        DIM
+    };
+    paragraph(out, style, Indent::BLOCK, &service.cause)?;
+    for sentence in service.weights.sentences() {
+        paragraph(out, DIM, Indent::HANGING, &sentence)?;
+    }
+
+    if !matches!(category, Category::Idle | Category::Ineligible) {
+        if category != Category::Kept {
+            port_groups(out, service)?;
+        }
+        measured(out, service)?;
+    }
+    traffic::service(out, service)
+}
+
+fn advice(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+    // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
+    let placement_first = service.row.lacks_ceiling();
+    if placement_first {
+        placement(out, service)?;
+    }
+    remedies(out, service)?;
+    trade_offs(out, service)?;
+    if !placement_first {
+        placement(out, service)?;
+    }
+    if let Some(demand) = &service.demand {
+        traffic::demand(out, demand)?;
+    }
+    Ok(())
 }
 
 /// Prints the measured load, the effect of the decision, the opt-in, and whether the decision is applied.
@@ -77,39 +94,49 @@ fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     let scope = scope(service);
     measured::headline(out, service, scope)?;
-    let effect = effect(row, row.now, row.after).map(|it| format!("Planned: {it}{scope}."));
-    let opt_in = row.heuristic.as_ref().zip(row.opt_in.as_ref());
-    let threshold = in_percent(service.threshold);
-    let opt_in = opt_in.map(|(name, source)| {
-        format!(
-            "{}, set by {source}; threshold {threshold}%.",
-            heuristic(name)
-        )
-    });
-    let sentences: Vec<String> = effect.into_iter().chain(opt_in).collect();
-    let joined = [sentences.join(" ")];
-    let fits = INDENT.len() + length(&joined[0]) <= width();
-    for line in if fits { &joined[..] } else { &sentences } {
-        paragraph(out, BOLD, Indent::BLOCK, line)?;
+    let mut sentences = Vec::new();
+    if let Some(effect) = effect(row, row.now, row.after) {
+        sentences.push(format!("Planned: {effect}{scope}."));
     }
+    if let Some(name) = &row.heuristic
+        && let Some(source) = &row.opt_in
+    {
+        let name = heuristic(name);
+        let threshold = in_percent(service.threshold);
+        sentences.push(format!("{name}, set by {source}; threshold {threshold}%."));
+    }
+    let one_line = sentences.join(" ");
+    if INDENT.len() + length(&one_line) <= width() {
+        paragraph(out, BOLD, Indent::BLOCK, &one_line)?;
+    } else {
+        for sentence in &sentences {
+            paragraph(out, BOLD, Indent::BLOCK, sentence)?;
+        }
+    }
+
+    // The share without hints is left out if the lines above already print that figure.
     let baseline = share(row.without_hints.in_zone_share);
-    let is_new =
-        |it: &QualityReport| it.in_zone_share.is_some() && share(it.in_zone_share) != baseline;
-    if [row.now, row.after].iter().all(is_new) {
+    let differs = |quality: QualityReport| {
+        quality.in_zone_share.is_some() && share(quality.in_zone_share) != baseline
+    };
+    if differs(row.now) && differs(row.after) {
         let text = format!("Without hints: in zone {baseline}.");
         paragraph(out, DIM, Indent::BLOCK, &text)?;
     }
-    let pending = match row.mode {
-        _ if row.drifted => "Drifted: the stored slices differ from this decision.",
-        Mode::Observe => "Mode Observe: zonewise does not apply this decision.",
-        _ => "",
+
+    let pending = if row.drifted {
+        "Drifted: the stored slices differ from this decision."
+    } else if row.mode == Mode::Observe {
+        "Mode Observe: zonewise does not apply this decision."
+    } else {
+        return Ok(());
     };
     paragraph(out, YELLOW, Indent::BLOCK, pending)
 }
 
 /// What the busiest pod is compared with. While hints keep regions apart, each has its own average.
 fn scope(service: &ServiceReport) -> &'static str {
-    if service.regional.is_some() && service.zones.iter().any(|it| it.hinted > 0) {
+    if service.regional.is_some() && service.zones.iter().any(|zone| zone.hinted > 0) {
         return " in its region";
     }
     ""
@@ -117,18 +144,21 @@ fn scope(service: &ServiceReport) -> &'static str {
 
 /// `None` if the traffic is unknown.
 fn effect(row: &ServiceRow, now: QualityReport, after: QualityReport) -> Option<String> {
-    now.in_zone_share.or(after.in_zone_share)?;
+    if now.in_zone_share.is_none() && after.in_zone_share.is_none() {
+        return None;
+    }
     let Figures { in_zone, busiest } = figures(now, after, row.changes);
     Some(format!("in zone {in_zone}, busiest {busiest}"))
 }
 
+/// Prints the tables of each group of ports, or one set of tables if the Service lists no separate groups.
 fn port_groups(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     if service.ports.is_empty() {
-        let flows = service
-            .port_groups
-            .first()
-            .map_or(&[][..], |it| &it.after.matrix);
+        let flows: &[ZoneFlow] = match service.port_groups.first() {
+            Some(group) => &group.after.matrix,
+            None => &[],
+        };
         let all = PortGroup {
             zones: &service.zones,
             flows,
@@ -174,17 +204,24 @@ fn tables(out: &mut impl Write, row: &ServiceRow, group: &PortGroup<'_>) -> io::
         exceptions(out, zones)?;
         borrowing(out, group.flows)?;
     }
-    group.regional.map_or(Ok(()), |it| regions(out, it))
+    if let Some(regional) = group.regional {
+        regions(out, regional)?;
+    }
+    Ok(())
 }
 
 /// Names the zones whose endpoints each zone uses, because their failure reaches its clients.
 fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
     for flow in flows.iter().filter(|flow| flow.share > 0.0) {
-        let targets = flows.iter().map(|it| &*it.from).zip(&flow.to);
-        let lenders = targets.chain([("zones without counted nodes", &flow.elsewhere)]);
-        let lenders = lenders.filter(|(zone, part)| **zone != *flow.from && **part > 0.0);
-        let lenders = lenders.map(|(zone, part)| format!("{zone} ({})", share(Some(*part))));
-        let lenders: Vec<String> = lenders.collect();
+        // The matrix is square: `to` has an entry for each zone, in the order of `flows`.
+        let zones = flows.iter().map(|other| &*other.from);
+        let elsewhere = ("zones without counted nodes", &flow.elsewhere);
+        let mut lenders = Vec::new();
+        for (zone, &part) in zones.zip(&flow.to).chain([elsewhere]) {
+            if zone != &*flow.from && part > 0.0 {
+                lenders.push(format!("{zone} ({})", share(Some(part))));
+            }
+        }
         if !lenders.is_empty() {
             let text = format!(
                 "{} borrows from {}.",
@@ -219,15 +256,15 @@ fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     Ok(())
 }
 
-/// The table of thresholds has the figures of a threshold that is not advised.
+/// The remedies to print. A higher threshold is left out if a doubt speaks against it; [`trade_offs`] still shows its
+/// figures.
 fn advised(service: &ServiceReport) -> impl Iterator<Item = &RemedyReport> {
-    let is_doubted = service
-        .row
-        .doubts
-        .iter()
-        .any(DoubtReport::is_about_threshold);
-    let all = service.remedies.iter();
-    all.filter(move |it| !(is_doubted && matches!(it, RemedyReport::Threshold { .. })))
+    let mut doubts = service.row.doubts.iter();
+    let is_doubted = doubts.any(DoubtReport::is_about_threshold);
+    service.remedies.iter().filter(move |remedy| match remedy {
+        RemedyReport::Threshold { .. } => !is_doubted,
+        _ => true,
+    })
 }
 
 fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
@@ -255,14 +292,11 @@ fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
             if by_ports.is_empty() {
                 parts.extend(zones.iter().map(|(zone, more)| format!("{more} in {zone}")));
             }
-            let known = result.in_zone_share.zip(result.worst_overload);
-            let result =
-                known.map(|(in_zone, overload)| format!(" ({})", effect(in_zone, overload)));
-            format!(
-                "add {more}{}: {}.",
-                result.unwrap_or_default(),
-                parts.join(", ")
-            )
+            let result = match (result.in_zone_share, result.worst_overload) {
+                (Some(in_zone), Some(overload)) => format!(" ({})", effect(in_zone, overload)),
+                _ => String::new(),
+            };
+            format!("add {more}{result}: {}.", parts.join(", "))
         }
         RemedyReport::Threshold {
             in_zone_share,
@@ -294,19 +328,24 @@ fn trade_offs(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     }
     Table::of(&service.trade_offs)
         .indented()
-        .with(Column::right("threshold"), |it| share(Some(it.threshold)))
-        .with(Column::right("in zone"), |it| share(Some(it.in_zone_share)))
-        .with(Column::right("busiest"), |it| {
-            busiest(Some(it.worst_overload))
+        .with(Column::right("threshold"), |point| {
+            share(Some(point.threshold))
         })
-        .with(Column::left("(planned, for each threshold)"), |it| {
-            if it.current { "as decided" } else { "" }
+        .with(Column::right("in zone"), |point| {
+            share(Some(point.in_zone_share))
+        })
+        .with(Column::right("busiest"), |point| {
+            busiest(Some(point.worst_overload))
+        })
+        .with(Column::left("(planned, for each threshold)"), |point| {
+            if point.current { "as decided" } else { "" }
         })
         .print(out, width())
 }
 
 fn heading(out: &mut impl Write, row: &ServiceRow, reason: &str) -> io::Result<()> {
-    let (name, style) = (service_name(row), decision_style(row));
+    let name = service_name(row);
+    let style = decision_style(row);
     let address_type = words::printable(&row.address_type);
     let decision = words::printable(format!("{} {reason}", decision(row)).trim_end());
     let fits = length(&format!("{name} {address_type}  {decision}")) <= width();
@@ -334,12 +373,9 @@ fn zone_table(
         table = table.with(Column::right("minimum"), |zone| zone.minimum.to_string());
     }
     if has_hints {
-        let max = zones
-            .iter()
-            .map(|zone| zone.hinted)
-            .max()
-            .unwrap_or(0)
-            .max(1);
+        // The longest bar fills the column. The lower limit avoids a division by zero.
+        let most_hinted = zones.iter().map(|zone| zone.hinted).max();
+        let max = most_hinted.unwrap_or(0).max(1);
         #[expect(clippy::cast_precision_loss)]
         let bar = |zone: &ZoneReport| Cell::Bar(zone.hinted as f64 / max as f64);
         let load = |zone: &ZoneReport| share(zone.overload.map(|overload| 1.0 + overload));
@@ -360,11 +396,13 @@ fn share_column() -> Column {
 fn regions(out: &mut impl Write, regional: &RegionalReport) -> io::Result<()> {
     Table::of(&regional.regions)
         .indented()
-        .with(Column::names("region"), |it| &it.name)
-        .with(share_column(), |it| exact_share(it.share))
-        .with(Column::right("ready"), |it| it.endpoints.to_string())
-        .with(Column::right("load with hints"), |it| {
-            share(it.average_load)
+        .with(Column::names("region"), |region| &region.name)
+        .with(share_column(), |region| exact_share(region.share))
+        .with(Column::right("ready"), |region| {
+            region.endpoints.to_string()
+        })
+        .with(Column::right("load with hints"), |region| {
+            share(region.average_load)
         })
         .print(out, width())?;
     let in_region = share(Some(regional.in_region_share));
@@ -405,8 +443,10 @@ fn exception(zone: &ZoneReport) -> Option<String> {
     if let Some(because) = zone.mode.because() {
         return Some(format!("hints are not followed, since {because}"));
     }
+    if zone.mode != TrafficMode::PreferSameNode {
+        return None;
+    }
     let elsewhere = match zone.mode_elsewhere {
-        _ if zone.mode != TrafficMode::PreferSameNode => return None,
         TrafficMode::PreferSameZone => "the zone's hinted endpoints",
         TrafficMode::PreferSameNode | TrafficMode::Cluster(_) => "all endpoints",
     };

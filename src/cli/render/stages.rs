@@ -10,14 +10,14 @@ pub(super) fn stages(figures: Stages, format: fn(f64) -> String) -> Option<Strin
     let mut shown = vec![now];
     // Without a gain, the possible figure equals the decided one, and is shown only as that.
     let decided = figures.after.map(format);
-    let possible = figures.possible.map(format);
+    let mut possible = figures.possible.map(format);
+    if possible == decided {
+        possible = None;
+    }
+
     for (figure, separator, when) in [
-        (
-            possible.filter(|it| Some(it) != decided.as_ref()),
-            ",",
-            "possible",
-        ),
-        (decided.clone(), ";", "as decided"),
+        (possible, ",", "possible"),
+        (decided, ";", "as decided"),
         (figures.without_hints.map(format), ";", "without hints"),
     ] {
         if let Some(figure) = figure

@@ -50,7 +50,7 @@ pub(in crate::cli) struct Column {
     heading: String,
     cells: Vec<Cell>,
     is_right_aligned: bool,
-    /// That of the heading or the widest text, unless [`Self::at_least`] asks for more.
+    /// The width of the heading or of the widest text, unless [`Self::at_least`] asks for more.
     width: usize,
     /// The spaces before the column, unless it is the first.
     gap: usize,
@@ -180,18 +180,21 @@ impl<'a, T> Table<'a, T> {
         width: usize,
         below: impl Fn(&mut W, &T) -> io::Result<()>,
     ) -> io::Result<()> {
-        let (columns, widths) = (|| self.columns.iter(), self.fitted(width));
+        let columns = || self.columns.iter();
+        let widths = self.fitted(width);
         if columns().any(|column| !column.heading.is_empty()) {
-            let headings = columns().map(|it| Cell::styled(self.heading_style, &it.heading));
+            let headings =
+                columns().map(|column| Cell::styled(self.heading_style, &column.heading));
             self.line(out, headings.collect::<Vec<_>>().iter(), &widths)?;
         }
         for (index, row) in self.rows.iter().enumerate() {
-            self.line(out, columns().map(|it| &it.cells[index]), &widths)?;
+            self.line(out, columns().map(|column| &column.cells[index]), &widths)?;
             below(out, row)?;
         }
         Ok(())
     }
 
+    /// The width of each column, if the one that wraps gets at most `wrapped`. Bars have no width yet.
     fn widths(&self, wrapped: usize) -> Vec<usize> {
         let width = |column: &Column| match column.overflow {
             Overflow::Wrap => column.width.min(wrapped),
@@ -200,7 +203,7 @@ impl<'a, T> Table<'a, T> {
         self.columns.iter().map(width).collect()
     }
 
-    /// A column without width has no gap either.
+    /// The length of a line with these `widths`. A column without width has no gap either.
     fn total(&self, widths: &[usize]) -> usize {
         let others = self.columns.iter().zip(widths).skip(1);
         let others = others.filter(|(_, width)| **width > 0);
@@ -210,9 +213,13 @@ impl<'a, T> Table<'a, T> {
 
     /// Narrows the bars and the column that wraps, and then the first column, until the table fits.
     fn fitted(&self, limit: usize) -> Vec<usize> {
+        // Start with the narrowest layout. If even that is too wide, the first column gives up the excess.
         let mut widths = self.widths(MIN_WRAPPED);
         let excess = self.total(&widths).saturating_sub(limit);
-        widths[0] = (widths[0].saturating_sub(excess)).max(self.columns[0].narrowest());
+        let narrowest = self.columns[0].narrowest();
+        widths[0] = widths[0].saturating_sub(excess).max(narrowest);
+
+        // The space that is left goes to the column that wraps, or to the bars.
         let free = limit.saturating_sub(self.total(&widths));
         for (column, width) in self.columns.iter().zip(&mut widths) {
             if column.overflow == Overflow::Wrap {
@@ -233,17 +240,23 @@ impl<'a, T> Table<'a, T> {
         widths: &[usize],
     ) -> io::Result<()> {
         let mut cursor = 0;
-        let cells = self.columns.iter().zip(cells).enumerate();
-        for (index, (column, cell)) in cells.filter(|(index, _)| widths[*index] > 0) {
-            let (width, end) = (widths[index], self.total(&widths[..=index]));
+        for (index, (column, cell)) in self.columns.iter().zip(cells).enumerate() {
+            let width = widths[index];
+            if width == 0 {
+                continue;
+            }
+            let end = self.total(&widths[..=index]);
             let (style, lines) = match cell {
                 Cell::Bar(fraction) => (CYAN, vec![bar(*fraction, width)]),
                 Cell::Text(_, text) if text.is_empty() => continue,
                 Cell::Text(style, text) => (*style, fit(text, width, column.overflow)),
             };
             for (number, text) in lines.iter().enumerate() {
-                let is_right = column.is_right_aligned;
-                let start = end - if is_right { length(text) } else { width };
+                let start = if column.is_right_aligned {
+                    end - length(text)
+                } else {
+                    end - width
+                };
                 if number > 0 {
                     writeln!(out)?;
                     cursor = 0;
@@ -251,6 +264,7 @@ impl<'a, T> Table<'a, T> {
                 write!(out, "{}{style}{text}{style:#}", " ".repeat(start - cursor))?;
                 cursor = start + length(text);
             }
+            // A name that is too long keeps this line, and the other cells follow on the next.
             if cursor > end && column.overflow == Overflow::OwnLine {
                 writeln!(out)?;
                 cursor = 0;
@@ -264,6 +278,7 @@ impl<'a, T> Table<'a, T> {
 fn fit(text: &str, width: usize, overflow: Overflow) -> Vec<String> {
     match overflow {
         Overflow::Shorten if length(text) > width => {
+            // The end gets half of the width. The beginning gets the rest, less one place for the ellipsis.
             let letters: Vec<char> = text.chars().collect();
             let end = &letters[letters.len() - width / 2..];
             let beginning = letters[..width - 1 - end.len()].iter();

@@ -45,17 +45,19 @@ fn headline(
         let style = if measured.overloaded > 0 { RED } else { BOLD };
         lines(out, style, &overloads(measured), width)?;
     }
-    let money = totals.traffic.iter();
-    let mut money = money.flat_map(|it| traffic::money(it, savings));
-    money.try_for_each(|text| lines(out, BOLD, &text, width))
+    if let Some(traffic) = &totals.traffic {
+        for text in traffic::money(traffic, savings) {
+            lines(out, BOLD, &text, width)?;
+        }
+    }
+    Ok(())
 }
 
 fn in_zone(totals: &Totals) -> Option<String> {
-    let format = |it| share(Some(it));
-    let by_bytes = totals
-        .traffic
-        .and_then(|it| stages(it.in_zone_share, format));
-    if let Some(shares) = by_bytes {
+    let format = |fraction| share(Some(fraction));
+    if let Some(traffic) = totals.traffic
+        && let Some(shares) = stages(traffic.in_zone_share, format)
+    {
         return Some(format!("Traffic in zone, by bytes: {shares}"));
     }
     let by_endpoints = Stages {
@@ -65,10 +67,8 @@ fn in_zone(totals: &Totals) -> Option<String> {
         with_overlap: totals.with_overlap.in_zone_share,
         possible: totals.possible.in_zone_share,
     };
-    Some(format!(
-        "Traffic in zone: {}",
-        stages(by_endpoints, format)?
-    ))
+    let shares = stages(by_endpoints, format)?;
+    Some(format!("Traffic in zone: {shares}"))
 }
 
 fn overloads(measured: MeasuredTotals) -> String {
@@ -83,19 +83,25 @@ fn overloads(measured: MeasuredTotals) -> String {
     }
 }
 
+/// The number of Services in each category, and how many have drifted.
 fn counts(totals: &Totals) -> String {
-    let mut counts: Vec<_> = totals.categories.iter().collect();
-    counts.sort_by_key(|(category, _)| **category != Category::Hinted);
-    let counts = counts.into_iter().flat_map(|(category, count)| {
+    // The hinted Services come first. The sort is stable, so the other categories keep their order.
+    let mut categories: Vec<_> = totals.categories.iter().collect();
+    categories.sort_by_key(|(category, _)| **category != Category::Hinted);
+
+    let mut parts = Vec::new();
+    for (category, count) in categories {
+        let label = category.label();
         let previews = totals.previews.get(category).copied().unwrap_or(0);
-        let parts = [
-            (count.saturating_sub(previews), ""),
-            (previews, "would be "),
-        ];
-        let parts = parts.into_iter().filter(|(count, _)| *count > 0);
-        parts.map(|(count, verb)| format!("{count} {verb}{}", category.label()))
-    });
-    let counts = counts.collect::<Vec<_>>().join(", ");
+        let applied = count.saturating_sub(previews);
+        if applied > 0 {
+            parts.push(format!("{applied} {label}"));
+        }
+        if previews > 0 {
+            parts.push(format!("{previews} would be {label}"));
+        }
+    }
+    let counts = parts.join(", ");
     let drifted = match totals.drifted {
         0 => String::new(),
         drifted => format!("; {drifted} drifted"),

@@ -26,7 +26,7 @@ pub(in crate::cli) fn without_bytes(
     out: &mut impl Write,
     services: &[ServiceReport],
 ) -> io::Result<()> {
-    let rows = services.iter().map(|it| &it.row);
+    let rows = services.iter().map(|record| &record.row);
     let rows = rows.filter(|row| row.traffic.is_none() && !row.name.is_empty());
     let names: BTreeSet<String> = rows.map(ServiceRow::key).collect();
     if names.is_empty() {
@@ -39,32 +39,38 @@ pub(in crate::cli) fn without_bytes(
     wrapped(out, YELLOW, &text)
 }
 
-/// The bytes of a row, or `-`. Those of all its pods are an upper bound for the Service's own.
+/// The bytes of a row, or `-`. The counters of its pods are an upper bound for the Service's own bytes, but only if every
+/// pod has one.
 pub(super) fn rate(traffic: Option<&TrafficReport>) -> String {
-    traffic.map_or_else(
-        || "-".to_owned(),
-        |it| bytes(it.bytes_per_second, it.upper_bound && !it.is_partial()),
-    )
+    let Some(traffic) = traffic else {
+        return "-".to_owned();
+    };
+    let is_bound = traffic.upper_bound && !traffic.is_partial();
+    bytes(traffic.bytes_per_second, is_bound)
 }
 
 fn bytes(per_second: f64, is_bound: bool) -> String {
-    format!(
-        "{}{}",
-        if is_bound { "≤" } else { "" },
-        byte_rate(per_second)
-    )
+    let sign = if is_bound { "≤" } else { "" };
+    format!("{sign}{}", byte_rate(per_second))
 }
 
 /// The costs of a row. `None` if it has none, or the price is zero.
 fn costs(row: &ServiceRow) -> Option<Stages> {
-    let traffic = row.traffic.as_ref().filter(|it| it.price_per_gb > 0.0)?;
-    traffic.monthly_cost.now.map(|_| traffic.monthly_cost)
+    let traffic = row.traffic.as_ref()?;
+    if traffic.price_per_gb > 0.0 && traffic.monthly_cost.now.is_some() {
+        return Some(traffic.monthly_cost);
+    }
+    None
 }
 
 /// The monthly cost with the stored hints. `None` if the row shows no dollars.
 pub(super) fn cost(row: &ServiceRow) -> Option<String> {
     let now = costs(row)?.now?;
-    (now > 0.0 || !row.may_bypass_hints()).then(|| dollars(now))
+    // If the traffic may bypass hints, a cost of zero can mean that none of its bytes count, as for a gateway.
+    if now <= 0.0 && row.may_bypass_hints() {
+        return None;
+    }
+    Some(dollars(now))
 }
 
 /// What a `step` saves in a month. If the traffic may bypass hints, the amount is marked.
@@ -80,12 +86,12 @@ fn saved(row: &ServiceRow, step: impl Fn(Stages) -> Option<f64>) -> Option<Strin
 
 /// The fall of today's cost by the first step of the row's gain. `None` if the row shows no dollars.
 pub(super) fn first_saving(row: &ServiceRow) -> Option<String> {
-    saved(row, |it| it.first_saving(row))
+    saved(row, |costs| costs.first_saving(row))
 }
 
 /// What moving pods adds to the saving of the row's command.
 pub(super) fn further_saving(row: &ServiceRow) -> Option<String> {
-    saved(row, |it| Some(it.with_overlap? - it.possible?))
+    saved(row, |costs| Some(costs.with_overlap? - costs.possible?))
 }
 
 /// How much more a month costs if the row keeps only `in_zone` of its traffic in zone. `None` without dollars.
@@ -93,10 +99,13 @@ pub(super) fn price_of(row: &ServiceRow, in_zone: f64) -> Option<f64> {
     if row.may_bypass_hints() {
         return None;
     }
+    // Example: without hints, two thirds of the traffic cross zones and cost $200. So all of it would cost $300, and a fall
+    // from 90% to 80% in zone costs $30.
     let crossing = 1.0 - row.without_hints.in_zone_share?;
     let of_all_bytes = costs(row)?.without_hints? / crossing;
     let price = of_all_bytes * (row.now.in_zone_share? - in_zone);
-    price.is_finite().then_some(price)
+    // If no traffic crosses zones without hints, the division has no result.
+    if price.is_finite() { Some(price) } else { None }
 }
 
 /// The planned figures from now to a result, and the price if less traffic stays in its zone. `scope` follows the load.
@@ -106,42 +115,49 @@ pub(super) fn change(row: &ServiceRow, result: QualityReport, scope: &str) -> St
     let Some((now, then)) = row.now.in_zone_share.zip(result.in_zone_share) else {
         return text;
     };
-    // The difference is that of the printed shares.
+    // The shares are rounded first, so that the difference matches the two printed figures.
     let points = in_percent(now).round_ties_even() - in_percent(then).round_ties_even();
     if points < 1.0 {
         return text;
     }
     let unit = if points < 2.0 { "point" } else { "points" };
-    let price = amount(price_of(row, then));
-    let price = price.map(|it| format!(", or {it} a month"));
-    format!(
-        "{text}; it costs {points} {unit}{}",
-        price.unwrap_or_default()
-    )
+    match amount(price_of(row, then)) {
+        Some(price) => format!("{text}; it costs {points} {unit}, or {price} a month"),
+        None => format!("{text}; it costs {points} {unit}"),
+    }
 }
 
 /// Why a row's bytes are incomplete, or not its own, as lowercase clauses.
 pub(super) fn caveats(traffic: &TrafficReport) -> Vec<String> {
-    let pods = traffic.pods.filter(|_| traffic.is_partial());
-    let partial = pods.map(|it| format!("bytes of only {} of {} pods", it.measured, it.ready));
+    let mut caveats = Vec::new();
+    if traffic.is_partial()
+        && let Some(pods) = traffic.pods
+    {
+        caveats.push(format!(
+            "bytes of only {} of {} pods",
+            pods.measured, pods.ready
+        ));
+    }
     let others = words::printable(&traffic.shared_with.join(", "));
-    let shared = (!others.is_empty()).then(|| format!("shares pods with {others}"));
-    partial.into_iter().chain(shared).collect()
+    if !others.is_empty() {
+        caveats.push(format!("shares pods with {others}"));
+    }
+    caveats
 }
 
-/// `None` for less than a cent.
+/// The figure in dollars. `None` if it rounds to zero cents.
 pub(super) fn amount(figure: Option<f64>) -> Option<String> {
-    figure.filter(|it| it.abs() >= 0.005).map(dollars)
+    figure.filter(|figure| figure.abs() >= 0.005).map(dollars)
 }
 
 fn cost_line(costs: Stages) -> Option<String> {
-    let format = |it| amount(Some(it)).unwrap_or_else(|| "none".to_owned());
+    let format = |cost| amount(Some(cost)).unwrap_or_else(|| "none".to_owned());
     Some(format!("Cost a month: {}", stages(costs, format)?))
 }
 
 /// The fall of the cost from now, and the part of it that needs moved pods. `None` unless it falls.
 fn saving_line(costs: Stages) -> Option<String> {
-    let saving = costs.saving().filter(|it| *it > 0.0)?;
+    let saving = costs.saving().filter(|saving| *saving > 0.0)?;
     let all = amount(Some(saving))?;
     let by_moving = (costs.with_overlap? - costs.possible?).min(saving);
     let part = match amount(Some(by_moving)) {
@@ -161,26 +177,43 @@ pub(super) fn money(totals: &TrafficTotals, savings: Savings) -> Vec<String> {
             bytes(totals.bytes_per_second, is_bound)
         )];
     }
-    let by_hints = |saved: String| match saved.strip_prefix('-') {
-        Some(more) => format!("; present hints add {more} against no hints"),
-        None => format!("; present hints save {saved} against no hints"),
-    };
-    let saved = match [totals.monthly_saved, savings.monthly_saved_by_zonewise].map(amount) {
-        [Some(all), Some(own)] if all == own => by_hints(all) + ", all of it due to zonewise",
-        [all, own] => {
-            let all = all.map(by_hints);
-            let own = own.map(|it| format!("; zonewise saves {it} against Kubernetes' own hints"));
-            all.into_iter().chain(own).collect()
-        }
-    };
+    // `present_saving` compares with no hints, so the line of costs leaves that stage out.
     let costs = Stages {
         without_hints: None,
         ..totals.monthly_cost
     };
-    let cost = cost_line(costs).map(|line| line + &saved);
-    cost.into_iter()
-        .chain(possible_saving(totals, savings))
-        .collect()
+    let mut lines = Vec::new();
+    if let Some(line) = cost_line(costs) {
+        lines.push(line + &present_saving(totals, savings));
+    }
+    lines.extend(possible_saving(totals, savings));
+    lines
+}
+
+/// The clauses that say what the stored hints save, and how much of that is due to zonewise. They continue a line.
+fn present_saving(totals: &TrafficTotals, savings: Savings) -> String {
+    let by_all_hints = amount(totals.monthly_saved);
+    let by_zonewise = amount(savings.monthly_saved_by_zonewise);
+
+    let mut clauses = Vec::new();
+    if let Some(saved) = totals.monthly_saved
+        && by_all_hints.is_some()
+    {
+        let verb = if saved < 0.0 { "add" } else { "save" };
+        let size = dollars(saved.abs());
+        clauses.push(format!("; present hints {verb} {size} against no hints"));
+    }
+    if let Some(own) = &by_zonewise {
+        // The amounts are compared as they are printed, so that the line never repeats a figure.
+        if by_zonewise == by_all_hints {
+            clauses.push(", all of it due to zonewise".to_owned());
+        } else {
+            clauses.push(format!(
+                "; zonewise saves {own} against Kubernetes' own hints"
+            ));
+        }
+    }
+    clauses.concat()
 }
 
 fn possible_saving(totals: &TrafficTotals, savings: Savings) -> Option<String> {
@@ -202,9 +235,10 @@ pub(in crate::cli) fn method(
     price_source: Option<&str>,
     width: usize,
 ) -> io::Result<()> {
-    let source = price_source
-        .map(|it| format!(" ({it})"))
-        .unwrap_or_default();
+    let source = match price_source {
+        Some(source) => format!(" ({source})"),
+        None => String::new(),
+    };
     let price = format!("${} a GB{source}", totals.price_per_gb);
     let method = match (totals.price_per_gb > 0.0, totals.upper_bound) {
         (true, true) => format!(
@@ -218,19 +252,21 @@ pub(in crate::cli) fn method(
         ),
         (false, false) => format!("Traffic between zones is free{source}."),
     };
-    let missing =
-        |count, which| (count > 0).then(|| format!(" {} {which}.", words::count(count, "Service")));
-    let parts = [
-        Some(method),
-        missing(totals.without_bytes, "without bytes"),
-        missing(totals.partial, "with bytes of only some pods"),
-    ];
+    let mut sentences = vec![method];
+    for (count, which) in [
+        (totals.without_bytes, "without bytes"),
+        (totals.partial, "with bytes of only some pods"),
+    ] {
+        if count > 0 {
+            sentences.push(format!("{} {which}.", words::count(count, "Service")));
+        }
+    }
     let is_complete = totals.without_bytes + totals.partial == 0;
-    let text: String = parts.into_iter().flatten().collect();
-    lines(out, if is_complete { DIM } else { YELLOW }, &text, width)
+    let style = if is_complete { DIM } else { YELLOW };
+    lines(out, style, &sentences.join(" "), width)
 }
 
-/// The part of the long form.
+/// Prints the bytes, the cost and the possible saving in the long form of a Service.
 pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     let Some(traffic) = row.traffic.as_deref() else {
@@ -242,17 +278,24 @@ pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Resu
     let Some(costs) = costs(row) else {
         return Ok(());
     };
-    if let Some(line) = cost(row).and_then(|_| cost_line(costs)) {
+    if cost(row).is_some()
+        && let Some(line) = cost_line(costs)
+    {
         print(line)?;
     }
     if !row.would_gain() {
         return Ok(());
     }
     let line = match row.cost_if_followed() {
-        Some(_) => saved(row, Stages::saving).map(|it| format!("Possible saving: {it} a month")),
+        Some(_) => {
+            saved(row, Stages::saving).map(|saving| format!("Possible saving: {saving} a month"))
+        }
         None => saving_line(costs),
     };
-    line.map_or(Ok(()), print)
+    if let Some(line) = line {
+        print(line)?;
+    }
+    Ok(())
 }
 
 /// Comes last in the long form, because it can overrule the advice that assumes the weights.
@@ -277,16 +320,25 @@ pub(super) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<
         let load = busiest(quality.worst_overload);
         Some(format!("in zone {in_zone}, busiest {load}"))
     };
-    let (now, after) = (effect(demand.now), effect(demand.after));
-    let after = after.filter(|after| Some(after) != now.as_ref());
+    let now = effect(demand.now);
+    let mut after = effect(demand.after);
+    if after == now {
+        after = None;
+    }
     for (effect, when) in [
         (now, "now"),
         (after, "as decided"),
         (effect(demand.with_overlap), "with Overlap alone"),
     ] {
-        let text = effect.map(|effect| format!("Under this demand, {when}: {effect}."));
-        paragraph(out, PLAIN, indent, &text.unwrap_or_default())?;
+        if let Some(effect) = effect {
+            let text = format!("Under this demand, {when}: {effect}.");
+            paragraph(out, PLAIN, indent, &text)?;
+        }
     }
+
     paragraph(out, YELLOW, indent, &demand.message)?;
-    demand.remedy.iter().try_for_each(|it| step(out, it))
+    if let Some(remedy) = &demand.remedy {
+        step(out, remedy)?;
+    }
+    Ok(())
 }
