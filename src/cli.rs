@@ -124,6 +124,7 @@ fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Fail
     runtime.block_on(work)
 }
 
+/// Prints a warning on standard error. The text may come from the cluster or a file, so control characters are escaped.
 fn warn(text: &str) {
     anstream::eprintln!("warning: {}", words::printable(text));
 }
@@ -152,13 +153,13 @@ pub fn command() -> clap::Command {
     Cli::command().mut_subcommands(|command| {
         let name = command.get_name().to_owned();
         help::with_groups(command).mut_args(|arg| {
-            let is_decision = decisions
-                .get_arguments()
-                .any(|it| it.get_id() == arg.get_id());
+            let mut decision_flags = decisions.get_arguments();
+            let is_decision = decision_flags.any(|flag| flag.get_id() == arg.get_id());
             match (name.as_str(), is_decision) {
                 ("serve", _) | ("check" | "isolate" | "strip" | "cleanup", true) => {
                     with_variable(arg)
                 }
+                // With --live, the replica decides by its own settings.
                 ("explain", true) => with_variable(arg).conflicts_with("live"),
                 _ => arg,
             }
@@ -168,13 +169,16 @@ pub fn command() -> clap::Command {
 
 /// Parses the arguments and runs the subcommand.
 pub fn main() -> ExitCode {
-    let asked = help::as_asked(command(), std::env::args_os().skip(1));
-    let matches = plugin::as_invoked(asked).try_get_matches();
-    let matches = matches.or_else(|error| certs::parse_with_variables(command(), error));
-    let matches = matches.unwrap_or_else(|error| error.exit());
+    let parser = help::as_asked(command(), std::env::args_os().skip(1));
+    let matches = plugin::as_invoked(parser)
+        .try_get_matches()
+        .or_else(|error| certs::parse_with_variables(command(), error))
+        .unwrap_or_else(|error| error.exit());
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+
     // kube's connections also use the default provider.
     let _ = rustls::crypto::ring::default_provider().install_default();
+
     let result = match cli.command {
         Command::Serve(args) => serve::run(*args),
         Command::Demo(args) => demo::run(&args),
@@ -189,22 +193,22 @@ pub fn main() -> ExitCode {
         Command::Completions(args) => completions::run(&args),
         Command::Version(args) => version::run(&args),
     };
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => {
-            let failure_text = failure.to_string();
-            let lines: Vec<String> = failure_text.split('\n').map(words::printable).collect();
-            anstream::eprintln!(
-                "{}error:{} {}",
-                render::RED.render(),
-                render::RED.render_reset(),
-                lines.join("\n")
-            );
-            match failure {
-                Failure::Usage(_) => ExitCode::from(2),
-                Failure::Failed(_) => ExitCode::FAILURE,
-            }
-        }
+    let Err(failure) = result else {
+        return ExitCode::SUCCESS;
+    };
+
+    // `printable` escapes line breaks too, so it gets one line at a time.
+    let message = failure.to_string();
+    let lines: Vec<String> = message.split('\n').map(words::printable).collect();
+    anstream::eprintln!(
+        "{}error:{} {}",
+        render::RED.render(),
+        render::RED.render_reset(),
+        lines.join("\n")
+    );
+    match failure {
+        Failure::Usage(_) => ExitCode::from(2),
+        Failure::Failed(_) => ExitCode::FAILURE,
     }
 }
 

@@ -80,11 +80,8 @@ impl CertificateArgs {
     }
 
     fn names(&self, own_service: Option<&str>) -> Result<Vec<String>, Failure> {
-        if let Some(name) = self
-            .certificate_names
-            .iter()
-            .find(|name| !certs::is_server_name(name))
-        {
+        let mut names = self.certificate_names.iter();
+        if let Some(name) = names.find(|name| !certs::is_server_name(name)) {
             return Err(Failure::usage(format!(
                 "--certificate-names {name:?}: neither a DNS name nor an IP address"
             )));
@@ -92,20 +89,23 @@ impl CertificateArgs {
         if !self.certificate_names.is_empty() {
             return Ok(self.certificate_names.clone());
         }
-        let service = own_service.and_then(|service| service.split_once('/'));
-        let service = service.map(|(namespace, name)| vec![format!("{name}.{namespace}.svc")]);
-        service.ok_or_else(|| {
-            Failure::usage(
+        let Some((namespace, name)) = own_service.and_then(|service| service.split_once('/'))
+        else {
+            return Err(Failure::usage(
                 "--certificate-secret needs --own-service or --certificate-names, for the names in the certificate",
-            )
-        })
+            ));
+        };
+        // The API server verifies this name when it calls a webhook through a Service.
+        Ok(vec![format!("{name}.{namespace}.svc")])
     }
 
     /// `None` if clients are not authenticated.
     pub(super) fn client_ca(&self) -> Result<Option<Arc<ClientCa>>, Failure> {
-        let file = self.client_ca_file.clone();
-        let read = file.map(|file| ClientCa::read(file, self.client_subject_names.clone()));
-        Ok(read.transpose()?)
+        let Some(file) = self.client_ca_file.clone() else {
+            return Ok(None);
+        };
+        let client_ca = ClientCa::read(file, self.client_subject_names.clone())?;
+        Ok(Some(client_ca))
     }
 
     /// Checks that the flags enable everything that self-managed certificates need.

@@ -36,7 +36,8 @@ pub(super) struct GenerateArgs {
     lifetime: Duration,
 }
 
-/// Parses the arguments again if `--dns` may be what is missing: an earlier release read each flag from a variable.
+/// Parses the arguments again, with variables, if a required flag is missing and `ZONEWISE_DNS` is set. An earlier release
+/// read each flag of `certs generate` from a variable, and scripts may rely on that.
 pub(super) fn parse_with_variables(
     command: clap::Command,
     error: clap::Error,

@@ -7,7 +7,7 @@ use kube::Client;
 
 use super::connect::ClusterArgs;
 use super::decisions::DecisionArgs;
-use super::installed::{Learned, is_given};
+use super::installed::{Discovery, is_given};
 use super::render::{self, Cell, Column, Indent, Output, Table};
 use super::{Failure, values};
 use crate::check::report::{CheckReport, Line, NamedFinding, Status, failures};
@@ -79,7 +79,8 @@ pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
     if failed.is_empty() {
         return Ok(());
     }
-    let (count, lines) = (words::count(failed.len(), "check"), failed.join("\n  "));
+    let count = words::count(failed.len(), "check");
+    let lines = failed.join("\n  ");
     Err(Failure::failed(format!("{count} failed\n  {lines}")))
 }
 
@@ -122,32 +123,32 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
 
 /// `--pre` previews the flags that the user plans to install with, so it reads no installation.
 async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option<&Scope>) -> Rules {
-    let learned = if args.pre {
-        Learned {
-            found: None,
-            problem: None,
-            is_elsewhere: false,
-        }
+    let discovery = if args.pre {
+        Discovery::absent()
     } else {
-        Learned::from(client, search).await
+        Discovery::run(client, search).await
     };
-    let decisions = learned.args_or(&args.decisions);
-    let origin = learned.installed().map_or_else(
-        || "this command's flags".to_owned(),
-        |it| format!("the settings of {}", it.origin),
-    );
+
+    let mut origin = match discovery.installed() {
+        Some(installed) => format!("the settings of {}", installed.origin),
+        None => "this command's flags".to_owned(),
+    };
+    if let Some(problem) = &discovery.problem {
+        origin = format!("{origin} ({problem})");
+    }
+    let scopes = match scope {
+        Some(scope) => vec![scope.clone()],
+        None => discovery.scopes_or_warn(client, None).await,
+    };
+
+    let decisions = discovery.args_or(&args.decisions);
+    let namespace = discovery.namespace_or(&search.installation.namespace);
     Rules {
         settings: decisions.settings(),
-        is_installed: learned.installed().is_some(),
-        store: decisions.store_rules_in(learned.namespace_or(&search.installation.namespace)),
-        scopes: match scope {
-            Some(scope) => vec![scope.clone()],
-            None => learned.scopes_or_warn(client, None).await,
-        },
-        origin: match &learned.problem {
-            Some(problem) => format!("{origin} ({problem})"),
-            None => origin,
-        },
+        is_installed: discovery.installed().is_some(),
+        store: decisions.store_rules_in(namespace),
+        scopes,
+        origin,
     }
 }
 
@@ -167,7 +168,9 @@ fn table(report: &CheckReport, out: &mut impl Write) -> io::Result<()> {
     };
     Table::of(&report.checks)
         .with(Column::left("").at_least("warning".len()), status)
-        .with(Column::left(""), |it| Cell::styled(render::BOLD, it.name))
+        .with(Column::left(""), |line| {
+            Cell::styled(render::BOLD, line.name)
+        })
         .print_with(out, render::UNLIMITED, |out, line| {
             render::paragraph(out, render::PLAIN, MESSAGE, &line.finding.message)?;
             let Some(advice) = &line.finding.advice else {

@@ -16,6 +16,7 @@ pub(super) struct CompletionsArgs {
 }
 
 pub(super) fn run(args: &CompletionsArgs) -> Result<(), Failure> {
+    // clap_complete panics if a write fails, as it does on a closed pipe. So it writes to memory.
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut super::command(), "zonewise", &mut script);
     std::io::stdout()

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::{Failure, values};
+use super::{Failure, values, warn};
 use zonewise_client::api::{self, ApiError};
 pub(super) use zonewise_client::connect::ApiConnection;
 use zonewise_client::connect::{Selection, advice_for};
@@ -37,7 +37,7 @@ pub(super) struct TargetArgs {
     as_group: Vec<String>,
 }
 
-/// Leaves out the values, which include a token.
+/// Leaves out the values, because one of them may be a token.
 impl std::fmt::Debug for TargetArgs {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.debug_list().entries(self.given()).finish()
@@ -54,7 +54,7 @@ impl TargetArgs {
         Ok(connection)
     }
 
-    async fn open(&self, patience: Duration) -> Result<ApiConnection, Failure> {
+    async fn open(&self, timeout: Duration) -> Result<ApiConnection, Failure> {
         let text = |flag: &Option<String>| flag.clone().unwrap_or_default();
         let selection = Selection {
             kubeconfig: self.kubeconfig.clone().unwrap_or_default(),
@@ -66,9 +66,10 @@ impl TargetArgs {
             as_user: text(&self.as_user),
             as_groups: self.as_group.clone(),
         };
-        Ok(ApiConnection::open(&selection, patience).await?)
+        Ok(ApiConnection::open(&selection, timeout).await?)
     }
 
+    /// The names of the flags that are set.
     fn given(&self) -> Vec<&'static str> {
         let flags = [
             ("--kubeconfig", self.kubeconfig.is_some()),
@@ -95,22 +96,23 @@ pub(super) struct ClusterArgs {
     request_timeout: Duration,
 }
 
-/// As in kubectl, a bare number counts seconds.
+/// As in kubectl, a bare number counts seconds, and zero means no limit.
 fn request_timeout(text: &str) -> anyhow::Result<Duration> {
-    let seconds = text
-        .parse::<u32>()
-        .map(|number| Duration::from_secs(number.into()));
-    match seconds.or_else(|_| values::duration(text))? {
-        Duration::ZERO => Ok(Duration::MAX),
-        limit => Ok(limit),
+    let limit = match text.parse::<u32>() {
+        Ok(seconds) => Duration::from_secs(seconds.into()),
+        Err(_) => values::duration(text)?,
+    };
+    if limit.is_zero() {
+        return Ok(Duration::MAX);
     }
+    Ok(limit)
 }
 
 impl ClusterArgs {
     pub(super) async fn connect(&self) -> Result<ApiConnection, Failure> {
         let connection = self.open().await?;
         if let Some(doubt) = &connection.doubt {
-            anstream::eprintln!("warning: {}", zonewise_core::words::printable(doubt));
+            warn(doubt);
         }
         Ok(connection)
     }
@@ -140,16 +142,17 @@ impl ClusterArgs {
     pub(super) fn warn_about_commands(&self) {
         let flags = self.given_flags();
         if !flags.is_empty() {
-            anstream::eprintln!(
-                "warning: add the same {flags} to any kubectl command that you paste"
-            );
+            warn(&format!(
+                "add the same {flags} to any kubectl command that you paste"
+            ));
         }
     }
 }
 
 /// Explains why a list request failed and what to do.
 pub(super) fn list_failure(connection: &ApiConnection, plural: &str, error: &ApiError) -> Failure {
-    let (server, advice) = (&connection.server, advice_for(error));
+    let server = &connection.server;
+    let advice = advice_for(error);
     Failure::usage(match error {
         ApiError::Transport(_) | ApiError::Unreachable(_) => {
             format!("can't list {plural} from {server}: {error}{advice}, or pass files with -f")

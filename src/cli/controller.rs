@@ -84,11 +84,13 @@ impl ControllerArgs {
             (Kind::Mutating, &self.webhook_configuration),
             (Kind::Validating, &self.validating_webhook_configuration),
         ];
-        let named = named.into_iter().filter_map(|(kind, name)| {
-            let name = name.clone()?;
-            Some(ConfigurationName { kind, name })
-        });
-        named.collect()
+        let mut configurations = Vec::new();
+        for (kind, name) in named {
+            if let Some(name) = name.clone() {
+                configurations.push(ConfigurationName { kind, name });
+            }
+        }
+        configurations
     }
 
     pub(super) fn replica_name(&self) -> String {
@@ -101,7 +103,7 @@ impl ControllerArgs {
         connection: ApiConnection,
         prometheus: Option<&Sources>,
     ) -> ControllerConfig {
-        let load_query = prometheus.and_then(|it| it.load(self.load_window));
+        let load_query = prometheus.and_then(|sources| sources.load(self.load_window));
         let load = LoadSettings {
             window: self.load_window,
             measure_all: self.measure_load,
@@ -114,12 +116,14 @@ impl ControllerArgs {
                 load.timeout(),
             )),
         };
+
         let namespace = self.lease_namespace.as_ref();
         let namespace = namespace.unwrap_or(&connection.namespace).clone();
         let owner = self.owner_deployment.clone().map(|name| OwnerDeployment {
             namespace: namespace.clone(),
             name,
         });
+
         ControllerConfig {
             connection,
             is_enabled: self.controller,

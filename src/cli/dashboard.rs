@@ -58,11 +58,14 @@ async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
         installation: args.replicas.installation(),
         pod: ArcSwapOption::empty(),
     };
+    // If no replica answers, the command fails here, before it opens a browser.
     upstream.select_pod().await?;
+
     let router = page::routes().route("/api/v1/{*path}", get(forward));
     let router = status::guard::protect(router.with_state(Arc::new(upstream)));
     let mut signals = Signals::new()?;
     tokio::spawn(axum::serve(listener, router).into_future());
+
     writeln!(io::stdout(), "{url}").or_else(super::ignore_closed_pipe)?;
     if !args.no_open && open::that_detached(&url).is_err() {
         anstream::eprintln!("Can't start a browser. Open this address yourself.");
@@ -92,6 +95,7 @@ struct Upstream {
 }
 
 impl Upstream {
+    /// Asks the replica that answered last. If it fails or has lost the Lease, asks the current leader.
     async fn get(&self, path: &str) -> Result<Response<Bytes>, ReplicaError> {
         if let Some(pod) = self.pod.load_full()
             && let Ok(response) = pod.get(path).await
@@ -103,6 +107,7 @@ impl Upstream {
     }
 
     async fn select_pod(&self) -> Result<Arc<ReplicaPod>, ReplicaError> {
+        // A failure clears the stored pod, so that the next request searches again.
         let pod = self.installation.leader(&self.client).await.map(Arc::new);
         self.pod.store(pod.as_ref().ok().cloned());
         pod
@@ -116,5 +121,8 @@ fn names_another_leader(body: &[u8]) -> bool {
         replica: ReplicaIdentity,
         leader: Option<String>,
     }
-    serde_json::from_slice(body).is_ok_and(|it: Roles| it.leader.is_some() && !it.replica.leader)
+    let Ok(roles) = serde_json::from_slice::<Roles>(body) else {
+        return false;
+    };
+    roles.leader.is_some() && !roles.replica.leader
 }

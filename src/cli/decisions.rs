@@ -152,9 +152,9 @@ impl DecisionArgs {
     /// For a command that knows the namespace of the installation. `--own-service` takes precedence.
     pub(super) fn store_rules_in(&self, namespace: &str) -> StoreRules {
         let mut rules = self.store_rules();
-        rules
-            .own_namespace
-            .get_or_insert_with(|| namespace.to_owned());
+        if rules.own_namespace.is_none() {
+            rules.own_namespace = Some(namespace.to_owned());
+        }
         rules
     }
 

@@ -68,10 +68,14 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
 async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     // 1. Look at the cluster as it is. Only the sample has bytes.
     let is_sample = args.files.is_empty();
-    let traffic = is_sample.then(|| sample_bytes::table(&input.objects));
+    let traffic = if is_sample {
+        Some(sample_bytes::table(&input.objects))
+    } else {
+        None
+    };
     let before = report(input, traffic.as_ref());
 
-    // 2. Opt in the sample's gains. A user's files keep their own annotations.
+    // 2. Opt in those Services of the sample that would gain. A user's files keep their own annotations.
     let mut objects = input.objects.clone();
     if is_sample {
         apply_gains(&mut objects, &before.services);
@@ -82,6 +86,7 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     let demo = DemoServer::start(page_state(input, traffic), &writer, args.port)?;
     let patched = submit_all(&objects, &demo, &mut writer).await?;
 
+    // 4. Print the results.
     let out = &mut anstream::stdout();
     if !args.once {
         let printed = writeln!(out, "Status page: {}\n", demo.page_url());
@@ -93,8 +98,12 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     }
     show_proof(out, objects.slices.len(), &demo).or_else(super::ignore_closed_pipe)?;
     if !args.once {
-        let slice = patched.first().map(|it| it.slice);
-        demo.wait_for_exit(slice.or(objects.slices.first())).await?;
+        // The curl example prints a patch, so it prefers a slice that gets one.
+        let example = match patched.first() {
+            Some(first) => Some(first.slice),
+            None => objects.slices.first(),
+        };
+        demo.wait_for_exit(example).await?;
     }
     Ok(())
 }
@@ -134,7 +143,7 @@ fn page_state(input: &Input, traffic: Option<TrafficTable>) -> Arc<StatusState> 
 
 /// Does what the printed commands do.
 fn apply_gains(objects: &mut Objects, patches: &[ServicePatch]) {
-    let gains = patches.iter().filter(|it| it.row.would_gain());
+    let gains = patches.iter().filter(|patch| patch.row.would_gain());
     for patch in gains {
         let Some(step) = &patch.step else { continue };
         for service in &mut objects.services {
@@ -159,7 +168,8 @@ async fn submit_all<'a>(
     demo: &DemoServer,
     writer: &mut Writer,
 ) -> Result<Vec<Patched<'a>>, Failure> {
-    // The webhook takes the files for a whole cluster. Only the printed report accounts for what they lack.
+    // The webhook treats the files as a complete cluster, so this plan must do the same. Only the printed report
+    // accounts for objects that the files lack.
     let settings = Settings::default();
     let plan = Report::new(&writer.cluster(), &settings, objects, &Filter::default());
     let mut patched = Vec::new();
@@ -168,6 +178,7 @@ async fn submit_all<'a>(
         let indexes = service.input_indexes.iter();
         let slices: Vec<&Value> = indexes.map(|index| &objects.slices[*index]).collect();
         let stored = settle(&slices, demo, writer, &mut patched).await?;
+
         // Only the controller removes stale hints, and the demo has no controller.
         let is_untouched =
             service.row.decision == Verdict::Untouched && service.row.opt_in.is_none();
@@ -211,6 +222,7 @@ async fn settle<'a>(
                 continue;
             }
             rounds.note_change();
+            // Later patches apply to an already patched slice, which the user has not seen.
             if before == *slice {
                 patched.push(Patched { slice, patch });
             }
@@ -225,7 +237,11 @@ fn show_cluster(
     report: &Report<ServicePatch>,
     is_sample: bool,
 ) -> io::Result<()> {
-    let mut rows: Vec<ServiceRow> = report.services.iter().map(|it| it.row.clone()).collect();
+    let mut rows: Vec<ServiceRow> = report
+        .services
+        .iter()
+        .map(|patch| patch.row.clone())
+        .collect();
     if is_sample {
         let text = "A cluster with three equal zones, before its first opt-in. Its load and bytes are sample data.";
         render::wrapped(out, render::BOLD, text)?;
@@ -233,7 +249,7 @@ fn show_cluster(
         render::capacity(out, &report.capacity)?;
     }
     writeln!(out)?;
-    // The gains show the bytes. Here they would push the reasons aside.
+    // The table of gains below shows the bytes. In this table, they would leave too little room for the column WHY.
     let plain: Vec<_> = rows.iter().map(|row| row.with_traffic(None)).collect();
     render::rows(out, &plain, render::width())?;
     render::totals(out, &report.totals, Savings::default(), render::width())?;
@@ -255,7 +271,8 @@ fn show_patches(out: &mut impl Write, patched: &[Patched<'_>]) -> io::Result<()>
     for Patched { slice, patch } in patched {
         writeln!(out, "{}", slice_name(slice))?;
         for operation in json!(patch).as_array().into_iter().flatten() {
-            let [op, path] = ["op", "path"].map(|key| operation[key].as_str().unwrap_or_default());
+            let op = operation["op"].as_str().unwrap_or_default();
+            let path = operation["path"].as_str().unwrap_or_default();
             writeln!(out, "  {op} {path} {}", operation["value"])?;
         }
     }

@@ -8,7 +8,8 @@ use super::Failure;
 use zonewise_core::cluster::files::{FolderRules, Input, Warning};
 use zonewise_core::words::printable;
 
-/// The derive macro can't distinguish `-f a b` from `-f a -f b`.
+/// Not derived, because the derive macro can't distinguish `-f a b` from `-f a -f b`. In the first form, `b` may be the
+/// name of a Service.
 #[derive(Debug)]
 pub(super) struct FileArgs {
     /// The values of each `-f`.
@@ -53,7 +54,8 @@ impl clap::FromArgMatches for FileArgs {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|args| *self = args)
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
     }
 }
 
@@ -65,9 +67,13 @@ impl FileArgs {
     /// Removes and returns the values that `is_name` accepts. The first value of each `-f` is always a file.
     pub(super) fn take_names(&mut self, is_name: fn(&str) -> bool) -> Vec<String> {
         let is_name = |path: &mut PathBuf| path.to_str().is_some_and(is_name);
-        let groups = self.groups.iter_mut();
-        let names = groups.flat_map(|group| group.extract_if(1.., is_name));
-        names.map(|name| name.display().to_string()).collect()
+        let mut names = Vec::new();
+        for group in &mut self.groups {
+            for name in group.extract_if(1.., is_name) {
+                names.push(name.display().to_string());
+            }
+        }
+        names
     }
 
     /// Reads the files, and reports on standard error what it skips.
@@ -103,6 +109,6 @@ fn split_at_commas(path: &Path) -> Vec<PathBuf> {
 /// Prints one line for each kind of problem on standard error.
 pub(super) fn warn(warnings: &[Warning]) {
     for sentence in Warning::sentences(warnings) {
-        anstream::eprintln!("warning: {}", printable(&sentence));
+        super::warn(&sentence);
     }
 }

@@ -145,11 +145,13 @@ fn group(command: &str, flag: &str) -> Option<&'static str> {
 pub(super) fn with_groups(command: Command) -> Command {
     let name = command.get_name().to_owned();
     command.mut_args(|arg| {
-        let flag = arg.get_long().filter(|_| arg.get_help_heading().is_none());
-        match flag.and_then(|flag| group(&name, flag)) {
-            Some(group) => arg.help_heading(group),
-            None => arg,
+        if arg.get_help_heading().is_none()
+            && let Some(flag) = arg.get_long()
+            && let Some(group) = group(&name, flag)
+        {
+            return arg.help_heading(group);
         }
+        arg
     })
 }
 
@@ -157,27 +159,26 @@ pub(super) fn with_groups(command: Command) -> Command {
 ///
 /// clap can hide a flag from `-h`, but it shows a flag's variable and values in both forms or in neither.
 pub(super) fn as_asked(command: Command, arguments: impl Iterator<Item = OsString>) -> Command {
-    // `help` is a command, but may also be a value, as in `explain -n help -h`. So the flags count first.
-    let requests = arguments.filter(|it| it == "-h" || it == "--help" || it == "help");
-    match requests.min_by_key(|it| it == "help") {
-        Some(request) if request != "-h" => command,
-        _ => short(command, "zonewise"),
+    // `help` is a command, but may also be a value, as in `explain -n help -h`. So the first flag decides, if there is one.
+    let mut has_help_command = false;
+    for argument in arguments {
+        match argument.to_str() {
+            Some("-h") => return short(command, "zonewise"),
+            Some("--help") => return command,
+            Some("help") => has_help_command = true,
+            _ => {}
+        }
+    }
+    if has_help_command {
+        command
+    } else {
+        short(command, "zonewise")
     }
 }
 
 /// Keeps the common flags and the first examples. `path` is what a user types to run the command.
 fn short(command: Command, path: &str) -> Command {
-    const EXAMPLES: usize = 3;
-    const MAX_EXAMPLE: usize = 72;
-    let after = command.get_after_help().map(ToString::to_string);
-    let after = after.unwrap_or_default();
-    let examples = after
-        .strip_prefix("Examples:\n")
-        .unwrap_or_default()
-        .lines();
-    let examples = examples.take_while(|line| !line.is_empty());
-    let examples = examples.filter(|line| line.len() <= MAX_EXAMPLE);
-    let examples = examples.take(EXAMPLES).collect::<Vec<_>>().join("\n");
+    let examples = first_examples(&command);
     let mut after = format!("For more, run `{path} --help`.");
     if !examples.is_empty() {
         after = format!("Examples:\n{examples}\n\n{after}");
@@ -192,14 +193,35 @@ fn short(command: Command, path: &str) -> Command {
         })
 }
 
+/// The first short lines of the paragraph `Examples:`, with which a command's `after_help` begins.
+fn first_examples(command: &Command) -> String {
+    const MAX_EXAMPLES: usize = 3;
+    const MAX_LENGTH: usize = 72;
+    let after_help = command
+        .get_after_help()
+        .map(ToString::to_string)
+        .unwrap_or_default();
+    let Some(examples) = after_help.strip_prefix("Examples:\n") else {
+        return String::new();
+    };
+    let paragraph = examples.lines().take_while(|line| !line.is_empty());
+    let short_lines = paragraph.filter(|line| line.len() <= MAX_LENGTH);
+    let first: Vec<&str> = short_lines.take(MAX_EXAMPLES).collect();
+    first.join("\n")
+}
+
+/// Gives a common flag its brief text and its place in the list. Hides any other flag that a user can do without.
 fn short_flag(arg: Arg, common: &[Brief]) -> Arg {
-    let position = common.iter().position(|it| arg.get_long() == Some(it.0));
+    let position = common
+        .iter()
+        .position(|(flag, _)| arg.get_long() == Some(flag));
     let Some(position) = position else {
         let is_needed = arg.is_positional() || arg.is_required_set();
         return arg.hide_short_help(!is_needed);
     };
+    let (_, text) = common[position];
     let has_values = arg.get_action().takes_values();
-    arg.help(common[position].1)
+    arg.help(text)
         .help_heading(None)
         .display_order(position)
         .hide_env(true)

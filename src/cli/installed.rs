@@ -1,7 +1,7 @@
 //! Gives a command the settings of the installation. They replace the defaults, so a flag or a variable wins.
 
 use clap::parser::ValueSource;
-use clap::{ArgMatches, Args, Command};
+use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 
 use super::traffic_distribution;
@@ -9,8 +9,8 @@ use crate::replicas::installed::{Flags, Installed, Search, SearchError, scopes_o
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::words;
 
-/// What a command has learned about the installation.
-pub(super) struct Learned<A> {
+/// The result of a command's search for the installation.
+pub(super) struct Discovery<A> {
     /// The installation, and the flags `A` with its values. `None` if the command's own flags must do.
     pub found: Option<(Installed, A)>,
     /// Why settings may be missing.
@@ -19,50 +19,75 @@ pub(super) struct Learned<A> {
     pub is_elsewhere: bool,
 }
 
-impl<A: Args> Learned<A> {
-    /// Takes every flag of `A` except `--mode`: a command shows or removes hints even if the installation writes none.
-    pub(super) async fn from(client: &Client, search: &Search) -> Self {
-        let nothing = |problem: Option<String>| Self {
+impl<A: Args> Discovery<A> {
+    /// Nothing is installed.
+    pub(super) fn absent() -> Self {
+        Self {
             found: None,
+            problem: None,
             is_elsewhere: false,
-            problem: problem.map(|it| format!("the installation's settings are unknown: {it}")),
-        };
+        }
+    }
+
+    /// Something may be installed, but its settings can't be read.
+    fn unknown(why: &str) -> Self {
+        Self {
+            problem: Some(format!("the installation's settings are unknown: {why}")),
+            ..Self::absent()
+        }
+    }
+
+    /// Takes every flag of `A` except `--mode`: a command shows or removes hints even if the installation writes none.
+    pub(super) async fn run(client: &Client, search: &Search) -> Self {
         let installed = match search.run(client).await {
             Ok(Some(installed)) => installed,
-            Ok(None) => return nothing(None),
+            Ok(None) => return Self::absent(),
             Err(error) => {
                 return Self {
                     is_elsewhere: matches!(error, SearchError::Elsewhere(_)),
-                    ..nothing(Some(error.to_string()))
+                    ..Self::unknown(&error.to_string())
                 };
             }
         };
+
         let mut flags = installed.flags.clone();
         traffic_distribution::translate_former(&mut flags);
         let wanted = A::augment_args(Command::new("wanted"));
         let is_wanted = |name: &str| {
             let mut args = wanted.get_arguments();
-            args.any(|it| it.get_long() == Some(name) && !it.is_hide_set())
+            args.any(|arg| arg.get_long() == Some(name) && !arg.is_hide_set())
         };
         flags.retain(|name, _| name != "mode" && is_wanted(name));
+
         let origin = &installed.origin;
-        let args = match parse(&flags).and_then(|it| A::from_arg_matches(&it)) {
+        let args = match parse(&flags).and_then(|matches| A::from_arg_matches(&matches)) {
             Ok(args) => args,
             Err(error) => {
-                let error = error.to_string();
-                let error = error.lines().next().unwrap_or_default();
-                let error = error.trim_start_matches("error: ");
-                return nothing(Some(format!(
-                    "{origin} has an {error}; use a client of its version"
-                )));
+                // clap's message begins with "error: invalid value …". Its other lines are about this command's usage.
+                let message = error.to_string();
+                let first_line = message.lines().next().unwrap_or_default();
+                let invalid_value = first_line.trim_start_matches("error: ");
+                return Self::unknown(&format!(
+                    "{origin} has an {invalid_value}; use a client of its version"
+                ));
             }
         };
-        flags.retain(|name, value| value.is_none() && !is_given(&name.replace('-', "_")));
-        let missing: Vec<_> = flags.keys().map(|name| format!("--{name}")).collect();
-        let problem = (!missing.is_empty()).then(|| {
+
+        // A flag has no value here if the installation takes it from another object. The user can supply it.
+        let mut missing = Vec::new();
+        for (name, value) in &flags {
+            if value.is_none() && !is_given(&name.replace('-', "_")) {
+                missing.push(format!("--{name}"));
+            }
+        }
+        let problem = if missing.is_empty() {
+            None
+        } else {
             let missing = missing.join(" and ");
-            format!("{origin} takes values from other objects; pass {missing}")
-        });
+            Some(format!(
+                "{origin} takes values from other objects; pass {missing}"
+            ))
+        };
         Self {
             found: Some((installed, args)),
             problem,
@@ -75,11 +100,17 @@ impl<A: Args> Learned<A> {
     }
 
     pub(super) fn args_or<'a>(&'a self, own: &'a A) -> &'a A {
-        self.found.as_ref().map_or(own, |(_, args)| args)
+        match &self.found {
+            Some((_, args)) => args,
+            None => own,
+        }
     }
 
     pub(super) fn namespace_or<'a>(&'a self, own: &'a str) -> &'a str {
-        self.installed().map_or(own, |it| &it.namespace)
+        match self.installed() {
+            Some(installed) => &installed.namespace,
+            None => own,
+        }
     }
 
     /// The selectors of the webhook `configuration`, which defaults to the installation's. Empty if they are unknown.
@@ -93,12 +124,15 @@ impl<A: Args> Learned<A> {
             (None, Some(name)) => scopes_of(client, name).await,
             (None, None) => Ok(Vec::new()),
         };
-        scopes.unwrap_or_else(|why| {
-            super::warn(&format!(
-                "the webhook's selectors are unknown, so zonewise assumes that they select every slice: {why}"
-            ));
-            Vec::new()
-        })
+        match scopes {
+            Ok(scopes) => scopes,
+            Err(why) => {
+                super::warn(&format!(
+                    "the webhook's selectors are unknown, so zonewise assumes that they select every slice: {why}"
+                ));
+                Vec::new()
+            }
+        }
     }
 
     /// Whether the search has shown that nothing is installed.
@@ -128,18 +162,26 @@ impl<A: Args> Learned<A> {
 
 /// Whether the user has set the argument `id` of the running subcommand, by a flag or a variable.
 pub(super) fn is_given(id: &str) -> bool {
-    let source = parse(&Flags::new()).ok().and_then(|it| it.value_source(id));
-    source > Some(ValueSource::DefaultValue)
+    let Ok(matches) = parse(&Flags::new()) else {
+        return false;
+    };
+    matches!(
+        matches.value_source(id),
+        Some(ValueSource::CommandLine | ValueSource::EnvVariable)
+    )
 }
 
 /// Parses the command line again with other defaults, and returns the arguments of the subcommand.
 fn parse(defaults: &Flags) -> Result<ArgMatches, clap::Error> {
-    let command = super::command().mut_subcommands(|command| {
-        command.mut_args(|arg| match arg.get_long().and_then(|it| defaults.get(it)) {
-            Some(Some(value)) => arg.default_value(value),
-            _ => arg,
-        })
-    });
+    let with_default = |arg: Arg| {
+        if let Some(flag) = arg.get_long()
+            && let Some(Some(value)) = defaults.get(flag)
+        {
+            return arg.default_value(value);
+        }
+        arg
+    };
+    let command = super::command().mut_subcommands(|command| command.mut_args(with_default));
     let subcommand = command.try_get_matches()?.remove_subcommand();
     Ok(subcommand.map(|(_, matches)| matches).unwrap_or_default())
 }

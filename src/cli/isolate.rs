@@ -15,7 +15,7 @@ use serde::Serialize;
 use self::installed::InstalledArgs;
 use super::connect::ClusterArgs;
 use super::files::{self, FileArgs};
-use super::installed::{Learned, is_given};
+use super::installed::{Discovery, is_given};
 use super::render::{self, Output};
 use super::replicas::ReplicaArgs;
 use super::{Failure, ignore_closed_pipe, interaction, values, warn};
@@ -90,11 +90,14 @@ pub(super) struct IsolateArgs {
 }
 
 pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
-    match (args.files.is_empty(), args.dry_run || args.only_shows()) {
-        (false, true) => return preview_files(args),
-        (false, false) => return Err(Failure::usage("files allow only a preview: pass --dry-run")),
-        (true, false) if !args.yes => interaction::require_terminal("what would happen")?,
-        (true, _) => {}
+    if !args.files.is_empty() {
+        if args.writes() {
+            return Err(Failure::usage("files allow only a preview: pass --dry-run"));
+        }
+        return preview_files(args);
+    }
+    if args.writes() && !args.yes {
+        interaction::require_terminal("what would happen")?;
     }
     super::block_on(isolate(args))
 }
@@ -114,21 +117,24 @@ fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
 }
 
 async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
-    let connection = if args.dry_run || args.only_shows() {
-        args.cluster.connect().await?
-    } else {
+    let connection = if args.writes() {
         args.cluster.connect_to_write().await?
+    } else {
+        args.cluster.connect().await?
     };
     let client = &connection.client;
+
+    // 1. Find the installation. The isolations are stored on its Namespace, so nothing works if that is unknown.
     let search = args.replicas.search(args.installed.decisions.own_service());
-    let learned = Learned::from(client, &search).await;
-    // The isolations are stored on the installation's Namespace.
-    if let Some(problem) = learned.problem.as_ref().filter(|_| learned.is_elsewhere) {
+    let discovery = Discovery::run(client, &search).await;
+    if discovery.is_elsewhere
+        && let Some(problem) = &discovery.problem
+    {
         return Err(Failure::usage(problem));
     }
-    let installed = learned.args_or(&args.installed);
-    let namespace = learned.namespace_or(&args.replicas.zonewise_namespace);
-    learned.announce();
+    let installed = discovery.args_or(&args.installed);
+    let namespace = discovery.namespace_or(&args.replicas.zonewise_namespace);
+    discovery.announce();
     if args.only_shows() {
         let read = Annotation::read(client, namespace).await?;
         return status::print(read.isolation, read.is_invalid, args.output);
@@ -136,30 +142,34 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     if !args.dry_run && !args.end {
         check_installation(args, client, namespace, installed).await?;
     }
-    if learned.is_absent() {
+    if discovery.is_absent() {
         warn(&format!(
             "zonewise is not installed in namespace {namespace}, so the preview uses this command's flags"
         ));
     }
+    // 2. Copy the cluster for the preview. The preview promises writes, and the command waits for them. So it must know
+    // if the installation's mode holds them back.
     let mut rules = installed.rules(namespace);
-    // The preview promises writes, and the command waits for them. So it must know if the installation holds them back.
-    let mode = learned.installed().and_then(|it| it.flag("mode"));
-    let is_in = |wanted: &str| mode.is_some_and(|it| it.eq_ignore_ascii_case(wanted));
-    if is_in("Off") {
+    let mode_flag = discovery.installed().and_then(|found| found.flag("mode"));
+    let mode = mode_flag.and_then(|name| values::named(values::MODES, name));
+    let is_off = mode == Some(Mode::Off);
+    if is_off {
         warn("zonewise is in mode Off, so no slice follows until it is on again");
-    } else if is_in("Observe") && !is_given("mode") {
+    } else if mode == Some(Mode::Observe) && !is_given("mode") {
         rules.settings.mode = Mode::Observe;
     }
     let mut copy = ClusterCopy::list(client, rules).await?;
     let configuration = installed.webhook_configuration.as_deref();
-    copy.scopes = learned.scopes_or_warn(client, configuration).await;
+    copy.scopes = discovery.scopes_or_warn(client, configuration).await;
     if args.dry_run {
         let current = copy.cluster().capacity().isolation.clone();
         let preview = copy.try_out(&args.change(), &current)?;
         return args.print_dry_run(&preview, &current);
     }
+
+    // 3. Write the annotation, and wait until the controller has updated the slices.
     let (preview, next) = annotate(args, client, namespace, &mut copy).await?;
-    let waits = installed.controller && !is_in("Off") && !args.timeout.is_zero();
+    let waits = installed.controller && !is_off && !args.timeout.is_zero();
     let followed = if waits {
         progress::follow(client, &mut copy, &preview, args.timeout).await
     } else {
@@ -168,12 +178,12 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     if !installed.controller {
         warn("zonewise runs without its controller, so each slice follows only at its next write");
     }
-    let is_done = preview.writes == 0 || waits && followed.is_ok();
+    let is_done = preview.writes == 0 || (waits && followed.is_ok());
     args.print_result(&preview, &next, is_done)?;
     followed
 }
 
-/// Only a start needs a working installation.
+/// Fails unless zonewise runs. Ending an isolation skips this check, so that it also works while zonewise is down.
 async fn check_installation(
     args: &IsolateArgs,
     client: &Client,
@@ -199,6 +209,7 @@ async fn annotate(
     let change = args.change();
     let current = annotation.isolation.clone().at(Timestamp::now());
     let preview = copy.try_out(&change, &current)?;
+    // The user may take long to answer, so each call computes the expiry anew.
     let replace = async |dry_run| {
         let next = change.apply(&current, Timestamp::now());
         let replaced = annotation.replace(client, &next, dry_run).await;
@@ -209,20 +220,26 @@ async fn annotate(
     }
     match args.output {
         Output::Table => args.print_table(&mut anstream::stdout(), &preview)?,
+        // Standard output is for the JSON, but the user must see what they confirm.
         Output::Json if !args.yes => args.print_table(&mut anstream::stderr(), &preview)?,
         Output::Json => {}
     }
     if !args.yes {
-        // A missing permission shows before the question.
+        // A dry run reveals a missing permission before the user is asked.
         replace(true).await?;
         interaction::confirm(&words::printable(&args.question()))?;
     }
-    Ok((preview, replace(false).await?))
+    let next = replace(false).await?;
+    Ok((preview, next))
 }
 
 impl IsolateArgs {
     fn only_shows(&self) -> bool {
         self.zone.is_none() && !self.end
+    }
+
+    fn writes(&self) -> bool {
+        !self.dry_run && !self.only_shows()
     }
 
     fn change(&self) -> Change {

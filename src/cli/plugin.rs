@@ -19,10 +19,12 @@ pub(super) fn as_invoked(command: Command) -> Command {
 }
 
 fn rewrite(command: Command, subcommands: &[String]) -> Command {
-    let [about, examples] = [command.get_long_about(), command.get_after_help()].map(|text| {
+    let rewritten = |text: Option<&StyledStr>| {
         let text = text.map(|text| with_kubectl(&text.to_string(), subcommands));
         Resettable::from(text.map(StyledStr::from))
-    });
+    };
+    let about = rewritten(command.get_long_about());
+    let examples = rewritten(command.get_after_help());
     let command = command.long_about(about).after_help(examples);
     command.mut_subcommands(|command| rewrite(command, subcommands))
 }
@@ -30,11 +32,13 @@ fn rewrite(command: Command, subcommands: &[String]) -> Command {
 /// Turns `zonewise check` into `kubectl zonewise check`. Skips commands after `--`, because they run in a pod.
 fn with_kubectl(text: &str, subcommands: &[String]) -> String {
     let mut result = text.to_owned();
-    for (at, name) in text.rmatch_indices("zonewise ") {
-        let next = text[at + name.len()..]
-            .split(|c: char| !c.is_alphabetic())
-            .next();
-        if subcommands.iter().any(|name| next == Some(name)) && !text[..at].ends_with("-- ") {
+    // Going backwards keeps the positions of the remaining matches valid in `result`.
+    for (at, program) in text.rmatch_indices("zonewise ") {
+        let rest = &text[at + program.len()..];
+        let next_word = rest.split(|c: char| !c.is_alphabetic()).next();
+        let is_command = subcommands.iter().any(|name| next_word == Some(name));
+        let runs_in_pod = text[..at].ends_with("-- ");
+        if is_command && !runs_in_pod {
             result.insert_str(at, "kubectl ");
         }
     }

@@ -105,8 +105,10 @@ impl Sources {
 impl PrometheusArgs {
     /// Whether the address is a Service, so that [`Self::sources`] needs an API server.
     pub(super) fn needs_api_server(&self) -> bool {
-        let address = text(self.url.as_ref()).and_then(|url| Address::parse(url).ok());
-        address.is_some_and(|(address, _)| address.in_cluster().is_some())
+        let Some(url) = non_blank(self.url.as_ref()) else {
+            return false;
+        };
+        Address::parse(url).is_ok_and(|(address, _)| address.in_cluster().is_some())
     }
 
     /// Checks the flags, without reading a file or sending a request. `None` without a URL.
@@ -114,13 +116,16 @@ impl PrometheusArgs {
         &self,
         api_server: Option<&kube::Client>,
     ) -> Result<Option<Sources>, Failure> {
-        let Some(url) = text(self.url.as_ref()) else {
+        let Some(url) = non_blank(self.url.as_ref()) else {
             return Ok(None);
         };
-        let (address, login) =
-            Address::parse(url).map_err(|it| Failure::usage(format!("--prometheus-url {it}")))?;
-        let has_password = login.as_ref().is_some_and(|it| !it.password.is_empty());
+        let (address, login) = Address::parse(url)
+            .map_err(|problem| Failure::usage(format!("--prometheus-url {problem}")))?;
+        let has_password = login
+            .as_ref()
+            .is_some_and(|login| !login.password.is_empty());
         let access = self.access(login)?;
+
         let api_server = match (address.in_cluster(), api_server) {
             (None, _) => None,
             (Some(url), None) => {
@@ -143,16 +148,14 @@ impl PrometheusArgs {
             timeout: self.prometheus_timeout,
             max_response_bytes: self.prometheus_max_response_bytes,
         };
-        let (matchers, window) = (
-            Matchers::join(&self.prometheus_match),
-            self.prometheus_window,
-        );
+        let matchers = Matchers::join(&self.prometheus_match);
+        let window = self.prometheus_window;
         if let Some(query) = &self.load_query {
             load_query::check(query)?;
         }
-        let custom = |flag, template| {
-            let query = text(template).map(|it| Query::custom(flag, it, &matchers, window));
-            query.transpose()
+        let custom = |flag, template| match non_blank(template) {
+            Some(template) => Query::custom(flag, template, &matchers, window).map(Some),
+            None => Ok(None),
         };
         Ok(Some(Sources {
             load_query: custom("--load-query", self.load_query.as_ref())?,
@@ -163,86 +166,100 @@ impl PrometheusArgs {
                 window,
             },
             prometheus,
-            warnings: self.exposed(has_password.then_some(url)),
+            warnings: self.exposed_credentials(url, has_password),
         }))
     }
 
     fn access(&self, login: Option<Login>) -> Result<Access, Failure> {
-        let headers = self
-            .prometheus_header
-            .iter()
-            .filter(|it| !it.trim().is_empty());
-        let headers: Result<Vec<_>, _> = headers.map(|it| access::header(it)).collect();
-        let password = self
-            .prometheus_username
-            .clone()
-            .zip(self.prometheus_password_file.clone());
-        let from_file = password.map(|(user, file)| Authorization::PasswordFile { user, file });
-        let from_file = from_file.or(self
-            .prometheus_token_file
-            .clone()
-            .map(Authorization::TokenFile));
-        if from_file.is_some() && login.is_some() {
-            return Err(Failure::usage(
-                "--prometheus-url has a user, and a file has another credential; remove the user from the URL",
-            ));
+        let authorization = match (self.authorization_from_file(), login) {
+            (Some(_), Some(_)) => {
+                return Err(Failure::usage(
+                    "--prometheus-url has a user, and a file has another credential; remove the user from the URL",
+                ));
+            }
+            (None, Some(login)) => Some(Authorization::Login(login)),
+            (from_file, None) => from_file,
+        };
+
+        let mut headers = Vec::new();
+        for line in &self.prometheus_header {
+            if line.trim().is_empty() {
+                continue;
+            }
+            let header = access::header(line).map_err(|problem| {
+                Failure::usage(format!("a value of --prometheus-header {problem}"))
+            })?;
+            headers.push(header);
         }
+
         Ok(Access {
-            headers: headers
-                .map_err(|it| Failure::usage(format!("a value of --prometheus-header {it}")))?,
+            headers,
             header_file: self.prometheus_header_file.clone(),
-            authorization: from_file.or(login.map(Authorization::Login)),
+            authorization,
             ca_file: self.prometheus_ca_file.clone(),
         })
     }
 
+    fn authorization_from_file(&self) -> Option<Authorization> {
+        if let Some(user) = &self.prometheus_username
+            && let Some(file) = &self.prometheus_password_file
+        {
+            return Some(Authorization::PasswordFile {
+                user: user.clone(),
+                file: file.clone(),
+            });
+        }
+        let token_file = self.prometheus_token_file.clone();
+        token_file.map(Authorization::TokenFile)
+    }
+
     /// Warns of credentials that come from an argument rather than from a variable.
-    fn exposed(&self, url_with_password: Option<&str>) -> Vec<String> {
+    fn exposed_credentials(&self, url: &str, has_password: bool) -> Vec<String> {
+        let is_argument = |value: &str| {
+            std::env::args_os().any(|argument| argument.to_string_lossy().contains(value))
+        };
         let is_secret = |header: &&String| {
             access::header(header)
                 .is_ok_and(|(name, _)| [AUTHORIZATION, PROXY_AUTHORIZATION, COOKIE].contains(&name))
         };
-        let header = self
-            .prometheus_header
-            .iter()
-            .find(is_secret)
-            .map(String::as_str);
-        let is_argument =
-            |value: &str| std::env::args_os().any(|it| it.to_string_lossy().contains(value));
-        let flags = [
-            (
-                url_with_password,
-                "--prometheus-url",
-                "--prometheus-username and --prometheus-password-file",
-            ),
-            (header, "--prometheus-header", "--prometheus-header-file"),
-        ];
-        let exposed = flags
-            .into_iter()
-            .filter(|(value, ..)| value.is_some_and(is_argument));
-        exposed
-            .map(|(_, flag, instead)| {
-                format!("the process list shows the credential in {flag}; use {instead}")
-            })
-            .collect()
+        let warning = |flag: &str, instead: &str| {
+            format!("the process list shows the credential in {flag}; use {instead}")
+        };
+
+        let mut warnings = Vec::new();
+        if has_password && is_argument(url) {
+            let instead = "--prometheus-username and --prometheus-password-file";
+            warnings.push(warning("--prometheus-url", instead));
+        }
+        if let Some(header) = self.prometheus_header.iter().find(is_secret)
+            && is_argument(header)
+        {
+            warnings.push(warning("--prometheus-header", "--prometheus-header-file"));
+        }
+        warnings
     }
 }
 
 /// An empty variable counts as unset.
-fn text(value: Option<&String>) -> Option<&str> {
-    value.map(|it| it.trim()).filter(|it| !it.is_empty())
+fn non_blank(value: Option<&String>) -> Option<&str> {
+    value
+        .map(|text| text.trim())
+        .filter(|text| !text.is_empty())
 }
 
 /// Also takes days and weeks, as PromQL does.
 fn window(text: &str) -> anyhow::Result<Duration> {
-    let in_hours = [('d', 24), ('w', 7 * 24)]
-        .into_iter()
-        .find_map(|(unit, hours)| {
-            let count: u16 = text.strip_suffix(unit)?.parse().ok()?;
-            Some(format!("{}h", u32::from(count) * hours))
-        });
-    let (min, max) = (Duration::from_mins(1), Duration::from_hours(31 * 24));
-    values::duration_in(in_hours.as_deref().unwrap_or(text), min, max)
+    const MIN: Duration = Duration::from_mins(1);
+    const MAX: Duration = Duration::from_hours(31 * 24);
+    for (unit, hours_per_unit) in [('d', 24), ('w', 7 * 24)] {
+        if let Some(count) = text.strip_suffix(unit)
+            && let Ok(count) = count.parse::<u16>()
+        {
+            let hours = u32::from(count) * hours_per_unit;
+            return values::duration_in(&format!("{hours}h"), MIN, MAX);
+        }
+    }
+    values::duration_in(text, MIN, MAX)
 }
 
 /// Prometheus' own limit is two minutes by default.

@@ -173,6 +173,7 @@ impl LimitArgs {
         let Some(limit) = descriptors::raise_limit() else {
             return;
         };
+        // The webhook and the metrics server each allow --max-connections.
         let needed = self
             .max_connections
             .saturating_mul(2)
@@ -212,6 +213,8 @@ impl LimitArgs {
 pub(super) fn run(args: ServeArgs) -> Result<(), Failure> {
     telemetry::init_logs(&args.logs.log_level, args.logs.log_format)?;
     let runtime = tokio::runtime::Runtime::new()?;
+    // The watches are local tasks, so that they stay on this thread. malloc has an arena for each thread, and a task that
+    // moves between threads leaves holes in each.
     let result = LocalSet::new().block_on(&runtime, serve(args));
     // The drain is over, so don't wait for the remaining tasks.
     runtime.shutdown_background();
@@ -236,15 +239,23 @@ impl ServeArgs {
         let has_cluster = self.source.from_files.is_empty();
         self.certificates.check(&self.controller, has_cluster)?;
         let prometheus = self.prometheus()?;
+        let clients = self.certificates.client_ca()?;
+
+        let source = self.source(prometheus.as_ref()).await?;
+        let traffic = prometheus.map(|sources| Refresher {
+            source: sources.traffic,
+            price: self.traffic.price.price(),
+            interval: self.traffic.prometheus_interval,
+        });
         Ok(Config {
             certificate,
             servers: ServerConfig {
-                clients: self.certificates.client_ca()?,
+                clients,
                 webhook_address: self.listen.webhook_bind_address,
                 metrics_address: self.listen.metrics_bind_address,
                 limits: self.limits.limits(),
             },
-            source: self.source(prometheus.as_ref()).await?,
+            source,
             settings: Settings {
                 panic_on_service: self.panic_on_service.clone(),
                 replica: self.controller.replica_name(),
@@ -252,11 +263,7 @@ impl ServeArgs {
                 ..self.decisions.settings()
             },
             bodies: self.limits.bodies(),
-            status: self.status.config(prometheus.map(|it| Refresher {
-                source: it.traffic,
-                price: self.traffic.price.price(),
-                interval: self.traffic.prometheus_interval,
-            })),
+            status: self.status.config(traffic),
         })
     }
 
@@ -278,11 +285,10 @@ impl ServeArgs {
     }
 
     async fn source(&self, prometheus: Option<&Sources>) -> Result<Source, Failure> {
-        let (paths, rules) = (self.source.from_files.clone(), self.decisions.store_rules());
-        if paths
-            .iter()
-            .any(|path| path.as_os_str() == files::STANDARD_INPUT)
-        {
+        let paths = self.source.from_files.clone();
+        let rules = self.decisions.store_rules();
+        let is_standard_input = |path: &PathBuf| path.as_os_str() == files::STANDARD_INPUT;
+        if paths.iter().any(is_standard_input) {
             return Err(Failure::usage(
                 "--from-files can't be standard input, because it can't be reloaded",
             ));
@@ -290,8 +296,8 @@ impl ServeArgs {
         if !paths.is_empty() {
             return Ok(Source::Files { paths, rules });
         }
-        let connection = self.source.cluster.connect().await?;
 
+        let connection = self.source.cluster.connect().await?;
         Ok(Source::Cluster {
             rules,
             watch_seconds: self.source.watch_life_seconds,

@@ -151,11 +151,15 @@ pub(super) fn run(args: &SimulateArgs) -> Result<(), Failure> {
     }
     let report = replay(args, traces)?;
     if let Some(path) = &args.svg {
-        let lines = report.heuristics.iter().map(|h| ChartLine {
-            name: render::heuristic(h.heuristic),
-            points: &h.points,
-        });
-        let chart = chart::draw(&title(&report), &lines.collect::<Vec<_>>());
+        let lines: Vec<_> = report
+            .heuristics
+            .iter()
+            .map(|entry| ChartLine {
+                name: render::heuristic(entry.heuristic),
+                points: &entry.points,
+            })
+            .collect();
+        let chart = chart::draw(&title(&report), &lines);
         fs::write(path, chart).map_err(write_failure(path))?;
     }
     let printed = match args.output {
@@ -200,6 +204,7 @@ impl Traces {
                 pods: args.pods,
                 regions: args.regions,
             };
+            // Each trace is generated when it is replayed, so that many seeds need no more memory than one.
             let first = args.seed;
             let seeds = (0..args.seeds as u64).map(move |number| first.wrapping_add(number));
             return Ok(Self {
@@ -212,12 +217,10 @@ impl Traces {
         for path in &args.trace {
             traces.extend(read(path)?);
         }
+        let steps_of = |trace: &Trace| trace.events.len() as u64 - 1;
         Ok(Self {
             count: traces.len(),
-            steps: traces
-                .iter()
-                .map(|trace| trace.events.len() as u64 - 1)
-                .sum(),
+            steps: traces.iter().map(steps_of).sum(),
             iter: Box::new(traces.into_iter()),
         })
     }
@@ -240,6 +243,11 @@ fn write_failure(path: &Path) -> impl Fn(io::Error) -> Failure {
 /// Replays each trace with each heuristic, and handles `--write-trace`.
 fn replay(args: &SimulateArgs, traces: Traces) -> Result<SimulationReport, Failure> {
     let config = args.config();
+    let heuristics = args.heuristic.iter().map(|heuristic| HeuristicReport {
+        heuristic: heuristic.as_str(),
+        measurements: Measurements::default(),
+        points: Vec::new(),
+    });
     let mut report = SimulationReport {
         schema_version: 1,
         traces: traces.count,
@@ -248,15 +256,8 @@ fn replay(args: &SimulateArgs, traces: Traces) -> Result<SimulationReport, Failu
         overload_threshold: config.settings.threshold.as_fraction(),
         keep_overload: config.settings.keep.overload,
         keep_in_zone: config.settings.keep.in_zone,
-        heuristics: Vec::new(),
+        heuristics: heuristics.collect(),
     };
-    report
-        .heuristics
-        .extend(args.heuristic.iter().map(|heuristic| HeuristicReport {
-            heuristic: heuristic.as_str(),
-            measurements: Measurements::default(),
-            points: Vec::new(),
-        }));
     let mut file = None;
     if let Some(path) = &args.write_trace {
         let created = File::create(path).map_err(write_failure(path))?;
@@ -271,17 +272,18 @@ fn replay(args: &SimulateArgs, traces: Traces) -> Result<SimulationReport, Failu
             trace::write(file, &trace).map_err(write_failure(path))?;
         }
         for (heuristic, entry) in args.heuristic.iter().zip(&mut report.heuristics) {
+            let on_point = |point| {
+                progress.inc(1);
+                if args.svg.is_some() {
+                    entry.points.push(point);
+                }
+            };
             simulate::replay(
                 &trace,
                 *heuristic,
                 &config,
                 &mut entry.measurements,
-                |point| {
-                    progress.inc(1);
-                    if args.svg.is_some() {
-                        entry.points.push(point);
-                    }
-                },
+                on_point,
             );
         }
     }
@@ -301,10 +303,10 @@ fn progress(steps: u64) -> ProgressBar {
 
 /// Every heuristic sees the same events, so this counts only the events of the first heuristic.
 fn events(report: &SimulationReport) -> String {
-    let events = report
-        .heuristics
-        .first()
-        .map_or(0, |h| h.measurements.total.events);
+    let events = match report.heuristics.first() {
+        Some(first) => first.measurements.total.events,
+        None => 0,
+    };
     count(events, "event")
 }
 
@@ -321,63 +323,64 @@ fn title(report: &SimulationReport) -> String {
 }
 
 fn table(out: &mut impl Write, report: &SimulationReport) -> io::Result<()> {
-    let (traces, events) = (words::count(report.traces, "trace"), events(report));
+    let traces = words::count(report.traces, "trace");
+    let events = events(report);
     match report.first_seed {
         Some(seed) if report.traces == 1 => writeln!(out, "{traces} of seed {seed}, {events}")?,
         Some(seed) => writeln!(out, "{traces} from seed {seed} on, {events}")?,
         None => writeln!(out, "{traces}, {events}")?,
     }
     let heuristics = &report.heuristics;
-    let kinds = heuristics
+    let kinds: BTreeSet<&str> = heuristics
         .iter()
-        .flat_map(|h| h.measurements.by_event.keys());
-    let kinds: BTreeSet<_> = kinds.collect();
-    if kinds.is_empty() {
-        let message = "There are no events to measure.";
-        return writeln!(out, "{message}");
-    }
-    writeln!(out)?;
-    let names: Vec<_> = heuristics
-        .iter()
-        .map(|h| render::heuristic(h.heuristic))
+        .flat_map(|entry| entry.measurements.by_event.keys().copied())
         .collect();
-    let mut columns: Vec<_> = heuristics.iter().map(|h| rows(&h.measurements)).collect();
-    if heuristics
+    if kinds.is_empty() {
+        return writeln!(out, "There are no events to measure.");
+    }
+
+    // All columns need the same rows, so one heuristic with unsettled hints adds that row to all.
+    let has_unsettled = heuristics
         .iter()
-        .any(|h| h.measurements.unsettled_states > 0)
-    {
-        for (column, h) in columns.iter_mut().zip(heuristics) {
-            let states = h.measurements.unsettled_states.to_string();
+        .any(|entry| entry.measurements.unsettled_states > 0);
+    let mut names = Vec::new();
+    let mut totals = Vec::new();
+    let mut by_event = Vec::new();
+    for entry in heuristics {
+        let mut column = rows(&entry.measurements);
+        if has_unsettled {
+            let states = entry.measurements.unsettled_states.to_string();
             column.push(("events whose hints did not settle", states));
         }
+        names.push(render::heuristic(entry.heuristic));
+        totals.push(column);
+        by_event.push(rows_by_event(&entry.measurements, &kinds));
     }
-    comparison(out, "", &names, &columns)?;
+
+    writeln!(out)?;
+    comparison(out, "", &names, &totals)?;
     writeln!(
         out,
         "\n{BOLD}hint changes on existing endpoints, by event{BOLD:#}"
     )?;
-    let by_event = heuristics.iter().map(|h| {
-        let rows = kinds.iter().map(|kind| {
-            let of_kind = h
-                .measurements
-                .by_event
-                .get(*kind)
-                .copied()
-                .unwrap_or_default();
-            let events = count(of_kind.events, "event");
-            (
-                format!("  {kind}"),
-                format!("{} in {events}", of_kind.hint_changes),
-            )
-        });
-        rows.collect()
-    });
-    comparison(out, "", &[], &by_event.collect::<Vec<_>>())
+    comparison(out, "", &[], &by_event)
+}
+
+/// The label and the hint changes of each kind of event, for one heuristic.
+fn rows_by_event(measurements: &Measurements, kinds: &BTreeSet<&str>) -> Vec<(String, String)> {
+    let mut rows = Vec::new();
+    for kind in kinds {
+        let counts = measurements.by_event.get(kind).copied().unwrap_or_default();
+        let events = count(counts.events, "event");
+        let changes = format!("{} in {events}", counts.hint_changes);
+        rows.push((format!("  {kind}"), changes));
+    }
+    rows
 }
 
 /// The label and value of each table row, for one heuristic.
 fn rows(measurements: &Measurements) -> Vec<(&'static str, String)> {
-    let (m, total) = (measurements, measurements.total);
+    let total = measurements.total;
     let toggled = total.hint_changes - total.moved_hints;
     let percent = |share: f64, digits: usize| format!("{:.digits$}%", 100.0 * share);
     let mut rows = vec![
@@ -387,26 +390,35 @@ fn rows(measurements: &Measurements) -> Vec<(&'static str, String)> {
         ),
         ("  from one zone to another", total.moved_hints.to_string()),
         ("  added or removed", toggled.to_string()),
-        ("events that changed hints", m.plan_changes.to_string()),
+        (
+            "events that changed hints",
+            measurements.plan_changes.to_string(),
+        ),
         ("hints turned on or off", total.flips.to_string()),
-        ("events with hints", m.hinted_states.to_string()),
-        ("violations of the guarantee", m.violations.to_string()),
-        ("worst overload", percent(m.worst_overload, 1)),
-        ("overload, mean", percent(m.mean_overload, 1)),
+        ("events with hints", measurements.hinted_states.to_string()),
+        (
+            "violations of the guarantee",
+            measurements.violations.to_string(),
+        ),
+        ("worst overload", percent(measurements.worst_overload, 1)),
+        ("overload, mean", percent(measurements.mean_overload, 1)),
         (
             "traffic in its zone, mean",
-            percent(m.mean_in_zone_share, 2),
+            percent(measurements.mean_in_zone_share, 2),
         ),
     ];
-    if let Some(share) = m.mean_in_region_share {
+    if let Some(share) = measurements.mean_in_region_share {
         rows.push(("traffic in its region, mean", percent(share, 2)));
     }
     rows.extend([
         (
             "slices written by Kubernetes",
-            m.controller_writes.to_string(),
+            measurements.controller_writes.to_string(),
         ),
-        ("slices resubmitted after drift", m.drift_writes.to_string()),
+        (
+            "slices resubmitted after drift",
+            measurements.drift_writes.to_string(),
+        ),
     ]);
     rows
 }

@@ -4,27 +4,24 @@ pub(super) mod cleanup;
 mod guard;
 mod handover;
 mod leftovers;
+mod run;
 
 use std::io::Write as _;
-use std::time::Duration;
 
-use indicatif::ProgressBar;
 use kube::Client;
-use tokio::time::{MissedTickBehavior, interval};
 
+use self::run::StripRun;
 use super::connect::ClusterArgs;
 use super::decisions::OptInArgs;
-use super::installed::Learned;
+use super::installed::Discovery;
 use super::replicas::ReplicaArgs;
 use super::{Failure, Signals, interaction, values, warn};
 use crate::strip::candidate::Candidate;
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};
 use crate::strip::rehearsal::{Obstacle, rehearse};
 use crate::strip::selection::{Selection, StripPlan};
-use crate::strip::write::{self, StripError, StripOutcome};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
-use zonewise_client::removal::Removal;
 use zonewise_core::words;
 
 /// Remove the hints of Services that opted in to zonewise
@@ -108,11 +105,16 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     let client = connected.client;
     let namespace = args.namespace.clone().unwrap_or(connected.namespace);
     let scope = Selection {
-        namespace: Some(namespace).filter(|_| !args.all_namespaces),
+        namespace: if args.all_namespaces {
+            None
+        } else {
+            Some(namespace)
+        },
         names: args.names.clone(),
         selector: args.selector.clone(),
         namespace_selector: args.namespace_selector.clone(),
     };
+    // 1. Find the slices to strip.
     let unreadable = |error: ApiError| unreadable(&error, &scope);
     let services = opt_ins(args, &client, &scope, reads_installation).await;
     let services = services.map_err(unreadable)?;
@@ -134,12 +136,15 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
         report(&plan.leftovers);
         return Ok(());
     }
-    let rehearsed = refuse_if_restored(&client, &services, &plan).await;
-    rehearsed.inspect_err(|_| report(&plan.leftovers))?;
+    // 2. Test with dry runs that the hints would stay away, and ask the user.
+    if let Err(failure) = refuse_if_restored(&client, &services, &plan).await {
+        report(&plan.leftovers);
+        return Err(failure);
+    }
     if !args.dry_run && !args.yes {
         confirm(&plan, args)?;
     }
-    // Install the handlers after the prompt, so that Ctrl-C can abort it.
+    // 3. Strip. The handlers are installed after the prompt, so that Ctrl-C can abort it.
     let mut signals = Signals::new()?;
     let run = StripRun::new(args, &client, &services, &plan);
     let result = run.run(&mut signals).await;
@@ -150,7 +155,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
         report(&plan.leftovers);
         return result;
     }
-    // Slices may have got hints since they were listed.
+    // 4. Name the hints that remain. This needs a new list, because slices may have got hints since the first one.
     tokio::select! {
         after = StripPlan::list(&client, &scope, &services) => match after {
             Ok(after) => report(&[after.leftovers, after.unasked].concat()),
@@ -173,69 +178,70 @@ async fn opt_ins(
         installed: None,
         leftovers: args.leftovers,
     };
-    let mut learned = None;
-    if reads_installation {
-        let search = args.replicas.search(args.opt_in.own_service());
-        let learned = learned.insert(Learned::from(client, &search).await);
-        claim.installed = installed_claim(args, client, learned).await;
+    let namespace = scope.namespace.as_deref();
+    if !reads_installation {
+        return OptIns::list(client, namespace, claim).await;
     }
-    let services = OptIns::list(client, scope.namespace.as_deref(), claim).await?;
-    if let Some(learned) = &learned {
-        learned.announce();
-        learned.warn_if_absent(&args.replicas.zonewise_namespace);
-    }
+
+    let search = args.replicas.search(args.opt_in.own_service());
+    let mut discovery = Discovery::run(client, &search).await;
+    claim.installed = installed_claim(args, client, &mut discovery).await;
+    let services = OptIns::list(client, namespace, claim).await?;
+    discovery.announce();
+    discovery.warn_if_absent(&args.replicas.zonewise_namespace);
     Ok(services)
 }
 
-/// Without the selectors, or with match conditions, the installation's `--default-mode` could claim the hints of other
-/// controllers. `learned` then gets a problem.
+/// The settings and selectors by which the installation opts Services in.
+///
+/// Its `--default-mode` applies only to the slices that its webhook selects. If those are unknown, strip could remove the
+/// hints of other controllers. It then uses its own flags, and `discovery.problem` says why.
 async fn installed_claim(
     args: &StripArgs,
     client: &Client,
-    learned: &mut Learned<OptInArgs>,
+    discovery: &mut Discovery<OptInArgs>,
 ) -> Option<InstalledClaim> {
-    let (installed, opt_in) = learned.found.as_ref()?;
-    match installed.scopes(client, None).await {
-        Ok(scopes) => {
-            let (mut settings, own) = (opt_in.settings(), args.opt_in.settings().default_mode);
-            if installed.has_conditions() && settings.default_mode != own {
-                settings.default_mode = own;
-                let problem = format!(
-                    "strip ignores the default mode of {}, because it can't evaluate webhook.matchConditions",
-                    installed.origin
-                );
-                let all: Vec<_> = learned
-                    .problem
-                    .take()
-                    .into_iter()
-                    .chain([problem])
-                    .collect();
-                learned.problem = Some(all.join("; "));
-            }
-            Some(InstalledClaim {
-                settings,
-                scopes,
-                has_selector: args.selector.is_some(),
-                has_namespace_selector: args.namespace_selector.is_some(),
-            })
-        }
+    let (installed, opt_in) = discovery.found.as_ref()?;
+    let origin = &installed.origin;
+    let scopes = match installed.scopes(client, None).await {
+        Ok(scopes) => scopes,
         Err(why) => {
-            let origin = &installed.origin;
-            learned.problem = Some(format!(
+            discovery.problem = Some(format!(
                 "strip uses only its own flags, because the selectors of {origin} are unknown: {why}"
             ));
-            learned.found = None;
-            None
+            discovery.found = None;
+            return None;
         }
+    };
+
+    let mut settings = opt_in.settings();
+    let own_default_mode = args.opt_in.settings().default_mode;
+    if installed.has_conditions() && settings.default_mode != own_default_mode {
+        settings.default_mode = own_default_mode;
+        let problem = format!(
+            "strip ignores the default mode of {origin}, because it can't evaluate webhook.matchConditions"
+        );
+        discovery.problem = Some(match &discovery.problem {
+            Some(earlier) => format!("{earlier}; {problem}"),
+            None => problem,
+        });
     }
+    Some(InstalledClaim {
+        settings,
+        scopes,
+        has_selector: args.selector.is_some(),
+        has_namespace_selector: args.namespace_selector.is_some(),
+    })
 }
 
 fn unreadable(error: &ApiError, scope: &Selection) -> Failure {
-    let ApiError::Forbidden(_) = error else {
+    if !matches!(error, ApiError::Forbidden(_)) {
         return Failure::usage(format!("the cluster can't be read: {error}"));
+    }
+    let location = match &scope.namespace {
+        Some(namespace) => format!("namespace {namespace}"),
+        None => "every namespace".to_owned(),
     };
-    let location = scope.namespace.as_ref();
-    let location = location.map_or("every namespace".to_owned(), |n| format!("namespace {n}"));
     Failure::usage(format!(
         "the cluster can't be read: {error}; strip needs permission to list and get services, and to list and patch \
          endpointslices, in {location}"
@@ -247,8 +253,10 @@ fn refuse_unknown(scope: &Selection, services: &OptIns) -> Result<(), Failure> {
     if unknown.is_empty() {
         return Ok(());
     }
-    let location = scope.namespace.as_ref();
-    let location = location.map_or("any namespace".to_owned(), |n| format!("namespace {n}"));
+    let location = match &scope.namespace {
+        Some(namespace) => format!("namespace {namespace}"),
+        None => "any namespace".to_owned(),
+    };
     Err(Failure::usage(format!(
         "there is no Service {} in {location}",
         words::short_list(&unknown)
@@ -263,21 +271,13 @@ fn kept_suffix(plan: &StripPlan) -> String {
     }
 }
 
-fn describe(removal: &Removal) -> String {
-    let hints = words::count(removal.hinted, "hint");
-    match (removal.hinted, removal.weights) {
-        (0, _) => "its weights".to_owned(),
-        (_, true) => format!("{hints} and its weights"),
-        (_, false) => hints,
-    }
-}
-
 /// A message suffix that names the flags which select the cluster. Empty if there are none.
 fn connection_suffix(args: &StripArgs) -> String {
-    match args.cluster.given_flags() {
-        flags if flags.is_empty() => flags,
-        flags => format!(", with the same {flags}"),
+    let flags = args.cluster.given_flags();
+    if flags.is_empty() {
+        return String::new();
     }
+    format!(", with the same {flags}")
 }
 
 fn print(text: &str) -> Result<(), Failure> {
@@ -315,150 +315,15 @@ fn confirm(plan: &StripPlan, args: &StripArgs) -> Result<(), Failure> {
     let names: Vec<String> = plan.candidates.iter().map(Candidate::full_name).collect();
     #[expect(clippy::cast_precision_loss)]
     let seconds = (count as f64 / args.qps).ceil();
-    let doubt = if args.leftovers {
+    let caution = if args.leftovers {
         "A slice does not record who set its hints, so they may be another controller's."
     } else {
         "Their Services are opted in to zonewise, but a slice does not record who set its hints."
     };
     interaction::confirm(&format!(
-        "Strip {} of hints and weights, in about {seconds} s: {}{}?\n{doubt}",
+        "Strip {} of hints and weights, in about {seconds} s: {}{}?\n{caution}",
         words::count(count, "slice"),
         words::short_list(&names),
         kept_suffix(plan)
     ))
-}
-
-/// Strips the slices one at a time and counts the results.
-struct StripRun<'a> {
-    client: &'a Client,
-    services: &'a OptIns,
-    plan: &'a StripPlan,
-    dry_run: bool,
-    pause: Duration,
-    bar: ProgressBar,
-    done: usize,
-    /// Slices that no longer needed stripping when the run reached them.
-    skipped: usize,
-    /// One error message for each slice that could not be stripped.
-    failed: Vec<String>,
-}
-
-impl<'a> StripRun<'a> {
-    fn new(
-        args: &StripArgs,
-        client: &'a Client,
-        services: &'a OptIns,
-        plan: &'a StripPlan,
-    ) -> Self {
-        Self {
-            client,
-            services,
-            plan,
-            dry_run: args.dry_run,
-            pause: Duration::from_secs_f64(1.0 / args.qps),
-            bar: interaction::progress(plan.candidates.len()),
-            done: 0,
-            skipped: 0,
-            failed: Vec::new(),
-        }
-    }
-
-    async fn run(mut self, signals: &mut Signals) -> Result<(), Failure> {
-        let mut ticks = interval(self.pause);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let plan = self.plan;
-        for candidate in &plan.candidates {
-            tokio::select! {
-                biased;
-                () = signals.next() => return Err(self.stopped()),
-                _ = ticks.tick() => {}
-            }
-            let outcome = write::strip(self.client, self.services, candidate, self.dry_run).await;
-            self.record(&candidate.full_name(), outcome)?;
-        }
-        self.finish()
-    }
-
-    fn record(
-        &mut self,
-        name: &str,
-        outcome: Result<StripOutcome, StripError>,
-    ) -> Result<(), Failure> {
-        self.bar.inc(1);
-        match outcome {
-            Ok(StripOutcome::Stripped(removal)) => {
-                self.done += 1;
-                let verb = if self.dry_run { "would lose" } else { "lost" };
-                let line = format!("{name} {verb} {}", describe(&removal));
-                self.bar.suspend(|| print(&line))
-            }
-            Ok(StripOutcome::Skipped) => {
-                self.skipped += 1;
-                Ok(())
-            }
-            Ok(StripOutcome::Restored) => {
-                self.print_failures();
-                let (why, progress) = (restored(name), self.progress());
-                Err(Failure::failed(format!("stopped, {progress}: {why}")))
-            }
-            Err(why) => {
-                self.failed.push(format!("{name}: {why}"));
-                Ok(())
-            }
-        }
-    }
-
-    fn progress(&self) -> String {
-        let (done, failed) = (self.done + self.skipped, self.failed.len());
-        let left = self.plan.candidates.len() - done - failed;
-        let failed = match failed {
-            0 => String::new(),
-            failed => format!(", {failed} failed"),
-        };
-        let done = words::count(done, "slice");
-        format!("{done} done{failed}, {left} left")
-    }
-
-    fn print_failures(&self) {
-        self.bar.finish_and_clear();
-        for problem in &self.failed {
-            anstream::eprintln!("not stripped: {problem}");
-        }
-    }
-
-    fn stopped(&self) -> Failure {
-        self.print_failures();
-        Failure::failed(format!(
-            "stopped: {}; run it again to continue",
-            self.progress()
-        ))
-    }
-
-    fn finish(self) -> Result<(), Failure> {
-        self.print_failures();
-        let verb = if self.dry_run {
-            "would be stripped"
-        } else {
-            "stripped"
-        };
-        let slices = words::count(self.done, "slice");
-        let skipped = match self.skipped {
-            0 => String::new(),
-            slices => format!(
-                "; {} no longer needed stripping",
-                words::count(slices, "slice")
-            ),
-        };
-        print(&format!(
-            "{slices} {verb}{skipped}{}",
-            kept_suffix(self.plan)
-        ))?;
-        match self.failed.len() {
-            0 => Ok(()),
-            failed => Err(Failure::failed(format!(
-                "{} could not be stripped; fix the errors above and run it again",
-                words::count(failed, "slice")
-            ))),
-        }
-    }
 }

@@ -26,8 +26,8 @@ struct Flags {
 
 /// Adds `--traffic-distribution` to the flags of an installation that has only the former ones.
 pub(super) fn translate_former(flags: &mut installed::Flags) {
-    let [honor, heuristic] = ["honor-traffic-distribution", "default-heuristic"]
-        .map(|name| flags.get(name).cloned().flatten());
+    let honor = flags.get("honor-traffic-distribution").cloned().flatten();
+    let heuristic = flags.get("default-heuristic").cloned().flatten();
     let value = match (honor.as_deref(), heuristic.as_deref()) {
         (None, None) => return,
         (Some("false"), _) => "None",
@@ -40,26 +40,30 @@ pub(super) fn translate_former(flags: &mut installed::Flags) {
 impl FromArgMatches for TrafficDistribution {
     /// A flag overrides a variable, and a variable overrides a default. On a tie, `--traffic-distribution` applies.
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
+        // Sources are ordered: a default, then a variable, then the command line.
         let source = |id| matches.value_source(id);
         let current = source("traffic_distribution");
         let former = source("honor_traffic_distribution").max(source("default_heuristic"));
-        if former.min(current) == Some(ValueSource::CommandLine) {
+        if former == Some(ValueSource::CommandLine) && current == Some(ValueSource::CommandLine) {
             return Err(Error::raw(
                 ErrorKind::ArgumentConflict,
                 "--traffic-distribution replaces --honor-traffic-distribution and --default-heuristic: remove them\n",
             ));
         }
         let flags = Flags::from_arg_matches(matches)?;
-        Ok(Self(if former > current {
-            let is_honored = flags.honor_traffic_distribution;
-            is_honored.then_some(flags.default_heuristic)
-        } else {
+        let heuristic = if current >= former {
             flags.traffic_distribution
-        }))
+        } else if flags.honor_traffic_distribution {
+            Some(flags.default_heuristic)
+        } else {
+            None
+        };
+        Ok(Self(heuristic))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {
-        Self::from_arg_matches(matches).map(|parsed| *self = parsed)
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 
 use zonewise_client::duration::HumanDuration;
@@ -76,12 +76,17 @@ where
 {
     let names = choices
         .iter()
-        .map(|it| PossibleValue::new(it.name).help(it.help));
-    PossibleValuesParser::new(names).map(|text| {
-        let mut choices = choices.iter();
-        let chosen = choices.find(|it| it.name.eq_ignore_ascii_case(&text));
-        chosen.expect("clap accepts only these names").value
-    })
+        .map(|choice| PossibleValue::new(choice.name).help(choice.help));
+    PossibleValuesParser::new(names)
+        .map(|name| named(choices, &name).expect("clap accepts only these names"))
+}
+
+/// The value with this name, ignoring case.
+pub(super) fn named<T: Copy>(choices: &[NamedValue<T>], name: &str) -> Option<T> {
+    let chosen = choices
+        .iter()
+        .find(|choice| choice.name.eq_ignore_ascii_case(name))?;
+    Some(chosen.value)
 }
 
 pub(super) fn weights_from(text: &str) -> Result<WeightsFrom> {
@@ -101,9 +106,12 @@ pub(super) fn duration(text: &str) -> Result<Duration> {
 
 pub(super) fn duration_in(text: &str, min: Duration, max: Duration) -> Result<Duration> {
     let duration = duration(text)?;
-    let is_within = (min..=max).contains(&duration);
-    let (min, max) = (HumanDuration(min), HumanDuration(max));
-    ensure!(is_within, "{text} is not between {min} and {max}");
+    ensure!(
+        (min..=max).contains(&duration),
+        "{text} is not between {} and {}",
+        HumanDuration(min),
+        HumanDuration(max)
+    );
     Ok(duration)
 }
 
@@ -140,24 +148,28 @@ pub(super) fn idle_duration(text: &str) -> Result<Duration> {
 /// A number of bytes such as `65536`, `64Ki` or `16Mi`.
 pub(super) fn bytes(text: &str) -> Result<usize> {
     let units = [("Ki", 1 << 10), ("Mi", 1 << 20), ("Gi", 1 << 30), ("", 1)];
-    let parse = |(suffix, unit): (&str, usize)| {
-        text.strip_suffix(suffix)?
-            .parse::<usize>()
-            .ok()?
-            .checked_mul(unit)
-    };
-    units.into_iter().find_map(parse).with_context(|| {
-        format!("{text:?} is not a number of bytes; write it like 65536, 64Ki or 16Mi")
-    })
+    for (suffix, unit) in units {
+        if let Some(count) = text.strip_suffix(suffix)
+            && let Ok(count) = count.parse::<usize>()
+            && let Some(bytes) = count.checked_mul(unit)
+        {
+            return Ok(bytes);
+        }
+    }
+    bail!("{text:?} is not a number of bytes; write it like 65536, 64Ki or 16Mi")
 }
 
 pub(super) fn qps(text: &str) -> Result<f64> {
     number(text, 0.001, 1e6)
 }
 
+/// A number from 0 to 1, such as `0.55` or `55%`.
 pub(super) fn fraction(text: &str) -> Result<f64> {
-    let typed = tolerance(text).map(|millionths| f64::from(millionths) / 1e6);
-    typed.or_else(|_| number(text, 0.0, 1.0))
+    // Only `tolerance` reads percentages, and only `number` reads more than six decimal places.
+    match tolerance(text) {
+        Ok(millionths) => Ok(f64::from(millionths) / 1e6),
+        Err(_) => number(text, 0.0, 1.0),
+    }
 }
 
 fn number(text: &str, min: f64, max: f64) -> Result<f64> {
@@ -177,21 +189,26 @@ pub(super) fn up_to<T: TryFrom<u64>>(max: u64) -> RangedU64ValueParser<T> {
 /// An inclusive range of pod counts, such as `2-14`.
 pub(super) fn pods(text: &str) -> Result<(usize, usize)> {
     const MAX: usize = 1000;
-    let range = text.split_once('-');
-    let range = range.and_then(|(min, max)| Some((min.parse().ok()?, max.parse().ok()?)));
-    range
-        .filter(|(min, max)| 1 <= *min && min <= max && *max <= MAX)
-        .with_context(|| format!("{text:?} is not MIN-MAX between 1 and {MAX}, as in 2-14"))
+    if let Some((min, max)) = text.split_once('-')
+        && let Ok(min) = min.parse()
+        && let Ok(max) = max.parse()
+        && 1 <= min
+        && min <= max
+        && max <= MAX
+    {
+        return Ok((min, max));
+    }
+    bail!("{text:?} is not MIN-MAX between 1 and {MAX}, as in 2-14")
 }
 
 pub(super) fn heuristic(text: &str) -> Result<Heuristic> {
-    let all = Heuristic::ALL;
-    all.into_iter()
-        .find(|heuristic| heuristic.as_str().eq_ignore_ascii_case(text))
-        .with_context(|| {
-            let names = all.map(Heuristic::as_str).join(", ");
-            format!("{text:?} is not a heuristic; use one of {names}")
-        })
+    for heuristic in Heuristic::ALL {
+        if heuristic.as_str().eq_ignore_ascii_case(text) {
+            return Ok(heuristic);
+        }
+    }
+    let names = Heuristic::ALL.map(Heuristic::as_str).join(", ");
+    bail!("{text:?} is not a heuristic; use one of {names}")
 }
 
 /// For flags that accept the literal `None`. The alias keeps clap from treating the flag as optional.

@@ -6,9 +6,13 @@ pub(super) fn variable_name(flag: &str) -> String {
 
 /// Gives a visible `--some-flag` the variable `ZONEWISE_SOME_FLAG`. If that is not set, the variable of an alias applies.
 pub(super) fn with_variable(arg: clap::Arg) -> clap::Arg {
-    let Some(long) = arg.get_long().filter(|_| !arg.is_hide_set()) else {
+    if arg.is_hide_set() {
+        return arg;
+    }
+    let Some(long) = arg.get_long() else {
         return arg;
     };
+    // clap reads only one variable for a flag, so it gets the first that is set.
     let names = std::iter::once(long).chain(arg.get_all_aliases().unwrap_or_default());
     let mut variables = names.map(variable_name);
     let set = variables.find(|variable| std::env::var_os(variable).is_some());

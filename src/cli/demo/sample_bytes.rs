@@ -18,7 +18,8 @@ pub(super) fn table(sample: &Objects) -> TrafficTable {
     for slice in &sample.slices {
         for endpoint in slice["endpoints"].as_array().into_iter().flatten() {
             let pod = endpoint["targetRef"]["name"].as_str().unwrap_or_default();
-            if let Some((_, megabytes)) = MEGABYTES.iter().find(|it| pod.starts_with(it.0)) {
+            let rate = MEGABYTES.iter().find(|(prefix, _)| pod.starts_with(prefix));
+            if let Some((_, megabytes)) = rate {
                 rates.insert(PodId::of(pod), megabytes * 1e6);
             }
         }

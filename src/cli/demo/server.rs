@@ -47,6 +47,7 @@ impl DemoServer {
         let chain = serving::chain(bundle.certificate.as_bytes())?;
         let key = serving::private_key(bundle.key.as_bytes())?;
         let certificate = ServingCertificate::new(chain, key)?;
+
         let free_port = (Ipv4Addr::LOCALHOST, 0).into();
         let api = match port {
             Some(port) => StatusApi::At((Ipv4Addr::LOCALHOST, port).into()),
@@ -70,6 +71,7 @@ impl DemoServer {
                 instead: Some(shown),
             },
         };
+
         let app = match app::build(config) {
             Err(StartError::StatusAddress(error)) => {
                 return Err(Failure::usage(format!("{error}; choose another --port")));

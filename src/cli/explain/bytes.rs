@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::cli::connect::{ApiConnection, ClusterArgs};
 use crate::cli::prometheus::{PrometheusArgs, Sources};
-use crate::cli::{Failure, render};
+use crate::cli::{Failure, render, warn};
 use zonewise_client::pricing::{self, price_for};
 use zonewise_client::prometheus::traffic::Reading;
 use zonewise_client::samples::source::{Cause, SourceError};
@@ -16,14 +16,17 @@ use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::report::{Price, Savings, ServiceRow, Totals, TrafficTable, kubernetes_in_zone};
 use zonewise_core::settings::Settings;
-use zonewise_core::words;
 
 pub(super) fn sources(
     args: &PrometheusArgs,
     connection: Option<&ApiConnection>,
 ) -> Result<Option<Sources>, Failure> {
-    let sources = args.sources(connection.map(|it| &it.client))?;
-    sources.iter().flat_map(|it| &it.warnings).for_each(warn);
+    let sources = args.sources(connection.map(|connection| &connection.client))?;
+    if let Some(sources) = &sources {
+        for warning in &sources.warnings {
+            warn(warning);
+        }
+    }
     Ok(sources)
 }
 
@@ -54,14 +57,14 @@ pub(super) struct ByteStatus {
     problem: Option<SourceError>,
     warnings: Vec<SourceError>,
     price_source: Option<String>,
-    /// Those of the listed Services.
+    /// The savings of the listed Services.
     #[serde(flatten)]
     savings: Option<Savings>,
     #[serde(skip)]
     baseline: Baseline,
 }
 
-/// What tells the saving against Kubernetes' own hints.
+/// The data from which the saving against Kubernetes' own hints is computed.
 #[derive(Default)]
 enum Baseline {
     #[default]
@@ -75,44 +78,49 @@ enum Baseline {
 impl ByteStatus {
     /// A replica keeps only its first warning.
     pub(super) fn of_replica(summary: &TrafficSummary, totals: &Totals) -> Self {
-        let (state, problem) = (summary.state, summary.problem.clone());
-        let warnings = Vec::from_iter(problem.clone().filter(|_| state == TrafficState::Partial));
-        let sum = totals
-            .traffic
-            .zip(summary.savings.monthly_saved_by_zonewise);
+        // In the state Partial, the problem is a warning. Otherwise it is the failure.
+        let mut warnings = Vec::new();
+        if summary.state == TrafficState::Partial {
+            warnings.extend(summary.problem.clone());
+        }
+        let baseline = match (totals.traffic, summary.savings.monthly_saved_by_zonewise) {
+            (Some(all), Some(saved)) => Baseline::Sum {
+                services: all.services,
+                saved,
+            },
+            _ => Baseline::Unknown,
+        };
         Self {
-            state,
-            problem,
+            state: summary.state,
+            problem: summary.problem.clone(),
             warnings,
             price_source: summary.price_source.clone(),
             savings: None,
-            baseline: sum.map_or(Baseline::Unknown, |(all, saved)| Baseline::Sum {
-                services: all.services,
-                saved,
-            }),
+            baseline,
         }
     }
 
     /// Adds up the savings of the `rows` that `totals` covers.
-    pub(super) fn with_rows<'a>(
-        self,
+    pub(super) fn add_rows<'a>(
+        &mut self,
         rows: impl Iterator<Item = &'a ServiceRow>,
         totals: &Totals,
-    ) -> Self {
-        let share = |row: &ServiceRow| match &self.baseline {
+    ) {
+        let Some(listed) = totals.traffic else {
+            return;
+        };
+        let kubernetes_share = |row: &ServiceRow| match &self.baseline {
             Baseline::Shares(shares) => shares.get(&*row.key()).copied(),
             _ => None,
         };
-        let savings = totals.traffic.map(|listed| {
-            let mut savings = Savings::of(rows.map(|row| (row, share(row))));
-            savings.monthly_saved_by_zonewise = match self.baseline {
-                Baseline::Shares(_) => savings.monthly_saved_by_zonewise,
-                Baseline::Sum { services, saved } => (services == listed.services).then_some(saved),
-                Baseline::Unknown => None,
-            };
-            savings
-        });
-        Self { savings, ..self }
+        let mut savings = Savings::of(rows.map(|row| (row, kubernetes_share(row))));
+        savings.monthly_saved_by_zonewise = match self.baseline {
+            Baseline::Shares(_) => savings.monthly_saved_by_zonewise,
+            // A replica's sum can't be split, so it applies only if the list has all of its Services.
+            Baseline::Sum { services, saved } if services == listed.services => Some(saved),
+            Baseline::Sum { .. } | Baseline::Unknown => None,
+        };
+        self.savings = Some(savings);
     }
 
     /// Says how the bytes and dollars come about.
@@ -138,7 +146,7 @@ impl ByteStatus {
     }
 
     fn failing(problem: SourceError, warnings: Vec<SourceError>) -> Self {
-        warn(format!("no bytes are measured: {problem}"));
+        warn(&format!("no bytes are measured: {problem}"));
         Self {
             state: TrafficState::Failing,
             problem: Some(problem),
@@ -166,7 +174,7 @@ pub(super) async fn read(
         Err(problem) => return failing(problem, Vec::new()),
     };
     for warning in &warnings {
-        warn(format!("the bytes may be wrong: {warning}"));
+        warn(&format!("the bytes may be wrong: {warning}"));
     }
     let (price, price_source) = price_for(price, cluster);
     let table = match pricing::table(&source, cluster, &rates, price) {
@@ -178,21 +186,19 @@ pub(super) async fn read(
         None => TrafficState::Ok,
         Some(_) => TrafficState::Partial,
     };
-    let share = |name: Arc<str>| kubernetes_in_zone(cluster, settings, &name).map(|it| (name, it));
-    let shares = cluster.service_names().into_iter().filter_map(share);
-    (
-        Some(table),
-        Some(ByteStatus {
-            state,
-            problem,
-            warnings,
-            price_source: Some(price_source),
-            savings: None,
-            baseline: Baseline::Shares(shares.collect()),
-        }),
-    )
-}
-
-fn warn(text: impl AsRef<str>) {
-    anstream::eprintln!("warning: {}", words::printable(text.as_ref()));
+    let mut shares = HashMap::new();
+    for name in cluster.service_names() {
+        if let Some(share) = kubernetes_in_zone(cluster, settings, &name) {
+            shares.insert(name, share);
+        }
+    }
+    let status = ByteStatus {
+        state,
+        problem,
+        warnings,
+        price_source: Some(price_source),
+        savings: None,
+        baseline: Baseline::Shares(shares),
+    };
+    (Some(table), Some(status))
 }

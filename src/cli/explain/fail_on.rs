@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::bytes::ByteStatus;
 use super::input::InputReport;
 use super::invalid::Mistake;
-use crate::cli::Failure;
+use crate::cli::{Failure, warn};
 use zonewise_core::decide::policy::OptInSource;
 use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{Category, ServiceRow};
+use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
 use zonewise_core::words;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -32,20 +32,23 @@ impl FailOn {
         match self {
             Self::Strip if row.ready_endpoints == 0 => None,
             Self::Strip if row.category == Category::Excluded => {
-                // The selectors are how an installation limits its default mode.
-                let is_asked = row.opt_in.as_deref() != Some(OptInSource::DefaultMode.as_str());
-                is_asked.then(|| format!("strip: {}", row.category.label()))
+                // The selectors are how an installation limits its default mode, so such an exclusion is intended.
+                if row.opt_in.as_deref() == Some(OptInSource::DefaultMode.as_str()) {
+                    return None;
+                }
+                Some(format!("strip: {}", row.category.label()))
             }
-            Self::Strip => (row.category == Category::Stripped).then(|| format!("strip: {reason}")),
-            Self::Kept => (row.category == Category::Kept).then(|| format!("kept: {reason}")),
-            Self::Drift => row
-                .drifted
-                .then(|| "drift: its slices differ from the decision".to_owned()),
-            Self::Overload => row.is_overloaded().then(|| {
+            Self::Strip if row.category == Category::Stripped => Some(format!("strip: {reason}")),
+            Self::Kept if row.category == Category::Kept => Some(format!("kept: {reason}")),
+            Self::Drift if row.drifted => {
+                Some("drift: its slices differ from the decision".to_owned())
+            }
+            Self::Overload if row.is_overloaded() => {
                 let load = words::busiest(row.measured_overload());
-                format!("overload: its busiest pod is at {load}")
-            }),
-            Self::Invalid => None,
+                Some(format!("overload: its busiest pod is at {load}"))
+            }
+            // `add_invalid` handles Invalid, which also concerns Namespaces.
+            Self::Strip | Self::Kept | Self::Drift | Self::Overload | Self::Invalid => None,
         }
     }
 }
@@ -64,29 +67,66 @@ pub(super) struct Basis {
     pub has_zones: bool,
 }
 
+impl Basis {
+    /// Completes the reports on the input and the bytes with the selected `rows`, whose totals are `totals`.
+    pub(super) fn add_rows<'a>(
+        &mut self,
+        rows: impl Iterator<Item = &'a ServiceRow> + Clone,
+        totals: &Totals,
+    ) {
+        if let Some(input) = &mut self.input {
+            input.add_rows(rows.clone());
+        }
+        if let Some(bytes) = &mut self.bytes {
+            bytes.add_rows(rows, totals);
+        }
+    }
+
+    pub(super) fn savings(&self) -> Savings {
+        self.bytes
+            .as_ref()
+            .map(ByteStatus::savings)
+            .unwrap_or_default()
+    }
+}
+
+/// Fails with exit status 1 if a condition is met, and with 2 if one can't be checked.
 pub(super) fn check<'a>(
     conditions: &[FailOn],
     rows: impl Iterator<Item = &'a ServiceRow> + Clone,
     basis: &Basis,
 ) -> Result<(), Failure> {
+    if conditions.is_empty() {
+        return Ok(());
+    }
     let mut failures = Failures::new();
     if conditions.contains(&FailOn::Invalid) {
         add_invalid(&mut failures, rows.clone(), basis);
     }
-    let needs_cluster = conditions.iter().any(|it| *it != FailOn::Invalid);
-    let input = basis.input.as_ref().filter(|_| !conditions.is_empty());
-    let input = input.filter(|input| needs_cluster || input.has_broken_file);
-    if let Some(Err(incomplete)) = input.map(InputReport::require_complete) {
+    // Manifests are enough to check `invalid`, unless one of them can't be read. The other conditions need a whole cluster.
+    let needs_cluster = conditions
+        .iter()
+        .any(|condition| *condition != FailOn::Invalid);
+    if let Some(input) = &basis.input
+        && (needs_cluster || input.has_broken_file)
+        && let Err(incomplete) = input.require_complete()
+    {
+        // An invalid annotation is a failure whatever else the input lacks.
         return Err(failure_of(&failures).unwrap_or(incomplete));
     }
+
     for row in rows.clone() {
-        for cause in conditions.iter().filter_map(|it| it.cause(row)) {
+        for cause in conditions
+            .iter()
+            .filter_map(|condition| condition.cause(row))
+        {
             failures.entry(row.key()).or_default().insert(cause);
         }
     }
     if let Some(failure) = failure_of(&failures) {
         return Err(failure);
     }
+    // No overload was found, but that means something only where the load was measured.
     if !conditions.contains(&FailOn::Overload) {
         return Ok(());
     }
@@ -115,8 +155,12 @@ fn add_invalid<'a>(
         let causes = failures.entry(object.clone()).or_default();
         causes.insert(format!("invalid: {problem}"));
     }
-    // Only a decision finds the weights of a zone that does not exist.
-    for row in rows.filter(|_| basis.has_zones) {
+    if !basis.has_zones {
+        return;
+    }
+    // Only a decision knows the zones. If it rejects an annotation in which the search above found no mistake, the weights
+    // name a zone that does not exist.
+    for row in rows {
         let is_reported = failures.contains_key(&row.key())
             || failures.contains_key(&format!("Namespace {}", row.namespace));
         if row.reason_name() == Some(ReasonName::InvalidAnnotation) && !is_reported {
@@ -127,17 +171,22 @@ fn add_invalid<'a>(
 }
 
 fn failure_of(failures: &Failures) -> Option<Failure> {
+    if failures.is_empty() {
+        return None;
+    }
     let names = words::short_list(&failures.keys().collect::<Vec<_>>());
     let mut lines = vec![format!("--fail-on matches {names}")];
     for (object, causes) in failures {
-        let line = |cause| words::printable(&format!("  {object}: {cause}"));
-        lines.extend(causes.iter().map(line));
+        for cause in causes {
+            lines.push(words::printable(&format!("  {object}: {cause}")));
+        }
     }
-    (!failures.is_empty()).then(|| Failure::failed(lines.join("\n")))
+    Some(Failure::failed(lines.join("\n")))
 }
 
 /// Names the Services whose hints could overload a pod unnoticed, with one line for each reason.
 fn warn_about_unmeasured<'a>(rows: impl Iterator<Item = &'a ServiceRow>) {
+    /// The codes in `measured.reason` under which hints can't overload a pod.
     const HARMLESS: [&str; 4] = ["NoEndpoints", "NoHints", "SameHints", "Idle"];
     let mut groups: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for row in rows {
@@ -147,13 +196,16 @@ fn warn_about_unmeasured<'a>(rows: impl Iterator<Item = &'a ServiceRow>) {
             (None, Category::Hinted | Category::LeftToKubernetes) => Some("not measured"),
             (None, _) => None,
         };
-        if let Some(reason) = reason.filter(|reason| !HARMLESS.contains(reason)) {
+        if let Some(reason) = reason
+            && !HARMLESS.contains(&reason)
+        {
             groups.entry(reason).or_default().insert(row.key());
         }
     }
     for (reason, names) in groups {
         let names = words::short_list(&Vec::from_iter(names));
-        let text = format!("--fail-on overload did not check {names} ({reason})");
-        anstream::eprintln!("warning: {}", words::printable(&text));
+        warn(&format!(
+            "--fail-on overload did not check {names} ({reason})"
+        ));
     }
 }

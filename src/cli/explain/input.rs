@@ -39,15 +39,19 @@ impl InputReport {
             skipped_files: input.skipped.files.len(),
             skipped_folders: input.skipped.folders.len(),
             undecided: Vec::new(),
-            has_broken_file: warnings.iter().any(|it| it.problem == Problem::BrokenFile),
+            has_broken_file: warnings
+                .iter()
+                .any(|warning| warning.problem == Problem::BrokenFile),
         }
     }
 
-    pub(super) fn with_rows<'a>(mut self, rows: impl Iterator<Item = &'a ServiceRow>) -> Self {
+    /// Notes the Services for which the files allow no decision.
+    pub(super) fn add_rows<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow>) {
         let rows = rows.filter(|row| row.reason_name() == Some(ReasonName::IncompleteInput));
         self.undecided = rows.map(ServiceRow::key).collect();
-        self.complete &= self.undecided.is_empty();
-        self
+        if !self.undecided.is_empty() {
+            self.complete = false;
+        }
     }
 
     /// Incomplete input can hide a problem or suggest a false one, so `--fail-on` has no answer.

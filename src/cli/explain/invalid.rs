@@ -36,26 +36,35 @@ pub(super) fn find(
     for service in services.flat_map(Service::<Box<str>>::deserialize) {
         let name = service.full_name();
         if filter.selects(cluster, &name) {
-            let errors = Annotations::read(service.metadata());
-            let found = mistakes(service.metadata(), errors.errors(), misplaced_on_service);
-            all.extend(found.into_iter().map(|problem| Mistake {
-                object: name.clone(),
-                problem,
-            }));
+            let annotations = Annotations::read(service.metadata());
+            for problem in mistakes(
+                service.metadata(),
+                annotations.errors(),
+                misplaced_on_service,
+            ) {
+                let object = name.clone();
+                all.push(Mistake { object, problem });
+            }
         }
     }
+
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
     let inheriting: HashSet<_> = selected.map(|name| split(name).0).collect();
     for namespace in &objects.namespaces {
-        let (name, metadata) = (namespace.full_name(), namespace.metadata());
-        if !inheriting.contains(&*name) && !filter.selects(cluster, &format!("{name}/")) {
+        let name = namespace.full_name();
+        let metadata = namespace.metadata();
+        // `shop/` stands for a Service without a name and labels, which only a filter by namespace can select.
+        let is_selected =
+            inheriting.contains(&*name) || filter.selects(cluster, &format!("{name}/"));
+        if !is_selected {
             continue;
         }
         let annotations = Annotations::read(metadata);
         let errors = annotations.errors_on_namespace();
         let found = if name == own_namespace {
-            let isolation = Isolation::read(metadata).err().map(|it| *it);
+            // Only zonewise's own Namespace holds isolations.
+            let isolation = Isolation::read(metadata).err().map(|error| *error);
             mistakes(
                 metadata,
                 errors.chain(isolation),
@@ -64,20 +73,23 @@ pub(super) fn find(
         } else {
             mistakes(metadata, errors, misplaced_on_namespace)
         };
-        all.extend(found.into_iter().map(|problem| Mistake {
-            object: format!("Namespace {name}"),
-            problem,
-        }));
+        for problem in found {
+            let object = format!("Namespace {name}");
+            all.push(Mistake { object, problem });
+        }
     }
     all
 }
 
+/// Describes the `errors`, and adds the mistakes in keys. `misplaced` judges a key with zonewise's prefix on this kind of
+/// object.
 fn mistakes(
     metadata: Option<&Metadata<Box<str>>>,
     errors: impl Iterator<Item = InvalidValue>,
     misplaced: fn(&str) -> Option<String>,
 ) -> Vec<String> {
-    let describe = |it: InvalidValue| format!("{} {:?}: {}", it.key, it.value, it.problem);
+    let describe =
+        |error: InvalidValue| format!("{} {:?}: {}", error.key, error.value, error.problem);
     let mut all: Vec<_> = errors.map(describe).collect();
     // Kubernetes asks other implementations to put a domain before their heuristic.
     if let Some((key, TopologyMode::Other(value))) = Annotations::read(metadata).topology_mode
@@ -89,18 +101,21 @@ fn mistakes(
             "{key} {value:?}: expected Auto, Disabled, or a heuristic with a domain"
         ));
     }
-    let annotations = metadata.map(|it| &it.annotations);
-    let pairs = annotations.and_then(|it| it.get()).into_iter();
-    for (key, _) in pairs.flat_map(Pairs::iter) {
-        all.extend(if key.starts_with(OWN_PREFIX) {
-            misplaced(key)
-        } else {
-            let meant = meant_key(key).filter(|meant| *meant != key);
-            meant.map(|meant| format!("unknown annotation {key}; the closest is {meant}"))
-        });
+    let Some(metadata) = metadata else {
+        return all;
+    };
+    for (key, _) in metadata.annotations.get().into_iter().flat_map(Pairs::iter) {
+        if key.starts_with(OWN_PREFIX) {
+            all.extend(misplaced(key));
+        } else if let Some(meant) = meant_key(key)
+            && meant != key
+        {
+            all.push(format!("unknown annotation {key}; the closest is {meant}"));
+        }
     }
-    let malformed = metadata.and_then(|it| it.malformed(""));
-    all.extend(malformed.map(|field| format!("{field} is malformed; put each value in quotes")));
+    if let Some(field) = metadata.malformed("") {
+        all.push(format!("{field} is malformed; put each value in quotes"));
+    }
     all
 }
 
@@ -114,6 +129,7 @@ fn meant_key(key: &str) -> Option<&'static str> {
     const MAX_EDITS: usize = 3;
     let known = [TOPOLOGY_MODE, TOPOLOGY_AWARE_HINTS].into_iter();
     let mut known = known.chain(ON_SERVICES).chain(ON_NAMESPACES);
+    // The distance is at least the difference in length, which is cheaper to compute.
     known.find(|known| {
         known.len().abs_diff(key.len()) <= MAX_EDITS
             && strsim::damerau_levenshtein(known, key) <= MAX_EDITS

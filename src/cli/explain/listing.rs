@@ -1,5 +1,6 @@
 //! Lists the cluster, and keeps those parts of the objects that the output needs.
 
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::invalid;
@@ -14,6 +15,9 @@ use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::report::Filter;
+
+/// The wire type of a Namespace has only metadata, so it fits every kind.
+type MetadataOnly = Namespace<Box<str>>;
 
 /// What the store does not keep.
 #[derive(Default)]
@@ -32,12 +36,19 @@ impl Listing {
         writer: &mut Writer,
         shown: impl Fn(&Cluster) -> Option<Filter>,
     ) -> Result<Self, Failure> {
-        let (mut listing, cluster) = (Self::default(), writer.cluster());
+        let mut listing = Self::default();
+        let cluster = writer.cluster();
         for resource in Resource::ALL {
-            let filter = (resource == Resource::EndpointSlices).then(|| shown(&cluster));
-            let filter = filter.flatten();
-            let is_shown =
-                |name: &str| filter.as_ref().is_some_and(|it| it.selects(&cluster, name));
+            let filter = if resource == Resource::EndpointSlices {
+                shown(&cluster)
+            } else {
+                None
+            };
+            let is_shown = |name: &str| {
+                filter
+                    .as_ref()
+                    .is_some_and(|filter| filter.selects(&cluster, name))
+            };
             let keep = |object: &Listed| listing.keep(resource, object, is_shown);
             let listed = load(&connection.client, writer, resource, None, keep).await;
             listed.map_err(|error| list_failure(connection, resource.as_str(), &error))?;
@@ -46,50 +57,65 @@ impl Listing {
     }
 
     fn keep(&mut self, resource: Resource, object: &Listed, is_shown: impl Fn(&str) -> bool) {
-        let head = || object.read::<Namespace<Box<str>>>();
         match resource {
-            Resource::Nodes => {
-                let head = head();
-                if head.metadata().and_then(|it| it.label(ZONE_LABEL)) == Some("") {
-                    let metadata = json!({"name": head.full_name(), "labels": {ZONE_LABEL: ""}});
-                    self.objects.nodes.push(json!({"metadata": metadata}));
-                }
-            }
-            Resource::Namespaces => self.objects.namespaces.push(head()),
-            Resource::Services => {
-                self.objects.services.extend(topology_metadata(&head()));
-                self.proxied.add_service(&object.read());
-            }
-            Resource::EndpointSlices => {
-                let mut slice: Value = object.read();
-                self.steady.extend(SteadySlice::read(&slice));
-                let metadata = &slice["metadata"];
-                let namespace = metadata["namespace"].as_str().unwrap_or_default();
-                let service = metadata["labels"][SERVICE_NAME_LABEL].as_str();
-                // Only this list has the slices without a Service.
-                let service = service.filter(|name| !name.is_empty());
-                if slice.is_object()
-                    && service.is_none_or(|name| is_shown(&format!("{namespace}/{name}")))
-                {
-                    // List items lack these keys, which a printed slice needs.
-                    slice["apiVersion"] = "discovery.k8s.io/v1".into();
-                    slice["kind"] = "EndpointSlice".into();
-                    self.objects.slices.push(slice);
-                }
-            }
+            Resource::Nodes => self.keep_node(&object.read()),
+            Resource::Namespaces => self.objects.namespaces.push(object.read()),
+            Resource::Services => self.keep_service(&object.read()),
+            Resource::EndpointSlices => self.keep_slice(object.read(), is_shown),
+        }
+    }
+
+    fn keep_node(&mut self, node: &MetadataOnly) {
+        if let Some(metadata) = node.metadata()
+            && metadata.label(ZONE_LABEL) == Some("")
+        {
+            let metadata = json!({"name": node.full_name(), "labels": {ZONE_LABEL: ""}});
+            self.objects.nodes.push(json!({"metadata": metadata}));
+        }
+    }
+
+    fn keep_service(&mut self, service: &Value) {
+        self.proxied.add_service(service);
+        let metadata_only = MetadataOnly::deserialize(service).unwrap_or_default();
+        self.objects
+            .services
+            .extend(topology_metadata(&metadata_only));
+    }
+
+    fn keep_slice(&mut self, mut slice: Value, is_shown: impl Fn(&str) -> bool) {
+        self.steady.extend(SteadySlice::read(&slice));
+        if !slice.is_object() {
+            return;
+        }
+
+        // A slice without a Service is always kept, because only this list has it.
+        let metadata = &slice["metadata"];
+        let namespace = metadata["namespace"].as_str().unwrap_or_default();
+        let service = metadata["labels"][SERVICE_NAME_LABEL]
+            .as_str()
+            .unwrap_or_default();
+        if service.is_empty() || is_shown(&format!("{namespace}/{service}")) {
+            // List items lack these keys, which a printed slice needs.
+            slice["apiVersion"] = "discovery.k8s.io/v1".into();
+            slice["kind"] = "EndpointSlice".into();
+            self.objects.slices.push(slice);
         }
     }
 }
 
 /// A Service with only its name and its topology annotations. `None` if it has no such annotation.
-fn topology_metadata(service: &Namespace<Box<str>>) -> Option<Value> {
+fn topology_metadata(service: &MetadataOnly) -> Option<Value> {
     let metadata = service.metadata()?;
-    let annotations = metadata.annotations.get()?.iter();
-    let annotations = annotations.filter(|(key, _)| invalid::is_about_topology(key));
-    let annotations = annotations.map(|(key, value)| (key.to_owned(), json!(value)));
-    let annotations: serde_json::Map<_, _> = annotations.collect();
-    let (namespace, name) = (metadata.namespace.text(), metadata.name.text());
-    (!annotations.is_empty()).then(
-        || json!({"metadata": {"namespace": namespace, "name": name, "annotations": annotations}}),
-    )
+    let mut annotations = serde_json::Map::new();
+    for (key, value) in metadata.annotations.get()?.iter() {
+        if invalid::is_about_topology(key) {
+            annotations.insert(key.to_owned(), json!(value));
+        }
+    }
+    if annotations.is_empty() {
+        return None;
+    }
+    let namespace = metadata.namespace.text();
+    let name = metadata.name.text();
+    Some(json!({"metadata": {"namespace": namespace, "name": name, "annotations": annotations}}))
 }

@@ -1,20 +1,99 @@
-//! Builds the report of `explain --live` from a replica's answers.
+//! `explain --live`: builds the report from a replica's answers.
 
 use std::sync::Arc;
 
-use super::services::ServiceArgs;
-use crate::cli::Failure;
+use super::bytes::ByteStatus;
+use super::fail_on::{Basis, FailOn};
+use super::services::{self, ServiceArgs};
+use super::show::with_all_gains;
+use super::{ExplainArgs, ExplainOutput};
+use crate::cli::{Failure, warn};
 use crate::replicas::live::LiveReplica;
 use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::ReplicaSummary;
+use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_core::report::{
-    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServiceRow, Sort, Totals,
+    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow, Sort,
+    Totals,
 };
 use zonewise_core::words;
 
+pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
+    if matches!(args.output, ExplainOutput::Slices) {
+        return Err(Failure::usage(
+            "-o slices needs complete EndpointSlices, which replicas do not keep; remove --live",
+        ));
+    }
+    if args.fail_on.contains(&FailOn::Invalid) {
+        return Err(Failure::usage(
+            "--fail-on invalid needs all annotations, which replicas do not keep; remove --live",
+        ));
+    }
+    let connection = args.cluster.connect().await?;
+    let filter = args.services.filter(Some(connection.namespace), None)?;
+    let replica = LiveReplica::find(&args.replicas.installation(), &connection.client).await?;
+    let known = known_names(&replica, &args.services, &filter).await?;
+    let if_empty = services::empty_message(&filter, &known, true);
+    // `show` consumes the replica, but these warnings come last.
+    let warnings = replica.warnings();
+    warn_of_failing_load(&replica.summary);
+    let traffic = replica.summary.traffic.as_ref();
+    if let Some(warning) = traffic.and_then(TrafficSummary::warning) {
+        warn(&warning);
+    }
+    let basis = Basis {
+        input: None,
+        has_samples: replica.summary.totals.measured.is_some(),
+        bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
+        mistakes: Vec::new(),
+        has_zones: !replica.summary.capacity.zones.is_empty(),
+    };
+    let explained = show(args, replica, &filter, &if_empty, basis).await;
+    for (problem, advice) in warnings {
+        anstream::eprintln!("warning: {}; {advice}", words::printable(&problem));
+    }
+    explained
+}
+
+async fn show(
+    args: &ExplainArgs,
+    replica: LiveReplica,
+    filter: &Filter,
+    if_empty: &str,
+    basis: Basis,
+) -> Result<(), Failure> {
+    let all = with_all_gains(filter);
+    if let ExplainOutput::Patch = args.output {
+        let patches: Vec<ServicePatch> = replica.services(&all, Detail::Patches).await?;
+        let report = report(replica.summary, patches, &all, args.sort(), |patch| {
+            &patch.row
+        });
+        return args.show_patch(&report, filter, if_empty, &basis);
+    }
+    if !args.is_list(filter) {
+        let mut records = replica.services(filter, Detail::Full).await?;
+        if !args.needs_causes(filter, &records) {
+            for record in &mut records {
+                explain_unmeasured(&replica.summary.totals, &mut record.row);
+            }
+            let report = report(replica.summary, records, filter, args.sort(), |record| {
+                &record.row
+            });
+            return args.show_full(report, if_empty, basis);
+        }
+    }
+    let mut rows = replica.services(&all, Detail::Gains).await?;
+    for row in &mut rows {
+        explain_unmeasured(&replica.summary.totals, row);
+    }
+    let mode = replica.summary.mode;
+    let report = report(replica.summary, rows, &all, args.sort(), |row| row);
+    args.show_list(report, filter, if_empty, mode, basis)
+}
+
 /// Returns the names of the requested Services. If a name or namespace is not found, reads all Services to suggest an
 /// alternative.
-pub(super) async fn known_names(
+async fn known_names(
     replica: &LiveReplica,
     args: &ServiceArgs,
     filter: &Filter,
@@ -32,24 +111,24 @@ pub(super) async fn known_names(
     Ok(known)
 }
 
-pub(super) fn warn_of_failing_load(summary: &ReplicaSummary) {
+fn warn_of_failing_load(summary: &ReplicaSummary) {
     if let Some(load) = &summary.load
         && let Some(problem) = &load.problem
     {
-        let cause = words::printable(&problem.message);
-        anstream::eprintln!("warning: measuring fails: {cause}");
+        warn(&format!("measuring fails: {}", problem.message));
     }
 }
 
 async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, Failure> {
     let rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
     let mut names: Vec<_> = rows.iter().map(|row| row.key().into()).collect();
+    // A Service has a row for each address type.
     names.dedup();
     Ok(names)
 }
 
 /// Gives a reason to a Service with hints that the leader does not measure, although it measures others. `totals` are the leader's.
-pub(super) fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
+fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
     if totals.measured.is_none() || row.measured.is_some() {
         return;
     }
@@ -65,7 +144,7 @@ pub(super) fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
     }));
 }
 
-pub(super) fn report<S>(
+fn report<S>(
     summary: ReplicaSummary,
     mut services: Vec<S>,
     filter: &Filter,
@@ -102,7 +181,8 @@ mod tests {
             .add_text("near".as_ref(), &near.to_string())
             .unwrap();
         let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
-        let (cluster, settings) = (writer.cluster(), Settings::default());
+        let cluster = writer.cluster();
+        let settings = Settings::default();
         let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
         let mut rows = ["shop/near", "shop/web"].map(|name| reporter.rows(name).remove(0));
         explain_unmeasured(&Totals::of(rows.iter()), &mut rows[0]);

@@ -10,7 +10,6 @@ use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::report::Filter;
-use zonewise_core::words;
 
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;
@@ -29,6 +28,7 @@ pub(super) async fn read(
     if needed.is_empty() {
         return None;
     }
+    // The scope `None` reads all namespaces in one list.
     let is_everywhere = filter.namespace.is_none() && filter.names.is_empty();
     let scopes = if is_everywhere || needed.len() > MAX_LISTS || !source.reads_by_namespace() {
         vec![None]
@@ -44,15 +44,14 @@ pub(super) async fn read(
         Ok(_) => "the metrics API lists no pods; if metrics-server has just started, try again in a minute".into(),
         Err(error) => error.to_string(),
     };
-    anstream::eprintln!(
-        "warning: no load is measured: {}",
-        words::printable(&problem)
-    );
+    crate::cli::warn(&format!("no load is measured: {problem}"));
     None
 }
 
 fn has_pods_or_hints(cluster: &Cluster, service: &str) -> bool {
     let state = cluster.service(service).unwrap_or_default();
-    let mut slices = state.slices.iter();
-    slices.any(|slice| slice.has_zone_hints() || slice.endpoints.iter().any(|it| it.pod.is_some()))
+    state.slices.iter().any(|slice| {
+        let mut endpoints = slice.endpoints.iter();
+        slice.has_zone_hints() || endpoints.any(|endpoint| endpoint.pod.is_some())
+    })
 }

@@ -36,13 +36,13 @@ impl Entry<'_> {
 #[derive(Default)]
 pub(super) struct PatchFile<'a> {
     entries: Vec<Entry<'a>>,
-    /// Those whose traffic may bypass hints.
+    /// Left out because their traffic may bypass hints.
     doubted: BTreeSet<String>,
-    /// Those that lose traffic in zone by the decision, and less of it with the step.
+    /// Left out because zonewise's decision keeps less of their traffic in zone than today, and the step only limits that.
     losing: BTreeSet<String>,
-    /// Those whose step answers another problem.
+    /// Left out because their step answers a problem, but is no gain.
     costly: BTreeSet<String>,
-    /// Those that gain only by moving pods.
+    /// Left out because they gain only by moving pods.
     moving: BTreeSet<String>,
 }
 
@@ -61,21 +61,24 @@ impl<'a> PatchFile<'a> {
                 continue;
             };
             let is_gain = row.overlap_command().is_some();
+            let has_room = limit.is_none_or(|limit| written.len() < limit);
             if !are_named && !is_gain && row.loses_by_decision() {
                 file.losing.insert(row.key());
             } else if !are_named && !is_gain {
                 file.costly.insert(row.key());
             } else if !are_named && row.may_bypass_hints() {
                 file.doubted.insert(row.key());
-            } else if limit.is_none_or(|it| written.len() < it) && written.insert(row.key()) {
+            } else if has_room && !written.contains(&row.key()) {
+                written.insert(row.key());
                 let step = Some(step);
                 file.entries.push(Entry { patch, step });
             }
         }
+        // A step for one address type changes the whole Service, so that Service is not left out.
         for names in [&mut file.moving, &mut file.losing, &mut file.costly] {
             names.retain(|name| !written.contains(name));
         }
-        // Applying a file without an earlier opt-in would remove it.
+        // The file replaces an earlier one, so it repeats the present opt-ins. Otherwise, applying it would remove them.
         for patch in patches {
             if !patch.own_opt_in.is_empty() && written.insert(patch.row.key()) {
                 file.entries.push(Entry { patch, step: None });
@@ -83,7 +86,7 @@ impl<'a> PatchFile<'a> {
         }
         // Kustomize refuses an empty file.
         if file.entries.is_empty()
-            && let Some(patch) = patches.iter().find(|it| !it.row.name.is_empty())
+            && let Some(patch) = patches.iter().find(|patch| !patch.row.name.is_empty())
         {
             file.entries.push(Entry { patch, step: None });
         }
@@ -92,7 +95,7 @@ impl<'a> PatchFile<'a> {
 
     /// Whether applying the file changes a Service.
     pub(super) fn has_steps(&self) -> bool {
-        self.entries.iter().any(|it| it.step.is_some())
+        self.entries.iter().any(|entry| entry.step.is_some())
     }
 
     pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {
@@ -131,6 +134,7 @@ impl<'a> PatchFile<'a> {
                 writeln!(out, "No step for {names}. {why}.")?;
             }
         }
+
         let Some(first) = self.entries.first() else {
             return Ok(());
         };

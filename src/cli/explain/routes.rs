@@ -18,6 +18,7 @@ pub(super) async fn read(client: &Client, namespace: &str, proxied: &mut Proxied
             listed = list_kind(client, &resource, Some(namespace), &mut add).await;
         }
         match listed {
+            // A cluster without the Gateway API has no HTTPRoutes.
             Ok(()) | Err(ApiError::NotFound(_) | ApiError::Forbidden(_)) => {}
             Err(error) => crate::cli::warn(&format!(
                 "the gains of their backends may be too high, because listing {plural} failed: {error}"

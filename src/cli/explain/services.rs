@@ -52,7 +52,10 @@ impl ServiceArgs {
     }
 
     pub(super) fn sort(&self) -> Option<Sort> {
-        self.sort.or(self.gains.then_some(Sort::Gain))
+        if self.sort.is_none() && self.gains {
+            return Some(Sort::Gain);
+        }
+        self.sort
     }
 
     /// Removes and returns the entries past `--limit`. A dual-stack Service counts once, and keeps both entries.
@@ -61,14 +64,17 @@ impl ServiceArgs {
             return Vec::new();
         };
         let mut shown = HashSet::new();
-        let is_past = |entry: &mut S| {
-            let key = row(entry).key();
-            if shown.len() < limit {
-                shown.insert(key.clone());
+        let mut rest = Vec::new();
+        for entry in std::mem::take(entries) {
+            let key = row(&entry).key();
+            if shown.len() < limit || shown.contains(&key) {
+                shown.insert(key);
+                entries.push(entry);
+            } else {
+                rest.push(entry);
             }
-            !shown.contains(&key)
-        };
-        entries.extract_if(.., is_past).collect()
+        }
+        rest
     }
 
     pub(super) fn add_names(&mut self, names: Vec<String>) {
@@ -77,7 +83,10 @@ impl ServiceArgs {
 
     /// The namespace of `-n`, unless `-A` overrides it.
     pub(super) fn namespace(&self) -> Option<&str> {
-        self.namespace.as_deref().filter(|_| !self.all_namespaces)
+        if self.all_namespaces {
+            return None;
+        }
+        self.namespace.as_deref()
     }
 
     /// `known` has the names of all Services, if they are available.
@@ -86,15 +95,19 @@ impl ServiceArgs {
         default_namespace: Option<String>,
         known: Option<&[Arc<str>]>,
     ) -> Result<Filter, Failure> {
-        let namespace = self.namespace.clone().or(default_namespace);
-        let namespace = namespace.filter(|_| !self.all_namespaces);
-        let names = self
-            .names
-            .iter()
-            .map(|name| self.qualify(name, namespace.as_deref(), known));
+        let namespace = if self.all_namespaces {
+            None
+        } else {
+            self.namespace.clone().or(default_namespace)
+        };
+        let mut names = Vec::new();
+        for name in &self.names {
+            names.push(self.qualify(name, namespace.as_deref(), known)?);
+        }
         Ok(Filter {
-            names: names.collect::<Result<_, _>>()?,
-            namespace: namespace.filter(|_| self.names.is_empty()),
+            // Qualified names have their own namespaces, which may differ from the default.
+            namespace: if names.is_empty() { namespace } else { None },
+            names,
             text: None,
             selector: self.selector.clone(),
             problems: self.problems,
@@ -110,42 +123,57 @@ impl ServiceArgs {
         known: Option<&[Arc<str>]>,
     ) -> Result<String, Failure> {
         let (prefix, name) = split(argument);
-        let prefix = prefix.filter(|prefix| match (*prefix, &self.namespace) {
-            ("svc" | "service", _) => false,
-            // This is also a common name for a namespace.
-            ("services", Some(namespace)) => namespace == "services",
-            ("services", None) => known.is_none_or(|known| exists(known, Some(prefix), Some(name))),
-            _ => true,
-        });
-        if let (Some(prefix), Some(namespace)) = (prefix, &self.namespace)
+        let prefix = prefix.filter(|prefix| self.is_namespace(prefix, name, known));
+        if let Some(prefix) = prefix
+            && let Some(namespace) = &self.namespace
             && prefix != namespace
         {
             return Err(Failure::usage(format!(
                 "the argument names namespace {prefix}, but -n names {namespace}: remove one of them"
             )));
         }
-        let namespace = prefix.or(default);
-        Ok(namespace.map_or_else(
-            || name.to_owned(),
-            |namespace| format!("{namespace}/{name}"),
-        ))
+        Ok(match prefix.or(default) {
+            Some(namespace) => format!("{namespace}/{name}"),
+            None => name.to_owned(),
+        })
+    }
+
+    /// Whether the `prefix` of `prefix/name` is a namespace, and not kubectl's name for the resource.
+    fn is_namespace(&self, prefix: &str, name: &str, known: Option<&[Arc<str>]>) -> bool {
+        match (prefix, &self.namespace) {
+            ("svc" | "service", _) => false,
+            // `services` is also a common name for a namespace. So -n decides, or else whether that Service exists.
+            ("services", Some(namespace)) => namespace == "services",
+            ("services", None) => known.is_none_or(|known| exists(known, Some(prefix), Some(name))),
+            _ => true,
+        }
     }
 
     /// Fails if a name, or the namespace of `-n`, matches none of the `known` Services (`namespace/name`).
     pub(super) fn check_exist(&self, filter: &Filter, known: &[Arc<str>]) -> Result<(), Failure> {
-        let names = filter.names.iter().map(|name| split(name));
-        let names = names.map(|(namespace, name)| (namespace, Some(name)));
-        let namespace = self.namespace.as_ref().and(filter.namespace.as_deref());
-        let mut wanted = names.chain(namespace.map(|namespace| (Some(namespace), None)));
-        match wanted.find(|(namespace, name)| !exists(known, *namespace, *name)) {
-            None => Ok(()),
-            Some((_, Some(name))) if name.contains('.') => Err(Failure::usage(format!(
-                "{name} is not a valid Service name; to read a file, put -f before it"
-            ))),
-            Some((namespace, name)) => {
-                Err(Failure::usage(no_match_message(known, namespace, name)))
+        for full_name in &filter.names {
+            let (namespace, name) = split(full_name);
+            if exists(known, namespace, Some(name)) {
+                continue;
             }
+            if name.contains('.') {
+                return Err(Failure::usage(format!(
+                    "{name} is not a valid Service name; to read a file, put -f before it"
+                )));
+            }
+            return Err(Failure::usage(no_match_message(
+                known,
+                namespace,
+                Some(name),
+            )));
         }
+
+        // The context's namespace may have no Service. Only a namespace that the user has named must have one.
+        let namespace = filter.namespace.as_deref();
+        if self.namespace.is_some() && namespace.is_some() && !exists(known, namespace, None) {
+            return Err(Failure::usage(no_match_message(known, namespace, None)));
+        }
+        Ok(())
     }
 }
 
@@ -156,14 +184,18 @@ pub(super) fn is_name(argument: &str) -> bool {
 }
 
 fn split(name: &str) -> (Option<&str>, &str) {
-    let (prefix, rest) = name.rsplit_once('/').unzip();
-    (prefix, rest.unwrap_or(name))
+    match name.rsplit_once('/') {
+        Some((prefix, rest)) => (Some(prefix), rest),
+        None => (None, name),
+    }
 }
 
+/// Whether a known Service has this namespace and this name. `None` matches any.
 fn exists(known: &[Arc<str>], namespace: Option<&str>, name: Option<&str>) -> bool {
-    let mut known = known.iter().map(|service| split(service));
-    known.any(|other| {
-        (namespace.is_none() || namespace == other.0) && name.is_none_or(|name| name == other.1)
+    known.iter().any(|service| {
+        let (its_namespace, its_name) = split(service);
+        let has_namespace = namespace.is_none() || namespace == its_namespace;
+        has_namespace && name.is_none_or(|name| name == its_name)
     })
 }
 
@@ -181,33 +213,38 @@ pub(super) fn empty_message(filter: &Filter, known: &[Arc<str>], is_complete: bo
     } else {
         "no Service matches the selector"
     };
-    let advice = namespace.map_or("", |_| "; -A shows all namespaces");
-    format!("{message}{advice}")
+    if namespace.is_some() {
+        return format!("{message}; -A shows all namespaces");
+    }
+    message.to_owned()
 }
 
 /// The message for a filter that matches no Service, with suggestions.
 fn no_match_message(known: &[Arc<str>], namespace: Option<&str>, name: Option<&str>) -> String {
-    let name_suffix = name.map(|name| format!(" {name}")).unwrap_or_default();
-    let scope = namespace.map_or_else(|| "any namespace".to_owned(), |n| format!("namespace {n}"));
-    let known: Vec<(&str, &str)> = known.iter().filter_map(|s| s.split_once('/')).collect();
-    if known.is_empty() {
-        let suffix = if name.is_some() {
-            name_suffix
-        } else {
-            " at all".to_owned()
-        };
-        return format!("there is no Service{suffix} in the input");
-    }
-    let found_in = known.iter().filter(|(_, other)| name == Some(other));
-    let found_in: Vec<&str> = found_in.map(|(namespace, _)| *namespace).collect();
-    let candidates = known
+    let known: Vec<(&str, &str)> = known
         .iter()
-        .filter(|(other, _)| namespace.is_none_or(|n| n == *other));
-    let candidates: Vec<&str> = candidates.map(|(_, name)| *name).collect();
+        .filter_map(|service| service.split_once('/'))
+        .collect();
+    if known.is_empty() {
+        let name = name.unwrap_or("at all");
+        return format!("there is no Service {name} in the input");
+    }
+
+    // The namespaces that have a Service of this name, and the Services in this namespace.
+    let mut found_in = Vec::new();
+    let mut candidates = Vec::new();
+    for &(its_namespace, its_name) in &known {
+        if name == Some(its_name) {
+            found_in.push(its_namespace);
+        }
+        if namespace.is_none_or(|namespace| namespace == its_namespace) {
+            candidates.push(its_name);
+        }
+    }
     let suggestion = if !found_in.is_empty() {
         format!("it exists in {}", words::short_list(&found_in))
-    } else if let Some(similar) =
-        name.and_then(|name| words::nearest(name, candidates.iter().copied()))
+    } else if let Some(name) = name
+        && let Some(similar) = words::nearest(name, candidates.iter().copied())
     {
         format!("did you mean {similar}?")
     } else if let [only] = candidates[..] {
@@ -218,6 +255,11 @@ fn no_match_message(known: &[Arc<str>], namespace: Option<&str>, name: Option<&s
         let mut namespaces: Vec<&str> = known.iter().map(|(namespace, _)| *namespace).collect();
         namespaces.dedup();
         format!("found Services in {}", words::short_list(&namespaces))
+    };
+    let name_suffix = name.map(|name| format!(" {name}")).unwrap_or_default();
+    let scope = match namespace {
+        Some(namespace) => format!("namespace {namespace}"),
+        None => "any namespace".to_owned(),
     };
     format!("there is no Service{name_suffix} in {scope}; {suggestion}")
 }

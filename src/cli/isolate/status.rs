@@ -1,6 +1,6 @@
 //! `zonewise isolate` without a zone: shows the isolations that are in force.
 
-use std::io::{self, Write as _};
+use std::io::{self, Write};
 
 use jiff::Timestamp;
 use serde_json::json;
@@ -20,13 +20,20 @@ pub(super) fn print(isolation: Isolation, is_invalid: bool, output: Output) -> R
         Output::Json => {
             render::json(&json!({"schemaVersion": SCHEMA_VERSION, "isolatedZones": zones}))
         }
-        Output::Table if zones.is_empty() => writeln!(
-            io::stdout(),
-            "no zone is isolated; zonewise isolate ZONE --dry-run previews an isolation"
-        ),
-        Output::Table => zones
-            .iter()
-            .try_for_each(|zone| writeln!(io::stdout(), "{}", words::printable(&zone.message()))),
+        Output::Table => print_lines(&mut io::stdout(), &zones),
     };
     printed.or_else(ignore_closed_pipe)
+}
+
+fn print_lines(out: &mut impl Write, zones: &[IsolatedZoneReport]) -> io::Result<()> {
+    if zones.is_empty() {
+        return writeln!(
+            out,
+            "no zone is isolated; zonewise isolate ZONE --dry-run previews an isolation"
+        );
+    }
+    for zone in zones {
+        writeln!(out, "{}", words::printable(&zone.message()))?;
+    }
+    Ok(())
 }

@@ -16,7 +16,7 @@ const MAX_NAMES: usize = 20;
 /// The worst case, who borrows from the zone, the loads afterwards, and the Services that hints can't help.
 pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
-    let is_helped = |it: &&Exposure| it.obstacle.is_none() || it.writes > 0;
+    let is_helped = |service: &&Exposure| service.obstacle.is_none() || service.writes > 0;
     let helped: Vec<_> = preview.services.iter().filter(is_helped).collect();
     worst_case(out, preview)?;
     if preview.services.is_empty() {
@@ -28,7 +28,7 @@ pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     } else if !helped.is_empty() {
         let count = count(helped.iter().copied());
         wrapped(out, BOLD, &format!("Isolating {zone} changes {count}"))?;
-        table(out, &helped, "BORROWERS TODAY", |it| &it.now)?;
+        table(out, &helped, "BORROWERS TODAY", |service| &service.now)?;
         let legend = format!(
             "INSIDE: ready endpoints in {zone}. BUSIEST: the load above the Service's average, outside and inside \
              {zone}. BORROWERS: the share of a zone's connections that goes to {zone}."
@@ -42,19 +42,28 @@ pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
 
 fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
-    let (confined, others): (Vec<_>, Vec<_>) =
-        preview.services.iter().partition(|it| is_confined(it));
+    let (confined, others): (Vec<_>, Vec<_>) = preview
+        .services
+        .iter()
+        .partition(|service| is_confined(service));
     let mut parts = Vec::new();
     if !confined.is_empty() {
-        let names = listed(&confined.iter().map(|it| name(it)).collect::<Vec<_>>());
+        let names = listed(
+            &confined
+                .iter()
+                .map(|service| name(service))
+                .collect::<Vec<_>>(),
+        );
         let count = count(confined.into_iter());
         parts.push(format!(
             "{zone} has every endpoint of {count}, which no isolation can help: {names}."
         ));
     }
-    let busiest = others.iter().find(|it| it.writes > 0);
-    if let Some((service, load)) = busiest.and_then(|it| Some((it, it.after.overload_outside?))) {
-        let (name, load) = (name(service), signed(Some(load)));
+    if let Some(service) = others.iter().find(|service| service.writes > 0)
+        && let Some(overload) = service.after.overload_outside
+    {
+        let name = name(service);
+        let load = signed(Some(overload));
         parts.push(format!(
             "The busiest endpoint outside {zone} becomes {load}, in {name}."
         ));
@@ -68,12 +77,19 @@ fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
 
 /// After a zonal shift, the zone's clients are gone, but its nodes still give it a share of the traffic.
 fn reservations(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
-    let (zone, all) = (&preview.zone, &preview.reservations);
-    if all.is_empty() {
+    if preview.reservations.is_empty() {
         return Ok(());
     }
+    // A Service with two address types gets one command.
     let mut seen = BTreeSet::new();
-    let all: Vec<_> = all.iter().filter(|it| seen.insert(&it.service)).collect();
+    let mut all = Vec::new();
+    for reservation in &preview.reservations {
+        if seen.insert(&reservation.service) {
+            all.push(reservation);
+        }
+    }
+
+    let zone = &preview.zone;
     writeln!(out)?;
     let heading = format!(
         "Pods in other zones stay reserved for the clients in {zone}, in {}. If those clients are gone, these pods are \
@@ -81,13 +97,20 @@ fn reservations(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
         words::count(all.len(), "Service")
     );
     wrapped(out, YELLOW, &heading)?;
-    for it in &all {
-        let (reserved, ready) = (it.reserved_endpoints, it.ready_endpoints);
-        writeln!(out, "  {}  # {reserved} of {ready} pods", it.command)?;
+    for reservation in &all {
+        let reserved = reservation.reserved_endpoints;
+        let ready = reservation.ready_endpoints;
+        writeln!(
+            out,
+            "  {}  # {reserved} of {ready} pods",
+            reservation.command
+        )?;
     }
     wrapped(out, PLAIN, &format!("When {zone} is back, undo that:"))?;
-    all.iter()
-        .try_for_each(|it| writeln!(out, "  {}", it.undo_command))
+    for reservation in &all {
+        writeln!(out, "  {}", reservation.undo_command)?;
+    }
+    Ok(())
 }
 
 fn listed(names: &[String]) -> String {
@@ -97,22 +120,29 @@ fn listed(names: &[String]) -> String {
 
 /// Who borrows from the zone once its isolation ends.
 pub(super) fn end(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
-    let changed: Vec<_> = preview.services.iter().filter(|it| it.writes > 0).collect();
+    let changed: Vec<_> = preview
+        .services
+        .iter()
+        .filter(|service| service.writes > 0)
+        .collect();
     if !changed.is_empty() {
-        let (zone, count) = (&preview.zone, count(changed.iter().copied()));
+        let zone = &preview.zone;
+        let count = count(changed.iter().copied());
         wrapped(
             out,
             BOLD,
             &format!("Ending the isolation of {zone} changes {count}"),
         )?;
-        table(out, &changed, "BORROWERS AFTERWARDS", |it| &it.after)?;
+        table(out, &changed, "BORROWERS AFTERWARDS", |service| {
+            &service.after
+        })?;
     }
     writes(out, preview)
 }
 
 /// A Service with two address types counts once.
 fn count<'a>(services: impl Iterator<Item = &'a Exposure>) -> String {
-    let names: BTreeSet<_> = services.map(|it| &it.service).collect();
+    let names: BTreeSet<_> = services.map(|service| &service.service).collect();
     words::count(names.len(), "Service")
 }
 
@@ -123,17 +153,17 @@ fn table(
     shown: fn(&Exposure) -> &Dependence,
 ) -> io::Result<()> {
     Table::of(services)
-        .with(Column::left("NAMESPACE/NAME"), |it| name(it))
-        .with(Column::left("INSIDE"), |it| {
-            format!("{} of {}", it.ready_inside, it.ready_endpoints)
+        .with(Column::left("NAMESPACE/NAME"), |service| name(service))
+        .with(Column::left("INSIDE"), |service| {
+            format!("{} of {}", service.ready_inside, service.ready_endpoints)
         })
-        .with(Column::left("BUSIEST OUT"), |it| {
-            load(it.now.overload_outside, it.after.overload_outside)
+        .with(Column::left("BUSIEST OUT"), |service| {
+            load(service.now.overload_outside, service.after.overload_outside)
         })
-        .with(Column::left("BUSIEST IN"), |it| {
-            load(it.now.overload_inside, it.after.overload_inside)
+        .with(Column::left("BUSIEST IN"), |service| {
+            load(service.now.overload_inside, service.after.overload_inside)
         })
-        .with(Column::left(heading), |it| borrowers(shown(it)))
+        .with(Column::left(heading), |service| borrowers(shown(service)))
         .print(out, UNLIMITED)
 }
 
@@ -141,21 +171,26 @@ fn borrowers(dependence: &Dependence) -> String {
     if dependence.borrowers.is_empty() {
         return "-".to_owned();
     }
-    let all = dependence.borrowers.iter();
-    let all = all.map(|it| format!("{} {}", it.zone, words::share(Some(it.share))));
-    words::short_list(&all.collect::<Vec<_>>())
+    let mut parts = Vec::new();
+    for borrower in &dependence.borrowers {
+        let share = words::share(Some(borrower.share));
+        parts.push(format!("{} {share}", borrower.zone));
+    }
+    words::short_list(&parts)
 }
 
 /// Unlike the busiest of all endpoints, the busiest on one side can be below the average.
 fn signed(overload: Option<f64>) -> String {
     match overload {
+        // Half a percent or less rounds to zero, and `busiest` calls that even. `share` drops the sign.
         Some(below) if below < -0.005 => format!("-{}", words::share(overload)),
         _ => words::busiest(overload),
     }
 }
 
 fn load(now: Option<f64>, after: Option<f64>) -> String {
-    let [now, after] = [now, after].map(signed);
+    let now = signed(now);
+    let after = signed(after);
     if now == after {
         now
     } else {
@@ -171,7 +206,13 @@ fn name(exposure: &Exposure) -> String {
 }
 
 fn obstacles(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
-    let others = || preview.services.iter().filter(|it| !is_confined(it));
+    // `worst_case` names the Services that have all their endpoints in the zone.
+    let others = || {
+        preview
+            .services
+            .iter()
+            .filter(|service| !is_confined(service))
+    };
     let mut groups: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for service in others() {
         if let Some(obstacle) = &service.obstacle {
@@ -184,7 +225,7 @@ fn obstacles(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     if groups.is_empty() {
         return Ok(());
     }
-    let count = count(others().filter(|it| it.obstacle.is_some()));
+    let count = count(others().filter(|service| service.obstacle.is_some()));
     writeln!(out)?;
     wrapped(
         out,
@@ -202,9 +243,10 @@ fn writes(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     if !preview.services.is_empty() || !preview.reservations.is_empty() {
         writeln!(out)?;
     }
-    let (slices, seconds) = (words::count(preview.writes, "slice"), preview.write_seconds);
-    match preview.writes {
-        0 => writeln!(out, "No slice needs a write."),
-        _ => writeln!(out, "zonewise needs about {seconds} s to write {slices}."),
+    if preview.writes == 0 {
+        return writeln!(out, "No slice needs a write.");
     }
+    let slices = words::count(preview.writes, "slice");
+    let seconds = preview.write_seconds;
+    writeln!(out, "zonewise needs about {seconds} s to write {slices}.")
 }

@@ -104,8 +104,9 @@ pub(super) fn run(
 
 fn table(out: &mut impl Write, report: &DemandReport) -> io::Result<()> {
     let model = report.model;
-    let [idle, bias, noise] =
-        [model.idle, model.bias, model.noise].map(|it| words::share(Some(it)));
+    let idle = words::share(Some(model.idle));
+    let bias = words::share(Some(model.bias));
+    let noise = words::share(Some(model.noise));
     writeln!(
         out,
         "{} of seed {}, {}; CPU with {idle} idle, {bias} bias and {noise} noise",
@@ -113,18 +114,22 @@ fn table(out: &mut impl Write, report: &DemandReport) -> io::Result<()> {
         model.seed,
         words::count(model.windows, "window"),
     )?;
-    for it in &report.scenarios {
+    for comparison in &report.scenarios {
         let names = ["weights by capacity", "weights by load"];
-        let columns = [&it.capacity, &it.load].map(|outcome| rows(outcome).to_vec());
+        let columns =
+            [&comparison.capacity, &comparison.load].map(|outcome| rows(outcome).to_vec());
         writeln!(out)?;
-        super::comparison(out, &it.scenario.to_string(), &names, &columns)?;
+        super::comparison(out, &comparison.scenario.to_string(), &names, &columns)?;
     }
     Ok(())
 }
 
 fn rows(outcome: &Outcome) -> [(&'static str, String); 13] {
     let percent = |share: f64| format!("{:.1}%", 100.0 * share);
-    let if_known = |share: Option<f64>| share.map_or_else(|| "-".into(), percent);
+    let if_known = |share: Option<f64>| match share {
+        Some(share) => percent(share),
+        None => "-".to_owned(),
+    };
     let changes = format!("{:.2}", outcome.mean_plan_changes);
     [
         ("Services above +20% at the end", percent(outcome.above_20)),

@@ -85,6 +85,7 @@ async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
     )
     .await;
     results.push(strip(&args.strip, false).await);
+    // This is the first failure, if there is one.
     results.into_iter().collect()
 }
 

@@ -41,6 +41,7 @@ fn commands(name: &str, service: &ServiceRecord) -> Vec<String> {
         commands.push(kubectl("patch", &["-p", NO_DISTRIBUTION]));
     }
     if service.annotations.says_auto() {
+        // `kubectl annotate KEY-` removes an annotation.
         let newer = format!("{TOPOLOGY_MODE}-");
         let older = format!("{TOPOLOGY_AWARE_HINTS}-");
         commands.push(match service.annotations.topology_mode {

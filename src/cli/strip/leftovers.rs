@@ -38,16 +38,20 @@ pub(super) fn report(
 }
 
 fn command(scope: &Selection, ignored_managers: &[String]) -> String {
-    let managers = Some(ignored_managers.join(",")).filter(|it| !it.is_empty());
+    let managers = ignored_managers.join(",");
     let mut words = vec!["zonewise", "strip", "--leftovers"];
-    words.extend(scope.namespace.is_none().then_some("-A"));
-    for (flag, value) in [
-        ("-n", &scope.namespace),
-        ("-l", &scope.selector),
-        ("--namespace-selector", &scope.namespace_selector),
-        ("--ignored-slice-managers", &managers),
-    ] {
-        words.extend(value.iter().flat_map(|value| [flag, value.as_str()]));
+    match &scope.namespace {
+        Some(namespace) => words.extend(["-n", namespace]),
+        None => words.push("-A"),
+    }
+    if let Some(selector) = &scope.selector {
+        words.extend(["-l", selector]);
+    }
+    if let Some(selector) = &scope.namespace_selector {
+        words.extend(["--namespace-selector", selector]);
+    }
+    if !managers.is_empty() {
+        words.extend(["--ignored-slice-managers", &managers]);
     }
     words.extend(scope.names.iter().map(String::as_str));
     crate::cli::shell_line(&words)

@@ -1,0 +1,280 @@
+//! Prints the result of `explain` in the requested format, and then checks `--fail-on`.
+
+use std::io::{self, Write};
+
+use serde::Serialize;
+
+use super::bytes::ByteStatus;
+use super::fail_on::{self, Basis};
+use super::input::InputReport;
+use super::patch::PatchFile;
+use super::{ExplainArgs, ExplainOutput};
+use crate::cli::{Failure, ignore_closed_pipe, render};
+use zonewise_core::report::{
+    CapacityReport, Filter, Report, Reporter, Savings, ServicePatch, ServiceReport, ServiceRow,
+    Sort, Totals,
+};
+use zonewise_core::settings::Mode;
+use zonewise_core::words;
+
+impl ExplainArgs {
+    /// Whether the output needs only a row for each Service, and not its full record.
+    pub(super) fn is_list(&self, filter: &Filter) -> bool {
+        match self.output {
+            ExplainOutput::Table => filter.names.is_empty(),
+            ExplainOutput::Patch => true,
+            _ => false,
+        }
+    }
+
+    fn is_text(&self) -> bool {
+        matches!(self.output, ExplainOutput::Table | ExplainOutput::Wide)
+    }
+
+    /// Whether a list replaces the long form. If `--gains` finds nothing, the output says why, and that needs the rows of
+    /// the Services that do not gain.
+    pub(super) fn needs_causes(&self, filter: &Filter, records: &[ServiceReport]) -> bool {
+        filter.gains && self.is_text() && !records.iter().any(|record| record.row.would_gain())
+    }
+
+    pub(super) fn show(
+        &self,
+        reporter: &Reporter<'_>,
+        filter: &Filter,
+        if_empty: &str,
+        basis: Basis,
+    ) -> Result<(), Failure> {
+        if let ExplainOutput::Patch = self.output {
+            let report = reporter.patch_list(&with_all_gains(filter), self.sort());
+            return self.show_patch(&report, filter, if_empty, &basis);
+        }
+        if !self.is_list(filter) {
+            let report = reporter.full(filter, self.sort());
+            if !self.needs_causes(filter, &report.services) {
+                return self.show_full(report, if_empty, basis);
+            }
+        }
+        let report = reporter.list(&with_all_gains(filter), self.sort());
+        self.show_list(report, filter, if_empty, reporter.settings.mode, basis)
+    }
+
+    /// `report` has the rows of [`with_all_gains`].
+    pub(super) fn show_list(
+        &self,
+        mut report: Report<ServiceRow>,
+        filter: &Filter,
+        if_empty: &str,
+        mode: Mode,
+        mut basis: Basis,
+    ) -> Result<(), Failure> {
+        // The totals cover the Services that pass the filter, including those that --limit cuts.
+        let others = report.services.extract_if(.., |row| !filter.keeps(row));
+        let others: Vec<ServiceRow> = others.collect();
+        report.totals = Totals::of(report.services.iter());
+        basis.add_rows(report.services.iter(), &report.totals);
+        let rest = self.services.cut(&mut report.services, |row| row);
+
+        print_list(&report, basis.savings(), filter.gains, if_empty, mode)
+            .or_else(ignore_closed_pipe)?;
+        let selected = report.services.iter().chain(&rest).chain(&others);
+        render::losses(&mut anstream::stdout(), selected).or_else(ignore_closed_pipe)?;
+        self.show_bytes(&report.totals, basis.bytes.as_ref())?;
+        let has_no_gain = filter.gains && report.services.is_empty();
+        explain_absent(&others, &report.capacity, has_no_gain)?;
+        if filter.gains && !report.services.is_empty() {
+            self.cluster.warn_about_commands();
+        }
+        fail_on::check(&self.fail_on, report.services.iter().chain(&rest), &basis)
+    }
+
+    /// `report` has the rows of [`with_all_gains`].
+    pub(super) fn show_patch(
+        &self,
+        report: &Report<ServicePatch>,
+        filter: &Filter,
+        if_empty: &str,
+        basis: &Basis,
+    ) -> Result<(), Failure> {
+        let are_named = !filter.names.is_empty();
+        let file = PatchFile::new(&report.services, are_named, self.services.limit());
+        let printed = file.print(&mut io::stdout().lock());
+        printed.or_else(ignore_closed_pipe)?;
+
+        // Standard output is the patch file, so all explanations go to standard error.
+        let rows: Vec<ServiceRow> = report
+            .services
+            .iter()
+            .map(|patch| patch.row.clone())
+            .collect();
+        let has_no_gain = !file.has_steps() && !rows.iter().any(ServiceRow::would_gain);
+        if has_no_gain && (filter.gains || rows.is_empty()) {
+            anstream::eprintln!("{}", words::printable(if_empty));
+        }
+        explain_absent(&rows, &report.capacity, has_no_gain)?;
+        let printed = file.print_notes(&mut anstream::stderr());
+        printed.or_else(ignore_closed_pipe)?;
+        fail_on::check(&self.fail_on, rows.iter(), basis)
+    }
+
+    /// Ends a text with where its bytes come from, or with how to get bytes.
+    fn show_bytes(&self, totals: &Totals, bytes: Option<&ByteStatus>) -> Result<(), Failure> {
+        if !self.is_text() {
+            return Ok(());
+        }
+        let out = &mut anstream::stdout();
+        let printed = match bytes {
+            Some(bytes) => bytes.print(out, totals),
+            None if totals.now.in_zone_share.is_some() => render::how_to_get_bytes(out),
+            None => Ok(()),
+        };
+        printed.or_else(ignore_closed_pipe)
+    }
+
+    pub(super) fn show_full(
+        &self,
+        mut report: Report,
+        if_empty: &str,
+        mut basis: Basis,
+    ) -> Result<(), Failure> {
+        let rest = self
+            .services
+            .cut(&mut report.services, |record| &record.row);
+        let rows = || {
+            report
+                .services
+                .iter()
+                .chain(&rest)
+                .map(|record| &record.row)
+        };
+        basis.add_rows(rows(), &report.totals);
+
+        print_full(&report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
+        self.show_bytes(&report.totals, basis.bytes.as_ref())?;
+        let is_text = self.is_text();
+        if is_text && basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
+            render::without_bytes(&mut anstream::stdout(), &report.services)
+                .or_else(ignore_closed_pipe)?;
+        }
+        if is_text && report.services.iter().any(has_remedy) {
+            self.cluster.warn_about_commands();
+        }
+        fail_on::check(&self.fail_on, rows(), &basis)
+    }
+
+    pub(super) fn sort(&self) -> Sort {
+        match self.services.sort() {
+            Some(sort) => sort,
+            None if self.is_text() => Sort::Problems,
+            None => Sort::Name,
+        }
+    }
+}
+
+fn has_remedy(record: &ServiceReport) -> bool {
+    let by_demand = record
+        .demand
+        .as_ref()
+        .is_some_and(|demand| demand.remedy.is_some());
+    by_demand || !record.remedies.is_empty() || !record.load_remedies.is_empty()
+}
+
+/// Says on standard error why these Services are not among the gains. Unless there is no gain at all, it names only those
+/// whose advice a doubt withholds.
+fn explain_absent(
+    rows: &[ServiceRow],
+    capacity: &CapacityReport,
+    has_no_gain: bool,
+) -> Result<(), Failure> {
+    let out = &mut anstream::stderr();
+    if has_no_gain {
+        render::no_gains(out, rows, capacity).or_else(ignore_closed_pipe)?;
+    }
+    render::withheld(out, rows).or_else(ignore_closed_pipe)
+}
+
+/// Also selects the Services that do not gain, so that a list can say why.
+pub(super) fn with_all_gains(filter: &Filter) -> Filter {
+    Filter {
+        gains: false,
+        ..filter.clone()
+    }
+}
+
+fn print_list(
+    report: &Report<ServiceRow>,
+    savings: Savings,
+    gains: bool,
+    if_empty: &str,
+    mode: Mode,
+) -> io::Result<()> {
+    let out = &mut anstream::stdout().lock();
+    if report.services.is_empty() {
+        print_empty(out, report, if_empty)?;
+    } else if gains {
+        render::gains(out, report, savings)?;
+    } else {
+        render::list(out, report, savings)?;
+    }
+    let note = match mode {
+        Mode::Active => return Ok(()),
+        Mode::Observe => {
+            "The mode is Observe: zonewise applies its decisions only in Namespaces that set mode Active."
+        }
+        Mode::Off => "The mode is Off: zonewise leaves every slice alone.",
+    };
+    render::wrapped(out, render::YELLOW, note)
+}
+
+fn print_full(
+    report: &Report,
+    output: ExplainOutput,
+    if_empty: &str,
+    basis: &Basis,
+) -> io::Result<()> {
+    #[derive(Serialize)]
+    struct Document<'a> {
+        #[serde(flatten)]
+        report: &'a Report,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        input: Option<&'a InputReport>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        traffic: Option<&'a ByteStatus>,
+    }
+    let document = Document {
+        report,
+        input: basis.input.as_ref(),
+        traffic: basis.bytes.as_ref(),
+    };
+    let out = &mut anstream::stdout().lock();
+    match output {
+        ExplainOutput::Json => render::json(&document),
+        ExplainOutput::Yaml => print_yaml(out, &document),
+        ExplainOutput::Slices => {
+            for slice in report.services.iter().flat_map(|service| &service.stored) {
+                print_yaml(out, slice)?;
+            }
+            Ok(())
+        }
+        _ if report.services.is_empty() => print_empty(out, report, if_empty),
+        ExplainOutput::Table | ExplainOutput::Patch => render::details(out, report),
+        ExplainOutput::Wide => render::wide(out, report, basis.savings()),
+    }
+}
+
+/// Prints `message`. Also prints the zones if they allow no hints, because that may explain the empty list.
+fn print_empty<S>(out: &mut impl Write, report: &Report<S>, message: &str) -> io::Result<()> {
+    anstream::eprintln!("{}", words::printable(message));
+    for zone in &report.capacity.isolated_zones {
+        let text = words::printable(&zone.message());
+        anstream::eprintln!("{text}; zonewise gives no advice meanwhile");
+    }
+    if report.capacity.usable {
+        return Ok(());
+    }
+    render::capacity(out, &report.capacity)
+}
+
+fn print_yaml(out: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
+    let text = serde_saphyr::to_string(value).map_err(io::Error::other)?;
+    writeln!(out, "---\n{}", text.trim_end())
+}
