@@ -1,6 +1,7 @@
 //! Self-managed certificates. Replicas run with only the documented permissions. Each test has its own namespace,
 //! service account and webhook configurations.
 
+mod aging;
 mod bootstrap;
 mod bundles;
 mod clients;

@@ -345,7 +345,7 @@ pub fn data(secret: &Secret) -> BTreeMap<String, Vec<u8>> {
 }
 
 /// Checks that the replica's metrics report a trusted certificate that expires at `until`.
-fn serves_until(replica: &Replica, until: i64) -> Result<(), String> {
+pub fn serves_until(replica: &Replica, until: i64) -> Result<(), String> {
     let text = replica.metrics()?;
     let metric = "zonewise_certificate_expiration_timestamp_seconds";
     let expiry = metrics::sum(&text, metric, &[("usage", "serving")]);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use time::OffsetDateTime;
 use zonewise_client::certs::{self, Pair, Signer, Validity, fingerprint};
 
+use super::aging::{self, Aging};
 use super::env::{CertEnv, number};
 use super::load::{self, Load};
 use crate::support::env::say;
@@ -21,23 +22,27 @@ pub struct Size {
     /// The certificate lifetime and the CA lifetime.
     pub lifetimes: [&'static str; 2],
     pub min: [usize; 2],
+    /// Whether [`Aging`] brings each renewal forward.
+    pub is_aged: bool,
 }
 
-/// Renewal starts after two thirds of a lifetime: every 5 s for certificates and 30 s for CAs, or every 13 s and 40 s.
-/// A busy machine needs the last third to finish in time.
+/// Renewal starts after two thirds of a lifetime: at full size, every 5 s for certificates and 30 s for CAs. Only an
+/// idle machine is sure to finish within the last third.
 fn size() -> Size {
     if crate::is_full_size() {
         return Size {
             time: Duration::from_mins(3),
             lifetimes: ["7500ms", "45s"],
             min: [5, 30],
+            is_aged: false,
         };
     }
     Size {
         time: Duration::ZERO,
-        lifetimes: ["20s", "60s"],
+        lifetimes: aging::LIFETIMES,
         // The first CA is removed before the third takes over.
         min: [3, 8],
+        is_aged: true,
     }
 }
 
@@ -71,6 +76,7 @@ pub async fn certificates_rotate(env: &CertEnv, replicas: &[&Replica], size: &Si
     );
     let (mut cas, mut certificates) = (BTreeSet::new(), BTreeSet::new());
     let mut changed = Instant::now();
+    let mut aging = Aging::default();
     while began.elapsed() < size.time
         || cas.len() <= size.min[0]
         || certificates.len() <= size.min[1]
@@ -83,7 +89,12 @@ pub async fn certificates_rotate(env: &CertEnv, replicas: &[&Replica], size: &Si
             changed = Instant::now();
         }
         assert!(changed.elapsed() < 2 * MAX_WAIT, "the CA is not renewed");
-        certificates.insert(fingerprint(&server.leaf.public_key));
+        if !aging.has_aged(&server.leaf.public_key) {
+            certificates.insert(fingerprint(&server.leaf.public_key));
+        }
+        if size.is_aged {
+            aging.step(env, replicas).await;
+        }
         load.goes_on_for(Duration::from_millis(500)).await;
     }
     let (written, faults) = load.end().await;

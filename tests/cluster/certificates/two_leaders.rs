@@ -6,20 +6,22 @@ use futures::future::join;
 use time::OffsetDateTime;
 use zonewise_client::certs::{self, Validity};
 
+use super::aging;
 use super::env::{CertEnv, number};
 use super::rotation::{Size, certificates_rotate, renewing};
 use crate::support::env::say;
 use crate::support::proxy::Proxy;
-use crate::support::wait::eventually;
+use crate::support::wait::{MAX_WAIT, within};
 
 /// How long a replica must lead before it removes CAs from a webhook configuration.
 const BEFORE_REMOVAL: Duration = Duration::from_secs(30);
 
-/// Long enough for both to remove CAs.
+/// The second rotation removes the first CA, after both have led for long enough to remove CAs.
 const SIZE: Size = Size {
-    time: Duration::from_secs(75),
-    lifetimes: ["20s", "60s"],
-    min: [1, 3],
+    time: Duration::ZERO,
+    lifetimes: aging::LIFETIMES,
+    min: [2, 3],
+    is_aged: true,
 };
 
 /// Each replica has a Lease of its own, so both renew one Secret and write the same CA bundles.
@@ -37,13 +39,17 @@ pub async fn two_leaders_keep_certificates_trusted(env: &CertEnv) {
     for replica in both {
         replica.start().await;
     }
-    let removed = eventually("the foreign CA is removed", async || {
-        let [bundle, _] = env.bundles().await?;
-        let is_there = String::from_utf8_lossy(&bundle).contains(foreign.trim_end());
-        (!is_there)
-            .then(|| began.elapsed())
-            .ok_or_else(|| "it is still there".to_owned())
-    });
+    let removed = within(
+        BEFORE_REMOVAL + MAX_WAIT,
+        "the foreign CA is removed",
+        async || {
+            let [bundle, _] = env.bundles().await?;
+            let is_there = String::from_utf8_lossy(&bundle).contains(foreign.trim_end());
+            (!is_there)
+                .then(|| began.elapsed())
+                .ok_or_else(|| "it is still there".to_owned())
+        },
+    );
     let (removed, ()) = join(removed, certificates_rotate(env, &both, &SIZE)).await;
     say(&format!("  a foreign CA was removed after {removed:.1?}"));
     assert!(removed >= BEFORE_REMOVAL);
