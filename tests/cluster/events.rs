@@ -22,7 +22,7 @@ struct Cluster {
     admin: Client,
     zonewise: Client,
     name: String,
-    _plane: Arc<Plane>,
+    plane: Arc<Plane>,
 }
 
 impl Cluster {
@@ -35,7 +35,7 @@ impl Cluster {
             admin: plane.client.clone(),
             zonewise: Client::try_from(config).expect("the kubeconfig makes a client"),
             name: name.to_owned(),
-            _plane: plane,
+            plane,
         };
         cluster.permit(&user).await;
         cluster
@@ -57,6 +57,8 @@ impl Cluster {
         let bindings = Api::all(self.admin.clone());
         let bound = bindings.create(&parameters, &binding).await;
         bound.expect("a binding");
+        let request = json!({"verb": "create", "group": "events.k8s.io", "resource": "events"});
+        self.plane.until_allowed(user, request).await;
     }
 
     async fn namespace(&self, name: &str) {

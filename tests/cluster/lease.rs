@@ -34,9 +34,10 @@ struct Replica {
 impl Replica {
     fn start(config: &Config, name: &str) -> Self {
         let settings = LeaseSettings {
+            // A stall as long as the deadline would end a term. The test waits for two expiries.
             times: LeaseTimes {
-                lease_duration: Duration::from_secs(3),
-                renew_deadline: Duration::from_secs(2),
+                lease_duration: Duration::from_secs(10),
+                renew_deadline: Duration::from_secs(8),
                 retry_period: Duration::from_millis(200),
             },
             ..LeaseSettings::new(NAMESPACE, "zonewise", name)
@@ -87,7 +88,7 @@ async fn one_leader_at_a_time() {
         .spec
         .expect("a spec");
     assert_eq!(spec.holder_identity.as_ref(), Some(&first.identity));
-    assert_eq!(spec.lease_duration_seconds, Some(3));
+    assert_eq!(spec.lease_duration_seconds, Some(10));
     assert!(spec.acquire_time.is_some() && spec.renew_time >= spec.acquire_time);
 
     first.election.abort();

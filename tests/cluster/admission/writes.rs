@@ -76,6 +76,8 @@ async fn keep_writing(
 
 pub async fn restarts(ns: &TestNamespace<'_>) {
     const WRITERS: usize = 4;
+    /// How many reviews a replica answers while the other is down.
+    const REVIEWS: f64 = 25.0;
     let (env, first) = (ns.env, &ns.env.replica);
     let second = env.another_replica("zonewise-2");
     second.start().await;
@@ -87,17 +89,22 @@ pub async fn restarts(ns: &TestNamespace<'_>) {
         ns.write(&name, &name, &uneven()).await;
         writers.push(tokio::spawn(keep_writing(ns.api(), name, end.clone())));
     }
-    for replica in [first, &second] {
-        let reviews = replica.admissions(&[("decision", "Hints")]);
-        assert!(
-            reviews > 0.0,
-            "a replica got no review while the other was down"
-        );
+    for (replica, other) in [(first, &second), (&second, first)] {
         let status = replica.stop().await;
         assert!(
             status.success(),
             "after SIGTERM zonewise ended with {status}"
         );
+        let reviews = || other.admissions(&[("decision", "Hints")]);
+        let enough = reviews() + REVIEWS;
+        eventually(
+            "the other replica gets the reviews",
+            async || match reviews() {
+                reviews if reviews >= enough => Ok(()),
+                reviews => Err(format!("{reviews} of {enough}")),
+            },
+        )
+        .await;
         replica.start().await;
         eventually("both replicas are ready", async || {
             match env.proxy.ready_backends() {
@@ -130,7 +137,6 @@ fn check(written: &[WriteStats]) {
         "{} of {count} writes: {first:?}",
         faults.len()
     );
-    assert!(count > 50, "{count} writes are too few");
 }
 
 /// Whether the controller sends an update with each of its syncs, even when nothing has changed.

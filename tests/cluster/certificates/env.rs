@@ -96,6 +96,12 @@ impl CertEnv {
         self.create(Api::all(client()), bound).await;
         self.create(self.own(), own_role).await;
         self.create(self.own(), own_bound).await;
+        for request in [
+            json!({"verb": "list", "resource": "nodes"}),
+            json!({"verb": "create", "resource": "secrets", "namespace": self.name}),
+        ] {
+            self.plane.until_allowed(&self.user(), request).await;
+        }
     }
 
     /// Grants what measuring load needs.
@@ -117,6 +123,10 @@ impl CertEnv {
         let roles: Api<Role> = self.own();
         let patched = roles.patch("zonewise", &parameters, &patch).await;
         patched.expect("the Role is patched");
+        let request = json!({
+            "verb": "get", "group": "coordination.k8s.io", "resource": "leases", "namespace": self.name, "name": name,
+        });
+        self.plane.until_allowed(&self.user(), request).await;
     }
 
     pub async fn create<K>(&self, api: Api<K>, object: K)

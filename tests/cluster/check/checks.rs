@@ -227,6 +227,12 @@ pub async fn grant(env: &TestEnv, user: &str) {
         .create(&parameters, &own_bound)
         .await
         .expect("bound");
+    for request in [
+        json!({"verb": "list", "resource": "nodes"}),
+        json!({"verb": "create", "group": "discovery.k8s.io", "resource": "endpointslices", "namespace": "zonewise"}),
+    ] {
+        env.plane().until_allowed(user, request).await;
+    }
 }
 
 pub async fn check_names_missing_permissions(env: &TestEnv) {

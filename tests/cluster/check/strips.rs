@@ -1,6 +1,9 @@
 //! Tests of `zonewise strip`.
 
-use std::process::Command;
+use std::io::Write as _;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::process::{Child, Command, Stdio};
 
 use k8s_openapi::api::admissionregistration::v1::ValidatingWebhookConfiguration;
 use k8s_openapi::api::core::v1::Service;
@@ -18,6 +21,7 @@ use crate::support::endpoint::{With as _, ready, uneven};
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;
 use crate::support::objects::{self, from_json, mode, no_selector, service, traffic};
+use crate::support::program::zonewise;
 use crate::support::slices::{self, name_of, version_of};
 use crate::support::wait::eventually;
 use crate::support::webhook::Registration;
@@ -231,25 +235,46 @@ pub async fn strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes(
     ns.delete_pods().await;
 }
 
-/// Starts a strip that pauses 4 s between slices, and waits until the slice `first` is stripped.
-async fn start_slow_strip(ns: &TestNamespace<'_>, first: &str) -> std::process::Child {
-    let kubeconfig = ns.env.kubeconfig().display().to_string();
-    let child = start(&[
-        "strip",
-        "--kubeconfig",
-        &kubeconfig,
-        "-n",
-        &ns.namespace,
-        "--yes",
-        "--qps",
-        "0.25",
-    ]);
-    eventually("the first slice is stripped", async || {
-        let first: EndpointSlice = ns.api().get(first).await.expect("it is there");
-        slices::unhinted(&[first])
+/// A strip that has listed the slices and stripped the first. It is blocked, because its standard output is full.
+struct BlockedStrip {
+    child: Child,
+    out: UnixStream,
+}
+
+impl BlockedStrip {
+    async fn after(ns: &TestNamespace<'_>, first: &str) -> Self {
+        let (out, mut full) = UnixStream::pair().expect("a pair of sockets");
+        full.set_nonblocking(true).expect("a socket option");
+        while full.write(&[0]).is_ok() {}
+        full.set_nonblocking(false).expect("a socket option");
+        let child = zonewise()
+            .args(["strip", "--yes", "-n", &ns.namespace, "--kubeconfig"])
+            .arg(ns.env.kubeconfig())
+            .stdout(OwnedFd::from(full))
+            .stderr(Stdio::piped())
+            .spawn()
+            .expect("zonewise starts");
+        is_stripped(ns, first).await;
+        Self { child, out }
+    }
+
+    /// Lets it continue, and waits for its end.
+    async fn finish(self) -> CommandOutput {
+        let out = tokio::task::spawn_blocking(move || std::io::read_to_string(self.out));
+        let out = out.await.expect("no panic").expect("text");
+        CommandOutput {
+            out: out.trim_start_matches('\0').to_owned(),
+            ..wait(self.child).await
+        }
+    }
+}
+
+async fn is_stripped(ns: &TestNamespace<'_>, name: &str) {
+    eventually(&format!("{name} is stripped"), async || {
+        let slice: EndpointSlice = ns.api().get(name).await.expect("it is there");
+        slices::unhinted(&[slice])
     })
     .await;
-    child
 }
 
 pub async fn strip_with_concurrent_writes(env: &TestEnv) {
@@ -260,14 +285,14 @@ pub async fn strip_with_concurrent_writes(env: &TestEnv) {
     }
     without_webhook(&ns, "web").await;
     let mark = env.audit().writes();
-    let child = start_slow_strip(&ns, "web-1").await;
+    let blocked = BlockedStrip::after(&ns, "web-1").await;
     // Change the second slice after strip has listed it.
     let mut endpoints = serde_json::to_value(&ns.slices("web").await[1].endpoints).unwrap();
     endpoints.as_array_mut().unwrap().remove(0);
     let patch: Value = json!({"metadata": {"labels": {"touched": "yes"}}, "endpoints": endpoints});
     let touched: EndpointSlice = ns.patch("web-2", &patch).await;
     assert_eq!(slices::ready_count(&[touched]), 8);
-    let output = wait(child).await;
+    let output = blocked.finish().await;
     assert_eq!(output.code, Some(0), "{output:?}");
     let all = ns.slices("web").await;
     slices::assert_unhinted(&all);
@@ -288,7 +313,17 @@ pub async fn strip_with_concurrent_writes(env: &TestEnv) {
 
     let before = ns.write("web-3", "web", &hinted_by_hand("10.9.3.1")).await;
     ns.write("web-0", "web", &hinted_by_hand("10.9.3.2")).await;
-    let child = start_slow_strip(&ns, "web-0").await;
+    // The signal arrives in the pause of 1,000 s after the first slice.
+    let kubeconfig = format!("--kubeconfig={}", env.kubeconfig().display());
+    let child = start(&[
+        "strip",
+        &kubeconfig,
+        "-n",
+        &ns.namespace,
+        "--yes",
+        "--qps=0.001",
+    ]);
+    is_stripped(&ns, "web-0").await;
     let kill = Command::new("kill")
         .args(["-INT", &child.id().to_string()])
         .status();
@@ -318,11 +353,11 @@ pub async fn strip_of_services_that_change(env: &TestEnv) {
     }
     without_webhook(&ns, "a").await;
     let before = stored(&ns, "b").await;
-    let child = start_slow_strip(&ns, "a-1").await;
+    let blocked = BlockedStrip::after(&ns, "a-1").await;
     let opts_out =
         json!({"metadata": {"annotations": {"service.kubernetes.io/topology-mode": "Disabled"}}});
     let _: Service = ns.patch("b", &opts_out).await;
-    let output = wait(child).await;
+    let output = blocked.finish().await;
     assert_eq!(output.code, Some(0), "{output:?}");
     assert_eq!(
         output.out,

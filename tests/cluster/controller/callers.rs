@@ -11,7 +11,8 @@ use zonewise_core::cluster::weights::WEIGHTS;
 
 use super::env::{ControllerEnv, metric_is, node_name};
 use super::ledger::Ledger;
-use crate::support::objects::{TOPOLOGY_MODE, ZONES, from_json, mode, no_selector, service};
+use crate::support::endpoint::spread;
+use crate::support::objects::{TOPOLOGY_MODE, ZONES, from_json, mode, no_selector, service, slice};
 use crate::support::slices;
 use crate::support::wait::eventually;
 
@@ -70,7 +71,9 @@ async fn create_services(env: &mut ControllerEnv) {
 }
 
 async fn move_callers(env: &mut ControllerEnv) {
-    env.pods("front", [0, 3, 0], 1).await;
+    // The callers arrive in one write. Pods could start further apart than `--callers-settle`.
+    let more = slice("front-2", "front", &spread("10.9.1", [0, 3, 0]), &[]);
+    env.create_slice(&more).await;
     has_weights(env, Some("zone-a=2,zone-b=4")).await;
     assert_eq!(named(env, "web").await, [1, 2, 3]);
     assert_eq!(named(env, "mirrored").await, [4, 8, 12]);

@@ -13,28 +13,25 @@ pub async fn leaders_come_and_go() {
     let mut env = ControllerEnv::start([3; 3]).await;
     let services = names(8);
     let link = Link::to(env.api_port()).await;
-    // Slow enough to stop the leader before it finishes.
-    let slow = |replica: Replica| replica.with("--drift-qps", "2");
-    let first = slow(env.replica("z-1"));
-    env.launch(&first).await;
-    env.leader(&[&first]).await;
+    let successor = env.replica("z-1");
+    // These repair one slice and then wait for 1,000 s, so they are sure to end before their work is done.
+    let stalling = |replica: Replica| replica.with("--drift-qps", "0.001");
+    let to_kill = stalling(env.replica("z-2"));
+    let to_cut_off = stalling(env.replica_via("z-3", Some(link.port)));
+    env.launch(&successor).await;
+    env.leader(&[&successor]).await;
     // The EndpointSlice controller does not manage these slices.
     env.services_by_hand(&services, [7, 7, 7]).await;
     env.is_fresh(&services, [12; 3]).await;
     has_events(&env, &services, &[ENABLED]).await;
-    let second = slow(env.replica_via("z-2", Some(link.port)));
-    env.launch(&second).await;
-    // A replica reports only the changes after its first evaluation.
-    metric_is(&second, "zonewise_services", &[("decision", "Hints")], 8.0).await;
-    at_rest(&[&first, &second]).await;
-    metric_is(&second, "zonewise_leader", &[], 0.0).await;
 
+    hand_over(&mut env, &successor, &to_kill, "Hints").await;
     let (mark, lost) = (env.audit().writes(), node_name("zone-a", 2));
     env.label_zone(&lost, None).await;
-    has_patched(&env, mark, "z-1").await;
-    first.kill();
+    has_patched(&env, mark, "z-2").await;
+    to_kill.kill();
     let killed = Instant::now();
-    env.leader(&[&second]).await;
+    env.leader(&[&successor]).await;
     let led = killed.elapsed();
     env.is_unhinted(&services).await;
     say(&format!(
@@ -44,19 +41,17 @@ pub async fn leaders_come_and_go() {
     assert_each_by_one_of_two(&env, mark);
     has_events(&env, &services, &[ENABLED, DISABLED]).await;
 
-    first.start().await;
-    at_rest(&[&first, &second]).await;
-    metric_is(&first, "zonewise_leader", &[], 0.0).await;
+    hand_over(&mut env, &successor, &to_cut_off, "Strip").await;
     let mark = env.audit().writes();
     env.label_zone(&lost, Some("zone-a")).await;
-    has_patched(&env, mark, "z-2").await;
+    has_patched(&env, mark, "z-3").await;
     // The replica's cache is stale from now on, so the API server must stop calling it.
-    env.disconnect(&second);
+    env.disconnect(&to_cut_off);
     link.cut();
     let cut = Instant::now();
-    env.leader(&[&first]).await;
+    env.leader(&[&successor]).await;
     let led = cut.elapsed();
-    metric_is(&second, "zonewise_leader", &[], 0.0).await;
+    metric_is(&to_cut_off, "zonewise_leader", &[], 0.0).await;
     env.is_fresh(&services, [12; 3]).await;
     say(&format!(
         "         the leader was cut off: another leads after {led:.1?}, and all is repaired after {:.1?}",
@@ -67,9 +62,23 @@ pub async fn leaders_come_and_go() {
     assert_eq!(env.events().await[&lost].len(), 1);
 
     link.restore();
-    at_rest(&[&first, &second]).await;
-    metric_is(&first, "zonewise_leader", &[], 1.0).await;
-    metric_is(&second, "zonewise_leader", &[], 0.0).await;
+    at_rest(&[&successor, &to_cut_off]).await;
+    metric_is(&successor, "zonewise_leader", &[], 1.0).await;
+    metric_is(&to_cut_off, "zonewise_leader", &[], 0.0).await;
+}
+
+/// Starts `next` and makes it the leader. `leader` restarts as its follower. All eight Services have this `decision`.
+async fn hand_over(env: &mut ControllerEnv, leader: &Replica, next: &Replica, decision: &str) {
+    env.launch(next).await;
+    leader.stop().await;
+    env.leader(&[next]).await;
+    leader.start().await;
+    // A replica reports only the changes after its first evaluation.
+    for replica in [leader, next] {
+        metric_is(replica, "zonewise_services", &[("decision", decision)], 8.0).await;
+    }
+    at_rest(&[leader, next]).await;
+    metric_is(leader, "zonewise_leader", &[], 0.0).await;
 }
 
 const ENABLED: &str = "TopologyAwareHintsEnabled";

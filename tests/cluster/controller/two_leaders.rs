@@ -63,6 +63,8 @@ pub async fn a_zone_outage_that_kills_the_leader_is_reported() {
     let services = names(1);
     env.services_by_hand(&services, [3, 3, 3]).await;
     env.is_fresh(&services, [8; 3]).await;
+    // A replica reports only the changes after its first evaluation.
+    metric_is(&second, "zonewise_services", &[("decision", "Hints")], 1.0).await;
     metric_is(&second, "zonewise_slices_drifted", &[], 0.0).await;
 
     let lost = node_name("zone-a", 0);

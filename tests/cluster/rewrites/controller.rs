@@ -56,9 +56,29 @@ impl<'a> Controller<'a> {
 
     /// The updates in `namespace` that `action` causes.
     pub async fn updates(&self, namespace: &str, action: impl Future<Output = ()>) -> Updates {
+        self.updates_at_least(namespace, action, |_| true).await
+    }
+
+    /// Like [`Self::updates`], but first waits until there are `enough`. On a busy machine, a worker with a pending
+    /// update can look idle.
+    pub async fn updates_at_least(
+        &self,
+        namespace: &str,
+        action: impl Future<Output = ()>,
+        enough: impl Fn(&Updates) -> bool,
+    ) -> Updates {
         self.until_idle().await;
         let mark = self.own.env.audit().writes();
         action.await;
+        eventually("the controller sends its updates", async || {
+            let updates = self.updates_from(mark, namespace);
+            if enough(&updates) {
+                Ok(())
+            } else {
+                Err(format!("{updates:?}"))
+            }
+        })
+        .await;
         self.until_idle().await;
         self.updates_from(mark, namespace)
     }

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::ListParams;
 
-use super::controller::{Controller, key, selecting, start_env};
+use super::controller::{Controller, Updates, key, selecting, start_env};
 use crate::check::command::{check, check_as};
 use crate::support::namespace::TestNamespace;
 use crate::support::objects::{mode, service};
@@ -55,12 +55,15 @@ async fn create(ns: &TestNamespace<'_>, names: &[String]) {
     .await;
 }
 
-async fn updates_at_restart(controller: &Controller<'_>, opt_in: &str) -> usize {
+/// Fails unless the restart causes at least `min` updates.
+async fn updates_at_restart(controller: &Controller<'_>, opt_in: &str, min: usize) -> usize {
     let restart = async {
         let waited = controller.restart().await;
         println!("{opt_in}: a new Service waits {waited:.1?} for its slice");
     };
-    let updates = controller.updates("shop", restart).await.values().sum();
+    let enough = |updates: &Updates| updates.values().sum::<usize>() >= min;
+    let updates = controller.updates_at_least("shop", restart, enough).await;
+    let updates = updates.values().sum();
     println!("{opt_in}: {updates} updates");
     updates
 }
@@ -98,7 +101,7 @@ pub async fn auto_beside_the_key_shortens_a_restart() {
     ] {
         assert!(advice.contains(part), "{advice}");
     }
-    assert!(updates_at_restart(&controller, "zonewise.dev/Overlap").await >= count);
+    updates_at_restart(&controller, "zonewise.dev/Overlap", count).await;
 
     let mut remedy = key();
     json_patch::merge(&mut remedy, &mode("Auto"));
@@ -108,5 +111,5 @@ pub async fn auto_beside_the_key_shortens_a_restart() {
     .await;
     check_says("ok", 0).await;
     // The controller may sync its first Services before it has counted the nodes, and can rewrite those.
-    assert!(updates_at_restart(&controller, "Auto and the key").await <= 50);
+    assert!(updates_at_restart(&controller, "Auto and the key", 0).await <= 50);
 }

@@ -211,20 +211,25 @@ pub async fn the_setting_beside_the_key_decides_the_rewrites() {
     controller.metric_is(at_sync.iter().sum()).await;
 
     let restart = async { _ = controller.restart().await };
-    let at_restart = column(&controller.updates("shop", restart).await);
+    let as_at_sync = |updates: &Updates| {
+        let mut pairs = column(updates).into_iter().zip(&at_sync);
+        pairs.all(|(found, min)| found >= *min)
+    };
+    let at_restart = column(
+        &controller
+            .updates_at_least("shop", restart, as_at_sync)
+            .await,
+    );
     for (index, name) in names().enumerate() {
         // With Auto, the controller also rewrites the Services that it syncs before it has counted the nodes.
         let is_quiet = at_sync[index] == 0 && !name.ends_with("auto");
         let found = at_restart[index];
-        assert!(
-            found >= at_sync[index] && (found == 0 || !is_quiet),
-            "{name}: {found}"
-        );
+        assert!(found == 0 || !is_quiet, "{name}: {found}");
     }
 
     let fail = async { _ = join_all(APPS.iter().map(|app| app.set_one_ready(&ns, false))).await };
-    let at_failure = column(&controller.updates("shop", fail).await);
-    assert!(!at_failure.contains(&0), "{at_failure:?}");
+    let of_each = |updates: &Updates| !column(updates).contains(&0);
+    let at_failure = column(&controller.updates_at_least("shop", fail, of_each).await);
     sync_as_predicted(&ns, &controller).await;
     join_all(APPS.iter().map(|app| app.set_one_ready(&ns, true))).await;
 

@@ -4,13 +4,18 @@ use std::panic::resume_unwind;
 use std::path::Path;
 use std::sync::{Arc, Weak};
 
+use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use kube::Client;
+use kube::api::{Api, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
+use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use super::audit::AuditLog;
 use super::control_plane::{ClientLimits, ControlPlane};
 use super::env::create_first_nodes;
+use super::objects::from_json;
+use super::wait::eventually;
 
 /// A value that tests share. It is dropped with its last user. A plain static is never dropped, so its processes would
 /// outlive the tests.
@@ -105,6 +110,25 @@ impl Plane {
         let changed = text.replace("user: {token:", &impersonating);
         assert_ne!(changed, text, "a kubeconfig with a token");
         std::fs::write(path, changed).expect("the kubeconfig can be written");
+    }
+
+    /// Waits until `user` may make a request with these `resourceAttributes`. A new role applies after a short delay.
+    pub async fn until_allowed(&self, user: &str, request: Value) {
+        let review = from_json(
+            json!({"metadata": {}, "spec": {"user": user, "resourceAttributes": request}}),
+        );
+        let reviews: Api<SubjectAccessReview> = Api::all(self.client.clone());
+        eventually(
+            &format!("{user} may make the request {request}"),
+            async || {
+                let answer = reviews.create(&PostParams::default(), &review).await;
+                match answer.map_err(|error| error.to_string())?.status {
+                    Some(status) if status.allowed => Ok(()),
+                    status => Err(format!("{status:?}")),
+                }
+            },
+        )
+        .await;
     }
 
     /// A client configuration that impersonates `user`, in these groups.

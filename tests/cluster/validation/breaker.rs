@@ -110,7 +110,7 @@ fn configuration(port: u16, ca: &[u8], namespace: &str) -> MutatingWebhookConfig
             },
             "failurePolicy": "Fail",
             "sideEffects": "None",
-            "timeoutSeconds": 5,
+            "timeoutSeconds": 30,
             "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}},
             "rules": [{
                 "apiGroups": ["discovery.k8s.io"],

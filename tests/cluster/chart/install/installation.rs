@@ -46,19 +46,17 @@ pub async fn installs(env: &mut InstallEnv) {
     has_event_for(env, "few").await;
 }
 
-/// Until the CA bundle is set, the replica is not ready and reports why.
+/// Until the CA bundle is set, the replica is not ready. A slow test can miss that time, so
+/// `certificates::a_replica_waits_until_it_is_trusted` prolongs it.
 async fn is_ready_once_trusted(env: &InstallEnv, metrics_port: u16) {
-    let mut waited = false;
     eventually("the first replica is ready", async || {
         let (status, said) = http::get(metrics_port, "/readyz")?;
         // Read the bundle after `/readyz`: if it is missing now, it was missing then.
         let trusted = env.bundle().await.is_some();
         assert!(status != 200 || trusted, "ready without a CA bundle");
-        waited |= status == 503 && !trusted;
         (status == 200).then_some(()).ok_or(said)
     })
     .await;
-    assert!(waited, "it never waited for the CA bundle");
 }
 
 /// If no Lease exists, a replica leads without waiting for an expiry.

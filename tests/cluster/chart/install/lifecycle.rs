@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use kube::Client;
 use kube::api::Api;
@@ -17,7 +17,7 @@ use crate::chart::remains::remains;
 use crate::chart::tools::{chart, text_of};
 use crate::support::program::zonewise;
 use crate::support::slices;
-use crate::support::wait::eventually;
+use crate::support::wait::{eventually, rises_by};
 
 /// A copy of the chart with another version, which calls the webhooks at `url`.
 pub fn chart_with(env: &InstallEnv, version: &str, url: &str) -> String {
@@ -71,30 +71,45 @@ fn upgrade(env: &InstallEnv, chart: &str, values: &Value) {
 /// Writes a slice repeatedly until stopped. Fails if a write is stored without hints.
 struct Writer {
     ended: Arc<AtomicBool>,
-    task: tokio::task::JoinHandle<usize>,
+    written: Arc<AtomicUsize>,
+    task: tokio::task::JoinHandle<()>,
 }
 
 impl Writer {
     fn begin(client: Client) -> Self {
         let ended = Arc::new(AtomicBool::new(false));
+        let written = Arc::new(AtomicUsize::new(0));
         let flag = ended.clone();
+        let counter = written.clone();
         let task = tokio::spawn(async move {
             let slices = Api::namespaced(client, SHOP);
-            let mut round = 0;
             while !flag.load(Ordering::Relaxed) {
-                round += 1;
-                let written = hints::write_by(&slices, round).await;
-                slices::assert_hinted(&[written], [3, 3, 3]);
+                let round = counter.fetch_add(1, Ordering::Relaxed);
+                let stored = hints::write_by(&slices, round).await;
+                slices::assert_hinted(&[stored], [3, 3, 3]);
                 tokio::time::sleep(std::time::Duration::from_millis(50)).await;
             }
-            round
         });
-        Self { ended, task }
+        Self {
+            ended,
+            written,
+            task,
+        }
     }
 
-    async fn end(self) -> usize {
+    /// Waits for a few more writes, so that no step passes without any.
+    async fn goes_on(&self) {
+        let written = || {
+            assert!(!self.task.is_finished(), "a write failed or has no hints");
+            self.written.load(Ordering::Relaxed)
+        };
+        rises_by("writes", 7, written).await;
+    }
+
+    async fn end(self) {
+        self.goes_on().await;
         self.ended.store(true, Ordering::Relaxed);
-        self.task.await.expect("every write is hinted")
+        self.task.await.expect("every write is hinted");
     }
 }
 
@@ -113,15 +128,19 @@ async fn serving(env: &InstallEnv) -> Vec<u8> {
 
 /// No write bypasses the webhook, and the certificates stay the same.
 pub async fn upgrades_and_rolls_back(env: &mut InstallEnv) {
+    // On a busy machine, a healthy replica can overrun the chart's timeout of 1 s.
+    let patient = json!({"webhook": {"timeoutSeconds": 10}});
+    upgrade(env, &chart_with(env, "0.1.0", &env.url()), &patient);
     let (first_ca, first_certificate) = (ca(env).await, serving(env).await);
     let failed_before = env.failed_open().await;
     let writer = Writer::begin(env.client.clone());
 
     let newer = chart_with(env, "99.0.0", &env.url());
-    let values = json!({"certificates": {"selfManaged": {"certificateLifetime": "24h"}}, "shutdownDelaySeconds": 1});
+    let values = json!({"certificates": {"selfManaged": {"certificateLifetime": "24h"}}, "shutdownDelaySeconds": 3});
     upgrade(env, &newer, &values);
     assert_eq!(ca(env).await, first_ca);
     roll_out(env).await;
+    writer.goes_on().await;
     eventually("the certificate is renewed, for a day", async || {
         let renewed = serving(env).await != first_certificate;
         renewed.then_some(()).ok_or_else(|| "it is not".to_owned())
@@ -133,20 +152,20 @@ pub async fn upgrades_and_rolls_back(env: &mut InstallEnv) {
     upgrade(
         env,
         &newest,
-        &json!({"webhook": {"timeoutSeconds": 2}, "nodeGrace": "30s"}),
+        &json!({"webhook": {"timeoutSeconds": 11}, "nodeGrace": "30s"}),
     );
     roll_out(env).await;
-    assert_eq!(env.webhook().await.timeout_seconds, Some(2));
+    writer.goes_on().await;
+    assert_eq!(env.webhook().await.timeout_seconds, Some(11));
     assert_eq!(ca(env).await, first_ca);
 
-    env.helm(&["-n", "zonewise", "rollback", "zonewise", "2"]);
+    env.helm(&["-n", "zonewise", "rollback", "zonewise", "3"]);
     roll_out(env).await;
-    assert_eq!(env.webhook().await.timeout_seconds, Some(1));
+    assert_eq!(env.webhook().await.timeout_seconds, Some(10));
     env.pods.ended().await;
     assert_eq!(ca(env).await, first_ca);
 
-    let count = writer.end().await;
-    assert!(count > 20, "{count} writes");
+    writer.end().await;
     assert_eq!(
         env.failed_open().await.to_string(),
         failed_before.to_string()
