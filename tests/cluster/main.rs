@@ -24,13 +24,13 @@ macro_rules! tests {
 }
 
 mod admission;
+mod against_kube_proxy;
 mod certificates;
 mod chart;
 mod check;
 mod connect;
 mod controller;
 mod events;
-mod kube_proxy;
 mod lease;
 mod long;
 mod prometheus;
@@ -38,6 +38,7 @@ mod released;
 mod rewrites;
 mod support;
 mod traffic;
+mod traffic_bounds;
 mod validation;
 
 use std::sync::LazyLock;

@@ -1,4 +1,6 @@
 //! Real TCP connections through real kube-proxies. This is the short form of `make traffic`; see docs/performance.md.
+//!
+//! These tests take minutes, so `make ci` skips them and `make release-check` runs them.
 
 pub mod bound;
 pub mod counts;
@@ -14,6 +16,7 @@ use self::env::TrafficEnv;
 use self::workload::{PodGroup, PodState, Variant, Workload};
 
 #[test]
+#[ignore = "takes 4 minutes: make release-check"]
 fn connections_follow_the_hints() {
     run_unless_skipped(async {
         let env = TrafficEnv::start(["nftables", "iptables", "nftables"]).await;
@@ -36,6 +39,7 @@ fn connections_follow_the_hints() {
 }
 
 #[test]
+#[ignore = "takes 2 minutes: make release-check"]
 fn an_isolation_ends_the_failures_of_other_zones() {
     run_unless_skipped(async {
         let modes = ["nftables", "iptables", "nftables"];

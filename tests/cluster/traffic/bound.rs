@@ -9,7 +9,6 @@
 //! reaches `k` is then at most `1 / k`. The same holds for `1 / E` at a load of 1.25 or more.
 
 use super::counts::CountedLoad;
-use crate::support::dice::Dice;
 
 /// The highest correct load, relative to the average.
 const CEILING: f64 = 1.2;
@@ -32,34 +31,4 @@ pub fn meets_ceiling(loads: impl IntoIterator<Item = CountedLoad>) -> Option<boo
 /// How many percentage points a share of `connections` may differ from its plan, by Hoeffding's inequality.
 pub fn share_tolerance(connections: u32) -> f64 {
     100.0 * ((2.0 / FALSE_ALARM).ln() / (2.0 * f64::from(connections))).sqrt()
-}
-
-#[test]
-fn the_bounds_at_an_average_of_ten_thousand() {
-    let average = 10_000.0;
-    let results = [11_909.0, 11_910.0, 12_643.0, 12_644.0]
-        .map(|count| meets_ceiling([CountedLoad { count, average }]));
-    assert_eq!(results, [Some(true), None, None, Some(false)]);
-    assert_eq!(format!("{:.1}", share_tolerance(12_000)), "2.6");
-}
-
-#[test]
-fn random_counts_pass_at_the_ceiling_and_fail_five_points_above() {
-    let mut dice = Dice(1);
-    // The busiest of five endpoints gets `percent` of the connections.
-    for (percent, passes) in [(24, true), (25, false)].repeat(100) {
-        let (mut count, mut average) = (0.0, 0.0);
-        let result = loop {
-            count += f64::from(
-                (0..500)
-                    .map(|_| u32::from(dice.below(100) < percent))
-                    .sum::<u32>(),
-            );
-            average += 100.0;
-            if let Some(result) = meets_ceiling([CountedLoad { count, average }]) {
-                break result;
-            }
-        };
-        assert_eq!(result, passes, "{count} at an average of {average}");
-    }
 }

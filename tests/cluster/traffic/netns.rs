@@ -6,7 +6,7 @@ use std::os::fd::AsRawFd as _;
 use std::panic::resume_unwind;
 use std::process::Command;
 
-const OPT_OUT: &str = "To skip this test in `make test-cluster`, set ZONEWISE_NO_TRAFFIC=1";
+const OPT_OUT: &str = "To skip this test in `make release-check`, set ZONEWISE_NO_TRAFFIC=1";
 
 pub struct Netns(File);
 

@@ -1,4 +1,7 @@
 //! Compares zonewise's model of kube-proxy with kube-proxy's own code: which endpoints does each node use?
+//!
+//! Tests start in alphabetical order. These need the most CPU, so the module's name lets them start early and use the
+//! time in which the tests of certificates wait.
 
 mod cases;
 mod ceiling;
