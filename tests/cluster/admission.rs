@@ -13,7 +13,7 @@ use std::panic::AssertUnwindSafe;
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 
-use crate::support::env::{TestEnv, say};
+use crate::support::env::{TestEnv, Turns, say};
 use crate::support::namespace::TestNamespace;
 
 /// CPUs per zone before a test adds nodes.
@@ -51,7 +51,7 @@ tests![shared_env:
     writes::dry_runs,
 ];
 
-tests![own_env:
+tests![env_in_turn:
     capacity::uneven_zones,
     capacity::node_without_zone,
     capacity::nodes_left_out,
@@ -68,21 +68,18 @@ fn shared_env(name: &str, test: TestFn) {
     });
 }
 
-/// Runs a test that changes nodes or replicas in its own environment.
-fn own_env(name: &str, test: TestFn) {
-    crate::run(async {
-        let env = TestEnv::start().await;
-        run_test(&env, name, test).await;
-        let status = env.replica.stop().await;
-        assert!(
-            status.success(),
-            "after SIGTERM zonewise ended with {status}"
-        );
-    });
+/// Runs a test that changes nodes or replicas, or that counts on the scheduler.
+fn env_in_turn(name: &str, test: TestFn) {
+    static TURNS: Turns = Turns::new();
+    crate::run(TURNS.run(async |env| {
+        let ns = run_test(env, name, test).await;
+        ns.delete_pods().await;
+        env.remove_added_nodes().await;
+    }));
 }
 
 /// Runs a test, then checks the audit log for failed writes.
-async fn run_test(env: &TestEnv, name: &str, test: TestFn) {
+async fn run_test<'e>(env: &'e TestEnv, name: &str, test: TestFn) -> TestNamespace<'e> {
     let ns = TestNamespace::begin(env, &crate::namespace_of(name)).await;
     let played = AssertUnwindSafe(test(&ns)).catch_unwind().await;
     let faults = env.audit().faults(Some(&ns.namespace));
@@ -93,4 +90,5 @@ async fn run_test(env: &TestEnv, name: &str, test: TestFn) {
         std::panic::resume_unwind(panic);
     }
     assert_eq!(faults, Vec::<String>::new());
+    ns
 }

@@ -1,6 +1,6 @@
-//! Tests the output and the writes of `zonewise check` and `zonewise strip`, on working and broken installations. Each
-//! test has its own control plane, because `check` reads the whole cluster. The tests of port-forwards use the shared
-//! one.
+//! Tests the output and the writes of `zonewise check` and `zonewise strip`, on working and broken installations. The
+//! tests take turns on three control planes, because `check` reads the whole cluster. The tests of port-forwards use the
+//! shared one.
 
 mod checks;
 pub mod command;
@@ -14,16 +14,24 @@ mod versions;
 
 use futures::future::LocalBoxFuture;
 
-use crate::support::env::TestEnv;
+use crate::support::env::{TestEnv, Turns};
 
-tests![run_test:
+type TestFn = for<'a> fn(&'a TestEnv) -> LocalBoxFuture<'a, ()>;
+
+tests![run_check:
     checks::check_passes_on_a_healthy_installation,
     checks::check_names_a_node_without_a_zone,
     checks::check_names_missing_permissions,
     checks::check_names_each_fault_of_the_webhook,
     checks::check_before_and_during_an_installation,
+];
+
+tests![run_on_platforms:
     platforms::check_finds_ingress_nginx_in_a_zone_without_capacity,
     platforms::check_finds_a_missing_permission_on_openshift,
+];
+
+tests![run_strip:
     strips::strip_while_active,
     strips::strip_in_mode_off,
     strips::strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes,
@@ -37,9 +45,26 @@ tests![live::a_viewer_gets_the_answers_of_a_replica()];
 tests![live::a_viewer_gets_all_pages()];
 tests![dashboard::dashboard_follows_the_leader()];
 tests![versions::version_queries_the_ready_replicas()];
+tests![isolate::a_replica_that_cannot_isolate_is_named()];
 
-fn run_test(_: &str, test: for<'a> fn(&'a TestEnv) -> LocalBoxFuture<'a, ()>) {
-    crate::run(async { test(&TestEnv::start().await).await });
+fn run_check(_: &str, test: TestFn) {
+    static TURNS: Turns = Turns::new();
+    crate::run(TURNS.run(async |env| {
+        test(env).await;
+        env.restore_webhook().await;
+    }));
 }
 
-tests![isolate::a_replica_that_cannot_isolate_is_named()];
+/// A platform adds its own check to every later report, which the other tests do not expect.
+fn run_on_platforms(_: &str, test: TestFn) {
+    static TURNS: Turns = Turns::new();
+    crate::run(TURNS.run(async |env| test(env).await));
+}
+
+fn run_strip(_: &str, test: TestFn) {
+    static TURNS: Turns = Turns::new();
+    crate::run(TURNS.run(async |env| {
+        test(env).await;
+        env.restore_webhook().await;
+    }));
+}

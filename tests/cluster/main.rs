@@ -3,8 +3,8 @@
 //!
 //! Needs the test control plane (`make controlplane`) and helm 4 (`make chart-tools`). `cargo test --test cluster
 //! strip_in_mode_off` runs one test. Tests run in parallel. Most share one control plane, each with its own namespace,
-//! Lease and webhook configurations. Tests that change nodes or inspect the whole cluster start their own, which takes
-//! 4 s (5 s of CPU). `ZONEWISE_FULL_SIZE=1` runs the long variants.
+//! Lease and webhook configurations. Tests that change nodes or inspect the whole cluster take turns on another one, or
+//! start their own, which takes 4 s (5 s of CPU). `ZONEWISE_FULL_SIZE=1` runs the long variants.
 #![allow(clippy::too_many_lines, reason = "a test reads best in one piece")]
 
 /// Declares a `#[test]` for each async function. An optional runner sets up the function's fixture.

@@ -1,6 +1,7 @@
 //! The rendered objects in dry runs on the API server, which rejects unknown fields.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use kube::Client;
 use serde_json::{Value, json};
@@ -12,7 +13,9 @@ use super::{create_namespace, dry_run, install_crds, plane};
 use crate::support::plane::Plane;
 
 /// Every distinct object that the chart's options render, with the values or release that produced it.
-fn rendered() -> BTreeMap<String, (Value, String)> {
+static RENDERED: LazyLock<BTreeMap<String, (Value, String)>> = LazyLock::new(render);
+
+fn render() -> BTreeMap<String, (Value, String)> {
     let helm = Helm::four();
     let release = Release::new("dry-run", "dry-run");
     let switched = switches()
@@ -41,15 +44,15 @@ fn is_custom(object: &Value) -> bool {
 
 /// Asserts that the API server accepts the selected objects, and that there are `at_least` of them.
 async fn are_accepted(client: &Client, at_least: usize, is_tried: impl Fn(&Value) -> bool) {
-    let mut rendered = rendered();
-    rendered.retain(|_, (object, _)| is_tried(object));
+    let mut rendered: Vec<_> = RENDERED.values().collect();
+    rendered.retain(|(object, _)| is_tried(object));
     assert!(
         rendered.len() >= at_least,
         "{} objects are rendered",
         rendered.len()
     );
     let mut namespaces = BTreeSet::new();
-    for (object, source) in rendered.values() {
+    for (object, source) in rendered {
         if let Some(namespace) = object["metadata"]["namespace"].as_str()
             && namespaces.insert(namespace)
         {
@@ -62,6 +65,7 @@ async fn are_accepted(client: &Client, at_least: usize, is_tried: impl Fn(&Value
 
 #[test]
 fn every_object_is_accepted() {
+    LazyLock::force(&RENDERED);
     crate::run(async {
         let plane = plane().await;
         are_accepted(&plane.client, 350, |object| !is_custom(object)).await;
@@ -71,6 +75,8 @@ fn every_object_is_accepted() {
 #[test]
 #[ignore = "needs CRDs: make ci"]
 fn every_custom_resource_is_accepted() {
+    // A control plane uses CPU while it waits, so it starts after helm is done.
+    LazyLock::force(&RENDERED);
     crate::run(async {
         // Use a separate control plane: tests that list every kind would fail on a CRD that is not yet served.
         let plane = Plane::start().await;

@@ -6,6 +6,7 @@ use std::process::{Child, ChildStderr};
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::apps::v1::DaemonSet;
 use k8s_openapi::api::core::v1::{Namespace, Service};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding};
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
@@ -70,8 +71,11 @@ async fn make_healthy(env: &TestEnv) {
     let spec = objects::deployment("kube-proxy", 1).spec;
     let kube_proxy = from_json(json!({"metadata": {"name": "kube-proxy"}, "spec": spec}));
     let api: Api<DaemonSet> = Api::default_namespaced(env.client.clone());
-    let created = api.create(&PostParams::default(), &kube_proxy).await;
-    created.expect("a DaemonSet");
+    match api.create(&PostParams::default(), &kube_proxy).await {
+        // An earlier test has created it.
+        Err(kube::Error::Api(status)) if status.code == 409 => {}
+        created => drop(created.expect("a DaemonSet")),
+    }
     change_webhook(env, json!({"timeoutSeconds": 1})).await;
 }
 
@@ -158,6 +162,16 @@ pub async fn check_names_a_node_without_a_zone(env: &TestEnv) {
     let output = wait(waiting).await;
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.out.contains("ok       nodes\n"), "{output:?}");
+    delete_web(&ns, "web-1").await;
+}
+
+/// Deletes the Service `web` and its slice. Later tests expect no opted-in Service with endpoints.
+async fn delete_web(ns: &TestNamespace<'_>, slice: &str) {
+    let now = DeleteParams::default();
+    let deleted = ns.api::<EndpointSlice>().delete(slice, &now).await;
+    deleted.expect("the slice is deleted");
+    let deleted = ns.api::<Service>().delete("web", &now).await;
+    deleted.expect("the Service is deleted");
 }
 
 /// Starts `check --wait`, and returns once it says that it waits for this check. The rest of its progress needs a reader.
@@ -299,10 +313,7 @@ pub async fn check_names_missing_permissions(env: &TestEnv) {
 /// The faults share a control plane. Each fault of the probe ends before the next begins.
 pub async fn check_names_each_fault_of_the_webhook(env: &TestEnv) {
     let repair = async || {
-        delete_webhook(env).await;
-        Registration::everywhere("zonewise")
-            .register(&env.client, env.proxy.port, &env.ca())
-            .await;
+        env.restore_webhook().await;
         check_until(env, "probe", "ok", &[]).await;
     };
     check_explains_selectors(env).await;
@@ -491,6 +502,7 @@ pub async fn check_before_and_during_an_installation(env: &TestEnv) {
     let output = wait(waiting).await;
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.out.contains("ok       probe\n"), "{output:?}");
+    delete_web(&ns, "web").await;
 }
 
 pub async fn check_without_a_cluster() {

@@ -5,12 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::core::v1::Node;
 use kube::Client;
 use kube::api::{Api, DeleteParams, ListParams, PostParams};
 use serde_json::json;
 use tempfile::TempDir;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 
 use super::audit::AuditLog;
 use super::control_plane::ClientLimits;
@@ -42,6 +43,28 @@ pub struct TestEnv {
     dir: TempDir,
     /// Ensures that only one shared environment runs at a time.
     _only: Option<SemaphorePermit<'static>>,
+}
+
+/// A dedicated environment that several tests use in turn, because each start of a control plane costs 5 s of CPU.
+pub struct Turns(Shared<Mutex<Option<TestEnv>>>);
+
+impl Turns {
+    pub const fn new() -> Self {
+        Self(Shared::new())
+    }
+
+    /// Runs `test` alone in the environment. It must undo what would disturb the next test. After a failure, the next
+    /// test gets a new environment.
+    pub async fn run(&self, test: impl AsyncFnOnce(&TestEnv)) {
+        let shared = self.0.get(async || Mutex::default()).await;
+        let mut spare = shared.lock().await;
+        let env = match spare.take() {
+            Some(env) => env,
+            None => TestEnv::start().await,
+        };
+        test(&env).await;
+        *spare = Some(env);
+    }
 }
 
 impl TestEnv {
@@ -131,6 +154,19 @@ impl TestEnv {
     #[must_use]
     pub fn ca(&self) -> Vec<u8> {
         self.certificates.ca()
+    }
+
+    /// Registers the webhook as [`Self::start`] does, and waits until the API server calls it.
+    pub async fn restore_webhook(&self) {
+        let configurations: Api<MutatingWebhookConfiguration> = Api::all(self.client.clone());
+        // Applying it again would keep the fields that a test has added. It may be gone already.
+        let _ = configurations
+            .delete(self.name, &DeleteParams::default())
+            .await;
+        Registration::everywhere(self.name)
+            .register(&self.client, self.proxy.port, &self.ca())
+            .await;
+        self.webhook_is_called().await;
     }
 
     /// Waits until the API server picks up the webhook configuration.

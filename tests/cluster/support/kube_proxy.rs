@@ -134,6 +134,9 @@ pub fn command() -> Command {
     let mut command = Command::new(control_plane::program());
     command
         .arg("kube-proxy")
+        // It answers one question at a time. More threads and frequent garbage collections only cost CPU.
+        .env("GOMAXPROCS", "1")
+        .env("GOGC", "400")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped());
     command

@@ -69,7 +69,8 @@ fn install(env: &InstallEnv) -> String {
     std::fs::create_dir(&charts).expect("a folder can be made");
     let chart = chart_with(env, "0.1.0", &env.url());
     symlink(&chart, charts.join("zonewise")).expect("a link can be made");
-    let values = json!({"defaultMode": "Overlap", "overloadThreshold": 0.3, "rbac": {"viewerRole": true}, "webhook": {
+    let values = json!({"defaultMode": "Overlap", "overloadThreshold": 0.3, "shutdownDelaySeconds": 0,
+        "rbac": {"viewerRole": true}, "webhook": {
         "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "shop"}},
         "objectSelector": {"matchExpressions": [{"key": "skip", "operator": "DoesNotExist"}]},
     }});
