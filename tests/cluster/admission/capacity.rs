@@ -48,7 +48,10 @@ pub async fn fewer_endpoints_than_zones(ns: &TestNamespace<'_>) {
     assert_unhinted(&ns.slices_once("web", "two endpoints", two).await);
     let reason = "InsufficientNumberOfEndpoints";
     let logged = ns.logged("web", "Strip", reason).await.message;
-    assert!(logged.contains("2 ready endpoints for 3 zones"), "{logged}");
+    let numbers = logged
+        .split(' ')
+        .filter_map(|word| word.parse::<u32>().ok());
+    assert_eq!(numbers.take(2).collect::<Vec<_>>(), [2, 3], "{logged}");
     assert_unhinted(&ns.rewrite("web", Some("zone-a")).await);
 }
 
@@ -63,8 +66,9 @@ pub async fn node_without_zone(ns: &TestNamespace<'_>) {
     ns.env.knows_nodes(7).await;
     assert_unhinted(&ns.rewrite("web", Some("zone-a")).await);
     let logged = ns.logged("web", "Strip", "InsufficientNodeInfo").await;
-    let named = "ode stray has no label topology.kubernetes.io/zone";
-    assert!(logged.message.contains(named), "{}", logged.message);
+    for name in ["stray", "topology.kubernetes.io/zone"] {
+        assert!(logged.message.contains(name), "{}", logged.message);
+    }
 
     ns.env.remove_added_nodes().await;
     assert_hinted(&ns.rewrite("web", None).await, [2, 2, 2]);

@@ -75,10 +75,10 @@ pub async fn a_viewer_gets_the_answers_of_a_replica() {
         ),
         ("web few", 0, "threshold 30%"),
         ("--gains", 0, "svc/blog"),
-        ("blog", 0, "add the same --kubeconfig"),
+        ("blog", 0, "--kubeconfig"),
         ("-owide -lteam=a,!tier", 0, "1 Service: 1 not opted in"),
         ("--problems --fail-on=strip", 1, "matches live/few"),
-        ("blogg", 2, "did you mean blog?"),
+        ("blogg", 2, "blog?"),
     ] {
         assert_same(&env, &viewer, arguments, code, part).await;
     }

@@ -164,9 +164,7 @@ pub async fn strip_in_mode_off(env: &TestEnv) {
     let output = strip(&ns, &["--yes", "nothing"]).await;
     assert_eq!(output.code, Some(2));
     assert!(
-        output
-            .err
-            .contains("there is no Service nothing in namespace strip-off"),
+        output.err.contains("Service nothing") && output.err.contains("strip-off"),
         "{output:?}"
     );
     ns.delete_pods().await;

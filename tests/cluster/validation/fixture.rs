@@ -61,7 +61,30 @@ pub struct WriteResult {
 }
 
 impl WriteResult {
-    pub fn message(&self) -> &str {
+    /// Asserts the status code, and that the only warning names each of these values.
+    #[track_caller]
+    pub fn assert_warns(&self, code: u16, values: &[&str]) {
+        assert!(
+            self.code == code && self.warns_of(values),
+            "{values:?}: {self:?}"
+        );
+    }
+
+    pub fn warns_of(&self, values: &[&str]) -> bool {
+        let [warning] = &self.warnings[..] else {
+            return false;
+        };
+        warning.starts_with("zonewise: ") && values.iter().all(|value| warning.contains(value))
+    }
+
+    /// Asserts that the write is forbidden, with a message that names each of these values.
+    #[track_caller]
+    pub fn assert_refused(&self, values: &[&str]) {
+        let is_named = values.iter().all(|value| self.message().contains(value));
+        assert!(self.code == 403 && is_named, "{values:?}: {self:?}");
+    }
+
+    fn message(&self) -> &str {
         self.body["message"].as_str().unwrap_or_default()
     }
 }

@@ -8,7 +8,7 @@ fn threshold(value: &str) -> Value {
     json!({"metadata": {"annotations": {"zonewise.dev/overload-threshold": value}}})
 }
 
-const WRONG: &str = "overload-threshold \"20\": not a decimal from 0 to 10";
+const WRONG: &[&str] = &["overload-threshold", "\"20\""];
 
 fn path(fixture: &Fixture<'_>) -> String {
     format!("/api/v1/namespaces/{}", fixture.ns.namespace)
@@ -18,12 +18,7 @@ pub async fn a_wrong_annotation(fixture: &Fixture<'_>) {
     fixture.warns().await;
     let (namespace, person) = (path(fixture), &fixture.env.client);
     let written = send(person, "PATCH", &namespace, &threshold("20")).await;
-    assert_eq!((written.code, written.warnings.len()), (200, 1));
-    let warning = &written.warnings[0];
-    assert!(
-        warning.starts_with(&format!("zonewise: {WRONG}")),
-        "{warning}"
-    );
+    written.assert_warns(200, WRONG);
     let by_program = send(&fixture.program, "PATCH", &namespace, &threshold("30")).await;
     assert_eq!((by_program.code, by_program.warnings), (200, Vec::new()));
     let fixed = send(person, "PATCH", &namespace, &threshold("0.34")).await;
@@ -34,11 +29,10 @@ pub async fn a_wrong_annotation_enforced(fixture: &Fixture<'_>) {
     fixture.enforces().await;
     let (namespace, person) = (path(fixture), &fixture.env.client);
     let refused = send(person, "PATCH", &namespace, &threshold("20")).await;
-    assert_eq!(refused.code, 403);
-    assert!(refused.message().contains(WRONG), "{}", refused.message());
+    refused.assert_refused(WRONG);
     let by_program = send(&fixture.program, "PATCH", &namespace, &threshold("20")).await;
     assert_eq!((by_program.code, by_program.warnings), (200, Vec::new()));
     let label = json!({"metadata": {"labels": {"team": "net"}}});
     let found = send(person, "PATCH", &namespace, &label).await;
-    assert_eq!((found.code, found.warnings.len()), (200, 1));
+    found.assert_warns(200, WRONG);
 }

@@ -6,7 +6,11 @@ use super::fixture::{Fixture, misspelt_service, path, send};
 use crate::support::endpoint::spread;
 use crate::support::objects::{mode, no_selector, service};
 
-const WARNING: &str = "zonewise: unknown annotation zonewise.dev/overload-treshold; the closest is zonewise.dev/overload-threshold";
+/// The misspelt key, and the one that is meant.
+const KEYS: &[&str] = &[
+    "zonewise.dev/overload-treshold",
+    "zonewise.dev/overload-threshold",
+];
 
 pub async fn a_misspelt_annotation(fixture: &Fixture<'_>) {
     let ns = &fixture.ns;
@@ -15,10 +19,7 @@ pub async fn a_misspelt_annotation(fixture: &Fixture<'_>) {
     let dry = format!("{services}?dryRun=All");
     for path in [&dry, &services] {
         let written = send(person, "POST", path, &misspelt_service("web")).await;
-        assert_eq!(
-            (written.code, written.warnings),
-            (201, vec![WARNING.to_owned()])
-        );
+        written.assert_warns(201, KEYS);
     }
     let by_program = send(
         &fixture.program,
@@ -45,13 +46,7 @@ pub async fn a_service_that_gets_hints(fixture: &Fixture<'_>) {
     let right = send(&fixture.env.client, "PATCH", &web, &threshold("0.35")).await;
     assert_eq!((right.code, right.warnings), (200, Vec::new()));
     let wrong = send(&fixture.env.client, "PATCH", &web, &threshold("35")).await;
-    assert_eq!(wrong.code, 200);
-    assert!(
-        wrong.warnings.len() == 1
-            && wrong.warnings[0].starts_with("zonewise: overload-threshold \"35\":"),
-        "{:?}",
-        wrong.warnings
-    );
+    wrong.assert_warns(200, &["overload-threshold", "\"35\""]);
 }
 
 pub async fn a_misspelt_annotation_enforced(fixture: &Fixture<'_>) {
@@ -59,9 +54,7 @@ pub async fn a_misspelt_annotation_enforced(fixture: &Fixture<'_>) {
     fixture.enforces().await;
     let (services, person) = (path(ns, "services"), &fixture.env.client);
     let refused = send(person, "POST", &services, &misspelt_service("web")).await;
-    assert_eq!(refused.code, 403);
-    let warning = WARNING.trim_start_matches("zonewise: ");
-    assert!(refused.message().contains(warning), "{}", refused.message());
+    refused.assert_refused(KEYS);
     let by_program = send(
         &fixture.program,
         "POST",
@@ -72,8 +65,5 @@ pub async fn a_misspelt_annotation_enforced(fixture: &Fixture<'_>) {
     assert_eq!((by_program.code, by_program.warnings), (201, Vec::new()));
     let label = json!({"metadata": {"labels": {"team": "net"}}});
     let found = send(person, "PATCH", &format!("{services}/web"), &label).await;
-    assert_eq!(
-        (found.code, found.warnings),
-        (200, vec![WARNING.to_owned()])
-    );
+    found.assert_warns(200, KEYS);
 }

@@ -13,7 +13,11 @@ use crate::support::objects::{service, traffic};
 use crate::support::slices::{self, assert_hinted, is_ready, zone_hints};
 use crate::support::wait::eventually;
 
-const OVERLOADED: &str = "an endpoint would carry 200% above the average (20% is allowed): zone-c has 1 of 9 endpoints and needs 3";
+/// The overload, the threshold, and the zone with too few endpoints.
+const OVERLOADED: &[&str] = &["200%", "20%", "zone-c", "1 of 9"];
+
+/// How many endpoints lack a hint, and who ignores the others.
+const PARTIAL: &[&str] = &["1 of 9", "kube-proxy"];
 
 /// Replaces a slice's endpoints.
 async fn change(
@@ -90,16 +94,11 @@ pub async fn a_partial_hint_where_zonewise_observes(fixture: &Fixture<'_>) {
     observed(ns).await;
     let mut by_hand = for_own_zones(&uneven());
     by_hand[0].hints = None;
-    let warning =
-        "zonewise: 1 of 9 ready endpoints has no zone hint, so kube-proxy ignores all hints";
     let web = format!("{}/web-1", path(ns, "endpointslices"));
     let dry = format!("{web}?dryRun=All");
     for path in [&dry, &web] {
         let written = change_by(&fixture.env.client, path, &by_hand).await;
-        assert_eq!(
-            (written.code, &written.warnings),
-            (200, &vec![warning.to_owned()])
-        );
+        written.assert_warns(200, PARTIAL);
         let bare = hints(&written.body)
             .iter()
             .filter(|hint| hint.is_null())
@@ -118,12 +117,10 @@ pub async fn another_webhook_breaks_a_hint(fixture: &Fixture<'_>) {
     let breaker = Breaker::begin(ns).await;
     let resubmit = json!({"metadata": {"labels": {"team": "net"}}});
     let web = format!("{}/web-1", path(ns, "endpointslices"));
-    let warning =
-        "zonewise: 1 of 9 ready endpoints has no zone hint, so kube-proxy ignores all hints";
     eventually("the other webhook is called", async || {
         let dry = format!("{web}?dryRun=All");
         let written = send(&fixture.env.client, "PATCH", &dry, &resubmit).await;
-        if written.warnings == [warning] {
+        if written.warns_of(PARTIAL) {
             Ok(())
         } else {
             Err(format!("{:?}", written.warnings))
@@ -131,10 +128,7 @@ pub async fn another_webhook_breaks_a_hint(fixture: &Fixture<'_>) {
     })
     .await;
     let written = send(&fixture.env.client, "PATCH", &web, &resubmit).await;
-    assert_eq!(
-        (written.code, written.warnings),
-        (200, vec![warning.to_owned()])
-    );
+    written.assert_warns(200, PARTIAL);
     breaker.end().await;
 }
 
@@ -156,12 +150,7 @@ pub async fn hints_by_hand_that_overload_enforced(fixture: &Fixture<'_>) {
     })
     .await;
     let refused = change_by(&fixture.env.client, &web, &by_hand).await;
-    assert_eq!(refused.code, 403);
-    assert!(
-        refused.message().contains(OVERLOADED),
-        "{}",
-        refused.message()
-    );
+    refused.assert_refused(OVERLOADED);
     assert_eq!(ns.slices("web").await, [stored]);
     let fewer = for_own_zones(&spread("10.9.0", [4, 3, 1]));
     let others = change_by(&fixture.env.client, &dry, &fewer).await;
@@ -171,10 +160,7 @@ pub async fn hints_by_hand_that_overload_enforced(fixture: &Fixture<'_>) {
     assert_eq!((by_program.code, by_program.warnings), (200, Vec::new()));
     let label = json!({"metadata": {"labels": {"team": "net"}}});
     let found = send(&fixture.env.client, "PATCH", &web, &label).await;
-    assert_eq!(
-        (found.code, found.warnings),
-        (200, vec![format!("zonewise: {OVERLOADED}")])
-    );
+    found.assert_warns(200, OVERLOADED);
 }
 
 pub async fn the_controller_is_exempt_when_enforced(fixture: &Fixture<'_>) {

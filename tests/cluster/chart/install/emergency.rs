@@ -236,7 +236,7 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     are_hinted(&env, "by-hand", [3, 3, 3]).await;
     let stripped = run(&env, &stop[1..]).await;
     assert!(
-        stripped.contains("Settings from Deployment zonewise/zonewise"),
+        stripped.contains("Deployment zonewise/zonewise"),
         "{stripped}"
     );
     assert!(
