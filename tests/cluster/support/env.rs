@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::core::v1::Node;
+use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::Client;
 use kube::api::{Api, DeleteParams, ListParams, PostParams};
 use serde_json::json;
@@ -158,11 +159,17 @@ impl TestEnv {
 
     /// Registers the webhook as [`Self::start`] does, and waits until the API server calls it.
     pub async fn restore_webhook(&self) {
-        let configurations: Api<MutatingWebhookConfiguration> = Api::all(self.client.clone());
+        let (ns, slice) = self.probe().await;
         // Applying it again would keep the fields that a test has added. It may be gone already.
+        let configurations: Api<MutatingWebhookConfiguration> = Api::all(self.client.clone());
         let _ = configurations
             .delete(self.name, &DeleteParams::default())
             .await;
+        // Otherwise the old configuration could pass for the new one.
+        eventually("the webhook is not called", async || {
+            slices::unhinted(&[ns.dry_run(&slice).await])
+        })
+        .await;
         Registration::everywhere(self.name)
             .register(&self.client, self.proxy.port, &self.ca())
             .await;
@@ -171,19 +178,21 @@ impl TestEnv {
 
     /// Waits until the API server picks up the webhook configuration.
     async fn webhook_is_called(&self) {
-        static CALLED: AtomicUsize = AtomicUsize::new(0);
-        let number = CALLED.fetch_add(1, Ordering::Relaxed);
-        let ns = TestNamespace::begin(self, &format!("is-the-webhook-called-{number}")).await;
-        ns.service(&objects::service(
-            "web",
-            &[objects::no_selector(), objects::mode("Auto")],
-        ))
-        .await;
-        let slice = objects::slice("probe", "web", &endpoint::spread("10.9.0", [1, 1, 1]), &[]);
+        let (ns, slice) = self.probe().await;
         eventually("the API server calls the webhook", async || {
             slices::hinted(&[ns.dry_run(&slice).await])
         })
         .await;
+    }
+
+    /// A new namespace, and a slice that the webhook would hint there.
+    async fn probe(&self) -> (TestNamespace<'_>, EndpointSlice) {
+        static CALLED: AtomicUsize = AtomicUsize::new(0);
+        let number = CALLED.fetch_add(1, Ordering::Relaxed);
+        let ns = TestNamespace::begin(self, &format!("is-the-webhook-called-{number}")).await;
+        ns.auto_by_hand("web").await;
+        let slice = objects::slice("probe", "web", &endpoint::spread("10.9.0", [1, 1, 1]), &[]);
+        (ns, slice)
     }
 
     /// The names of the nodes that a test added.
