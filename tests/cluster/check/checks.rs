@@ -302,8 +302,8 @@ pub async fn check_names_missing_permissions(env: &TestEnv) {
         "warning",
         "needs permission to create endpointslices in namespace default",
     );
-    let report = check(env, &["--namespace", "nowhere"]).await;
-    report.assert("probe", "failure", "there is no namespace nowhere");
+    let report = check(env, &["--namespace", "absent"]).await;
+    report.assert("probe", "failure", "there is no namespace absent");
 }
 
 /// The faults share a control plane. Each fault of the probe ends before the next begins.
