@@ -1,8 +1,8 @@
 //! The cached state of the cluster.
 //!
-//! Objects come from the API server or from [`files`]. They are parsed into [`wire`] types, which have only the fields
-//! that zonewise needs. The modules [`node`], [`namespace`], [`service`], [`annotations`] and [`mod@slice`] convert
-//! them to compact records. The [`store`] holds the records, and requests read the store without a lock.
+//! Objects come from the API server or from [`files`](crate::files). They are parsed into [`wire`] types, which have only
+//! the fields that zonewise needs. The modules [`node`], [`namespace`], [`service`], [`annotations`] and [`mod@slice`]
+//! convert them to compact records. The [`store`] holds the records, and requests read the store without a lock.
 //!
 //! ```text
 //! API server ──watch──┐
@@ -14,7 +14,6 @@ pub mod annotations;
 pub mod byte_rates;
 pub mod callers;
 pub mod changes;
-pub mod files;
 pub mod freeze;
 pub mod interner;
 pub mod isolation;
@@ -36,6 +35,9 @@ pub mod slices;
 pub mod store;
 pub mod weights;
 pub mod wire;
+
+#[doc(hidden)]
+pub use crate::files;
 
 /// Splits `namespace/name`. Without a slash, the namespace is empty.
 pub fn split(full_name: &str) -> (&str, &str) {

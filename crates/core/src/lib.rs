@@ -175,6 +175,7 @@ pub mod advice;
 mod builders;
 pub mod cluster;
 pub mod decide;
+pub mod files;
 pub mod load;
 pub mod patch;
 pub mod planner;

@@ -255,7 +255,7 @@ impl NodeRecord {
 }
 
 /// Drops the large fields that [`NodeRecord::read`] ignores. A malformed Node stays complete, so that it is reported.
-pub(super) fn trimmed(mut hosted: HostedNode) -> HostedNode {
+pub(crate) fn trimmed(mut hosted: HostedNode) -> HostedNode {
     let wire = &mut hosted.node;
     let ready = ready_condition(wire).cloned().map(Loose::Value);
     if wire.malformed_field().is_none()

@@ -164,7 +164,7 @@ fn parse_value(value: &str) -> Result<String, SelectorError> {
 }
 
 /// Whether `text` is an RFC 1123 subdomain.
-pub(super) fn is_subdomain(text: &str) -> bool {
+pub(crate) fn is_subdomain(text: &str) -> bool {
     text.len() <= 253 && text.split('.').all(is_dns_label)
 }
 

@@ -55,16 +55,16 @@ impl ProxiedServices {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn extend(&mut self, other: Self) {
+    pub(crate) fn extend(&mut self, other: Self) {
         self.0.extend(other.0);
     }
 
     /// Puts the backends of routes without a namespace into `default`.
-    pub(super) fn in_namespace(self, default: &str) -> Self {
+    pub(crate) fn in_namespace(self, default: &str) -> Self {
         let mut all = HashMap::new();
         for ((mut namespace, name), bypass) in self.0 {
             if namespace.is_empty() {

@@ -16,7 +16,7 @@ use strum::IntoStaticStr;
 pub(crate) use self::bypass::Bypass;
 pub use self::capacity::MeasuredCapacity;
 pub use self::service_state::ServiceState;
-pub(super) use self::update::{ServiceUpdate, SliceUpdate};
+pub(crate) use self::update::{ServiceUpdate, SliceUpdate};
 pub use self::writer::{StoreRules, Writer};
 use super::annotations::InvalidValue;
 use super::changes::Changes;

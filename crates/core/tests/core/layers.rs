@@ -75,6 +75,24 @@ fn an_alias_is_a_dependency_of_its_users_only() {
 }
 
 #[test]
+fn an_alias_of_a_whole_module_is_a_dependency_of_its_users_only() {
+    let cycles_if = |part: &str| {
+        let texts = [
+            ("high", "use crate::low::part::T;"),
+            ("low", "#[doc(hidden)]\npub use crate::high;"),
+            ("low::part", part),
+            ("user", "use crate::low::high::f;"),
+        ];
+        cycles(&uses(&modules(&texts)))
+    };
+    assert!(cycles_if("").is_empty());
+    assert_eq!(
+        cycles_if("use super::high::f;"),
+        ["high -> low::part", "low::part -> high"]
+    );
+}
+
+#[test]
 fn no_part_of_decide_imports_its_parent() {
     let decide = vec!["decide".to_owned()];
     let mut texts = BTreeMap::new();

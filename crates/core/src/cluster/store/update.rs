@@ -9,7 +9,7 @@ use crate::cluster::slice::{self, SliceRecord};
 use crate::cluster::wire::{EndpointSlice, Service, Wire as _};
 
 #[derive(Debug)]
-pub(in crate::cluster) struct ServiceUpdate {
+pub(crate) struct ServiceUpdate {
     /// `namespace/name`.
     pub name: String,
     pub uid: Arc<str>,
@@ -32,7 +32,7 @@ impl ServiceUpdate {
 }
 
 #[derive(Debug)]
-pub(in crate::cluster) struct SliceUpdate {
+pub(crate) struct SliceUpdate {
     /// `namespace/name`.
     pub name: String,
     pub service: Option<String>,

@@ -14,7 +14,7 @@ impl Writer {
         self.store_service(ServiceUpdate::read(wire));
     }
 
-    pub(in crate::cluster) fn store_service(&mut self, update: ServiceUpdate) {
+    pub(crate) fn store_service(&mut self, update: ServiceUpdate) {
         let (name, mut record) = (self.cluster.shared_name(&update.name), update.record);
         self.service_records.share(&mut record);
         self.report_malformed(Resource::Services, &name, record.malformed_field);
@@ -63,7 +63,7 @@ impl Writer {
         self.store_slice(SliceUpdate::read(wire));
     }
 
-    pub(in crate::cluster) fn store_slice(&mut self, update: SliceUpdate) {
+    pub(crate) fn store_slice(&mut self, update: SliceUpdate) {
         let (name, mut record) = (update.name, update.record);
         self.report_malformed(Resource::EndpointSlices, &name, record.malformed_field);
         let service = if update.has_malformed_labels {

@@ -38,11 +38,14 @@ use self::reader::Reading;
 pub use self::reader::{FolderRules, Skipped};
 pub use self::repair::written_address;
 pub use self::warning::{Problem, Warning};
-use super::node;
-use super::provider::HostedNode;
-use super::sampling::{Sampling, SteadySlice};
-use super::store::{Resource, ServiceUpdate, SliceUpdate, StoreRules, Writer};
-use super::wire::{EndpointSlice, Namespace};
+use crate::cluster::node;
+use crate::cluster::provider::HostedNode;
+use crate::cluster::sampling::{Sampling, SteadySlice};
+use crate::cluster::store::{Resource, ServiceUpdate, SliceUpdate, StoreRules, Writer};
+use crate::cluster::wire::{EndpointSlice, Namespace};
+
+/// `--log-level` and log queries name this target, so it does not follow the path of the module.
+const LOG_TARGET: &str = "zonewise_core::cluster::files";
 
 /// Objects as JSON values, so that slices can be printed in full. The values take several times more memory than the
 /// files.
@@ -158,12 +161,12 @@ impl LeanObjects {
     /// Replaces the contents of the store with these objects, and logs what the files lack.
     pub fn apply(self, writer: &mut Writer, now: Timestamp) {
         if let Some(skipped) = self.0.skipped.sentence() {
-            tracing::info!(skipped, "parts of the folders are not used");
+            tracing::info!(target: LOG_TARGET, skipped, "parts of the folders are not used");
         }
         let warnings = self.0.warnings.iter();
         let warnings = warnings.filter(|it| it.problem != Problem::NoSlices);
         for problem in Warning::sentences(warnings) {
-            tracing::warn!(problem, "the files have a problem");
+            tracing::warn!(target: LOG_TARGET, problem, "the files have a problem");
         }
         writer.replace_all(now, |writer| {
             for (_, object) in self.0.objects.into_iter().flatten() {
@@ -389,7 +392,7 @@ mod tests {
 
     #[test]
     fn full_and_lean_objects_give_the_same_cluster() {
-        let text = include_str!("../../../../examples/cluster.yaml");
+        let text = include_str!("../../../examples/cluster.yaml");
         let now = Timestamp::now();
         let mut full = Objects::default();
         full.add_text(Path::new("x"), text).unwrap();
