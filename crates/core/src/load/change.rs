@@ -1,20 +1,23 @@
 //! Turns an estimate of the demand into new weights, without sending more traffic to a zone that is cordoned or may fail.
+//!
+//! Such a zone is called *protected* here.
 
-use super::effect::Effect;
 use super::hold::Hold;
 use super::namespace::CachedService;
-use super::shares::{in_percent, unit};
+use super::prediction::Prediction;
+use super::shares::{in_percent, normalize};
 use crate::cluster::weights::StoredWeights;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
 
-/// Weights that spare a zone are not the best. They must still lower the busiest pod's overload by this much.
-const LEAST_RELIEF: f64 = 0.1;
+/// Weights that were adjusted for a protected zone are not the best. They must still lower the busiest pod's overload by
+/// this much.
+const MIN_IMPROVEMENT: f64 = 0.1;
 
-/// To spare a zone, its share grows by this much, at most so many times.
-const RESERVE: f64 = 0.05;
-const RESERVE_STEPS: usize = 12;
+/// Each attempt raises the share of a protected zone by about this much.
+const SHARE_STEP: f64 = 0.05;
+const MAX_ATTEMPTS: usize = 12;
 
 /// New weights for a Service, with the figures that led to them.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,21 +31,21 @@ pub struct Change {
 }
 
 /// New weights, and the value that stores them.
-pub(super) struct Step {
+pub(super) struct WeightsUpdate {
     pub change: Change,
     pub stored: StoredWeights,
     /// False for a return to the starting weights.
     pub is_learned: bool,
 }
 
-/// A step, or what forbids it.
-pub(super) type Outcome = Result<Option<Step>, Hold>;
+/// An update, no update, or the hold that forbids one.
+pub(super) type Outcome = Result<Option<WeightsUpdate>, Hold>;
 
 /// Compares weights by what their hints would do under one demand.
 pub(super) struct Comparison<'a> {
     service: &'a CachedService<'a>,
     demand: &'a [f64],
-    present: Effect<'a>,
+    present: Prediction<'a>,
 }
 
 impl<'a> Comparison<'a> {
@@ -51,7 +54,7 @@ impl<'a> Comparison<'a> {
         Self {
             service,
             demand,
-            present: Effect::of(&service.snapshot, demand),
+            present: Prediction::of(&service.snapshot, demand),
         }
     }
 
@@ -61,69 +64,85 @@ impl<'a> Comparison<'a> {
     }
 
     /// What the hints would do with these shares as weights, or with the starting weights.
-    pub(super) fn with(&self, shares: Option<&[f64]>) -> Option<Effect<'a>> {
+    pub(super) fn with(&self, shares: Option<&[f64]>) -> Option<Prediction<'a>> {
         let planned = self.service.planned_with(self.service.to_store(shares)?);
-        Some(Effect::of(&planned, self.demand))
+        Some(Prediction::of(&planned, self.demand))
     }
 
     /// Changes the weights to `target`, or to the starting weights. If that would send more traffic to a protected zone,
     /// that zone gets a higher share, so that its own clients keep its pods.
     pub(super) fn change_to(&self, target: Option<&[f64]>) -> Outcome {
-        let Some(effect) = self.with(target) else {
+        let Some(prediction) = self.with(target) else {
             return Ok(None);
         };
-        let Some((mut zone, hold)) = self.burdened_zone(&effect, target.is_some()) else {
-            return Ok(self.step(target));
+        let is_learned = target.is_some();
+        let Some((mut zone, hold)) = self.protected_zone_with_more_traffic(&prediction, is_learned)
+        else {
+            return Ok(self.update_to(target));
         };
-        let Some(mut shares) = target.map(<[f64]>::to_vec) else {
+        // The starting weights are given, so they can't be adjusted.
+        let Some(target) = target else {
             return Err(hold);
         };
-        for _ in 0..RESERVE_STEPS {
-            shares[zone] += RESERVE / (1.0 - shares[zone]).max(RESERVE);
-            shares = unit(shares.iter().copied());
-            let Some(effect) = self.with(Some(&shares)) else {
+
+        let mut shares = target.to_vec();
+        for _ in 0..MAX_ATTEMPTS {
+            // Normalizing takes back a part of what is added, and the division makes up for that. For example, a share
+            // of 0.5 becomes 0.6, and then 0.6 / 1.1 = 0.545.
+            shares[zone] += SHARE_STEP / (1.0 - shares[zone]).max(SHARE_STEP);
+            shares = normalize(shares.iter().copied());
+
+            let Some(prediction) = self.with(Some(&shares)) else {
                 break;
             };
-            match self.burdened_zone(&effect, true) {
-                Some((burdened, _)) => zone = burdened,
-                None if self.relieves(&effect) => return Ok(self.step(Some(&shares))),
-                None => {}
+            if let Some((next_zone, _)) = self.protected_zone_with_more_traffic(&prediction, true) {
+                zone = next_zone;
+            } else if self.improves_enough(&prediction) {
+                return Ok(self.update_to(Some(&shares)));
             }
         }
         Err(hold)
     }
 
-    /// The protected zone whose pods would get more traffic. Only learned weights spare a cordoned zone: without the loop, it
-    /// gets what the starting weights give it.
-    fn burdened_zone(&self, effect: &Effect<'_>, is_learned: bool) -> Option<(usize, Hold)> {
+    /// The first protected zone whose pods would get more traffic. Only learned weights protect a cordoned zone: without
+    /// the loop, it gets what the starting weights give it.
+    fn protected_zone_with_more_traffic(
+        &self,
+        prediction: &Prediction<'_>,
+        is_learned: bool,
+    ) -> Option<(usize, Hold)> {
         let cordoned = &self.service.snapshot.capacity().facts.cordoned_zones;
         for (number, zone) in self.service.zones().iter().enumerate() {
             let hold = if let Some(failing) = self.service.failing(&zone.name) {
                 failing.hold()
-            } else if is_learned && cordoned.iter().any(|it| usize::from(*it) == number) {
+            } else if is_learned && cordoned.iter().any(|other| usize::from(*other) == number) {
                 Hold::ZoneCordoned(zone.name.clone())
             } else {
                 continue;
             };
-            if effect.received(number) > self.present.received(number) + ROUNDING {
+            if prediction.received(number) > self.present.received(number) + ROUNDING {
                 return Some((number, hold));
             }
         }
         None
     }
 
-    fn relieves(&self, effect: &Effect<'_>) -> bool {
-        let both = self.now().zip(effect.quality());
-        both.is_some_and(|(now, then)| now.worst_overload - then.worst_overload > LEAST_RELIEF)
+    fn improves_enough(&self, prediction: &Prediction<'_>) -> bool {
+        match (self.now(), prediction.quality()) {
+            (Some(now), Some(then)) => now.worst_overload - then.worst_overload > MIN_IMPROVEMENT,
+            _ => false,
+        }
     }
 
-    /// The step to these shares, or to the starting weights, whatever it does to protected zones.
-    pub(super) fn step(&self, shares: Option<&[f64]>) -> Option<Step> {
+    /// The update to these shares, or to the starting weights, whatever it does to protected zones. `None` if the
+    /// starting weights are wanted and already apply.
+    pub(super) fn update_to(&self, shares: Option<&[f64]>) -> Option<WeightsUpdate> {
         let service = self.service;
         let capacity = service.snapshot.capacity();
         if shares.is_none() && !service.is_learned() {
             return None;
         }
+
         let stored = service.to_store(shares)?;
         // Learned weights are shown as they are stored, which can differ from the shares in the last digit.
         let weights = match shares {
@@ -134,12 +153,13 @@ impl<'a> Comparison<'a> {
             Some(stored) if service.is_learned() => stored.zones().collect(),
             _ => in_percent(&service.present, capacity),
         };
+
         let change = Change {
             weights,
             before,
-            overload: self.now().map_or(0.0, |it| it.worst_overload),
+            overload: self.now().map_or(0.0, |quality| quality.worst_overload),
         };
-        Some(Step {
+        Some(WeightsUpdate {
             change,
             stored,
             is_learned: shares.is_some(),

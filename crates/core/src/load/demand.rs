@@ -1,46 +1,50 @@
-//! The estimate of the zones' shares that the leader carries from window to window. Evidence moves it, and without
-//! evidence it fades back to the starting weights.
+//! The estimate of the zones' shares that the leader carries from window to window. Samples move it, and without
+//! samples it fades back to the starting weights.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::estimator::{Peers, Prior, estimate};
-use super::layout::{Layout, float};
-use super::measurement::Evidence;
-use super::shares::unit;
+use super::estimator::{Peers, Prior, estimate, total_load};
+use super::measurement::PodLoads;
+use super::routing::{Routing, float};
+use super::shares::normalize;
 use crate::planner::capacity::Zone;
 
 /// How far each window moves the estimate toward the starting weights.
 const FADE: f64 = 0.01;
 
 /// The last estimate weighs as much as the samples of this many pods in each zone.
-const INERTIA: f64 = 2.5;
+const PRIOR_PODS: f64 = 2.5;
 
-/// If it misses some pods' work by more than this fraction of the average, the clients have moved. It then weighs almost
-/// nothing, because the steps in between would only lead to plans for a demand that never existed.
-const SURPRISE: f64 = 0.5;
-const INERTIA_AFTER_MOVE: f64 = 0.1;
+/// If the last estimate misses some pods' load by more than this fraction of the average, the clients have moved.
+const MAX_RESIDUAL: f64 = 0.5;
+
+/// After such a move, the last estimate weighs almost nothing. Small steps toward the new demand would only lead to plans
+/// for a demand that never existed.
+const PRIOR_PODS_AFTER_MOVE: f64 = 0.1;
 
 /// The estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
 pub(super) const NEAR: f64 = 0.1;
 
 /// A share up to this is near any starting share, also one of zero.
-const SMALL: f64 = 0.02;
+const NEGLIGIBLE_SHARE: f64 = 0.02;
 
 /// Idle CPU hides a part of each difference in traffic. How much is unknown, but no pod uses less than its idle CPU. The
 /// estimate takes this fraction of the least busy pods' CPU for idle.
-const IDLE_OF_LEAST: f64 = 0.4;
+const IDLE_FRACTION: f64 = 0.4;
 
-/// No share becomes quite zero, so that a zone that uses all pods can get its demand back.
-const TRACE: f64 = 1e-6;
+/// No share becomes quite zero. The estimator gives no demand to a zone that has no share and uses all pods, so such a
+/// zone could never get its demand back.
+const MIN_SHARE: f64 = 1e-6;
 
-/// In zone order.
+/// Each zone's estimated share of the traffic, in zone order.
 #[derive(Debug, Default)]
 pub(super) struct Demand(Box<[ZoneShare]>);
 
 #[derive(Debug)]
 struct ZoneShare {
     name: Arc<str>,
+    /// The zone's share of the starting weights, as of the last [`Demand::rebase`].
     starting: f64,
     share: f64,
 }
@@ -58,36 +62,49 @@ impl Demand {
     }
 
     pub(super) fn shares(&self) -> Vec<f64> {
-        unit(self.0.iter().map(|zone| zone.share.max(TRACE)))
+        normalize(self.0.iter().map(|zone| zone.share.max(MIN_SHARE)))
     }
 
-    /// Adopts the present zones and starting weights. A new zone gets its starting share. If `shifts`, each share moves as
-    /// far as its starting share did. Returns whether any moved.
-    pub(super) fn follow(&mut self, zones: &[Zone], starting: &[f64], shifts: bool) -> bool {
-        let known: BTreeMap<&str, &ZoneShare> = self.0.iter().map(|it| (&*it.name, it)).collect();
+    /// Adopts the present zones and starting weights. A new zone gets its starting share. With `follow_start`, each share
+    /// moves as far as its starting share did. Returns whether any moved.
+    ///
+    /// Example: callers move, and a zone's starting share rises from 0.3 to 0.4. Its estimate of 0.5 becomes 0.6.
+    pub(super) fn rebase(&mut self, zones: &[Zone], starting: &[f64], follow_start: bool) -> bool {
+        let known: BTreeMap<&str, &ZoneShare> =
+            self.0.iter().map(|zone| (&*zone.name, zone)).collect();
         let mut has_moved = false;
         let mut shares = starting.to_vec();
         for (zone, share) in zones.iter().zip(&mut shares) {
             let Some(known) = known.get(&*zone.name) else {
                 continue;
             };
-            let shift = if shifts { *share - known.starting } else { 0.0 };
-            has_moved |= shift.abs() > TRACE;
+            let shift = if follow_start {
+                *share - known.starting
+            } else {
+                0.0
+            };
+            has_moved |= shift.abs() > MIN_SHARE;
             *share = known.share + shift;
         }
+
         *self = Self::new(zones, starting, &shares);
+        // A shift can make a share negative, and zones that come or go change the sum.
         self.set(self.shares());
         has_moved
     }
 
-    /// The share by which the starting weights have moved since [`Self::follow`].
+    /// The share of the starting weights that has moved to other zones since [`Self::rebase`].
     pub(super) fn start_moved(&self, zones: &[Zone], starting: &[f64]) -> f64 {
-        let before = |zone: &Zone| self.0.iter().find(|it| it.name == zone.name);
-        let rises = zones
-            .iter()
-            .zip(starting)
-            .map(|(zone, now)| now - before(zone).map_or(0.0, |it| it.starting));
-        rises.map(|rise| rise.max(0.0)).sum()
+        // What one zone gains, another loses, so only the gains count.
+        let mut moved = 0.0;
+        for (zone, now) in zones.iter().zip(starting) {
+            let before = match self.0.iter().find(|known| known.name == zone.name) {
+                Some(known) => known.starting,
+                None => 0.0,
+            };
+            moved += (now - before).max(0.0);
+        }
+        moved
     }
 
     pub(super) fn fade(&mut self) {
@@ -103,29 +120,32 @@ impl Demand {
     }
 
     /// Takes one damped least-squares step. With ten pods in each zone, it goes four fifths of the way.
-    pub(super) fn learn(&mut self, evidence: &Evidence<'_>) {
-        let layout = evidence.layout;
-        let served = layout.serving.iter().filter(|pods| **pods > 0).count();
-        let zones = float(served.max(self.0.len().min(3)));
+    pub(super) fn learn(&mut self, pod_loads: &PodLoads<'_>) {
+        let routing = pod_loads.routing;
         let shares = self.shares();
-        let work = work(evidence);
-        let inertia = if largest_miss(layout, &work, &shares) > SURPRISE {
-            INERTIA_AFTER_MOVE
+        let loads = without_idle_cpu(pod_loads);
+
+        let prior_pods = if largest_residual(routing, &loads, &shares) > MAX_RESIDUAL {
+            PRIOR_PODS_AFTER_MOVE
         } else {
-            INERTIA
+            PRIOR_PODS
         };
+        // With `n` pods in each zone, the samples have the strength `zones`, and the prior has `zones * prior_pods / n`.
+        let served_zones = routing.serving.iter().filter(|pods| **pods > 0).count();
+        let zones = float(served_zones.max(self.0.len().min(3)));
         let prior = Prior {
             shares: &shares,
-            pull: inertia * zones * zones / float(layout.pods.len()),
+            strength: prior_pods * zones * zones / float(routing.pods.len()),
         };
-        let demand = estimate(layout, &work, prior);
+
+        let demand = estimate(routing, &loads, prior);
         if demand.iter().sum::<f64>() > 0.0 {
-            self.set(unit(demand.into_iter()));
+            self.set(normalize(demand.into_iter()));
         }
     }
 
     pub(super) fn is_near_start(&self) -> bool {
-        let limit = |starting: f64| SMALL.max(starting * (1.0 + NEAR));
+        let limit = |starting: f64| NEGLIGIBLE_SHARE.max(starting * (1.0 + NEAR));
         self.0.iter().all(|zone| zone.share <= limit(zone.starting))
     }
 
@@ -136,30 +156,37 @@ impl Demand {
     }
 }
 
-/// The most by which `shares` miss the `work` of a group of peers, as a fraction of the average.
-fn largest_miss(layout: &Layout, work: &[Peers], shares: &[f64]) -> f64 {
-    let groups = layout.peers().zip(work);
-    let total: f64 = groups.map(|(pods, it)| it.load * float(pods.len())).sum();
-    let expected = layout.loads(shares);
-    let groups = layout.by_peers(&expected).zip(work);
-    let misses = groups.map(|(expected, it)| (it.load / total - expected[0]).abs());
-    misses.fold(0.0, f64::max) * float(layout.pods.len())
+/// The most by which `shares` miss the load of a group of peers, as a fraction of the average.
+fn largest_residual(routing: &Routing, groups: &[Peers], shares: &[f64]) -> f64 {
+    let total = total_load(routing, groups);
+    let expected = routing.loads(shares);
+
+    let mut largest: f64 = 0.0;
+    for (expected, group) in routing.by_peers(&expected).zip(groups) {
+        // Peers have the same expected load, so the first stands for all.
+        let residual = group.load / total - expected[0];
+        largest = largest.max(residual.abs());
+    }
+    // The residuals are shares of the total, of which the average pod has `1 / pods`.
+    largest * float(routing.pods.len())
 }
 
 /// The loads without their idle part. Regions differ in their load, so each has an idle part of its own.
-fn work(evidence: &Evidence<'_>) -> Vec<Peers> {
-    if !evidence.is_cpu {
-        return evidence.peers.clone();
+///
+/// Example: two groups use 100 and 200 millicores for each pod. 40 count as idle, which leaves 60 and 160.
+fn without_idle_cpu(pod_loads: &PodLoads<'_>) -> Vec<Peers> {
+    let mut groups = pod_loads.peers.clone();
+    if !pod_loads.is_cpu {
+        return groups;
     }
-    let groups = || evidence.layout.peers().zip(&evidence.peers);
-    let mut least: BTreeMap<Option<u16>, f64> = BTreeMap::new();
-    for (pods, peers) in groups() {
-        let known = least.entry(pods[0].region).or_insert(peers.load);
-        *known = known.min(peers.load);
+
+    let mut least_by_region: BTreeMap<Option<u16>, f64> = BTreeMap::new();
+    for (pods, group) in pod_loads.routing.peers().zip(&groups) {
+        let least = least_by_region.entry(pods[0].region).or_insert(group.load);
+        *least = least.min(group.load);
     }
-    let work = groups().map(|(pods, peers)| Peers {
-        load: peers.load - IDLE_OF_LEAST * least[&pods[0].region],
-        ..*peers
-    });
-    work.collect()
+    for (pods, group) in pod_loads.routing.peers().zip(&mut groups) {
+        group.load -= IDLE_FRACTION * least_by_region[&pods[0].region];
+    }
+    groups
 }

@@ -16,9 +16,9 @@ const LEAST_SERVICES: usize = 3;
 /// After this time, the clients have probably moved for good.
 const LONGEST_HOLD: SignedDuration = SignedDuration::from_hours(3);
 
-/// A zone whose load fell.
+/// A zone whose load dropped, in one Service.
 #[derive(Debug, Clone)]
-pub(super) struct Fall {
+pub(super) struct LoadDrop {
     pub zone: Arc<str>,
     /// Its load as a fraction of that of the next zone.
     pub remaining: f64,
@@ -26,10 +26,10 @@ pub(super) struct Fall {
 
 /// What the last window of one Service says about the zones.
 #[derive(Debug, Clone)]
-pub(super) struct ServiceFall {
+pub(super) struct ServiceReport {
     /// Services with the same pods count once.
     pub pod_set: u64,
-    pub fall: Option<Fall>,
+    pub load_drop: Option<LoadDrop>,
 }
 
 /// A zone into which no new weights may send more traffic.
@@ -70,37 +70,51 @@ impl ZoneWatch {
         &self.failing
     }
 
-    pub(super) fn count<'a>(&mut self, all: impl Iterator<Item = &'a ServiceFall>, now: Timestamp) {
+    /// Starts and ends holds, given the last window of each measured Service.
+    pub(super) fn update<'a>(
+        &mut self,
+        reports: impl Iterator<Item = &'a ServiceReport>,
+        now: Timestamp,
+    ) {
         let mut measured = BTreeSet::new();
-        // For each zone: the sets of pods whose load fell there, with the fraction that remains.
-        let mut fallen: BTreeMap<&Arc<str>, BTreeMap<u64, f64>> = BTreeMap::new();
-        for service in all {
-            measured.insert(service.pod_set);
-            if let Some(fall) = &service.fall {
-                let pod_sets = fallen.entry(&fall.zone).or_default();
-                pod_sets.insert(service.pod_set, fall.remaining);
+        // For each zone: the sets of pods whose load dropped there, with the fraction that remains.
+        let mut drops: BTreeMap<&Arc<str>, BTreeMap<u64, f64>> = BTreeMap::new();
+        for report in reports {
+            measured.insert(report.pod_set);
+            if let Some(load_drop) = &report.load_drop {
+                let pod_sets = drops.entry(&load_drop.zone).or_default();
+                pod_sets.insert(report.pod_set, load_drop.remaining);
             }
         }
-        // A hold ends below a quarter, so that it does not flap around a half. Without samples, it lasts.
-        let lasts =
-            |zone: &Arc<str>| 4 * fallen.get(zone).map_or(0, BTreeMap::len) >= measured.len();
-        let expired = self.failing.extract_if(.., |it| it.until <= now);
-        self.expired.extend(expired.map(|it| it.zone));
-        self.expired.retain(lasts);
-        self.failing.retain(|it| lasts(&it.zone));
-        for (zone, services) in &fallen {
-            let is_known =
-                self.expired.contains(zone) || self.failing.iter().any(|it| it.zone == **zone);
-            if !is_known && services.len() >= LEAST_SERVICES.max(measured.len().div_ceil(2)) {
-                let mut remaining: Vec<f64> = services.values().copied().collect();
-                remaining.sort_unstable_by(f64::total_cmp);
-                self.failing.push(FailingZone {
-                    zone: Arc::clone(zone),
-                    until: now.checked_add(LONGEST_HOLD).unwrap_or(now),
-                    services: services.len(),
-                    remaining: remaining[remaining.len() / 2],
-                });
+
+        for failing in self.failing.extract_if(.., |failing| failing.until <= now) {
+            self.expired.push(failing.zone);
+        }
+
+        // A hold begins at half of the Services and ends below a quarter, so that it does not flap. If no Service was
+        // measured, it stays.
+        let is_still_low = |zone: &Arc<str>| {
+            let services = drops.get(zone).map_or(0, BTreeMap::len);
+            4 * services >= measured.len()
+        };
+        self.expired.retain(is_still_low);
+        self.failing.retain(|failing| is_still_low(&failing.zone));
+
+        let needed = LEAST_SERVICES.max(measured.len().div_ceil(2));
+        for (&zone, services) in &drops {
+            let is_known = self.expired.contains(zone)
+                || self.failing.iter().any(|failing| failing.zone == *zone);
+            if is_known || services.len() < needed {
+                continue;
             }
+            let mut remaining: Vec<f64> = services.values().copied().collect();
+            remaining.sort_unstable_by(f64::total_cmp);
+            self.failing.push(FailingZone {
+                zone: Arc::clone(zone),
+                until: now.checked_add(LONGEST_HOLD).unwrap_or(now),
+                services: services.len(),
+                remaining: remaining[remaining.len() / 2],
+            });
         }
     }
 }

@@ -1,14 +1,14 @@
 //! Tells a lasting overload from noise. Among many pods, some sample is always high. So it must be the same pod each
 //! time, unless the overload is far beyond noise.
 
-use super::measurement::{Evidence, MARGIN};
+use super::measurement::{MARGIN, PodLoads};
 use crate::cluster::pod_id::PodId;
 
 /// How many windows make an overload last. With fewer, noise adds up to changes over a day.
 pub const WINDOWS: usize = 5;
 
 /// Noise does not put a pod this far above the threshold in window after window. A busy connection that moves does.
-const FAR: f64 = 0.5;
+const BEYOND_NOISE: f64 = 0.5;
 
 /// The overloads in the last windows, the newest first. Those before the streak began are 0.
 type Streak = [f64; WINDOWS];
@@ -18,7 +18,7 @@ type Streak = [f64; WINDOWS];
 pub(super) struct OverloadedPods {
     /// Sorted.
     pods: Box<[(PodId, Streak)]>,
-    /// Of the busiest pod in each window, while that is far above the threshold.
+    /// The streak of whichever pod is the busiest in each window, while it is far above the threshold.
     busiest: Streak,
     /// The windows since the last measured one.
     unmeasured: usize,
@@ -34,16 +34,20 @@ impl OverloadedPods {
         }
     }
 
-    /// Samples that are not news can end a streak, but do not extend it.
-    pub(super) fn observe(&mut self, evidence: &Evidence<'_>, threshold: f64, is_news: bool) {
+    /// Samples that repeat earlier ones can end a streak, but do not extend it.
+    pub(super) fn observe(&mut self, pod_loads: &PodLoads<'_>, threshold: f64, is_new: bool) {
+        // Only the pods that are overloaded in this window are kept, which ends the streaks of all others.
         let mut pods = Vec::new();
-        for (pod, overload) in evidence.layout.pods.iter().zip(&evidence.overloads) {
-            if let Some((id, overload)) = pod.id.zip(*overload)
+        for (pod, overload) in pod_loads.routing.pods.iter().zip(&pod_loads.overloads) {
+            if let Some(id) = pod.id
+                && let Some(overload) = *overload
                 && overload > threshold + MARGIN
             {
-                let known = self.pods.binary_search_by_key(&id, |(id, _)| *id);
-                let mut streak = known.map_or(Streak::default(), |index| self.pods[index].1);
-                if is_news {
+                let mut streak = match self.pods.binary_search_by_key(&id, |(id, _)| *id) {
+                    Ok(index) => self.pods[index].1,
+                    Err(_) => Streak::default(),
+                };
+                if is_new {
                     extend(&mut streak, overload);
                 }
                 pods.push((id, streak));
@@ -51,10 +55,11 @@ impl OverloadedPods {
         }
         pods.sort_unstable_by_key(|(id, _)| *id);
         self.pods = pods.into();
-        if evidence.fit.worst_overload <= threshold + FAR {
+
+        if pod_loads.fit.worst_overload <= threshold + BEYOND_NOISE {
             self.busiest = Streak::default();
-        } else if is_news {
-            extend(&mut self.busiest, evidence.fit.worst_overload);
+        } else if is_new {
+            extend(&mut self.busiest, pod_loads.fit.worst_overload);
         }
         self.unmeasured = 0;
     }
@@ -66,8 +71,9 @@ impl OverloadedPods {
         }
         let lowest = |streak: &Streak| streak.iter().copied().fold(f64::INFINITY, f64::min);
         let streaks = self.pods.iter().map(|(_, streak)| streak);
-        let lasting = streaks.chain([&self.busiest]).map(lowest);
-        lasting.filter(|it| *it > 0.0).reduce(f64::max)
+        let minimums = streaks.chain([&self.busiest]).map(lowest);
+        // A streak that is too short still contains a 0.
+        minimums.filter(|minimum| *minimum > 0.0).reduce(f64::max)
     }
 }
 

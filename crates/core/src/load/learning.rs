@@ -14,9 +14,9 @@ use super::change::{Comparison, Outcome};
 use super::demand::Demand;
 use super::hold::Hold;
 use super::lasting::WINDOWS;
-use super::measurement::{Evidence, MARGIN};
+use super::measurement::{MARGIN, PodLoads};
 use super::namespace::CachedService;
-use super::response::{self, Lag, Trial};
+use super::response::{self, Lag, StepTest};
 use crate::planner::keep::Quality;
 
 /// The loop leaves the starting weights once an overload lasts more than this above the threshold.
@@ -27,20 +27,20 @@ pub const TOLERANCE: f64 = 0.15;
 const GAIN: f64 = 0.1;
 const GAIN_WINDOWS: usize = 10;
 
-/// The loop pauses at this much doubt.
-const MAX_DOUBT: usize = 7;
+/// The loop pauses when [`Learner::lag_count`] reaches this.
+const MAX_LAG_COUNT: usize = 7;
 
-/// A window adds no doubt if the pods that lag have gained this fraction of the others' load since the last.
-const PROGRESS: f64 = 0.05;
+/// A window does not add to that count if the pods that lag have gained this fraction of the others' load since the last.
+const MIN_PROGRESS: f64 = 0.05;
 
-/// The first learned weights begin with this much doubt, so that one lucky window does not pass their trial.
-const TRIAL_DOUBT: usize = 2;
+/// The first learned weights begin with this count, so that one lucky window does not pass their [`StepTest`].
+const INITIAL_LAG_COUNT: usize = 2;
 
-/// The windows of a pause.
-const PAUSE: usize = 120;
+/// The length of a pause.
+const PAUSE_WINDOWS: usize = 120;
 
-/// The share of their pods that callers must move to end learned weights during a hold.
-const FAR: f64 = 0.1;
+/// During a hold, learned weights end if the callers move more than this share of their pods.
+const MAX_CALLER_SHIFT: f64 = 0.1;
 
 /// What the loop does about a Service whose weights follow its load.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -80,17 +80,16 @@ impl Stance {
     /// The zone with the least load while the load does not follow the hints. Use only the fields of the result: one Service
     /// can't show that a zone fails, so its text is wrong here.
     pub fn suspicion(&self) -> Option<Hold> {
-        let (Self::Doubting { zone, remaining }
-        | Self::Paused {
-            zone, remaining, ..
-        }) = self
-        else {
-            return None;
-        };
-        Some(Hold::ZoneCollapsed {
-            zone: zone.clone(),
-            remaining: *remaining,
-        })
+        match self {
+            Self::Doubting { zone, remaining }
+            | Self::Paused {
+                zone, remaining, ..
+            } => Some(Hold::ZoneCollapsed {
+                zone: zone.clone(),
+                remaining: *remaining,
+            }),
+            Self::Content | Self::Correcting => None,
+        }
     }
 }
 
@@ -102,8 +101,8 @@ pub(super) enum Window<'a> {
     /// The samples mostly cover time that was already counted.
     Repeated,
     /// The load fell in a zone that fails in the whole cluster, so the samples show only a passing demand.
-    ZoneFails(&'a Evidence<'a>),
-    Measured(&'a Evidence<'a>),
+    ZoneFails(&'a PodLoads<'a>),
+    Measured(&'a PodLoads<'a>),
 }
 
 /// What the leader remembers about a Service whose weights follow its load.
@@ -112,14 +111,14 @@ pub(super) struct Learner {
     pub stance: Stance,
     demand: Demand,
     /// The windows in which the load did not follow the hints, minus those in which it did.
-    doubt: usize,
-    trial: Option<Trial>,
+    lag_count: usize,
+    step_test: Option<StepTest>,
     /// The windows in a row with an overload.
-    overloaded: usize,
+    overloaded_windows: usize,
     /// The windows in a row in which the learned weights were not worth keeping.
-    wasteful: usize,
+    suboptimal_windows: usize,
     /// The windows that remain of a pause.
-    paused: usize,
+    pause_left: usize,
     /// Whether learned weights are still stored although they no longer apply, for example because the callers changed.
     is_dropping: bool,
 }
@@ -130,11 +129,11 @@ impl Learner {
         Self {
             stance: Stance::Content,
             demand: Demand::new(service.zones(), &service.starting, &service.present),
-            doubt: 0,
-            trial: None,
-            overloaded: 0,
-            wasteful: 0,
-            paused: 0,
+            lag_count: 0,
+            step_test: None,
+            overloaded_windows: 0,
+            suboptimal_windows: 0,
+            pause_left: 0,
             is_dropping: false,
         }
     }
@@ -147,36 +146,40 @@ impl Learner {
 
     fn forget(&mut self) {
         self.demand.forget();
-        self.doubt = 0;
-        self.trial = None;
-        self.overloaded = 0;
-        self.wasteful = 0;
+        self.lag_count = 0;
+        self.step_test = None;
+        self.overloaded_windows = 0;
+        self.suboptimal_windows = 0;
     }
 
     /// A window in which the cluster holds all weights. Callers would act without the loop, so if they have moved far, the
     /// Service returns to their weights.
     pub(super) fn observe_hold(&mut self, service: &CachedService<'_>, hold: Hold) -> Outcome {
-        let has_moved = self.demand.start_moved(service.zones(), &service.starting) > FAR;
+        let has_moved =
+            self.demand.start_moved(service.zones(), &service.starting) > MAX_CALLER_SHIFT;
         if service.has_callers() && has_moved {
             self.drop_weights();
         }
         if self.is_dropping && service.is_learned() {
-            return Ok(Comparison::new(service, &service.present).step(None));
+            return Ok(Comparison::new(service, &service.present).update_to(None));
         }
         Err(hold)
     }
 
+    /// A window without a hold on the whole cluster. The numbers are those of the rules at the top of this file.
     pub(super) fn observe(&mut self, service: &CachedService<'_>, window: Window<'_>) -> Outcome {
         let callers_moved =
             self.demand
-                .follow(service.zones(), &service.starting, service.has_callers());
+                .rebase(service.zones(), &service.starting, service.has_callers());
+
         // The write of a return may fail, so it is proposed until it is stored.
         if self.is_dropping && service.is_learned() {
-            return Ok(Comparison::new(service, &service.present).step(None));
+            return Ok(Comparison::new(service, &service.present).update_to(None));
         }
         self.is_dropping = false;
-        if self.paused > 0 {
-            self.paused -= 1;
+
+        if self.pause_left > 0 {
+            self.pause_left -= 1;
             return return_to_start(service);
         }
         if matches!(self.stance, Stance::Paused { .. }) {
@@ -189,28 +192,30 @@ impl Learner {
         }
 
         // 2. Check that the load follows the hints.
-        if let Window::Measured(evidence) = window {
-            if let Some(lag) = self.find_lag(service, evidence) {
-                return self.raise_doubt(service, lag);
+        if let Window::Measured(pod_loads) = window {
+            if let Some(lag) = self.find_lag(service, pod_loads) {
+                return self.count_lag(service, lag);
             }
-            self.doubt = self.doubt.saturating_sub(1);
+            self.lag_count = self.lag_count.saturating_sub(1);
             self.stance = Stance::Content;
         }
 
-        // 3 and 4. Learn, and judge the weights. Without news, only learned weights can have to change.
+        // 3 and 4. Learn, and review the weights. If there is nothing to learn, only learned weights can need a change.
         match window {
-            Window::Measured(evidence) if evidence.fit.reveals_demand => {
-                self.demand.learn(evidence);
-                let outcome = self.judge(service, true);
-                self.update_trial(service, evidence, &outcome);
+            Window::Measured(pod_loads) if pod_loads.fit.reveals_demand => {
+                self.demand.learn(pod_loads);
+                let outcome = self.review_weights(service, true);
+                self.update_step_test(service, pod_loads, &outcome);
                 outcome
             }
             Window::Measured(_) | Window::Unmeasured if service.is_learned() => {
-                self.judge(service, callers_moved)
+                self.review_weights(service, callers_moved)
             }
-            Window::Repeated if service.is_learned() && callers_moved => self.judge(service, true),
-            // Pods of the failing zone are lent and do no work. That is not worth waiting for.
-            Window::ZoneFails(evidence) if response::find_lag(evidence).is_some() => {
+            Window::Repeated if service.is_learned() && callers_moved => {
+                self.review_weights(service, true)
+            }
+            // Pods of the failing zone serve other zones and do no work, so the loop does not wait for the lag to end.
+            Window::ZoneFails(pod_loads) if response::find_lag(pod_loads).is_some() => {
                 self.forget();
                 return_to_start(service)
             }
@@ -218,100 +223,111 @@ impl Learner {
         }
     }
 
-    fn find_lag(&self, service: &CachedService<'_>, evidence: &Evidence<'_>) -> Option<Lag> {
-        if let Some(trial) = &self.trial
+    fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
+        if let Some(test) = &self.step_test
             && service.is_learned()
-            && let Some(lag) = trial.find_lag(evidence, &service.present)
+            && let Some(lag) = test.find_lag(pod_loads, &service.present)
         {
             return Some(lag);
         }
-        response::find_lag(evidence)
+        response::find_lag(pod_loads)
     }
 
-    fn raise_doubt(&mut self, service: &CachedService<'_>, lag: Lag) -> Outcome {
+    /// Rule 2, for a window in which the load does not follow the hints.
+    fn count_lag(&mut self, service: &CachedService<'_>, lag: Lag) -> Outcome {
         let zone = service.zones()[lag.zone].name.clone();
         let remaining = lag.remaining;
+
         // While pools recycle their connections, the gap closes from window to window. Waiting is then all that it takes.
         let is_closing = match self.stance {
-            Stance::Doubting { remaining, .. } => lag.remaining > remaining + PROGRESS,
+            Stance::Doubting {
+                remaining: before, ..
+            } => remaining > before + MIN_PROGRESS,
             _ => false,
         };
         if !is_closing {
-            self.doubt += 1;
+            self.lag_count += 1;
         }
-        if self.doubt < MAX_DOUBT {
+        if self.lag_count < MAX_LAG_COUNT {
             self.stance = Stance::Doubting { zone, remaining };
             return Ok(None);
         }
-        self.paused = PAUSE;
+
+        self.pause_left = PAUSE_WINDOWS;
         self.forget();
         self.stance = Stance::Paused {
             zone,
             remaining,
-            windows: PAUSE,
+            windows: PAUSE_WINDOWS,
         };
         return_to_start(service)
     }
 
-    /// A trial records the overloaded windows on the starting weights, and ends when the learned ones leave no doubt.
-    fn update_trial(
+    /// The step test records the overloaded windows under the starting weights. It ends with the overload, or when the lag
+    /// count under the learned weights is back at zero.
+    fn update_step_test(
         &mut self,
         service: &CachedService<'_>,
-        evidence: &Evidence<'_>,
+        pod_loads: &PodLoads<'_>,
         outcome: &Outcome,
     ) {
-        if !service.is_learned() && self.overloaded > 0 {
-            let trial = self.trial.get_or_insert_default();
-            trial.record(
-                evidence,
+        if !service.is_learned() && self.overloaded_windows > 0 {
+            let test = self.step_test.get_or_insert_default();
+            test.record(
+                pod_loads,
                 &self.demand.shares(),
-                self.overloaded.min(WINDOWS),
+                self.overloaded_windows.min(WINDOWS),
             );
-            if matches!(outcome, Ok(Some(_))) {
-                self.doubt = TRIAL_DOUBT;
+            let weights_change = matches!(outcome, Ok(Some(_)));
+            if weights_change {
+                self.lag_count = INITIAL_LAG_COUNT;
             }
-        } else if !service.is_learned() || self.doubt == 0 {
-            self.trial = None;
+        } else if !service.is_learned() || self.lag_count == 0 {
+            self.step_test = None;
         }
     }
 
-    /// Rule 4. Without news, the estimate only fades, which shows no overload.
-    fn judge(&mut self, service: &CachedService<'_>, has_news: bool) -> Outcome {
+    /// Rule 4. `has_new_data` says that samples or callers moved the estimate. If it only faded, it shows no overload.
+    fn review_weights(&mut self, service: &CachedService<'_>, has_new_data: bool) -> Outcome {
         let demand = self.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
             return Ok(None);
         };
+
         // Learned weights have proved that the load follows the hints, so they change sooner.
-        let (tolerance, windows) = if service.is_learned() {
-            (MARGIN, 1)
-        } else {
-            (TOLERANCE, WINDOWS)
-        };
-        let is_overloaded = has_news && now.worst_overload > service.threshold() + tolerance;
+        let is_learned = service.is_learned();
+        let tolerance = if is_learned { MARGIN } else { TOLERANCE };
+        let needed_windows = if is_learned { 1 } else { WINDOWS };
+
+        let is_overloaded = has_new_data && now.worst_overload > service.threshold() + tolerance;
         let is_near_start = self.demand.is_near_start();
-        let is_wasteful = service.is_learned()
+        let is_suboptimal = is_learned
             && !is_overloaded
             && (is_near_start || keeps_more_in_zone(&comparison, now, &demand));
-        self.overloaded = if is_overloaded {
-            self.overloaded + 1
+        if is_overloaded {
+            self.overloaded_windows += 1;
+            self.suboptimal_windows = 0;
+            self.stance = Stance::Correcting;
+        } else if is_suboptimal {
+            self.overloaded_windows = 0;
+            self.suboptimal_windows += 1;
+            self.stance = Stance::Correcting;
         } else {
-            0
-        };
-        self.wasteful = if is_wasteful { self.wasteful + 1 } else { 0 };
-        self.stance = if is_overloaded || is_wasteful {
-            Stance::Correcting
-        } else {
-            Stance::Content
-        };
-        if self.overloaded < windows && self.wasteful < GAIN_WINDOWS {
+            self.overloaded_windows = 0;
+            self.suboptimal_windows = 0;
+            self.stance = Stance::Content;
+        }
+        if self.overloaded_windows < needed_windows && self.suboptimal_windows < GAIN_WINDOWS {
             return Ok(None);
         }
-        self.wasteful = 0;
+
+        self.suboptimal_windows = 0;
         // Slow pools lag after each change. That must not add up to a pause.
-        self.doubt = self.doubt.min(TRIAL_DOUBT);
-        // While clients move, the estimate can pass the starting weights. A return then would cost another five windows.
-        if is_wasteful && is_near_start {
+        self.lag_count = self.lag_count.min(INITIAL_LAG_COUNT);
+        // An overload never leads back to the starting weights. While clients move, the estimate can pass near them, and
+        // leaving them again would take another five windows.
+        if is_suboptimal && is_near_start {
             return comparison.change_to(None);
         }
         comparison.change_to(Some(&demand))
@@ -325,11 +341,16 @@ fn return_to_start(service: &CachedService<'_>) -> Outcome {
     Comparison::new(service, &service.present).change_to(None)
 }
 
+/// Whether `demand`, used as weights, would keep much more traffic in its zone than the stored hints do.
 fn keeps_more_in_zone(comparison: &Comparison<'_>, now: Quality, demand: &[f64]) -> bool {
     // Planning is the costly part of a window, so skip it if no plan could gain enough.
     if now.in_zone > 1.0 - GAIN {
         return false;
     }
-    let then = comparison.with(Some(demand)).and_then(|it| it.quality());
-    then.is_some_and(|then| then.in_zone - now.in_zone > GAIN)
+    let Some(prediction) = comparison.with(Some(demand)) else {
+        return false;
+    };
+    prediction
+        .quality()
+        .is_some_and(|then| then.in_zone - now.in_zone > GAIN)
 }

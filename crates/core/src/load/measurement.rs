@@ -7,8 +7,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::estimator::{Peers, Prior, estimate};
-use super::layout::{Layout, mean};
 use super::outliers;
+use super::routing::{Routing, mean};
 use super::sampling::{Moment, current_samples};
 use super::shares::suggested_weights;
 use super::silence::Silence;
@@ -20,8 +20,8 @@ use crate::planner::zone_weights::ZoneWeights;
 /// A window is overloaded if it exceeds the threshold by more than this.
 pub const MARGIN: f64 = 0.05;
 
-/// The present weights only settle what the samples leave open.
-const PULL: f64 = 0.01;
+/// The present weights are a weak prior: they only settle what the samples leave open.
+const PRIOR_STRENGTH: f64 = 0.01;
 
 /// What the samples say about a Service.
 pub type Measurement = Result<Fit, Silence>;
@@ -76,17 +76,20 @@ impl Fit {
     pub fn weights(&self, capacity: &MeasuredCapacity) -> Option<ZoneWeights> {
         let names = capacity.capacity.zones.iter().map(|zone| &zone.name);
         let is_current = names.eq(self.zones.iter().map(|zone| &zone.name));
+        if !self.reveals_demand || !is_current {
+            return None;
+        }
         let shares: Vec<f64> = self.zones.iter().map(|zone| zone.share).collect();
-        (self.reveals_demand && is_current).then(|| suggested_weights(&shares, capacity))
+        Some(suggested_weights(&shares, capacity))
     }
 }
 
-/// The current samples of pods that do some work, and what they say.
+/// The current samples of a Service whose pods are not idle, and the demand that is fitted to them.
 #[derive(Debug)]
-pub(super) struct Evidence<'a> {
-    pub layout: &'a Layout,
-    /// The sample of each pod of the layout.
-    pub loads: Vec<Option<f64>>,
+pub(super) struct PodLoads<'a> {
+    pub routing: &'a Routing,
+    /// The sample of each pod, in the order of `routing.pods`.
+    pub by_pod: Vec<Option<f64>>,
     /// How far each sample exceeds the mean of its region.
     pub overloads: Vec<Option<f64>>,
     /// The interval of the oldest sample.
@@ -100,80 +103,91 @@ pub(super) struct Evidence<'a> {
     error: f64,
 }
 
-/// Measures by the layout that explains the samples best: the clients of a dual-stack Service mostly use one address
+/// Measures by the routing that explains the samples best: the clients of a dual-stack Service mostly use one address
 /// type. `present` has each zone's present share of the weights.
 pub(super) fn measure<'a>(
-    layouts: &'a [Layout],
+    routings: &'a [Routing],
     capacity: &MeasuredCapacity,
     present: &[f64],
     samples: &Samples,
     moment: Moment,
-) -> Result<Evidence<'a>, Silence> {
-    let all = layouts.iter().map(|layout| {
-        let current = current_samples(layout, samples, moment)?;
-        measure_layout(layout, capacity, present, &current, samples.idle_below)
+) -> Result<PodLoads<'a>, Silence> {
+    let results = routings.iter().map(|routing| {
+        let current = current_samples(routing, samples, moment)?;
+        measure_routing(routing, capacity, present, &current, samples.idle_below)
     });
-    let error = |it: &Result<Evidence<'_>, _>| it.as_ref().map_or(f64::INFINITY, |it| it.error);
-    let best = all.min_by(|one, other| error(one).total_cmp(&error(other)));
+    let error = |result: &Result<PodLoads<'_>, Silence>| match result {
+        Ok(pod_loads) => pod_loads.error,
+        Err(_) => f64::INFINITY,
+    };
+    let best = results.min_by(|one, other| error(one).total_cmp(&error(other)));
     best.unwrap_or(Err(Silence::NoEndpoints))
 }
 
 /// `samples` has an item for each pod. Pods with a mean load under `idle_below` are idle.
-fn measure_layout<'a>(
-    layout: &'a Layout,
+fn measure_routing<'a>(
+    routing: &'a Routing,
     capacity: &MeasuredCapacity,
     present: &[f64],
     samples: &[Option<&Sample>],
     idle_below: f64,
-) -> Result<Evidence<'a>, Silence> {
-    let loads: Vec<Option<f64>> = samples.iter().map(|it| it.map(|it| it.load)).collect();
+) -> Result<PodLoads<'a>, Silence> {
+    let loads: Vec<Option<f64>> = samples
+        .iter()
+        .map(|sample| sample.map(|sample| sample.load))
+        .collect();
     let is_idle = |load: f64| load <= 0.0 || load < idle_below;
     if is_idle(mean(loads.iter().flatten().copied())) {
         return Err(Silence::Idle);
     }
 
     // 1. Replace the outliers, so that one busy connection does not pass for a zone's demand.
-    let typical: Vec<_> = layout
+    let typical: Vec<_> = routing
         .by_peers(&loads)
         .flat_map(outliers::replace)
         .collect();
-    let peers = layout.by_peers(&typical).map(|loads| Peers {
+    let peers = routing.by_peers(&typical).map(|loads| Peers {
         sampled: loads.iter().flatten().count(),
         load: mean(loads.iter().flatten().copied()),
     });
     let peers: Vec<Peers> = peers.collect();
-    let level = mean(typical.iter().flatten().copied());
-    let is_undecided = is_idle(level)
-        || layout
+    let typical_mean = mean(typical.iter().flatten().copied());
+    let is_ambiguous = is_idle(typical_mean)
+        || routing
             .by_peers(&loads)
-            .any(|it| outliers::is_undecided(it, level));
+            .any(|group| outliers::is_ambiguous(group, typical_mean));
 
-    // 2. Fit the demand to the rest.
+    // 2. Fit the demand to the rest. Without a fit, the error is the highest finite one: this routing then loses against
+    // one with a fit, but wins against one that can't be measured.
     let mut demand = present.to_vec();
     let mut error = f64::MAX;
-    if !is_undecided {
+    if !is_ambiguous {
         let prior = Prior {
             shares: present,
-            pull: PULL,
+            strength: PRIOR_STRENGTH,
         };
-        demand = estimate(layout, &peers, prior);
-        let pairs = typical.iter().zip(layout.loads(&demand));
-        let squares = pairs.filter_map(|(load, fitted)| Some(((*load)? - fitted).powi(2)));
-        error = squares.sum();
+        demand = estimate(routing, &peers, prior);
+        error = 0.0;
+        for (load, fitted) in typical.iter().zip(routing.loads(&demand)) {
+            if let Some(load) = load {
+                error += (load - fitted).powi(2);
+            }
+        }
     }
 
     // 3. Report the samples themselves, outliers included.
-    let overloads = overloads(layout, &loads, idle_below);
-    let pods = (0..samples.len()).filter_map(|pod| Some((pod, samples[pod]?, overloads[pod]?)));
-    let busiest = pods.max_by(|one, other| one.2.total_cmp(&other.2));
+    let overloads = overloads(routing, &loads, idle_below);
+    let candidates =
+        (0..samples.len()).filter_map(|pod| Some((pod, samples[pod]?, overloads[pod]?)));
+    let busiest = candidates.max_by(|(.., one), (.., other)| one.total_cmp(other));
     let (pod, sample, overload) = busiest.expect("some pod has load");
-    let oldest = samples.iter().flatten().min_by_key(|it| it.to);
+    let oldest = samples.iter().flatten().min_by_key(|sample| sample.to);
     let oldest = oldest.expect("some pod has load");
     let is_outlier = |pod: &usize| typical[*pod] < loads[*pod];
     let fit = Fit {
         worst_overload: overload.max(0.0),
-        reveals_demand: peers.len() > 1 && !is_undecided,
-        zones: zone_loads(layout, capacity, &demand, &overloads),
+        reveals_demand: peers.len() > 1 && !is_ambiguous,
+        zones: zone_loads(routing, capacity, &demand, &overloads),
         hottest: HotPod {
             name: sample.pod.clone(),
             overload,
@@ -182,9 +196,9 @@ fn measure_layout<'a>(
         outliers: (0..loads.len()).filter(is_outlier).count(),
         sampled_at: oldest.to,
     };
-    Ok(Evidence {
-        layout,
-        loads,
+    Ok(PodLoads {
+        routing,
+        by_pod: loads,
         overloads,
         span: oldest.from..oldest.to,
         is_cpu: idle_below > 0.0,
@@ -195,8 +209,8 @@ fn measure_layout<'a>(
 }
 
 /// How far each load exceeds the mean of its region; 0 in a region that is nearly idle.
-fn overloads(layout: &Layout, loads: &[Option<f64>], idle_below: f64) -> Vec<Option<f64>> {
-    let pods = || layout.pods.iter().zip(loads);
+fn overloads(routing: &Routing, loads: &[Option<f64>], idle_below: f64) -> Vec<Option<f64>> {
+    let pods = || routing.pods.iter().zip(loads);
     let mut regions: BTreeMap<Option<u16>, (f64, f64)> = BTreeMap::new();
     for (pod, load) in pods() {
         if let Some(load) = load {
@@ -205,6 +219,7 @@ fn overloads(layout: &Layout, loads: &[Option<f64>], idle_below: f64) -> Vec<Opt
             *count += 1.0;
         }
     }
+
     let overloads = pods().map(|(pod, load)| {
         let load = (*load)?;
         let (sum, count) = regions[&pod.region];
@@ -217,21 +232,23 @@ fn overloads(layout: &Layout, loads: &[Option<f64>], idle_below: f64) -> Vec<Opt
 }
 
 fn zone_loads(
-    layout: &Layout,
+    routing: &Routing,
     capacity: &MeasuredCapacity,
     demand: &[f64],
     overloads: &[Option<f64>],
 ) -> Box<[ZoneLoad]> {
     let mut busiest: Vec<Option<f64>> = vec![None; demand.len()];
-    for (pod, overload) in layout.pods.iter().zip(overloads) {
+    for (pod, overload) in routing.pods.iter().zip(overloads) {
         for zone in pod.serves.zones() {
             let busiest = &mut busiest[usize::from(*zone)];
+            // `None` is less than any overload, so a pod without a sample changes nothing.
             if *overload > *busiest {
                 *busiest = *overload;
             }
         }
     }
-    // The other zones use all pods.
+
+    // A zone that no pod lists uses all pods, so its busiest pod is the busiest of all.
     let worst = overloads.iter().flatten().copied().fold(0.0, f64::max);
     let total: f64 = demand.iter().sum();
     let zones = capacity.capacity.zones.iter().zip(demand).zip(busiest);

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::failing::{FailingZone, ZoneWatch};
-use super::layout::Layout;
-use super::measurement::{self, Evidence, Measurement};
+use super::measurement::{self, Measurement, PodLoads};
+use super::routing::Routing;
 use super::sampling::Moment;
 use super::shares::in_percent;
 use super::silence::Silence;
@@ -39,11 +39,12 @@ pub(super) struct CachedService<'a> {
     pub stored: Option<StoredWeights>,
     params: Option<PlanParams>,
     /// The parameters if no weights were stored.
-    unstored: Option<PlanParams>,
-    /// Each zone's share of the weights that the Service is planned with, and of those that apply without the loop.
+    starting_params: Option<PlanParams>,
+    /// Each zone's share of the weights that the Service is planned with.
     pub present: Vec<f64>,
+    /// Each zone's share of the weights that apply without the loop.
     pub starting: Vec<f64>,
-    layouts: Result<Vec<Layout>, Silence>,
+    routings: Result<Vec<Routing>, Silence>,
 }
 
 impl<'a> NamespaceLoad<'a> {
@@ -72,21 +73,21 @@ impl<'a> NamespaceLoad<'a> {
     /// Measures the Service `namespace/name` from one sample, under its stored hints, whichever program wrote them.
     ///
     /// # Errors
-    /// The load says nothing.
+    /// A [`Silence`] says why the samples can't be used.
     pub fn measure(&self, name: &str, moment: Moment) -> Measurement {
         let service = self.service(name, moment.now);
-        // Later windows correct what leaving pods distort, but a single sample has none.
-        if service.layouts.is_ok() && service.has_terminating_endpoints() {
+        // Terminating pods distort a sample. The loop corrects that in later windows, but here there are none.
+        if service.routings.is_ok() && service.has_terminating_endpoints() {
             return Err(Silence::Rollout);
         }
-        Ok(service.evidence(moment.steady_since)?.fit)
+        Ok(service.pod_loads(moment.steady_since)?.fit)
     }
 
     pub(super) fn service(&'a self, name: &'a str, now: Timestamp) -> CachedService<'a> {
         let snapshot = Snapshot::take(self.cluster, Some(name));
-        let stored = snapshot.service().and_then(|it| it.stored_weights());
+        let stored = snapshot.service().and_then(|state| state.stored_weights());
         let params = params_for(&snapshot, name, self.settings);
-        let unstored = match stored {
+        let starting_params = match stored {
             Some(_) => params_for(&snapshot.with_stored(None), name, self.settings),
             None => params.clone(),
         };
@@ -96,47 +97,60 @@ impl<'a> NamespaceLoad<'a> {
             now,
             stored,
             present: shares(&snapshot, params.as_ref()),
-            starting: shares(&snapshot, unstored.as_ref()),
+            starting: shares(&snapshot, starting_params.as_ref()),
             params,
-            unstored,
-            layouts: Layout::all(&snapshot),
+            starting_params,
+            routings: Routing::all(&snapshot),
             snapshot,
         }
     }
 }
 
+/// Each zone's share of the weights in `params`. Capacity applies if there are none, or all are zero.
 fn shares(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> Vec<f64> {
     let capacity = snapshot.capacity();
-    let own = params.map(|it| it.zones(capacity).weights);
-    let own = own.filter(|weights| weights.iter().any(|weight| *weight > 0));
-    let weights = own.as_deref().unwrap_or(&capacity.weights);
+    let own = params.map(|params| params.zones(capacity).weights);
+    let weights: &[u64] = match &own {
+        Some(own) if own.iter().any(|weight| *weight > 0) => own,
+        _ => &capacity.weights,
+    };
     let total = weights.iter().sum();
-    weights.iter().map(|it| ratio(*it, total)).collect()
+    weights.iter().map(|weight| ratio(*weight, total)).collect()
 }
 
 impl<'a> CachedService<'a> {
     /// Every sample must begin at `since` or later.
-    pub(super) fn evidence(&self, since: Option<Timestamp>) -> Result<Evidence<'_>, Silence> {
-        let layouts = self.layouts.as_ref().map_err(Clone::clone)?;
+    pub(super) fn pod_loads(&self, since: Option<Timestamp>) -> Result<PodLoads<'_>, Silence> {
+        let routings = self.routings.as_ref().map_err(Clone::clone)?;
         let moment = Moment {
             now: self.now,
             steady_since: since,
         };
         let capacity = self.snapshot.capacity();
-        measurement::measure(layouts, capacity, &self.present, self.load.samples, moment)
+        measurement::measure(routings, capacity, &self.present, self.load.samples, moment)
     }
 
     /// Differs if a pod or a hint differs.
     pub(super) fn fingerprint(&self) -> u64 {
-        self.layouts.as_deref().map_or(0, Layout::fingerprint)
+        match &self.routings {
+            Ok(routings) => Routing::fingerprint(routings),
+            Err(_) => 0,
+        }
     }
 
     /// Differs if the starting weights come from other annotations. `None` unless the weights follow the load.
-    pub(super) fn origin(&self) -> Option<u64> {
-        let params = self.unstored.as_ref().filter(|it| it.learns())?;
-        let pinned = params.zone_weights.as_ref().filter(|_| !self.has_callers());
-        let origin = (&params.callers, pinned.map(|(_, weights)| weights));
-        Some(foldhash::quality::FixedState::default().hash_one(origin))
+    pub(super) fn config_hash(&self) -> Option<u64> {
+        let params = self.starting_params.as_ref()?;
+        if !params.learns() {
+            return None;
+        }
+        // With callers, the weights are their counts. Those change as pods move, while the annotations stay the same.
+        let fixed_weights = match &params.zone_weights {
+            Some((_, weights)) if !self.has_callers() => Some(weights),
+            _ => None,
+        };
+        let config = (&params.callers, fixed_weights);
+        Some(foldhash::quality::FixedState::default().hash_one(config))
     }
 
     pub(super) fn namespace(&self) -> &str {
@@ -149,21 +163,31 @@ impl<'a> CachedService<'a> {
 
     /// The zone with this name, if it fails.
     pub(super) fn failing(&self, zone: &str) -> Option<&'a FailingZone> {
-        self.load.failing.iter().find(|it| *it.zone == *zone)
+        self.load
+            .failing
+            .iter()
+            .find(|failing| *failing.zone == *zone)
     }
 
     pub(super) fn threshold(&self) -> f64 {
-        let own = self.params.as_ref().map(|it| it.threshold);
-        own.unwrap_or(self.load.settings.threshold).as_fraction()
+        match &self.params {
+            Some(params) => params.threshold.as_fraction(),
+            None => self.load.settings.threshold.as_fraction(),
+        }
     }
 
     pub(super) fn has_callers(&self) -> bool {
-        self.params.as_ref().is_some_and(|it| it.callers.is_some())
+        self.params
+            .as_ref()
+            .is_some_and(|params| params.callers.is_some())
     }
 
+    /// Whether the Service is planned with learned weights.
     pub(super) fn is_learned(&self) -> bool {
-        let both = self.params.as_ref().zip(self.stored.as_ref());
-        both.is_some_and(|(params, stored)| params.has_learned(stored))
+        match (&self.params, &self.stored) {
+            (Some(params), Some(stored)) => params.has_learned(stored),
+            _ => false,
+        }
     }
 
     /// The value of `zonewise.dev/weights` for these shares, or for the starting weights.
@@ -173,7 +197,9 @@ impl<'a> CachedService<'a> {
             let weights = in_percent(shares, self.snapshot.capacity());
             return StoredWeights::learned(stored, self.now, &weights);
         }
-        match &self.unstored.as_ref()?.zone_weights {
+
+        // The counts of callers are stored. For any other starting weights, the value is a time without weights.
+        match &self.starting_params.as_ref()?.zone_weights {
             Some((_, weights)) if self.has_callers() => {
                 StoredWeights::after(stored, self.now, weights)
             }
@@ -188,16 +214,19 @@ impl<'a> CachedService<'a> {
         let slices = snapshot
             .service()
             .into_iter()
-            .flat_map(|it| it.slices.iter());
-        let planned = slices
-            .zip(decisions)
-            .map(|(slice, it)| Arc::new(it.apply(slice)));
-        snapshot.with_slices(planned.collect())
+            .flat_map(|state| state.slices.iter());
+        let mut planned = Vec::new();
+        for (slice, decision) in slices.zip(decisions) {
+            planned.push(Arc::new(decision.apply(slice)));
+        }
+        snapshot.with_slices(planned)
     }
 
     fn has_terminating_endpoints(&self) -> bool {
-        let states = self.snapshot.service().into_iter();
-        let mut slices = states.flat_map(|state| state.slices.iter());
-        slices.any(|slice| slice.endpoints.iter().any(|it| it.terminating))
+        let Some(state) = self.snapshot.service() else {
+            return false;
+        };
+        let mut endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
+        endpoints.any(|endpoint| endpoint.terminating)
     }
 }

@@ -1,7 +1,7 @@
 //! Keeps one busy pod from moving the weights. Pods with the same hints get the same traffic, so a pod far above all its
 //! peers has a cause of its own, such as leadership or one gRPC connection.
 
-use super::layout::mean;
+use super::routing::mean;
 
 /// An outlier is above this multiple of each of its peers.
 const OUTLIER: f64 = 1.5;
@@ -22,12 +22,12 @@ pub(super) fn replace(loads: &[Option<f64>]) -> Vec<Option<f64>> {
 }
 
 /// Whether one of two peers is busy and the other does next to nothing. Nothing then shows which is typical, and
-/// believing the idle one would erase its zone's demand. `level` is the Service's mean load.
-pub(super) fn is_undecided(loads: &[Option<f64>], level: f64) -> bool {
-    match find(loads) {
-        Some((outlier, others)) => others.len() == 1 && outlier > level && others[0] < level / 10.0,
-        None => false,
-    }
+/// believing the idle one would erase its zone's demand.
+pub(super) fn is_ambiguous(loads: &[Option<f64>], service_mean: f64) -> bool {
+    let Some((outlier, others)) = find(loads) else {
+        return false;
+    };
+    others.len() == 1 && outlier > service_mean && others[0] < service_mean / 10.0
 }
 
 /// The load of the outlier, and those of the other pods.

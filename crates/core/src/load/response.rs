@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use super::layout::{Pod, float, mean};
-use super::levels::{levels, quietest};
-use super::measurement::Evidence;
+use super::measurement::PodLoads;
+use super::routing::{Pod, float, mean};
+use super::zone_means::{quietest, zone_means};
 use crate::cluster::pod_id::PodId;
 
 /// A zone's pods must have this fraction of the load of other pods with the same clients.
@@ -17,7 +17,7 @@ const LEAST_OF_OTHERS: f64 = 0.7;
 /// The load must move by this fraction of what new hints should move. Idle CPU does not move, so all of it is too much to ask.
 const LEAST_EFFECT: f64 = 0.35;
 
-/// If the hints should move less than this fraction of the average load, noise would decide the trial.
+/// If the hints should move less than this fraction of the average load, noise would decide the test.
 const LEAST_PLAN: f64 = 0.1;
 
 /// The zone whose pods have the least load, in a window in which the load does not follow the hints.
@@ -33,42 +33,51 @@ pub(super) struct Lag {
 ///
 /// Example: a pod in zone a serves a and uses 300 millicores. A pod in zone c serves a and c, so the hints give it at least
 /// as much traffic. If it uses 100, the load does not follow them.
-pub(super) fn find_lag(evidence: &Evidence<'_>) -> Option<Lag> {
+pub(super) fn find_lag(pod_loads: &PodLoads<'_>) -> Option<Lag> {
+    // The pods of a group run in the same zone and serve the same zones, so one of them stands for all.
     let mut groups: BTreeMap<_, (&Pod, Vec<f64>)> = BTreeMap::new();
-    for (pod, load) in evidence.layout.pods.iter().zip(&evidence.loads) {
-        let group = groups.entry((pod.home, pod.serves));
+    for (pod, load) in pod_loads.routing.pods.iter().zip(&pod_loads.by_pod) {
+        let group = groups.entry((pod.zone, pod.serves));
         let (_, loads) = group.or_insert((pod, Vec::new()));
         loads.extend(load);
     }
+
     // For each zone: the load of its pods, and the least that they should have.
     let mut sums: BTreeMap<usize, (f64, f64)> = BTreeMap::new();
     for (pod, loads) in groups.values() {
-        let others = groups
-            .values()
-            .filter(|(other, _)| gets_at_most(other, pod));
-        let mut theirs: Vec<f64> = others.flat_map(|(_, loads)| loads).copied().collect();
-        if let Some(zone) = pod.home
-            && !theirs.is_empty()
-        {
-            theirs.sort_unstable_by(f64::total_cmp);
-            let median = theirs[(theirs.len() - 1) / 2];
-            let (measured, expected) = sums.entry(zone).or_default();
-            *measured += loads.iter().sum::<f64>();
-            *expected += median * float(loads.len());
+        let Some(zone) = pod.zone else {
+            continue;
+        };
+        let mut reference_loads: Vec<f64> = Vec::new();
+        for (other, other_loads) in groups.values() {
+            if is_lower_bound_for(other, pod) {
+                reference_loads.extend(other_loads);
+            }
         }
+        if reference_loads.is_empty() {
+            continue;
+        }
+
+        // The lower median, so that one busy pod does not raise what is expected of all others.
+        reference_loads.sort_unstable_by(f64::total_cmp);
+        let median = reference_loads[(reference_loads.len() - 1) / 2];
+        let (measured, expected) = sums.entry(zone).or_default();
+        *measured += loads.iter().sum::<f64>();
+        *expected += median * float(loads.len());
     }
-    let lags = sums.into_iter().map(|(zone, (measured, expected))| Lag {
+
+    let all_zones = sums.into_iter().map(|(zone, (measured, expected))| Lag {
         zone,
         remaining: measured / expected,
     });
-    let lags = lags.filter(|it| it.remaining < LEAST_OF_OTHERS);
-    lags.min_by(|one, other| one.remaining.total_cmp(&other.remaining))
+    let lagging = all_zones.filter(|lag| lag.remaining < LEAST_OF_OTHERS);
+    lagging.min_by(|one, other| one.remaining.total_cmp(&other.remaining))
 }
 
 /// Whether `other` runs in another zone of the region, and the hints give it no clients that `pod` lacks.
-fn gets_at_most(other: &Pod, pod: &Pod) -> bool {
+fn is_lower_bound_for(other: &Pod, pod: &Pod) -> bool {
     let mut served = other.serves.zones().iter();
-    other.home != pod.home
+    other.zone != pod.zone
         && other.region == pod.region
         && served.all(|zone| pod.serves.contains(*zone))
 }
@@ -76,7 +85,7 @@ fn gets_at_most(other: &Pod, pod: &Pod) -> bool {
 /// Tests the first learned weights: each pod's load must move as they plan. Each pod is compared with itself, so it does
 /// not matter that pods differ in their CPU.
 #[derive(Debug, Default)]
-pub(super) struct Trial {
+pub(super) struct StepTest {
     /// The pods under the starting weights, sorted.
     before: Vec<(PodId, Load)>,
 }
@@ -88,10 +97,10 @@ struct Load {
     planned: f64,
 }
 
-impl Trial {
+impl StepTest {
     /// Adds a window under the starting weights to the mean of so many `windows`. `demand` has each zone's estimated share.
-    pub(super) fn record(&mut self, evidence: &Evidence<'_>, demand: &[f64], windows: usize) {
-        let mut pods = loads(evidence, demand);
+    pub(super) fn record(&mut self, pod_loads: &PodLoads<'_>, demand: &[f64], windows: usize) {
+        let mut pods = relative_loads(pod_loads, demand);
         for (pod, load) in &mut pods {
             if let Some(before) = self.before(*pod) {
                 load.measured =
@@ -106,29 +115,31 @@ impl Trial {
     ///
     /// Example: the hints should move two pods from 1.8 and 0.6 to 1.2 each. If they measure 1.7 and 0.7, the load has
     /// moved by a sixth of the plan, which is too little.
-    pub(super) fn find_lag(&self, evidence: &Evidence<'_>, weights: &[f64]) -> Option<Lag> {
-        let moves = loads(evidence, weights)
-            .into_iter()
-            .filter_map(|(pod, now)| {
-                let before = self.before(pod)?;
-                Some(Load {
+    pub(super) fn find_lag(&self, pod_loads: &PodLoads<'_>, weights: &[f64]) -> Option<Lag> {
+        let mut moves = Vec::new();
+        for (pod, now) in relative_loads(pod_loads, weights) {
+            if let Some(before) = self.before(pod) {
+                moves.push(Load {
                     measured: now.measured - before.measured,
                     planned: now.planned - before.planned,
-                })
-            });
-        let moves: Vec<Load> = moves.collect();
-        // The effect is the slope of a line through the measured and the planned moves.
-        let offset = mean(moves.iter().map(|it| it.planned));
+                });
+            }
+        }
+
+        // Linear regression of the measured moves on the planned ones. The slope, `covariance / variance`, is the
+        // fraction of the plan that took effect.
+        let mean_planned = mean(moves.iter().map(|pod| pod.planned));
         let mut covariance = 0.0;
         let mut variance = 0.0;
         for pod in &moves {
-            covariance += (pod.planned - offset) * pod.measured;
-            variance += (pod.planned - offset).powi(2);
+            covariance += (pod.planned - mean_planned) * pod.measured;
+            variance += (pod.planned - mean_planned).powi(2);
         }
         if variance < LEAST_PLAN.powi(2) || covariance >= LEAST_EFFECT * variance {
             return None;
         }
-        let (quietest, remaining) = quietest(&levels(evidence))?;
+
+        let (quietest, remaining) = quietest(&zone_means(pod_loads))?;
         Some(Lag {
             zone: quietest.zone,
             remaining,
@@ -142,19 +153,23 @@ impl Trial {
 }
 
 /// The sampled pods, sorted. Their planned load follows from `demand`.
-fn loads(evidence: &Evidence<'_>, demand: &[f64]) -> Vec<(PodId, Load)> {
-    let layout = evidence.layout;
-    let average = mean(evidence.loads.iter().flatten().copied());
-    let pods = layout.pods.iter().zip(&evidence.loads);
-    let pods = pods.zip(layout.loads(demand));
-    let loads = pods.filter_map(|((pod, sample), share)| {
-        let load = Load {
-            measured: (*sample)? / average,
-            planned: share * float(layout.pods.len()),
-        };
-        Some((pod.id?, load))
-    });
-    let mut loads: Vec<_> = loads.collect();
+fn relative_loads(pod_loads: &PodLoads<'_>, demand: &[f64]) -> Vec<(PodId, Load)> {
+    let routing = pod_loads.routing;
+    let average = mean(pod_loads.by_pod.iter().flatten().copied());
+    let shares = routing.loads(demand);
+
+    let mut loads = Vec::new();
+    for ((pod, sample), share) in routing.pods.iter().zip(&pod_loads.by_pod).zip(shares) {
+        if let Some(id) = pod.id
+            && let Some(sample) = sample
+        {
+            let load = Load {
+                measured: sample / average,
+                planned: share * float(routing.pods.len()),
+            };
+            loads.push((id, load));
+        }
+    }
     loads.sort_unstable_by_key(|(pod, _)| *pod);
     loads
 }

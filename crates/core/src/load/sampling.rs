@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::layout::Layout;
+use super::routing::Routing;
 use super::silence::Silence;
 use crate::cluster::samples::{Revision, Sample, Samples};
 
@@ -18,42 +18,50 @@ pub struct Moment {
     pub steady_since: Option<Timestamp>,
 }
 
-/// The sample of each pod, if enough of them describe the present layout.
+/// The sample of each pod, if enough of them describe the present routing.
 pub(super) fn current_samples<'a>(
-    layout: &Layout,
+    routing: &Routing,
     samples: &'a Samples,
     moment: Moment,
 ) -> Result<Vec<Option<&'a Sample>>, Silence> {
-    let found = layout.pods.iter().map(|pod| samples.of(pod.id?));
+    let found = routing.pods.iter().map(|pod| samples.of(pod.id?));
     let mut found: Vec<Option<&Sample>> = found.collect();
-    if !are_enough(layout, &found) {
+    if !are_enough(routing, &found) {
         return Err(Silence::MissingSamples {
-            missing: found.iter().filter(|it| it.is_none()).count(),
+            missing: found.iter().filter(|sample| sample.is_none()).count(),
             pods: found.len(),
         });
     }
-    if Revision::are_mixed(found.iter().flatten().filter_map(|it| it.revision)) {
+
+    // Two templates can differ in their CPU for each request, which would look like a difference in demand.
+    if Revision::are_mixed(found.iter().flatten().filter_map(|sample| sample.revision)) {
         return Err(Silence::Rollout);
     }
-    let oldest = moment.now.checked_sub(Samples::MAX_AGE).ok();
-    for sample in &mut found {
-        sample.take_if(|it| Some(it.to) < oldest);
+
+    if let Ok(oldest) = moment.now.checked_sub(Samples::MAX_AGE) {
+        for slot in &mut found {
+            if slot.is_some_and(|sample| sample.to < oldest) {
+                *slot = None;
+            }
+        }
     }
-    if !are_enough(layout, &found) {
+    if !are_enough(routing, &found) {
         return Err(Silence::StaleSamples);
     }
-    let mut all = found.iter().flatten();
-    if all.any(|it| Some(it.from) < moment.steady_since) {
+
+    if let Some(since) = moment.steady_since
+        && found.iter().flatten().any(|sample| sample.from < since)
+    {
         return Err(Silence::RecentChange);
     }
     Ok(found)
 }
 
 /// Whether few samples are missing, and each set of hints has one.
-fn are_enough(layout: &Layout, samples: &[Option<&Sample>]) -> bool {
-    let missing = samples.iter().filter(|it| it.is_none()).count();
+fn are_enough(routing: &Routing, samples: &[Option<&Sample>]) -> bool {
+    let missing = samples.iter().filter(|sample| sample.is_none()).count();
     missing * PODS_PER_GAP <= samples.len()
-        && layout
+        && routing
             .by_peers(samples)
             .all(|peers| peers.iter().any(Option::is_some))
 }

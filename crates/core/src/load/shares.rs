@@ -10,7 +10,7 @@ fn least_share(zones: f64) -> f64 {
 }
 
 /// Scales the values so that they add up to 1.
-pub(super) fn unit(values: impl Iterator<Item = f64> + Clone) -> Vec<f64> {
+pub(super) fn normalize(values: impl Iterator<Item = f64> + Clone) -> Vec<f64> {
     let total: f64 = values.clone().sum();
     values.map(|value| value / total).collect()
 }
@@ -21,12 +21,16 @@ pub(super) fn unit(values: impl Iterator<Item = f64> + Clone) -> Vec<f64> {
 /// to that limit within its region.
 fn without_tiny_shares(demand: &[f64], capacity: &MeasuredCapacity) -> Vec<f64> {
     let regions = capacity.regions();
-    let region = |zone: usize| regions.map_or(0, |it| usize::from(it.by_zone[zone]));
-    let mut totals = vec![(0.0, 0.0); regions.map_or(1, |it| it.names.len())];
+    // Without regions, all zones are in region 0.
+    let region = |zone: usize| regions.map_or(0, |regions| usize::from(regions.by_zone[zone]));
+    let region_count = regions.map_or(1, |regions| regions.names.len());
+    let mut totals = vec![(0.0, 0.0); region_count];
     for (zone, demand) in demand.iter().enumerate() {
         let (sum, zones) = &mut totals[region(zone)];
-        (*sum, *zones) = (*sum + demand, *zones + 1.0);
+        *sum += demand;
+        *zones += 1.0;
     }
+
     let counted = demand.iter().enumerate().map(|(zone, demand)| {
         let (sum, zones): (f64, f64) = totals[region(zone)];
         let least = sum * least_share(zones);
@@ -36,10 +40,10 @@ fn without_tiny_shares(demand: &[f64], capacity: &MeasuredCapacity) -> Vec<f64> 
             None => *demand,
         }
     });
-    unit(counted)
+    normalize(counted)
 }
 
-/// A zone without a share is left out.
+/// The shares as weights in percent, with two decimals and at least 0.01. A zone without a share is left out.
 pub(super) fn in_percent(shares: &[f64], capacity: &MeasuredCapacity) -> ZoneWeights {
     /// A hundredth of a percent, in the millionths of a weight.
     const STEP: u64 = 10_000;

@@ -1,4 +1,4 @@
-//! The reasons for which the load says nothing.
+//! The reasons for which a Service's load can't be measured.
 
 use std::fmt;
 use std::sync::Arc;

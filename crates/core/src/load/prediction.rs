@@ -1,27 +1,29 @@
 //! What a Service's hints do under some demand.
 
-use super::layout::{ADDRESS_TYPES, ports};
+use super::routing::{ADDRESS_TYPES, ports};
 use crate::decide::Snapshot;
 use crate::decide::traffic::{PortTraffic, quality};
 use crate::planner::keep::Quality;
 
 /// The traffic of every port of every address type.
-pub(super) struct Effect<'a> {
+pub(super) struct Prediction<'a> {
     demand: &'a [f64],
     ports: Vec<PortTraffic>,
 }
 
-impl<'a> Effect<'a> {
+impl<'a> Prediction<'a> {
     /// `demand` has each zone's share.
     pub(super) fn of(snapshot: &Snapshot<'_>, demand: &'a [f64]) -> Self {
+        // The planner takes integer weights, so the shares become millionths.
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
         let weights: Vec<u64> = demand.iter().map(|share| (share * 1e6) as u64).collect();
-        let ports = ADDRESS_TYPES
-            .iter()
-            .flat_map(|it| ports(snapshot, *it, &weights));
+        let mut all_ports = Vec::new();
+        for address_type in ADDRESS_TYPES {
+            all_ports.extend(ports(snapshot, address_type, &weights));
+        }
         Self {
             demand,
-            ports: ports.collect(),
+            ports: all_ports,
         }
     }
 
@@ -32,7 +34,10 @@ impl<'a> Effect<'a> {
 
     /// The share of the traffic that the pods of `zone` get, on the worst port.
     pub(super) fn received(&self, zone: usize) -> f64 {
-        let by_port = self.ports.iter().map(|it| it.received(self.demand, zone));
+        let by_port = self
+            .ports
+            .iter()
+            .map(|port| port.received(self.demand, zone));
         by_port.fold(0.0, f64::max)
     }
 }

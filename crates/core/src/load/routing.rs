@@ -12,40 +12,50 @@ use crate::planner::zone_set::ZoneSet;
 
 pub(super) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
 
-/// The ready pods of one address type, sorted.
+/// The ready pods of one address type, with the zones that they serve.
 #[derive(Debug, PartialEq, Eq, Hash)]
-pub(super) struct Layout {
+pub(super) struct Routing {
+    /// Sorted, so that pods with the same hints follow each other.
     pub pods: Vec<Pod>,
     /// How many pods serve each zone; 0 for a zone that uses all pods.
     pub serving: Vec<u32>,
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// The order of the fields is the sort order, and `Routing::peers` needs `serves` first.
 pub(super) struct Pod {
-    /// The zones that use this pod but not all pods.
+    /// The zones that use this pod, without those that use all pods.
     pub serves: ZoneSet,
     pub region: Option<u16>,
     pub id: Option<PodId>,
-    pub home: Option<usize>,
+    /// The zone in which the pod runs.
+    pub zone: Option<usize>,
 }
 
-impl Layout {
-    /// The layouts of the address types that have hints. The result is never empty.
+impl Routing {
+    /// The routings of the address types that have hints. The result is never empty.
     pub(super) fn all(snapshot: &Snapshot<'_>) -> Result<Vec<Self>, Silence> {
-        let service = snapshot.service().and_then(|it| it.service.as_deref());
-        if service.is_some_and(|it| it.hints_unused.is_some()) {
+        if let Some(state) = snapshot.service()
+            && let Some(service) = &state.service
+            && service.hints_unused.is_some()
+        {
             return Err(Silence::NoHints);
         }
-        let mut layouts = Vec::new();
-        let mut silence = Silence::NoEndpoints;
+
+        let mut routings = Vec::new();
+        let mut reason = Silence::NoEndpoints;
         for address_type in ADDRESS_TYPES {
             match Self::of(&ports(snapshot, address_type, &snapshot.capacity().weights)) {
-                Ok(layout) => layouts.push(layout),
+                Ok(routing) => routings.push(routing),
+                // A Service with one address type has no endpoints of the other. That must not hide the real reason.
                 Err(Silence::NoEndpoints) => {}
-                Err(other) => silence = other,
+                Err(other) => reason = other,
             }
         }
-        Some(layouts).filter(|all| !all.is_empty()).ok_or(silence)
+        if routings.is_empty() {
+            return Err(reason);
+        }
+        Ok(routings)
     }
 
     fn of(ports: &[PortTraffic]) -> Result<Self, Silence> {
@@ -64,37 +74,42 @@ impl Layout {
         if !modes.contains(&TrafficMode::PreferSameZone) {
             return Err(Silence::NoHints);
         }
-        if port.endpoints.iter().any(|it| it.hints.is_empty()) {
-            return Err(Silence::UncountedZone);
-        }
-        let mut serving = vec![0; modes.len()];
-        for zone in port
+        if port
             .endpoints
             .iter()
-            .flat_map(RoutedEndpoint::distinct_hints)
+            .any(|endpoint| endpoint.hints.is_empty())
         {
-            serving[zone] += 1;
+            return Err(Silence::UncountedZone);
         }
+
+        let mut serving = vec![0; modes.len()];
+        for endpoint in &port.endpoints {
+            for zone in RoutedEndpoint::distinct_hints(endpoint) {
+                serving[zone] += 1;
+            }
+        }
+        // A zone that every hint names uses all pods, as does a zone that no hint names.
         for count in &mut serving {
             if *count as usize == port.endpoints.len() {
                 *count = 0;
             }
         }
-        let pods = port.endpoints.iter().zip(&port.pods).map(|(it, id)| {
-            let zones = it.hints.iter().filter(|zone| serving[**zone] > 0);
-            Pod {
-                serves: zones.filter_map(|it| u16::try_from(*it).ok()).collect(),
-                region: it.region,
+
+        let mut pods = Vec::with_capacity(port.endpoints.len());
+        for (endpoint, id) in port.endpoints.iter().zip(&port.pods) {
+            let zones = endpoint.hints.iter().filter(|zone| serving[**zone] > 0);
+            pods.push(Pod {
+                serves: zones.filter_map(|zone| u16::try_from(*zone).ok()).collect(),
+                region: endpoint.region,
                 id: *id,
-                home: it.zone,
-            }
-        });
-        let mut pods: Vec<Pod> = pods.collect();
+                zone: endpoint.zone,
+            });
+        }
         pods.sort_unstable();
         Ok(Self { pods, serving })
     }
 
-    /// The runs of pods with the same hints. They follow each other in `pods`.
+    /// The groups of *peers*, which are pods with the same hints.
     pub(super) fn peers(&self) -> impl Iterator<Item = &[Pod]> {
         self.pods.chunk_by(|one, other| one.serves == other.serves)
     }
@@ -107,9 +122,11 @@ impl Layout {
 
     /// The load of each pod if the zones send `demand`.
     pub(super) fn loads(&self, demand: &[f64]) -> Vec<f64> {
+        // The zones that use all pods add the same load to each.
         let zones = demand.iter().zip(&self.serving);
         let everywhere = zones.filter(|(_, serving)| **serving == 0);
         let common = everywhere.map(|(demand, _)| demand).sum::<f64>() / float(self.pods.len());
+
         let part = |zone: &u16| {
             let zone = usize::from(*zone);
             demand[zone] / f64::from(self.serving[zone])
@@ -122,12 +139,13 @@ impl Layout {
     pub(super) fn pod_set(&self, namespace: &str) -> u64 {
         let hash =
             |pod: &Pod| foldhash::quality::FixedState::default().hash_one((namespace, pod.id));
+        // The hints decide the order of the pods, and a sum does not depend on it.
         self.pods.iter().map(hash).fold(0, u64::wrapping_add)
     }
 
     /// Differs if a pod or a hint differs.
-    pub(super) fn fingerprint(layouts: &[Self]) -> u64 {
-        foldhash::quality::FixedState::default().hash_one(layouts)
+    pub(super) fn fingerprint(routings: &[Self]) -> u64 {
+        foldhash::quality::FixedState::default().hash_one(routings)
     }
 }
 
@@ -137,14 +155,17 @@ pub(super) fn ports(
     address_type: AddressType,
     weights: &[u64],
 ) -> Vec<PortTraffic> {
-    let slices = snapshot.service().into_iter();
-    let slices = slices.flat_map(|state| state.slices.iter()).map(|it| &**it);
-    let slices: Vec<&SliceRecord> = slices
-        .filter(|it| it.address_type == address_type)
+    let Some(state) = snapshot.service() else {
+        return Vec::new();
+    };
+    let all_slices = state.slices.iter().map(|slice| &**slice);
+    let slices: Vec<&SliceRecord> = all_slices
+        .filter(|slice| slice.address_type == address_type)
         .collect();
     if slices.is_empty() {
         return Vec::new();
     }
+
     let mut ports = traffic::by_port(snapshot, &slices, weights);
     ports.retain(|port| !port.endpoints.is_empty());
     ports
