@@ -151,11 +151,8 @@ impl LeanObjects {
             LeanObject::Slice(_, steady) => steady.take(),
             _ => None,
         });
-        metrics::sampling(
-            std::mem::take(&mut self.0.usages),
-            DEFAULT_NAMESPACE,
-            slices,
-        )
+        let usages = std::mem::take(&mut self.0.usages);
+        metrics::sampling(usages, DEFAULT_NAMESPACE, slices)
     }
 
     /// Replaces the contents of the store with these objects, and logs what the files lack.
@@ -163,11 +160,16 @@ impl LeanObjects {
         if let Some(skipped) = self.0.skipped.sentence() {
             tracing::info!(target: LOG_TARGET, skipped, "parts of the folders are not used");
         }
-        let warnings = self.0.warnings.iter();
-        let warnings = warnings.filter(|it| it.problem != Problem::NoSlices);
+        // Slices arrive in requests, so files without any are no problem.
+        let warnings = self
+            .0
+            .warnings
+            .iter()
+            .filter(|warning| warning.problem != Problem::NoSlices);
         for problem in Warning::sentences(warnings) {
             tracing::warn!(target: LOG_TARGET, problem, "the files have a problem");
         }
+
         writer.replace_all(now, |writer| {
             for (_, object) in self.0.objects.into_iter().flatten() {
                 match object {

@@ -24,12 +24,19 @@ pub(super) struct Separated {
 impl Separated {
     /// `None` if the text has no border.
     pub fn of(text: &str) -> Option<Self> {
-        let mut borders = borders(text).into_iter().peekable();
-        borders.peek()?;
-        let (mut separated, mut added) = (String::with_capacity(text.len()), Vec::new());
+        let borders = borders(text);
+        if borders.is_empty() {
+            return None;
+        }
+
+        let mut borders = borders.into_iter().peekable();
+        let mut separated = String::with_capacity(text.len());
+        let mut added = Vec::new();
         for (line, number) in text.split_inclusive('\n').zip(1..) {
-            if borders.next_if_eq(&number).is_some() {
+            if borders.peek() == Some(&number) {
+                borders.next();
                 separated.push_str("---\n");
+                // Each earlier separator has moved this line down by one.
                 added.push(number + added.len() as u64);
             }
             separated.push_str(line);
@@ -55,12 +62,20 @@ fn borders(text: &str) -> Vec<u64> {
             object = Object::default();
         }
         let is_top_level = line.starts_with(|c: char| c.is_ascii_alphabetic());
-        let Some((key, value)) = line.split_once(':').filter(|_| is_top_level) else {
+        if !is_top_level {
+            continue;
+        }
+        let Some((key, value)) = line.split_once(':') else {
             continue;
         };
+
         if object.ends_before(key) {
-            let keys = object.keys_of_next(key);
-            borders.push(keys.first().map_or(number, |(_, first)| *first));
+            let keys = object.take_keys_of_next(key);
+            let border = match keys.first() {
+                Some((_, first_line)) => *first_line,
+                None => number,
+            };
+            borders.push(border);
             object = Object { keys, kind: None };
         }
         object.keys.push((key, number));
@@ -85,16 +100,21 @@ impl<'a> Object<'a> {
             && self.keys.iter().any(|(other, _)| *other == key)
     }
 
-    /// Takes the last keys if they belong to the object that has the `repeated` key.
-    fn keys_of_next(&mut self, repeated: &str) -> Vec<(&'a str, u64)> {
+    /// Takes the last keys if they belong to the next object, which is the one with the `repeated` key.
+    fn take_keys_of_next(&mut self, repeated: &str) -> Vec<(&'a str, u64)> {
         let kind = self.kind.unwrap_or_default();
         let is_own = |(key, _): &(&str, u64)| match *key {
             "addressType" | "endpoints" => kind.contains("EndpointSlice"),
             "items" => kind.contains("List"),
+            // In sorted keys, `apiVersion` comes before `items` and `kind`. If one of those is the first to repeat, a last
+            // `apiVersion` belongs to the next object.
             "apiVersion" => matches!(repeated, "apiVersion" | "addressType"),
             _ => true,
         };
-        let last = self.keys.iter().rposition(is_own);
-        self.keys.split_off(last.map_or(0, |last| last + 1))
+        let own_count = match self.keys.iter().rposition(is_own) {
+            Some(last) => last + 1,
+            None => 0,
+        };
+        self.keys.split_off(own_count)
     }
 }

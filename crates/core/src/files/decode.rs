@@ -75,8 +75,10 @@ pub fn without_marks(mut line: &[u8]) -> &[u8] {
 }
 
 fn decode(bytes: Box<dyn Read>, limit: u64) -> io::Result<Box<dyn Read>> {
+    const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+
     let (mut head, mut bytes) = peek(Limited { bytes, left: limit })?;
-    if head.starts_with(b"\x1f\x8b") {
+    if head.starts_with(GZIP_MAGIC) {
         (head, bytes) = peek(decompress(bytes, limit)?)?;
     }
     let Some(encoding) = utf16(&head)? else {
@@ -99,6 +101,7 @@ fn peek(mut bytes: impl Read + 'static) -> io::Result<(Vec<u8>, Box<dyn Read>)> 
 fn decompress(mut bytes: impl Read, limit: u64) -> io::Result<impl Read> {
     let mut compressed = Vec::new();
     bytes.read_to_end(&mut compressed)?;
+    // One byte more than the limit is enough to show an excess.
     let mut content = MultiGzDecoder::new(&compressed[..]).take(limit + 1);
     match io::copy(&mut content, &mut io::sink()) {
         Ok(size) if size > limit => Err(invalid(format!("after decompression, {}", too_large()))),
@@ -109,7 +112,7 @@ fn decompress(mut bytes: impl Read, limit: u64) -> io::Result<impl Read> {
     }
 }
 
-/// The byte order if the text is UTF-16, and `None` for UTF-8.
+/// The byte order if the text is UTF-16, and `None` for UTF-8. Archives, UTF-32 and binary data are errors.
 fn utf16(head: &[u8]) -> io::Result<Option<&'static Encoding>> {
     const TAR_MAGIC: std::ops::Range<usize> = 257..262;
     const EXTRACT: &str = "extract it, and name the folder";

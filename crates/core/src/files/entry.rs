@@ -56,6 +56,16 @@ impl<T> Default for Contents<T> {
     }
 }
 
+impl<T> Contents<T> {
+    /// Whether the file has anything that zonewise reads or warns about.
+    pub fn is_used(&self) -> bool {
+        !self.objects.is_empty()
+            || !self.usages.is_empty()
+            || !self.proxied.is_empty()
+            || !self.warnings.is_empty()
+    }
+}
+
 /// A document, or an item of a list.
 pub(super) enum Entry<T> {
     Object(Resource, T, Box<[Warning]>),
@@ -137,14 +147,20 @@ impl<'de, T: FromObject> Visitor<'de> for EntryVisitor<T> {
 
     /// `#[serde(flatten)]` would refuse the keys that YAML can take for numbers, such as the ports in a ConfigMap.
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Entry<T>, A::Error> {
-        let (mut items, mut others) = (None, Map::new());
+        let mut items = None;
+        let mut others = Map::new();
         while let Some(key) = map.next_key::<String>()? {
-            if key != "items" {
+            if key == "items" {
+                let value = map.next_value()?;
+                if items.is_some() {
+                    return Err(Error::duplicate_field("items"));
+                }
+                items = Some(value);
+            } else {
                 others.insert(key, map.next_value()?);
-            } else if items.replace(map.next_value()?).is_some() {
-                return Err(Error::duplicate_field("items"));
             }
         }
+
         let items = items.unwrap_or(Loose::Absent);
         let fields = Fields { items, others };
         Ok(Entry::new(fields, &ItemType::default()))
@@ -152,6 +168,7 @@ impl<'de, T: FromObject> Visitor<'de> for EntryVisitor<T> {
 }
 
 impl<T: FromObject> Entry<T> {
+    /// Classifies an object by its kind and apiVersion. If it lacks them, those of its list apply.
     fn new(Fields { items, others }: Fields<T>, inherited: &ItemType) -> Self {
         let text = |field: &str| others.get(field).and_then(Value::as_str);
         let kind = text("kind").or(inherited.kind.as_deref());
@@ -166,21 +183,27 @@ impl<T: FromObject> Entry<T> {
         if let Some(item_kind) = kind.strip_suffix("List") {
             return Self::list(item_kind, api_version, items);
         }
-        // With any apiVersion: an object of another shape gives a warning.
+
+        // PodMetrics of any apiVersion are read. If that version has another shape, the object gives a warning.
         if kind.eq_ignore_ascii_case(metrics::KIND) {
             return match names::validate(metrics::KIND, others) {
                 Ok(object) => Self::Usage(PodUsage::read(&object).into()),
                 Err(error) => Self::Invalid(error.to_string()),
             };
         }
-        let is_in_group = |group| api_version.is_none_or(|it| group_of(it) == group);
-        let mut routes = ROUTES.iter().filter(|it| is_in_group(it.1));
-        if let Some((kind, ..)) = routes.find(|it| it.0.eq_ignore_ascii_case(kind)) {
-            let mut backends = ProxiedServices::default();
-            backends.add_route(kind, &others.into());
-            return Self::Route(backends.into());
+
+        for (route_kind, group, _) in ROUTES {
+            let is_in_group = api_version.is_none_or(|version| group_of(version) == group);
+            if is_in_group && route_kind.eq_ignore_ascii_case(kind) {
+                let mut backends = ProxiedServices::default();
+                backends.add_route(route_kind, &others.into());
+                return Self::Route(backends.into());
+            }
         }
-        let known = KINDS.iter().find(|it| resembles(kind, it.1));
+
+        let known = KINDS
+            .iter()
+            .find(|(_, known_kind, _)| resembles(kind, known_kind));
         let Some(&(resource, known_kind, known_version)) = known else {
             return Self::Other;
         };
@@ -188,6 +211,7 @@ impl<T: FromObject> Entry<T> {
         if (kind, api_version) == (known_kind, known_version) {
             return Self::object(resource, known_kind, others);
         }
+
         // Custom resources reuse the core kinds. For example, serving.knative.dev/v1 has a Service.
         if group_of(api_version).contains('.') && resource != Resource::EndpointSlices {
             return Self::Other;
@@ -226,8 +250,12 @@ impl<T: FromObject> Entry<T> {
     }
 }
 
+/// The group of `group/version`. That of `v1` is empty.
 fn group_of(api_version: &str) -> &str {
-    api_version.split_once('/').map_or("", |(group, _)| group)
+    match api_version.split_once('/') {
+        Some((group, _)) => group,
+        None => "",
+    }
 }
 
 /// Whether `kind` is `known`, or a typo of it. One edit for every four letters keeps Pod from Node, and Endpoints from
@@ -242,15 +270,32 @@ fn resembles(kind: &str, known: &str) -> bool {
 
 /// Whether a list with this kind of items is meant for objects that zonewise reads.
 fn is_read(item_kind: &str) -> bool {
-    item_kind.is_empty() || item_kind == metrics::KIND || KINDS.iter().any(|it| it.1 == item_kind)
+    // A plain `List` has an empty kind of items, and may hold anything.
+    item_kind.is_empty()
+        || item_kind == metrics::KIND
+        || KINDS.iter().any(|(_, kind, _)| *kind == item_kind)
 }
 
-/// Whether data without a kind is probably an object that is damaged. A `name` marks Helm's Chart.yaml.
+/// Whether data without a kind is probably an object that is damaged.
 fn resembles_object(fields: &Map<String, Value>) -> bool {
-    let version = fields.get("apiVersion").and_then(Value::as_str);
-    let has_version = version
-        .is_some_and(|found| metrics::is_version(found) || KINDS.iter().any(|it| it.2 == found));
-    has_version && !fields.contains_key("name") || fields.contains_key("addressType")
+    if fields.contains_key("addressType") {
+        return true;
+    }
+    // Helm's Chart.yaml can have `apiVersion: v1` too, but no object has a `name` at its top level.
+    if fields.contains_key("name") {
+        return false;
+    }
+    let Some(version) = fields.get("apiVersion").and_then(Value::as_str) else {
+        return false;
+    };
+    metrics::is_version(version) || KINDS.iter().any(|(.., known)| *known == version)
+}
+
+/// kubectl's `Error from server (Forbidden): …` parses as a YAML map with one key.
+fn is_kubectl_error(fields: &Map<String, Value>) -> bool {
+    fields
+        .keys()
+        .any(|key| key.starts_with("Error from server"))
 }
 
 /// The position of an entry in its document: the index and the line of each enclosing item.
@@ -260,7 +305,7 @@ impl<T: FromObject> Contents<T> {
     /// Adds the objects of a document. `array_kind` is the kind of array items that have none; it may be empty.
     pub fn add(
         &mut self,
-        document: Entry<T>,
+        mut document: Entry<T>,
         array_kind: &str,
         locate: impl Fn(EntryError) -> ContentError,
     ) -> Result<(), ContentError> {
@@ -271,13 +316,12 @@ impl<T: FromObject> Contents<T> {
                 items: trail.iter().map(|(index, _)| *index).collect(),
             })
         };
-        let document = match document {
-            Entry::List(mut list, items) if list.kind.is_none() && !array_kind.is_empty() => {
-                list.kind = Some(array_kind.to_owned());
-                Entry::List(list, items)
-            }
-            document => document,
-        };
+        if let Entry::List(list, _) = &mut document
+            && list.kind.is_none()
+            && !array_kind.is_empty()
+        {
+            list.kind = Some(array_kind.to_owned());
+        }
         self.add_entry(document, &ItemType::default(), &mut Vec::new(), &error)
     }
 
@@ -290,6 +334,8 @@ impl<T: FromObject> Contents<T> {
     ) -> Result<(), ContentError> {
         const NO_KIND: &str = "not a Kubernetes object: kind is missing";
         const NO_OBJECT: &str = "not a Kubernetes object; zonewise reads the output of kubectl get with -o yaml or -o json";
+
+        // kubectl prints a list's kind after its items, so an item can inherit it only now.
         let entry = match entry {
             Entry::WithoutKind(others) => {
                 let items = Loose::Absent;
@@ -297,6 +343,7 @@ impl<T: FromObject> Contents<T> {
             }
             entry => entry,
         };
+
         let item_kind = list.kind.as_deref();
         match entry {
             Entry::Object(resource, object, warnings) => {
@@ -304,8 +351,9 @@ impl<T: FromObject> Contents<T> {
                 self.warnings.extend(warnings);
             }
             Entry::Usage(read) => {
-                self.usages.push(read.0);
-                self.warnings.extend(read.1);
+                let (usage, warning) = *read;
+                self.usages.push(usage);
+                self.warnings.extend(warning);
             }
             Entry::Route(backends) => self.proxied.extend(*backends),
             Entry::Skipped(warning) => self.warnings.push(*warning),
@@ -316,12 +364,7 @@ impl<T: FromObject> Contents<T> {
                     trail.pop();
                 }
             }
-            // kubectl's message reads as a YAML map.
-            Entry::WithoutKind(fields)
-                if fields
-                    .keys()
-                    .any(|key| key.starts_with("Error from server")) =>
-            {
+            Entry::WithoutKind(fields) if is_kubectl_error(&fields) => {
                 return Err(error(
                     trail,
                     "this is an error of kubectl, not its output; run the command again",

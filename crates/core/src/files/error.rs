@@ -54,13 +54,17 @@ pub(super) struct ContentError {
 impl ContentError {
     /// Finds the document by counting the `---` lines up to `line`.
     pub(super) fn at(text: &str, line: u64, problem: String) -> Self {
-        let (mut document, mut begun) = (1, false);
+        let mut document = 1;
+        // A `---` before any content starts the first document, not the second. Comments and directives are no content.
+        let mut has_begun = false;
         for (text, _) in text.lines().zip(0..line) {
             if is_separator(text) {
-                document += usize::from(begun);
-                begun = true;
+                if has_begun {
+                    document += 1;
+                }
+                has_begun = true;
             } else if !text.trim_start().is_empty() && !text.starts_with(['#', '%']) {
-                begun = true;
+                has_begun = true;
             }
         }
         Self {
@@ -95,12 +99,20 @@ pub(super) fn excerpt(text: &str) -> String {
     truncate(text, MAX_CHARS)
 }
 
+/// The line with this `number`, starting at 1. It is empty if the text has no such line.
+pub(super) fn line_at(text: &str, number: u64) -> &str {
+    match text.lines().zip(1..).find(|(_, at)| *at == number) {
+        Some((line, _)) => line,
+        None => "",
+    }
+}
+
 /// Adds the part of a line around `column` to `problem`. Both numbers start at 1.
 pub(super) fn quoting(problem: &str, text: &str, (line, column): (u64, u64)) -> String {
     const CHARS_BEFORE: u64 = 48;
-    let found = text.lines().zip(1..).find(|(_, number)| *number == line);
+    let found = line_at(text, line);
+    // Compact JSON is one long line, so the excerpt starts shortly before the error.
     let skipped = usize::try_from(column.saturating_sub(CHARS_BEFORE)).unwrap_or(0);
-    let found = found.map_or("", |(text, _)| text);
     let start = found.char_indices().nth(skipped).map_or(0, |(at, _)| at);
     match found[start..].trim() {
         "" => problem.to_owned(),

@@ -38,7 +38,11 @@ pub(super) fn list(folder: &Path, level: Level) -> Listing {
         .max_depth(max_depth)
         .sort_by_file_name();
     let mut listing = Listing::default();
-    for entry in walk.into_iter().filter_entry(|it| !is_hidden_folder(it)) {
+    // walkdir's own `min_depth` would keep `filter_entry` from seeing the hidden folders at the top level.
+    for entry in walk
+        .into_iter()
+        .filter_entry(|entry| !is_hidden_folder(entry))
+    {
         match entry {
             Ok(entry) if entry.depth() < min_depth => {}
             Ok(entry) if entry.file_type().is_dir() => listing.subfolders.push(entry.into_path()),
@@ -46,9 +50,9 @@ pub(super) fn list(folder: &Path, level: Level) -> Listing {
             Ok(entry) => listing.other_files.push(entry.into_path()),
             Err(error) => {
                 let path = error.path().unwrap_or(folder).to_owned();
-                let source = error.into_io_error();
-                let error = source.map(|source| unreadable(&path, source));
-                listing.errors.extend(error);
+                if let Some(source) = error.into_io_error() {
+                    listing.errors.push(unreadable(&path, source));
+                }
             }
         }
     }
@@ -61,20 +65,31 @@ fn is_hidden_folder(entry: &DirEntry) -> bool {
     entry.depth() > 0 && is_hidden && entry.path().is_dir()
 }
 
+/// Whether the name of a file promises YAML or JSON.
 fn has_objects(path: &Path) -> bool {
     let has_extension = |path: &Path, wanted: &str| {
         let extension = path.extension();
         extension.is_some_and(|extension| extension.eq_ignore_ascii_case(wanted))
     };
-    let plain = has_extension(path, "gz").then(|| path.with_extension(""));
-    let is_copy = plain.as_deref().is_some_and(Path::exists);
+
     // macOS adds a file `._NAME` for each file in an archive.
     let name = path.file_name().unwrap_or_default();
-    let is_attributes = name.as_encoded_bytes().starts_with(b"._");
+    if name.as_encoded_bytes().starts_with(b"._") {
+        return false;
+    }
+
+    let mut plain = path.to_owned();
+    if has_extension(path, "gz") {
+        plain = path.with_extension("");
+        // Next to `nodes.yaml`, `nodes.yaml.gz` is taken for a copy.
+        if plain.exists() {
+            return false;
+        }
+    }
     let is_document = ["yaml", "yml", "json"]
         .iter()
-        .any(|wanted| has_extension(plain.as_deref().unwrap_or(path), wanted));
-    is_document && !is_copy && !is_attributes && path.is_file()
+        .any(|wanted| has_extension(&plain, wanted));
+    is_document && path.is_file()
 }
 
 /// Lists the `.yaml`, `.yml` and `.json` files of a directory, sorted by name. The extension may be in any case, and
@@ -87,7 +102,10 @@ pub fn expand(path: &Path) -> Result<Vec<PathBuf>, FileError> {
         return Ok(vec![path.to_owned()]);
     }
     let mut listing = list(path, Level::Top);
-    listing.errors.pop().map_or(Ok(listing.files), Err)
+    match listing.errors.pop() {
+        Some(error) => Err(error),
+        None => Ok(listing.files),
+    }
 }
 
 /// Every file that reading `path` can open, also in subfolders.

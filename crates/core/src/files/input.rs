@@ -41,15 +41,12 @@ impl Input {
         namespace: Option<&str>,
     ) -> Result<Self, FileError> {
         let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
-        let reading = Reading::<Value>::of(
-            paths,
-            rules,
-            &[
-                Resource::Nodes,
-                Resource::Services,
-                Resource::EndpointSlices,
-            ],
-        )?;
+        let needed = [
+            Resource::Nodes,
+            Resource::Services,
+            Resource::EndpointSlices,
+        ];
+        let reading = Reading::<Value>::of(paths, rules, &needed)?;
         Ok(Self::of(reading, namespace))
     }
 
@@ -63,31 +60,42 @@ impl Input {
 
     fn of(reading: Reading<Value>, namespace: &str) -> Self {
         let mut warnings = reading.warnings;
-        let (mut unique, mut indexes) = (Vec::<(Resource, Value)>::new(), HashMap::new());
+
+        // A later copy of an object replaces the earlier one, and takes its position.
+        let mut unique: Vec<(Resource, Value)> = Vec::new();
+        let mut indexes: HashMap<ObjectName, usize> = HashMap::new();
         for (resource, mut object) in reading.objects.into_iter().flatten() {
             names::default_namespace(resource, &mut object, namespace);
             let name = ObjectName::of(resource, &object);
-            let index = *indexes.entry(name).or_insert(unique.len());
-            let Some((_, earlier)) = unique.get_mut(index) else {
+            let Some(&index) = indexes.get(&name) else {
+                indexes.insert(name, unique.len());
                 unique.push((resource, object));
                 continue;
             };
+            let (_, earlier) = &mut unique[index];
             if *earlier != object {
                 let problem = Problem::Repeated;
                 warnings.push(Warning::about(problem, resource, &object, String::new()));
             }
             *earlier = object;
         }
-        warnings.retain_mut(|warning| {
-            let Some(object) = &mut warning.object else {
-                return true;
-            };
-            if object.namespace.as_deref() == Some("") {
+
+        // The parser's warnings were made before the objects got their namespace.
+        for warning in &mut warnings {
+            if let Some(object) = &mut warning.object
+                && object.namespace.as_deref() == Some("")
+            {
                 object.namespace = Some(namespace.to_owned());
             }
-            // Velero can store an object in each version that the API server offers.
-            warning.problem != Problem::OtherVersion || !indexes.contains_key(object)
+        }
+        // Velero can store an object in each version that the API server offers. One usable version is enough.
+        warnings.retain(|warning| match &warning.object {
+            Some(object) if warning.problem == Problem::OtherVersion => {
+                !indexes.contains_key(object)
+            }
+            _ => true,
         });
+
         let mut objects = Objects::default();
         objects.add(unique);
         let mut proxied = reading.proxied.in_namespace(namespace);

@@ -19,10 +19,11 @@ pub(super) fn read<T: FromObject>(text: &str, item_kind: &str) -> Result<Content
     for document in 1.. {
         rest = rest.trim_start_matches([' ', '\t', '\r', '\n', '\u{feff}']);
         let mut entries = Deserializer::from_str(rest).into_iter::<Entry<T>>();
-        let entry = match entries.next() {
-            None => break,
-            Some(entry) => entry.map_err(|error| syntax_error(text, rest, document, &error))?,
+        let Some(entry) = entries.next() else {
+            break;
         };
+        let entry = entry.map_err(|error| syntax_error(text, rest, document, &error))?;
+
         let added = contents.add(entry, item_kind, |invalid| ContentError {
             line: line_of(text, item(rest, &invalid.items).unwrap_or(rest)),
             document,
@@ -36,43 +37,64 @@ pub(super) fn read<T: FromObject>(text: &str, item_kind: &str) -> Result<Content
 
 /// The cause of a syntax error, without its position.
 pub fn json_problem(error: &serde_json::Error) -> String {
-    let message = error.to_string();
-    let cause = message.split(" at line ").next().unwrap_or_default();
-    let cause = match cause {
-        "recursion limit exceeded" => return too_deep(),
+    if is_too_deep(error) {
+        return too_deep();
+    }
+    let cause = serde_cause(error);
+    let cause = match cause.as_str() {
         _ if error.is_eof() => "it ends before all brackets and quotes are closed",
         "expected value" | "expected ident" => "expected a value",
-        _ if cause.starts_with("control character") => "a string has no closing quote",
-        _ => cause,
+        other if other.starts_with("control character") => "a string has no closing quote",
+        other => other,
     };
     format!("invalid JSON: {cause}")
 }
 
+/// `serde_json` keeps its error codes private, so only its message tells the causes apart.
+fn serde_cause(error: &serde_json::Error) -> String {
+    let message = error.to_string();
+    message
+        .split(" at line ")
+        .next()
+        .unwrap_or_default()
+        .to_owned()
+}
+
+fn is_too_deep(error: &serde_json::Error) -> bool {
+    serde_cause(error) == "recursion limit exceeded"
+}
+
+/// Whether `serde_json` stopped at the start of a comment.
+fn is_at_comment(document: &str, error: &serde_json::Error) -> bool {
+    let Some(line) = document.lines().nth(error.line().saturating_sub(1)) else {
+        return false;
+    };
+    let at_error = line.get(error.column().saturating_sub(1)..);
+    at_error.is_some_and(|text| text.starts_with("//") || text.starts_with("/*"))
+}
+
 /// `rest` is the end of `text`, from the start of the document.
 fn syntax_error(text: &str, rest: &str, document: usize, error: &serde_json::Error) -> JsonError {
-    let problem = json_problem(error);
-    let (line, column) = (error.line().max(1) as u64, error.column() as u64);
-    // YAML would take a comment for a part of the next key or value.
-    let mut lines = rest.lines().skip(error.line().saturating_sub(1));
-    let at_error = lines
-        .next()
-        .and_then(|line| line.get(error.column().saturating_sub(1)..));
-    let is_comment = at_error.is_some_and(|text| text.starts_with("//") || text.starts_with("/*"));
-    let is_final = is_comment || error.is_eof() || problem == too_deep();
+    let is_comment = is_at_comment(rest, error);
     let problem = if is_comment {
-        "JSON has no comments; remove it"
+        "JSON has no comments; remove it".to_owned()
     } else {
-        &problem
+        json_problem(error)
     };
-    let error = ContentError {
+    let line = error.line().max(1) as u64;
+    let column = error.column() as u64;
+    let located = ContentError {
         line: line_of(text, rest) + line - 1,
         document,
-        problem: quoting(problem, rest, (line, column)),
+        problem: quoting(&problem, rest, (line, column)),
     };
-    if is_final {
-        JsonError::Other(error)
+
+    // These are not tried as YAML. It would take a comment for a part of the next key or value, and it can't read a text
+    // that is cut off or too deep either.
+    if is_comment || error.is_eof() || is_too_deep(error) {
+        JsonError::Other(located)
     } else {
-        JsonError::Syntax(error)
+        JsonError::Syntax(located)
     }
 }
 
@@ -83,15 +105,18 @@ fn item<'a>(document: &'a str, indexes: &[usize]) -> Option<&'a str> {
         #[serde(borrow)]
         items: Vec<&'a RawValue>,
     }
-    indexes.iter().try_fold(document, |list, &index| {
-        let mut parser = Deserializer::from_str(list);
-        let items = if list.starts_with('[') {
+
+    let mut found = document;
+    for &index in indexes {
+        let mut parser = Deserializer::from_str(found);
+        let items: Vec<&RawValue> = if found.starts_with('[') {
             Vec::deserialize(&mut parser).ok()?
         } else {
             List::deserialize(&mut parser).ok()?.items
         };
-        Some(RawValue::get(items.get(index)?))
-    })
+        found = items.get(index).copied()?.get();
+    }
+    Some(found)
 }
 
 /// The line of `text` on which its substring `part` starts.

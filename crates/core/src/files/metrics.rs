@@ -39,13 +39,18 @@ impl PodUsage {
     pub fn read(object: &Value) -> (Self, Option<Warning>) {
         let item = Item::deserialize(object).unwrap_or_default();
         let sample = pod_metrics::sample(&item);
-        let namespace = item.metadata().and_then(|it| it.namespace.text());
-        let is_bad = sample.is_none() && object["containers"] != Value::Array(Vec::new());
-        let warning = is_bad.then(|| {
+
+        let mut warning = None;
+        if sample.is_none() && object["containers"] != Value::Array(Vec::new()) {
             let name = item.full_name();
-            Warning::new(Problem::BadMetrics, excerpt(name.trim_start_matches('/')))
-        });
-        let namespace = namespace.filter(|it| !it.is_empty()).map(Box::from);
+            let detail = excerpt(name.trim_start_matches('/'));
+            warning = Some(Warning::new(Problem::BadMetrics, detail));
+        }
+
+        let namespace = item
+            .metadata()
+            .and_then(|metadata| metadata.namespace.text());
+        let namespace = namespace.filter(|name| !name.is_empty()).map(Box::from);
         let usage = Self {
             namespace,
             sample,
@@ -61,8 +66,13 @@ pub(super) fn sampling(
     default_namespace: &str,
     slices: impl Iterator<Item = SteadySlice>,
 ) -> Option<Sampling> {
-    let ends = usages.iter().map(|it| it.sample.as_ref().map(|it| it.to));
-    let now = ends.max()?.unwrap_or(Timestamp::UNIX_EPOCH);
+    if usages.is_empty() {
+        return None;
+    }
+    let samples = usages.iter().filter_map(|usage| usage.sample.as_ref());
+    let newest = samples.map(|sample| sample.to).max();
+    let now = newest.unwrap_or(Timestamp::UNIX_EPOCH);
+
     let mut found: BTreeMap<Box<str>, Usages> = BTreeMap::new();
     for usage in usages {
         let namespace = usage.namespace.unwrap_or_else(|| default_namespace.into());

@@ -20,8 +20,8 @@ pub(super) enum NameError<'a> {
     NotAString(&'a str, String),
 }
 
-/// Whether a Service or a Namespace can have this name.
-pub fn is_missing(name: Option<&Value>) -> bool {
+/// Whether a name is absent, null or empty.
+fn is_missing(name: Option<&Value>) -> bool {
     name.is_none_or(|name| name.is_null() || name == "")
 }
 
@@ -38,27 +38,32 @@ pub(super) fn default_namespace(resource: Resource, object: &mut Value, namespac
 
 /// Returns the object if its names are valid.
 pub(super) fn validate(kind: &str, object: Map<String, Value>) -> Result<Value, NameError<'_>> {
-    let metadata = object.get("metadata").and_then(Value::as_object);
-    let metadata = metadata.filter(|metadata| !is_missing(metadata.get("name")));
-    let Some(metadata) = metadata else {
+    let Some(metadata) = object.get("metadata").and_then(Value::as_object) else {
         return Err(NameError::Missing(kind));
     };
+    if is_missing(metadata.get("name")) {
+        return Err(NameError::Missing(kind));
+    }
+
     let check = |field: &str, name: &Value, is_valid: fn(&str) -> bool| match name {
         Value::String(name) if is_valid(name) => Ok(()),
         Value::String(name) => Err(NameError::Invalid(kind, field.into(), excerpt(name))),
         _ => Err(NameError::NotAString(kind, field.into())),
     };
+
+    // The names of Services and Namespaces become one label of a DNS name, so they may have no dots.
     let needs_label = matches!(kind, "Service" | "Namespace");
     let is_valid = if needs_label { is_label } else { is_subdomain };
     check("metadata.name", &metadata["name"], is_valid)?;
-    if matches!(kind, "Service" | "EndpointSlice" | "PodMetrics")
-        && !is_missing(metadata.get("namespace"))
-    {
+
+    let is_namespaced = matches!(kind, "Service" | "EndpointSlice" | "PodMetrics");
+    if is_namespaced && !is_missing(metadata.get("namespace")) {
         check("metadata.namespace", &metadata["namespace"], is_label)?;
     }
-    if let Some(service @ Value::String(_)) = metadata
-        .get("labels")
-        .and_then(|labels| labels.get(SERVICE_NAME_LABEL))
+
+    // A label that is not a string is no error here. `repair` warns about it.
+    if let Some(labels) = metadata.get("labels")
+        && let Some(service @ Value::String(_)) = labels.get(SERVICE_NAME_LABEL)
     {
         let is_label_value = |value: &str| value.is_empty() || is_name(value);
         check(

@@ -35,18 +35,26 @@ pub struct Skipped {
 impl Skipped {
     /// One line that counts everything and names a few; `None` if nothing was skipped.
     pub fn sentence(&self) -> Option<String> {
-        let part = |paths: &[PathBuf], noun| {
+        let mut parts = Vec::new();
+        for (paths, noun) in [
+            (&self.files, "unrelated file"),
+            (&self.folders, "subfolder"),
+        ] {
+            if paths.is_empty() {
+                continue;
+            }
             let names = paths.iter().filter_map(|path| path.file_name());
             let names: Vec<_> = names.map(|name| name.to_string_lossy()).collect();
-            let text = format!("{} ({})", count(paths.len(), noun), short_list(&names));
-            (!paths.is_empty()).then_some(text)
-        };
-        let parts = [
-            part(&self.files, "unrelated file"),
-            part(&self.folders, "subfolder"),
-        ];
-        let parts: Vec<String> = parts.into_iter().flatten().collect();
-        (!parts.is_empty()).then(|| format!("Skipped {}.", parts.join(" and ")))
+            parts.push(format!(
+                "{} ({})",
+                count(paths.len(), noun),
+                short_list(&names)
+            ));
+        }
+        if parts.is_empty() {
+            return None;
+        }
+        Some(format!("Skipped {}.", parts.join(" and ")))
     }
 }
 
@@ -73,6 +81,7 @@ impl<T: FromObject> Reading<T> {
     ) -> Result<Self, FileError> {
         let paths: Vec<&Path> = paths.iter().map(AsRef::as_ref).collect();
         let mut reading = Self::empty();
+        // Each folder, with the position of its first file in `reading.objects`.
         let mut folders = Vec::new();
         for &path in &paths {
             if is_folder(path) {
@@ -83,8 +92,11 @@ impl<T: FromObject> Reading<T> {
                 reading.add(only_objects(contents, path)?);
             }
         }
-        if rules.recursive || !needed.iter().all(|resource| reading.has(*resource)) {
-            // The top level of a folder goes after its subfolders, so that its objects count.
+
+        let is_complete = needed.iter().all(|resource| reading.has(*resource));
+        if rules.recursive || !is_complete {
+            // Later objects win, so the subfolders go before the top level of their folder. Starting with the last folder
+            // keeps the positions of the others valid.
             for (folder, start) in folders.into_iter().rev() {
                 let later = reading.objects.split_off(start);
                 reading.add_folder(folder, Level::Below, rules)?;
@@ -114,7 +126,10 @@ impl<T: FromObject> Reading<T> {
     }
 
     fn has(&self, resource: Resource) -> bool {
-        self.objects.iter().flatten().any(|it| it.0 == resource)
+        self.objects
+            .iter()
+            .flatten()
+            .any(|(kind, _)| *kind == resource)
     }
 
     fn add(&mut self, contents: Contents<T>) {
@@ -134,19 +149,16 @@ impl<T: FromObject> Reading<T> {
         self.skipped.files.extend(listing.other_files);
         self.skipped.folders.extend(listing.subfolders);
         for file in listing.files {
-            let contents = read_file(&file).and_then(|contents| {
-                let is_used = !contents.objects.is_empty()
-                    || !contents.usages.is_empty()
-                    || !contents.proxied.is_empty()
-                    || !contents.warnings.is_empty();
-                is_used.then(|| only_objects(contents, &file)).transpose()
-            });
-            match contents {
-                Ok(Some(contents)) => self.add(contents),
-                Ok(None) => self.skipped.files.push(file),
+            match read_file(&file) {
+                Ok(contents) if !contents.is_used() => self.skipped.files.push(file),
+                Ok(contents) => match only_objects(contents, &file) {
+                    Ok(contents) => self.add(contents),
+                    Err(error) => listing.errors.push(error),
+                },
                 Err(error) => listing.errors.push(error),
             }
         }
+
         if !rules.skip_broken && !listing.errors.is_empty() {
             return Err(listing.errors.swap_remove(0));
         }
@@ -161,30 +173,37 @@ impl<T: FromObject> Reading<T> {
             (Resource::Services, Problem::NoServices),
             (Resource::EndpointSlices, Problem::NoSlices),
         ];
-        let missing = NEEDED.iter().filter(|(resource, _)| !self.has(*resource));
-        let missing: Vec<_> = missing
-            .map(|it| Warning::new(it.1, String::new()))
-            .collect();
+        let mut missing = Vec::new();
+        for (resource, problem) in NEEDED {
+            if !self.has(resource) {
+                missing.push(Warning::new(problem, String::new()));
+            }
+        }
         if missing.len() == NEEDED.len() {
             return Err(self.why_empty(paths));
         }
+
         let broken = self.broken.drain(..);
         let broken = broken.map(|error| Warning::new(Problem::BrokenFile, error.to_string()));
         self.warnings.extend(broken.chain(missing));
         Ok(self)
     }
 
+    /// The most specific reason for an input without objects: a broken file, or else objects that were skipped.
     fn why_empty(self, paths: &[&Path]) -> FileError {
+        if let Some(error) = self.broken.into_iter().next() {
+            return error;
+        }
+
         let files: Vec<String> = paths.iter().map(|path| decode::label(path)).collect();
         let files = files.join(", ");
-        let skipped = self.warnings.iter().filter(|it| it.problem.is_gap());
-        match (
-            self.broken.into_iter().next(),
-            Warning::sentences(skipped).pop(),
-        ) {
-            (Some(error), _) => error,
-            (None, Some(sentence)) => unreadable(Path::new(&files), decode::invalid(sentence)),
-            (None, None) => FileError::Empty { files },
+        let gaps = self
+            .warnings
+            .iter()
+            .filter(|warning| warning.problem.is_gap());
+        match Warning::sentences(gaps).pop() {
+            Some(sentence) => unreadable(Path::new(&files), decode::invalid(sentence)),
+            None => FileError::Empty { files },
         }
     }
 }
@@ -194,20 +213,25 @@ pub(super) fn only_objects<T>(
     mut contents: Contents<T>,
     path: &Path,
 ) -> Result<Contents<T>, FileError> {
-    let unrelated = contents.unrelated.take();
-    unrelated.map_or(Ok(contents), |error| Err(error.in_file(path)))
+    match contents.unrelated.take() {
+        Some(error) => Err(error.in_file(path)),
+        None => Ok(contents),
+    }
 }
 
 fn read_file<T: FromObject>(path: &Path) -> Result<Contents<T>, FileError> {
-    let mut bytes = Vec::new();
-    let read = decode::open(path).and_then(|mut text| {
-        // A buffer that grows would take up to twice the memory.
-        let size = path.metadata().map_or(0, |metadata| metadata.len());
-        bytes.try_reserve_exact(usize::try_from(size).unwrap_or(0))?;
-        text.read_to_end(&mut bytes)
-    });
-    read.map_err(|source| unreadable(path, source))?;
+    let bytes = decoded_bytes(path).map_err(|source| unreadable(path, source))?;
     read_bytes(path, bytes)
+}
+
+fn decoded_bytes(path: &Path) -> std::io::Result<Vec<u8>> {
+    let mut text = decode::open(path)?;
+    // A buffer that grows would take up to twice the memory.
+    let size = path.metadata().map_or(0, |metadata| metadata.len());
+    let mut bytes = Vec::new();
+    bytes.try_reserve_exact(usize::try_from(size).unwrap_or(0))?;
+    text.read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 pub(super) fn read_bytes<T: FromObject>(
@@ -215,8 +239,8 @@ pub(super) fn read_bytes<T: FromObject>(
     bytes: Vec<u8>,
 ) -> Result<Contents<T>, FileError> {
     decode::check_density(&bytes).map_err(|source| unreadable(path, source))?;
-    let contents = transcript::documents(bytes).and_then(|text| parse(&text, array_kind(path)));
-    contents.map_err(|error| error.in_file(path))
+    let text = transcript::documents(bytes).map_err(|error| error.in_file(path))?;
+    parse(&text, array_kind(path)).map_err(|error| error.in_file(path))
 }
 
 /// Text that starts with a bracket can be JSON or YAML.
@@ -228,6 +252,7 @@ fn parse<T: FromObject>(text: &str, array_kind: &str) -> Result<Contents<T>, Con
         Ok(contents) => Ok(contents),
         Err(JsonError::Other(error)) => Err(error),
         Err(JsonError::Syntax(json)) => yaml::read(text, array_kind).map_err(|yaml| {
+            // Both parsers failed. The useful error is that of the format that the author meant.
             let first_key = text.trim_start_matches(['{', '[', ' ', '\t', '\r', '\n']);
             let is_json = first_key.starts_with('"') && !text.lines().any(is_separator);
             if is_json { json } else { yaml }
@@ -238,11 +263,11 @@ fn parse<T: FromObject>(text: &str, array_kind: &str) -> Result<Contents<T>, Con
 /// Support bundles of troubleshoot.sh can have arrays of objects without a kind. The path then gives the kind.
 fn array_kind(path: &Path) -> &'static str {
     let path = std::path::absolute(path).unwrap_or_default();
-    let parts = path
-        .iter()
-        .rev()
-        .map(|part| part.to_str().unwrap_or_default());
-    let parts: Vec<&str> = parts.take(3).collect();
+    // The last three parts of the path, the file's name first.
+    let parts = path.iter().rev().take(3);
+    let parts: Vec<&str> = parts
+        .map(|part| part.to_str().unwrap_or_default())
+        .collect();
     match parts[..] {
         [name, ..] if name.ends_with("-errors.json") => "",
         ["nodes.json", "cluster-resources", ..] => "Node",

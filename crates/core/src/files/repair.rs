@@ -18,8 +18,10 @@ pub(super) fn apply(resource: Resource, object: &mut Value) -> Vec<Warning> {
     match resource {
         Resource::Nodes => quote_conditions(object),
         Resource::EndpointSlices => {
-            let masked = distinguish_masked(object);
-            problems.extend(masked.then(|| (Problem::Masked, String::new())));
+            let has_masked = distinguish_masked(object);
+            if has_masked {
+                problems.push((Problem::Masked, String::new()));
+            }
         }
         Resource::Namespaces | Resource::Services => {}
     }
@@ -29,37 +31,41 @@ pub(super) fn apply(resource: Resource, object: &mut Value) -> Vec<Warning> {
 
 /// The address as the file has it. Reading adds a suffix to an address that is not an IP.
 pub fn written_address(address: &str) -> &str {
-    address
-        .rsplit_once(IDENTITY)
-        .map_or(address, |(written, _)| written)
+    match address.rsplit_once(IDENTITY) {
+        Some((written, _)) => written,
+        None => address,
+    }
 }
 
 /// Labels and annotations that are not strings. The API server rejects them, so they stay as they are.
 fn unquoted(object: &Value) -> Vec<(Problem, String)> {
     let mut found = Vec::new();
     for (field, noun) in [("labels", "label"), ("annotations", "annotation")] {
-        let pairs = object["metadata"][field].as_object().into_iter().flatten();
-        let pairs = pairs.filter(|(_, value)| !value.is_string() && !value.is_null());
-        found.extend(pairs.map(|(key, _)| (Problem::Unquoted, format!("{noun} {}", excerpt(key)))));
+        let Some(pairs) = object["metadata"][field].as_object() else {
+            continue;
+        };
+        for (key, value) in pairs {
+            if !value.is_string() && !value.is_null() {
+                found.push((Problem::Unquoted, format!("{noun} {}", excerpt(key))));
+            }
+        }
     }
     found
 }
 
 /// YAML reads `status: True` as a boolean, and a converter then writes `true` or `"true"`.
 fn quote_conditions(node: &mut Value) {
-    let conditions = node.pointer_mut("/status/conditions");
-    for condition in conditions
-        .and_then(Value::as_array_mut)
-        .into_iter()
-        .flatten()
-    {
-        let status = &condition["status"];
-        let is_true = status
-            .as_str()
-            .is_some_and(|text| text.trim().eq_ignore_ascii_case("true"));
-        if let Some(status) = status.as_bool().or(is_true.then_some(true)) {
-            condition["status"] = if status { "True" } else { "False" }.into();
-        }
+    let Some(Value::Array(conditions)) = node.pointer_mut("/status/conditions") else {
+        return;
+    };
+    for condition in conditions {
+        let status = match &condition["status"] {
+            Value::Bool(true) => "True",
+            Value::Bool(false) => "False",
+            Value::String(text) if text.trim().eq_ignore_ascii_case("true") => "True",
+            _ => continue,
+        };
+        condition["status"] = status.into();
     }
 }
 
@@ -73,16 +79,20 @@ fn distinguish_masked(slice: &mut Value) -> bool {
         .as_str()
         .unwrap_or_default()
         .to_owned();
-    let endpoints = slice.get_mut("endpoints").and_then(Value::as_array_mut);
+    let Some(Value::Array(endpoints)) = slice.get_mut("endpoints") else {
+        return false;
+    };
+
     let mut found = false;
-    for (index, endpoint) in endpoints.into_iter().flatten().enumerate() {
-        let address = endpoint["addresses"][0].as_str();
-        let Some(address) = address.filter(|address| is_masked(address)) else {
+    for (index, endpoint) in endpoints.iter_mut().enumerate() {
+        let address = endpoint["addresses"][0].as_str().unwrap_or_default();
+        if !is_masked(address) {
             continue;
+        }
+        let identity = match endpoint["targetRef"]["name"].as_str() {
+            Some(pod) if is_subdomain(pod) => pod.to_owned(),
+            _ => format!("{name}/{index}"),
         };
-        let pod = endpoint["targetRef"]["name"].as_str();
-        let pod = pod.filter(|pod| is_subdomain(pod));
-        let identity = pod.map_or_else(|| format!("{name}/{index}"), str::to_owned);
         let address = format!("{}{IDENTITY}{identity}", written_address(address));
         endpoint["addresses"][0] = address.into();
         found = true;
@@ -90,6 +100,7 @@ fn distinguish_masked(slice: &mut Value) -> bool {
     found
 }
 
+/// Whether an address is some text that is not an IP, or is `0.0.0.0` or `::`.
 fn is_masked(address: &str) -> bool {
     let is_ip = address.parse().is_ok_and(|ip: IpAddr| !ip.is_unspecified());
     !is_ip && !address.is_empty()

@@ -102,15 +102,15 @@ pub(super) struct ObjectName {
 impl ObjectName {
     pub fn of(resource: Resource, object: &Value) -> Self {
         let text = |field| object["metadata"][field].as_str().unwrap_or_default();
-        let (kind, is_namespaced) = match resource {
-            Resource::Nodes => ("Node", false),
-            Resource::Namespaces => ("Namespace", false),
-            Resource::Services => ("Service", true),
-            Resource::EndpointSlices => ("EndpointSlice", true),
+        let (kind, namespace) = match resource {
+            Resource::Nodes => ("Node", None),
+            Resource::Namespaces => ("Namespace", None),
+            Resource::Services => ("Service", Some(text("namespace"))),
+            Resource::EndpointSlices => ("EndpointSlice", Some(text("namespace"))),
         };
         Self {
             kind,
-            namespace: is_namespaced.then(|| text("namespace").to_owned()),
+            namespace: namespace.map(str::to_owned),
             name: text("name").to_owned(),
         }
     }

@@ -7,7 +7,7 @@ use serde_saphyr::{Error, NonFiniteFloatPolicy, Spanned};
 
 use super::concatenated::Separated;
 use super::entry::{Contents, Entry, FromObject};
-use super::error::{ContentError, MAX_DEPTH, quoting, too_deep};
+use super::error::{ContentError, MAX_DEPTH, line_at, quoting, too_deep};
 
 /// How many values aliases may add to a file.
 const MAX_ALIAS_VALUES: usize = 1_000_000;
@@ -22,17 +22,28 @@ pub(super) fn read<T: FromObject>(
     item_kind: &str,
 ) -> Result<Contents<T>, ContentError> {
     let parsed = parse(text);
-    let repeats_key = matches!(parsed, Err(Error::DuplicateMappingKey { .. }));
-    let Some(separated) = repeats_key.then(|| Separated::of(text)).flatten() else {
-        return collect(parsed, text, item_kind);
-    };
-    let original = |error: ContentError| ContentError {
+
+    // A repeated key can mean that objects follow each other without `---`.
+    if matches!(parsed, Err(Error::DuplicateMappingKey { .. }))
+        && let Some(separated) = Separated::of(text)
+    {
+        return read_separated(&separated, item_kind);
+    }
+    collect(parsed, text, item_kind)
+}
+
+/// Errors name the lines of the original text, which lacks the separators.
+fn read_separated<T: FromObject>(
+    separated: &Separated,
+    item_kind: &str,
+) -> Result<Contents<T>, ContentError> {
+    let in_original = |error: ContentError| ContentError {
         line: separated.original_line(error.line),
         ..error
     };
-    let mut contents =
-        collect(parse(&separated.text), &separated.text, item_kind).map_err(original)?;
-    contents.unrelated = contents.unrelated.map(original);
+    let parsed = parse(&separated.text);
+    let mut contents = collect(parsed, &separated.text, item_kind).map_err(in_original)?;
+    contents.unrelated = contents.unrelated.map(in_original);
     Ok(contents)
 }
 
@@ -82,7 +93,7 @@ fn describe(error: &Error, text: &str) -> ContentError {
     let (line, column) = position.unwrap_or((1, 1));
     let (problem, position) = match cause(error) {
         Cause::Limit(problem) => return ContentError::at(text, line, problem),
-        Cause::Syntax(problem) => match pasted(text, line) {
+        Cause::Syntax(problem) => match paste_mistake(text, line) {
             Some((problem, line)) => (problem.to_owned(), (line, 1)),
             None => (format!("invalid YAML: {problem}"), (line, column)),
         },
@@ -146,38 +157,53 @@ fn syntax_cause(kind: &ErrorKind) -> Cause {
     })
 }
 
-/// Finds the usual leftovers of copying, near the line on which the parser `failed`.
-fn pasted(text: &str, failed: u64) -> Option<(&'static str, u64)> {
-    let lines = || text.lines().zip(1..);
-    let on = |number| lines().find(|it| it.1 == number).map_or("", |it| it.0);
-    let has_tab = |line: &str| line.trim_start_matches(' ').starts_with('\t');
-    let stray = stray_line(lines().take_while(|it| it.1 <= failed), failed);
-    let first = stray.unwrap_or(failed);
-    if on(first).contains('\u{a0}') {
-        Some(("replace the no-break spaces by plain spaces", first))
-    } else if on(failed).contains("{{") {
-        Some(("this is a template; render it first", failed))
-    } else if let Some(stray) = stray {
-        Some(("this line is not YAML or JSON; remove it", stray))
-    } else {
-        let line = [failed, failed + 1].into_iter().find(|it| has_tab(on(*it)));
-        line.map(|line| ("indent with spaces, not tabs", line))
+/// Finds the usual mistakes of copying and pasting, near the line on which the parser `failed`. Returns the advice and its
+/// line.
+fn paste_mistake(text: &str, failed: u64) -> Option<(&'static str, u64)> {
+    let stray = stray_line(text, failed);
+
+    let first_suspect = stray.unwrap_or(failed);
+    if line_at(text, first_suspect).contains('\u{a0}') {
+        return Some(("replace the no-break spaces by plain spaces", first_suspect));
     }
+    if line_at(text, failed).contains("{{") {
+        return Some(("this is a template; render it first", failed));
+    }
+    if let Some(stray) = stray {
+        return Some(("this line is not YAML or JSON; remove it", stray));
+    }
+    for number in [failed, failed + 1] {
+        if line_at(text, number)
+            .trim_start_matches(' ')
+            .starts_with('\t')
+        {
+            return Some(("indent with spaces, not tabs", number));
+        }
+    }
+    None
 }
 
 /// Finds text such as a shell prompt. The parser takes it for the start of a key, and fails on a later line.
-fn stray_line<'a>(lines: impl Iterator<Item = (&'a str, u64)>, failed: u64) -> Option<u64> {
+fn stray_line(text: &str, failed: u64) -> Option<u64> {
     let mut first = None;
-    for (line, number) in lines {
-        let is_content = line.trim().is_empty()
+    for (line, number) in text.lines().zip(1..=failed) {
+        // Only a line at the top level can be told from valid content by its looks.
+        let may_be_content = line.trim().is_empty()
             || line == "["
             || line.starts_with(|c| " \t#{}]\"'&!?.".contains(c));
+        if may_be_content {
+            continue;
+        }
+
         let is_entry =
             line.starts_with('-') || line.contains(": ") || line.trim_end().ends_with(':');
-        if !is_content && !is_entry {
-            first = first.or(Some(number));
-        } else if !is_content && number < failed {
-            first = None;
+        if is_entry {
+            // The parser got past this key or item, so no earlier line is the cause.
+            if number < failed {
+                first = None;
+            }
+        } else if first.is_none() {
+            first = Some(number);
         }
     }
     first
