@@ -62,16 +62,22 @@ pub fn own_keys<T: WireText>(metadata: Option<&Metadata<T>>) -> impl Iterator<It
 /// Explains why a `zonewise.dev/` key is not valid on a Service. The message has no final period. Returns `None` if the
 /// key is valid.
 pub fn misplaced_on_service(key: &str) -> Option<String> {
-    let on_namespaces = || format!("{MODE} applies to Namespaces and has no effect on a Service");
-    let is_mode = (key == MODE).then(on_namespaces);
-    is_mode.or_else(|| misplaced(key, &ON_SERVICES))
+    if key == MODE {
+        return Some(format!(
+            "{MODE} applies to Namespaces and has no effect on a Service"
+        ));
+    }
+    misplaced(key, &ON_SERVICES)
 }
 
 /// Like [`misplaced_on_service`], for a Namespace other than zonewise's own.
 pub fn misplaced_on_namespace(key: &str) -> Option<String> {
-    let on_services = || format!("{CALLERS} applies to Services and has no effect on a Namespace");
-    let is_callers = (key == CALLERS).then(on_services);
-    is_callers.or_else(|| misplaced(key, &ON_NAMESPACES))
+    if key == CALLERS {
+        return Some(format!(
+            "{CALLERS} applies to Services and has no effect on a Namespace"
+        ));
+    }
+    misplaced(key, &ON_NAMESPACES)
 }
 
 /// Like [`misplaced_on_service`], for zonewise's own Namespace.
@@ -83,10 +89,12 @@ pub fn misplaced_on_own_namespace(key: &str) -> Option<String> {
 }
 
 fn misplaced(key: &str, known: &[&str]) -> Option<String> {
-    let elsewhere =
-        || format!("{ISOLATE} applies to zonewise's own Namespace and has no effect here");
-    let is_isolate = (key == ISOLATE).then(elsewhere);
-    is_isolate.or_else(|| unknown(key, known))
+    if key == ISOLATE {
+        return Some(format!(
+            "{ISOLATE} applies to zonewise's own Namespace and has no effect here"
+        ));
+    }
+    unknown(key, known)
 }
 
 /// Reports a `key` that is not in `known`. The message suggests a similar key, or lists the valid keys.
@@ -94,6 +102,8 @@ fn unknown(key: &str, known: &[&str]) -> Option<String> {
     if known.contains(&key) {
         return None;
     }
+
+    // All keys share the prefix, so it would make any two of them look similar.
     let known = known.iter().map(|key| without_prefix(key));
     let nearest = words::nearest(without_prefix(key), known.clone());
     let key = words::truncate(key, 100);
@@ -125,14 +135,21 @@ impl TopologyMode {
     /// Ignores white space only around zonewise's own values. Kubernetes and the data planes compare `Auto` and
     /// `Disabled` literally, and zonewise must agree with them.
     fn read(value: &str) -> Self {
-        let own = Some(value.trim()).filter(|value| value.starts_with(OWN_PREFIX));
-        match own.unwrap_or(value) {
+        let trimmed = value.trim();
+        let value = if trimmed.starts_with(OWN_PREFIX) {
+            trimmed
+        } else {
+            value
+        };
+        match value {
             "auto" => Self::Heuristic(Heuristic::Auto),
             "Disabled" | "disabled" => Self::Disabled,
             other => {
                 let mut all = Heuristic::ALL.into_iter();
-                let heuristic = all.find(|heuristic| heuristic.annotation() == other);
-                heuristic.map_or_else(|| Self::Other(other.into()), Self::Heuristic)
+                match all.find(|heuristic| heuristic.annotation() == other) {
+                    Some(heuristic) => Self::Heuristic(heuristic),
+                    None => Self::Other(other.into()),
+                }
             }
         }
     }
@@ -142,7 +159,10 @@ impl TopologyMode {
         let Self::Other(value) = self else {
             return None;
         };
-        (!matches!(Self::read(value.trim()), Self::Other(_))).then_some(value)
+        match Self::read(value.trim()) {
+            Self::Other(_) => None,
+            Self::Heuristic(_) | Self::Disabled => Some(value),
+        }
     }
 }
 
@@ -249,15 +269,17 @@ impl Annotations {
 
     /// An error if the topology mode starts with [`OWN_PREFIX`] but is not a known heuristic.
     pub fn unknown_heuristic(&self) -> Option<InvalidValue> {
-        match &self.topology_mode {
-            Some((key, TopologyMode::Other(value))) if value.starts_with(OWN_PREFIX) => {
-                let mut own = Heuristic::ALL.map(Heuristic::annotation).to_vec();
-                own.retain(|mode| mode.starts_with(OWN_PREFIX));
-                let problem = format!("expected {}", own.join(" or "));
-                Some(invalid(key.key(), value, problem))
-            }
-            _ => None,
+        let Some((key, TopologyMode::Other(value))) = &self.topology_mode else {
+            return None;
+        };
+        if !value.starts_with(OWN_PREFIX) {
+            return None;
         }
+
+        let mut own = Heuristic::ALL.map(Heuristic::annotation).to_vec();
+        own.retain(|mode| mode.starts_with(OWN_PREFIX));
+        let problem = format!("expected {}", own.join(" or "));
+        Some(invalid(key.key(), value, problem))
     }
 }
 

@@ -49,61 +49,71 @@ impl Callers {
         if items.is_empty() {
             return Err(CallersError::Name(String::new()));
         }
-        let (mut callers, mut taken) = (Vec::new(), BTreeSet::new());
+
+        let mut callers = Vec::new();
+        let mut taken = BTreeSet::new();
         for item in items {
             let (caller, factor) = item.split_once('=').unwrap_or((item, "1"));
-            let (caller, factor) = (caller.trim(), factor.trim());
+            let caller = caller.trim();
+            let factor = factor.trim();
             let name = CallerName::parse(caller, item.contains('='), own_namespace)?;
             if factor.ends_with('%') {
                 return Err(CallersError::Percentage(factor.to_owned()));
             }
-            parse_weight(factor).ok_or_else(|| CallersError::Factor(factor.to_owned()))?;
-            if !taken.insert(name.service.clone()) {
+            if parse_weight(factor).is_none() {
+                return Err(CallersError::Factor(factor.to_owned()));
+            }
+            if taken.contains(&name.service) {
                 return Err(CallersError::Duplicate(caller.to_owned()));
             }
+            taken.insert(name.service.clone());
             callers.push((name, factor));
         }
-        let items = callers.iter().map(|(name, factor)| Item {
-            name: &name.service,
-            factor,
-            // No Service counts twice.
-            fallback: name
-                .fallback
-                .as_deref()
-                .filter(|it| taken.insert((*it).to_owned())),
-        });
-        Ok(Self::of(items.collect()))
+
+        // No Service may count twice. In `svc/a, a`, the second caller is the Service that the first would fall back to,
+        // so the first gets no fallback.
+        let mut items = Vec::with_capacity(callers.len());
+        for (name, factor) in &callers {
+            let mut item = Item {
+                name: &name.service,
+                factor,
+                fallback: None,
+            };
+            if let Some(fallback) = &name.fallback
+                && !taken.contains(fallback)
+            {
+                taken.insert(fallback.clone());
+                item.fallback = Some(fallback);
+            }
+            items.push(item);
+        }
+        Ok(Self::of(items))
     }
 
     fn of(mut items: Vec<Item<'_>>) -> Self {
         items.sort_by_key(|item| split(item.name));
-        let text = |Item {
-                        name,
-                        factor,
-                        fallback,
-                    }| match fallback {
-            Some(fallback) => format!("{name}={factor} {fallback}"),
-            None => format!("{name}={factor}"),
-        };
-        let items: Vec<String> = items.into_iter().map(text).collect();
-        Self(items.join(",").into())
+        let texts: Vec<String> = items.iter().map(Item::text).collect();
+        Self(texts.join(",").into())
     }
 
     /// Decides what each name like `svc/front` means: the Service in the Namespace `svc` if it `exists`, otherwise
     /// `front` in the callee's Namespace.
     pub(crate) fn resolve(&self, exists: impl Fn(&str) -> bool) -> Self {
+        // This is the common case, and it needs no allocation.
         if self.items().all(|item| item.fallback.is_none()) {
             return self.clone();
         }
-        let items = self.items().map(|item| Item {
-            name: item
-                .fallback
-                .filter(|_| !exists(item.name))
-                .unwrap_or(item.name),
-            fallback: None,
-            ..item
-        });
-        Self::of(items.collect())
+
+        let mut items: Vec<Item<'_>> = self.items().collect();
+        for item in &mut items {
+            if let Some(fallback) = item.fallback
+                && !exists(item.name)
+            {
+                item.name = fallback;
+            }
+            item.fallback = None;
+        }
+        Self::of(items)
     }
 
     /// The `namespace/name` of each caller, sorted. For what `svc/front` means in a cluster, see
@@ -143,6 +153,16 @@ struct Item<'a> {
     fallback: Option<&'a str>,
 }
 
+impl Item<'_> {
+    /// The form in which [`Callers`] stores it.
+    fn text(&self) -> String {
+        match self.fallback {
+            Some(fallback) => format!("{}={} {fallback}", self.name, self.factor),
+            None => format!("{}={}", self.name, self.factor),
+        }
+    }
+}
+
 /// The number of ready endpoints of a Service in each location.
 pub type CallerSpread = Box<[(Location, u32)]>;
 
@@ -155,15 +175,26 @@ pub(super) fn spread(
     let mut ready = Vec::new();
     for slice in slices.iter() {
         let endpoints = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
-        ready.extend(endpoints.map(|e| (slice.address_type, e.address, e.location(), e.node)));
+        for endpoint in endpoints {
+            ready.push((
+                slice.address_type,
+                endpoint.address,
+                endpoint.location(),
+                endpoint.node,
+            ));
+        }
     }
+
     // Keep the first duplicate that has a location. Do not sort by location, because its hash differs between replicas.
     ready.sort_by_key(|&(kind, address, location, _)| {
         (kind, address, location == Location::Unknown)
     });
     ready.dedup_by_key(|&mut (kind, address, ..)| (kind, address));
-    let by_type = ready.chunk_by(|a, b| a.0 == b.0);
+
+    // Of equal maximums, `max_by_key` returns the last. In reverse order, that is IPv4.
+    let by_type = ready.chunk_by(|(one, ..), (other, ..)| one == other);
     let largest = by_type.rev().max_by_key(|endpoints| endpoints.len());
+
     let mut counts = BTreeMap::new();
     for &(.., location, node) in largest.unwrap_or_default() {
         if is_wanted(node) {

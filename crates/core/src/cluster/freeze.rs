@@ -21,6 +21,16 @@ pub struct Freeze {
     until: Option<Timestamp>,
 }
 
+impl Freeze {
+    /// A freeze that has already ended keeps its time.
+    fn ended(self, now: Timestamp) -> Self {
+        Self {
+            since: self.since,
+            until: Some(self.until.unwrap_or(now)),
+        }
+    }
+}
+
 /// The result of [`measure`].
 #[derive(Debug)]
 pub struct FreezeResult {
@@ -44,17 +54,19 @@ pub fn measure<'a>(
     let measured = Capacity::measure(nodes.clone().map(|record| &record.node), rules);
     let freeze = match start_time(nodes.clone(), rules.measure, limit, now) {
         Some(since) => Some(start_or_resume(before, since, now)),
-        None => before.map(|freeze| Freeze {
-            until: freeze.until.or(Some(now)),
-            ..freeze
-        }),
+        None => before.map(|freeze| freeze.ended(now)),
     };
-    let is_held = |record: &NodeRecord| {
-        let freeze = freeze.filter(|freeze| freeze.until.is_none());
-        let held_since = freeze.and_then(|freeze| freeze.since.checked_sub(WINDOW).ok());
-        let ready_until = record.ready_until;
-        record.node.excluded.is_none() && held_since.is_some_and(|since| ready_until >= Some(since))
+
+    // A NotReady node is held if it was still Ready at this time.
+    let held_since = match freeze {
+        Some(Freeze { since, until: None }) => since.checked_sub(WINDOW).ok(),
+        _ => None,
     };
+    let is_held = |record: &NodeRecord| match (held_since, record.ready_until) {
+        (Some(since), Some(ready_until)) => record.node.excluded.is_none() && ready_until >= since,
+        _ => false,
+    };
+
     let frozen = nodes.clone().any(is_held);
     let capacity = if frozen {
         let counting = nodes.map(|record| (&record.node, record.node.ready || is_held(record)));
@@ -81,22 +93,27 @@ fn was_ready(record: &NodeRecord) -> bool {
 /// Resumes the previous freeze if it ended less than [`WINDOW`] ago, so that the same nodes are held again.
 fn start_or_resume(before: Option<Freeze>, since: Timestamp, now: Timestamp) -> Freeze {
     let is_recent = |until: Timestamp| now.duration_since(until) < WINDOW;
-    let same = before.filter(|freeze| freeze.until.is_none_or(is_recent));
-    Freeze {
-        since: same.map_or(since, |freeze| freeze.since),
-        until: None,
-    }
+    let since = match before {
+        Some(freeze) if freeze.until.is_none_or(is_recent) => freeze.since,
+        _ => since,
+    };
+    Freeze { since, until: None }
 }
 
 /// When the fraction of NotReady nodes rose above `limit`, possibly before this process started. `None` if it is within
 /// the limit. A NotReady node counts only if it has capacity and was once Ready.
+///
+/// Example: with 10 nodes and a limit of 0.55, the sixth failure starts the freeze. So the result is the sixth of the times
+/// at which nodes stopped being Ready.
 fn start_time<'a>(
     nodes: impl Iterator<Item = &'a NodeRecord>,
     measure: Measure,
     limit: f64,
     now: Timestamp,
 ) -> Option<Timestamp> {
-    let (mut ready, mut lost) = (0, Vec::new());
+    let mut ready = 0;
+    // When each of the NotReady nodes stopped being Ready, if that is known.
+    let mut lost = Vec::new();
     for record in nodes {
         match assess(&record.node, true, measure) {
             Assessment::Counts { .. } | Assessment::Insufficient(_) if record.node.ready => {
@@ -106,9 +123,10 @@ fn start_time<'a>(
             _ => {}
         }
     }
+
     let all = ready + lost.len() as u64;
-    let is_freeze = |lost: &usize| ratio(*lost as u64, all) > limit;
-    let needed = (1..=lost.len()).find(is_freeze)?;
+    let exceeds_limit = |count: &usize| ratio(*count as u64, all) > limit;
+    let needed = (1..=lost.len()).find(exceeds_limit)?;
     lost.sort_unstable();
     Some(lost[needed - 1].unwrap_or(now))
 }

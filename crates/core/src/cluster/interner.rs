@@ -25,10 +25,13 @@ impl<T: ?Sized + Eq + Hash> Interner<T> {
     /// Replaces `value` with the shared copy.
     pub fn share(&mut self, value: &mut Arc<T>) {
         if let Some(shared) = self.values.get(value) {
-            return value.clone_from(shared);
+            value.clone_from(shared);
+            return;
         }
+
         // Sweep often: a client that edits one object repeatedly must not leave many large values behind.
         if self.values.len() >= self.sweep_at {
+            // A count of one is the set's own reference.
             self.values.retain(|shared| Arc::strong_count(shared) > 1);
             self.sweep_at = self.values.len() + (self.values.len() / 64).max(8);
         }
@@ -42,7 +45,9 @@ mod tests {
 
     #[test]
     fn only_values_in_use_stay() {
-        let (mut interner, mut used, mut equal) = (Interner::default(), Arc::new(0), Arc::new(0));
+        let mut interner = Interner::default();
+        let mut used = Arc::new(0);
+        let mut equal = Arc::new(0);
         interner.share(&mut used);
         (1..1000).for_each(|unused| interner.share(&mut Arc::new(unused)));
         interner.share(&mut equal);

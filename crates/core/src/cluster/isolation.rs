@@ -43,7 +43,8 @@ impl Isolation {
         let entries = value.split([',', '\n']).map(str::trim);
         for entry in entries.filter(|entry| !entry.is_empty()) {
             let (zone, until) = parse_entry(entry).map_err(error)?;
-            if zones.insert(zone.into(), until).is_some() {
+            let earlier = zones.insert(zone.into(), until);
+            if earlier.is_some() {
                 return Err(error(format!("zone {zone} is listed twice")));
             }
             if zones.len() > MAX_ZONES {
@@ -96,6 +97,7 @@ impl Isolation {
 }
 
 fn parse_entry(entry: &str) -> Result<(&str, Timestamp), String> {
+    // A fourth word is enough to reject an entry of any length.
     let words: Vec<&str> = entry.split_whitespace().take(4).collect();
     let [zone, "until", time] = words[..] else {
         return Err("expected ZONE until TIME, as in zone-a until 2026-01-31T10:00:00Z".into());

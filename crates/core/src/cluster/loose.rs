@@ -139,7 +139,7 @@ impl<T> Field for FirstItem<T> {
     const SHAPE: Shape = Shape::List;
 
     fn malformed(&self, path: &'static str) -> Option<&'static str> {
-        self.has_malformed.then_some(path)
+        if self.has_malformed { Some(path) } else { None }
     }
 }
 
@@ -147,7 +147,11 @@ impl<T: AsRef<str>> Field for Pairs<T> {
     const SHAPE: Shape = Shape::Map;
 
     fn malformed(&self, path: &'static str) -> Option<&'static str> {
-        self.has_malformed().then_some(path)
+        if self.has_malformed() {
+            Some(path)
+        } else {
+            None
+        }
     }
 }
 
@@ -165,7 +169,10 @@ fn scalar<'de, T: Field + Deserialize<'de>, E: Error>(
     value: impl IntoDeserializer<'de, E>,
 ) -> Loose<T> {
     if const { matches!(T::SHAPE, Shape::Scalar) } {
-        return T::deserialize(value.into_deserializer()).map_or(Loose::Malformed, Loose::Value);
+        return match T::deserialize(value.into_deserializer()) {
+            Ok(value) => Loose::Value(value),
+            Err(_) => Loose::Malformed,
+        };
     }
     Loose::Malformed
 }
@@ -205,6 +212,7 @@ impl<'de, T: Field + Deserialize<'de>> Visitor<'de> for LooseVisitor<T> {
         if const { matches!(T::SHAPE, Shape::List) } {
             return T::deserialize(SeqAccessDeserializer::new(seq)).map(Loose::Value);
         }
+        // The parser can go on only after the whole value is consumed.
         while seq.next_element::<IgnoredAny>()?.is_some() {}
         Ok(Loose::Malformed)
     }
@@ -267,11 +275,8 @@ impl<T> From<Vec<(T, Loose<T>)>> for Pairs<T> {
 impl<T: AsRef<str>> Pairs<T> {
     /// The value of `key`, if it is a string.
     pub fn get(&self, key: &str) -> Option<&str> {
-        self.0
-            .iter()
-            .rev()
-            .find(|(k, _)| k.as_ref() == key)
-            .and_then(|(_, value)| value.text())
+        let (_, value) = self.0.iter().rfind(|(name, _)| name.as_ref() == key)?;
+        value.text()
     }
 
     /// The entries in input order. A value is `None` unless it is a string.
@@ -283,7 +288,7 @@ impl<T: AsRef<str>> Pairs<T> {
 
     /// Whether `key` is present, with any value.
     pub fn has(&self, key: &str) -> bool {
-        self.0.iter().any(|(k, _)| k.as_ref() == key)
+        self.0.iter().any(|(name, _)| name.as_ref() == key)
     }
 
     /// Whether any value is neither a string nor null.
@@ -333,11 +338,8 @@ mod tests {
     fn a_value_of_the_wrong_type_is_malformed_and_not_an_error() {
         assert_eq!(read::<bool>("true"), Loose::Value(true));
         assert_eq!(read::<bool>("null"), Loose::Absent);
-        for malformed in ["\"yes\"", "1", "[true]", "{\"a\":[{}]}", "1e400"] {
-            // serde_json itself rejects a number that overflows f64.
-            if malformed != "1e400" {
-                assert_eq!(read::<bool>(malformed), Loose::Malformed, "{malformed}");
-            }
+        for malformed in ["\"yes\"", "1", "[true]", "{\"a\":[{}]}"] {
+            assert_eq!(read::<bool>(malformed), Loose::Malformed, "{malformed}");
         }
         assert_eq!(read::<i64>("99999999999999999999"), Loose::Malformed);
         assert_eq!(

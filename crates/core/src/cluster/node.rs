@@ -75,14 +75,15 @@ impl NodeRules {
         if self.excluded_labels.iter().any(has_label) {
             return Some(Exclusion::ControlPlane);
         }
-        let is_selected = self
-            .selector
-            .as_ref()
-            .is_none_or(|selector| selector.matches(&HashedLabels::read(labels)));
-        if !is_selected {
+        if let Some(selector) = &self.selector
+            && !selector.matches(&HashedLabels::read(labels))
+        {
             return Some(Exclusion::NotSelected);
         }
-        runs_windows(labels).then_some(Exclusion::Windows)
+        if runs_windows(labels) {
+            return Some(Exclusion::Windows);
+        }
+        None
     }
 }
 
@@ -90,15 +91,15 @@ fn runs_windows(labels: Option<&Pairs<Box<str>>>) -> bool {
     labels.and_then(|labels| labels.get(OS_LABEL)) == Some("windows")
 }
 
-fn addresses(wire: &Node<Box<str>>) -> impl Iterator<Item = Address> {
-    let all = wire.status.get().and_then(|status| status.addresses.get());
-    let texts = all
-        .into_iter()
-        .flatten()
-        .filter_map(|it| it.get()?.address.text());
-    texts
-        .filter(|text| text.parse::<IpAddr>().is_ok())
-        .map(Address::of)
+/// The IP addresses of a Node. Its list also has host names.
+fn addresses(wire: &Node<Box<str>>) -> Box<[Address]> {
+    let Some(status) = wire.status.get() else {
+        return Box::default();
+    };
+    let entries = status.addresses.items().iter().filter_map(Loose::get);
+    let texts = entries.filter_map(|entry| entry.address.text());
+    let ips = texts.filter(|text| text.parse::<IpAddr>().is_ok());
+    ips.map(Address::of).collect()
 }
 
 /// What a Node reveals about the clients that it can run.
@@ -136,7 +137,9 @@ pub struct NodeRecord {
     /// Its IP addresses, which its pods on the host network share.
     pub(super) addresses: Box<[Address]>,
     pub(super) provider: Option<Provider>,
+    /// Whether it has [`UNINITIALIZED_TAINT`].
     uninitialized: bool,
+    /// The end of its grace period as a new node.
     new_until: Option<Timestamp>,
     /// When the node stopped being Ready. `None` if it is Ready or there is no evidence that it ever was.
     pub ready_until: Option<Timestamp>,
@@ -159,9 +162,22 @@ impl NodeRecord {
         let name = metadata.and_then(|m| m.name.text());
         let zone = metadata.and_then(|m| m.label(ZONE_LABEL));
         let region = metadata.and_then(|m| m.label(&rules.region_label));
-        let created = metadata.and_then(|m| m.creation_timestamp.text()?.parse().ok());
-        let ready = ready_condition(wire);
         let labels = metadata.and_then(|m| m.labels.get());
+        let created = metadata.and_then(|m| timestamp(&m.creation_timestamp));
+        let new_until = created.and_then(|created| created.checked_add(rules.grace).ok());
+        let ready = ready_condition(wire);
+
+        // A node that became NotReady within its initial grace period is treated as never Ready.
+        let mut ready_until = None;
+        if let Some(condition) = ready
+            && !is_true(condition)
+            && let Some(since) = timestamp(&condition.last_transition_time)
+            && new_until.is_none_or(|until| since >= until)
+        {
+            // The time comes from another machine's clock.
+            ready_until = Some(since.min(now));
+        }
+
         let mut record = Self {
             node: capacity::CapacityNode {
                 name: name.unwrap_or_default().into(),
@@ -173,21 +189,15 @@ impl NodeRecord {
                 settling: false,
             },
             traits: NodeTraits::read(wire),
-            addresses: addresses(wire).collect(),
+            addresses: addresses(wire),
             provider: None,
-            uninitialized: taints(wire).any(|it| it.key.text() == Some(UNINITIALIZED_TAINT)),
+            uninitialized: taints(wire).any(|taint| taint.key.text() == Some(UNINITIALIZED_TAINT)),
             is_control_plane: labels
-                .is_some_and(|it| CONTROL_PLANE_LABELS.iter().any(|key| it.has(key))),
-            new_until: created.and_then(|at: Timestamp| at.checked_add(rules.grace).ok()),
-            ready_until: None,
+                .is_some_and(|labels| CONTROL_PLANE_LABELS.iter().any(|key| labels.has(key))),
+            new_until,
+            ready_until,
             loss: None,
         };
-        // A node that became NotReady within its initial grace period is treated as never Ready.
-        let not_ready = ready.filter(|condition| !is_true(condition));
-        let since = not_ready.and_then(|c| c.last_transition_time.text()?.parse().ok());
-        record.ready_until = since
-            .filter(|since| record.new_until.is_none_or(|until| *since >= until))
-            .map(|since: Timestamp| since.min(now));
         record.expire_grace(now);
         record
     }
@@ -196,18 +206,23 @@ impl NodeRecord {
     pub fn expire_grace(&mut self, now: Timestamp) {
         self.node.settling = self.uninitialized || self.new_until.is_some_and(|until| now < until);
         if let Some(loss) = self.loss.take_if(|loss| loss.until <= now) {
-            (self.node.zone, self.node.region, self.node.cpu) = (loss.zone, loss.region, loss.cpu);
+            self.node.zone = loss.zone;
+            self.node.region = loss.region;
+            self.node.cpu = loss.cpu;
         }
     }
 
     /// Carries over the history that the Node object lacks: when it was last Ready, and its previous labels and CPU.
     pub fn carry_over(&mut self, before: Option<&Self>, rules: &NodeRules, now: Timestamp) {
         let Some(before) = before else { return };
-        self.ready_until = match before.ready_until {
-            _ if self.node.ready => None,
-            _ if before.node.ready => Some(now),
-            since => since,
+        self.ready_until = if self.node.ready {
+            None
+        } else if before.node.ready {
+            Some(now)
+        } else {
+            before.ready_until
         };
+
         let measure = rules.capacity.measure;
         let lost_capacity = before.node.has_capacity(measure) && !self.node.has_capacity(measure);
         let lost_region = before.node.region.is_some() && self.node.region.is_none();
@@ -216,25 +231,35 @@ impl NodeRecord {
         }
     }
 
+    /// Puts the old values in place of the missing ones, and keeps the actual values for the end of the grace period.
     fn defer_loss(&mut self, before: &Self, rules: &NodeRules, now: Timestamp) {
-        let until = before.loss.as_ref().map(|loss| loss.until);
-        let until = until.or_else(|| now.checked_add(rules.loss_grace).ok());
-        let Some(until) = until.filter(|until| now < *until) else {
+        // The grace period runs from the first loss, so that later updates of the Node do not extend it.
+        let until = match &before.loss {
+            Some(loss) => Some(loss.until),
+            None => now.checked_add(rules.loss_grace).ok(),
+        };
+        let Some(until) = until else {
             return;
         };
-        let zone = self.node.zone.clone().or(before.node.zone.clone());
-        let region = self.node.region.clone().or(before.node.region.clone());
-        let cpu = if self.node.cpu.counts() {
-            self.node.cpu.clone()
-        } else {
-            before.node.cpu.clone()
-        };
+        if until <= now {
+            return;
+        }
+
         self.loss = Some(Box::new(PendingLoss {
             until,
-            zone: std::mem::replace(&mut self.node.zone, zone),
-            region: std::mem::replace(&mut self.node.region, region),
-            cpu: std::mem::replace(&mut self.node.cpu, cpu),
+            zone: self.node.zone.clone(),
+            region: self.node.region.clone(),
+            cpu: self.node.cpu.clone(),
         }));
+        if self.node.zone.is_none() {
+            self.node.zone.clone_from(&before.node.zone);
+        }
+        if self.node.region.is_none() {
+            self.node.region.clone_from(&before.node.region);
+        }
+        if !self.node.cpu.counts() {
+            self.node.cpu.clone_from(&before.node.cpu);
+        }
     }
 
     /// The values in the Node object, even during the grace period of a loss.
@@ -247,8 +272,9 @@ impl NodeRecord {
 
     /// When the node's next grace period ends.
     pub fn settles_at(&self) -> Option<Timestamp> {
+        // An uninitialized node settles when its taint is removed, and not at a known time.
         let is_new = self.node.settling && !self.uninitialized;
-        let new_until = self.new_until.filter(|_| is_new);
+        let new_until = if is_new { self.new_until } else { None };
         let loss_until = self.loss.as_ref().map(|loss| loss.until);
         new_until.into_iter().chain(loss_until).min()
     }
@@ -259,8 +285,8 @@ pub(crate) fn trimmed(mut hosted: HostedNode) -> HostedNode {
     let wire = &mut hosted.node;
     let ready = ready_condition(wire).cloned().map(Loose::Value);
     if wire.malformed_field().is_none()
-        && let (Loose::Value(metadata), Loose::Value(status)) =
-            (&mut wire.metadata, &mut wire.status)
+        && let Loose::Value(metadata) = &mut wire.metadata
+        && let Loose::Value(status) = &mut wire.status
     {
         metadata.annotations = Loose::Absent;
         status.conditions = Loose::Value(ready.into_iter().collect());
@@ -274,13 +300,21 @@ fn ready_condition(wire: &Node<Box<str>>) -> Option<&Condition<Box<str>>> {
     conditions.find(|condition| condition.kind.text() == Some("Ready"))
 }
 
+fn timestamp(field: &Loose<Box<str>>) -> Option<Timestamp> {
+    field.text()?.parse().ok()
+}
+
 fn is_true(condition: &Condition<Box<str>>) -> bool {
     condition.status.text() == Some("True")
 }
 
 fn taints(wire: &Node<Box<str>>) -> impl Iterator<Item = &Taint<Box<str>>> {
-    let taints = wire.spec.get().map_or(&[][..], |spec| spec.taints.items());
-    taints.iter().filter_map(Loose::get)
+    let taints = wire
+        .spec
+        .get()
+        .into_iter()
+        .flat_map(|spec| spec.taints.items());
+    taints.filter_map(Loose::get)
 }
 
 fn read_cpu(wire: &Node<Box<str>>) -> Cpu {
@@ -293,9 +327,10 @@ fn read_cpu(wire: &Node<Box<str>>) -> Cpu {
         allocatable => allocatable,
     };
     match resources.get().map(|resources| &resources.cpu) {
-        Some(Loose::Value(RawQuantity(text))) => {
-            parse_cpu(text).map_or_else(|_| Cpu::Unreadable(text.clone()), Cpu::Millicores)
-        }
+        Some(Loose::Value(RawQuantity(text))) => match parse_cpu(text) {
+            Ok(millicores) => Cpu::Millicores(millicores),
+            Err(_) => Cpu::Unreadable(text.clone()),
+        },
         Some(Loose::Malformed) => Cpu::Unreadable("(not a string or number)".into()),
         Some(Loose::Absent) | None => Cpu::Missing,
     }

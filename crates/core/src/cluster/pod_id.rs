@@ -9,6 +9,7 @@ use std::num::NonZeroU16;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PodId(NonZeroU16, u16, u16);
 
+// The kind of name takes the two lowest bits of the last field.
 const NUMBERED: u16 = 1;
 const HAS_TEMPLATE_HASH: u16 = 2;
 
@@ -19,10 +20,11 @@ impl PodId {
         #[expect(clippy::cast_possible_truncation, reason = "it selects 16 bits")]
         let part = |shift: u32| (hash >> shift) as u16;
         let first = NonZeroU16::new(part(0)).unwrap_or(NonZeroU16::MIN);
-        let (workload, suffix) = name.rsplit_once('-').unwrap_or_default();
+
         let mut last = part(32) & !(NUMBERED | HAS_TEMPLATE_HASH);
+        let (workload, suffix) = name.rsplit_once('-').unwrap_or_default();
         // The random suffix of other pods has five characters, which can all be digits.
-        if (1..5).contains(&suffix.len()) && suffix.bytes().all(|it| it.is_ascii_digit()) {
+        if (1..5).contains(&suffix.len()) && suffix.bytes().all(|byte| byte.is_ascii_digit()) {
             last |= NUMBERED;
         }
         if ends_in_template_hash(workload) {

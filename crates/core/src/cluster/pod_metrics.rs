@@ -34,16 +34,23 @@ pub fn sample<T: WireText>(wire: &PodMetrics<T>) -> Option<Sample> {
     let pod = metadata.name.text()?;
     let to: Timestamp = wire.timestamp.text()?.parse().ok()?;
     let window: SignedDuration = wire.window.text()?.parse().ok()?;
-    let containers = Some(wire.containers.items()).filter(|all| !all.is_empty())?;
-    let cores = containers.iter().map(|container| {
+
+    let containers = wire.containers.items();
+    if containers.is_empty() {
+        return None;
+    }
+    let mut cores = 0.0;
+    for container in containers {
         let cpu = container.get()?.usage.get()?.cpu.text()?;
-        parse_cores(cpu)
-            .ok()
-            .filter(|_| !cpu.trim().starts_with('-'))
-    });
+        if cpu.trim().starts_with('-') {
+            return None;
+        }
+        cores += parse_cores(cpu).ok()?;
+    }
+
     Some(Sample {
         pod: pod.into(),
-        load: cores.sum::<Option<f64>>()?,
+        load: cores,
         from: to.checked_sub(window.unsigned_abs()).ok()?,
         to,
         revision: revision(pod, metadata),
@@ -62,7 +69,8 @@ fn revision<T: WireText>(pod: &str, metadata: &Metadata<T>) -> Option<Revision> 
     }
     // The pods of a CloneSet have both labels, and no hash in their names.
     let template = metadata.label("controller-revision-hash").or(hash)?;
-    Some(Revision::new(pod.rsplit_once('-')?.0, template))
+    let (workload, _) = pod.rsplit_once('-')?;
+    Some(Revision::new(workload, template))
 }
 
 /// The part of a pod's name before `-HASH-`. The API server cuts a name at 58 characters before it adds five random ones,
@@ -72,10 +80,14 @@ fn before_hash<'a>(pod: &'a str, hash: &str) -> Option<&'a str> {
     const RANDOM: usize = 5;
     let infix = format!("-{hash}-");
     if pod.len() != MAX_BASE + RANDOM {
-        return Some(pod.rsplit_once(&infix)?.0);
+        let (workload, _) = pod.rsplit_once(&infix)?;
+        return Some(workload);
     }
+
+    // Try the longest start first: `-1f-`, `-1f`, `-1`, `-`, and then the empty one, which always fits.
+    let base = pod.get(..MAX_BASE)?;
     let mut starts = (0..=infix.len()).rev().filter_map(|end| infix.get(..end));
-    starts.find_map(|start| pod.get(..MAX_BASE)?.strip_suffix(start))
+    starts.find_map(|start| base.strip_suffix(start))
 }
 
 #[cfg(test)]

@@ -22,7 +22,8 @@ impl Provider {
             Some(("aws", _)) => Some(Self::Aws),
             Some(("gce", _)) => Some(Self::Google),
             Some(("azure", _)) => Some(Self::Azure),
-            _ => (!id.is_empty()).then_some(Self::Other),
+            _ if id.is_empty() => None,
+            _ => Some(Self::Other),
         }
     }
 
@@ -30,6 +31,7 @@ impl Provider {
     pub(super) fn of_most(nodes: impl Iterator<Item = Self>) -> Option<Self> {
         let mut all: Vec<Self> = nodes.collect();
         all.sort_unstable();
+        // Of equal maximums, `max_by_key` returns the last, which is the later variant.
         let most = all.chunk_by(PartialEq::eq).max_by_key(|same| same.len())?;
         Some(most[0])
     }

@@ -41,12 +41,16 @@ pub struct KubernetesCapacity(BTreeMap<NameHash, u64>);
 impl KubernetesCapacity {
     pub(super) fn measure<'a>(nodes: impl Iterator<Item = &'a NodeRecord>) -> Self {
         let mut zones: BTreeMap<NameHash, u64> = BTreeMap::new();
-        for record in nodes.filter(|it| it.node.ready && !it.is_control_plane) {
+        for record in nodes {
+            if !record.node.ready || record.is_control_plane {
+                continue;
+            }
             match record.actual_zone_and_cpu() {
                 (Some(zone), Cpu::Millicores(cpu)) if cpu.0 > 0 => {
                     let sum = zones.entry(NameHash::of(zone)).or_default();
                     *sum = sum.saturating_add(cpu.0);
                 }
+                // One node without a zone or CPU makes the controller give up on all zones.
                 _ => return Self::default(),
             }
         }
@@ -72,6 +76,7 @@ impl KubernetesCapacity {
             let desired = ratio(*cpu, total) * ready as f64;
             (desired * (1.0 / (1.0 + OVERLOAD_THRESHOLD))).ceil() as usize
         };
+        // Any one zone may get all the endpoints that no minimum needs.
         let spare = ready.checked_sub(self.0.values().map(minimum).sum())?;
         let maximum = |(zone, cpu): (&NameHash, &u64)| (*zone, minimum(cpu) + spare);
         Some(self.0.iter().map(maximum).collect())
@@ -104,26 +109,36 @@ pub(crate) fn auto_in_zone(
     capacity: &KubernetesCapacity,
     clients: Vec<(u64, NameHash)>,
 ) -> Option<f64> {
-    let (mut own, mut all) = (BTreeMap::<NameHash, u32>::new(), 0);
+    let mut ready_by_zone: BTreeMap<NameHash, u32> = BTreeMap::new();
+    let mut all = 0;
     for endpoint in slices.iter().copied().flat_map(ready) {
-        *own.entry(endpoint.zone?).or_default() += 1;
+        // One endpoint without a zone keeps the controller from setting any hints.
+        let zone = endpoint.zone?;
+        *ready_by_zone.entry(zone).or_default() += 1;
         all += 1;
     }
+    // Without an allocation, it sets none either.
     capacity.allocation(all as usize)?;
-    let own = |zone: &NameHash| own.get(zone).copied().unwrap_or(0);
+
+    let ready_in = |zone: &NameHash| ready_by_zone.get(zone).copied().unwrap_or(0);
     let cpu: Vec<u64> = capacity.0.values().copied().collect();
     let needs = Needs::new(&cpu, all, Threshold::KUBERNETES).ok()?;
-    let hinted = auto::as_kubernetes(&needs, capacity.0.keys().map(own).collect());
-    let hinted: BTreeMap<_, _> = capacity.0.keys().zip(hinted).collect();
+    let hinted = auto::as_kubernetes(&needs, capacity.0.keys().map(ready_in).collect());
+    let hinted_by_zone: BTreeMap<_, _> = capacity.0.keys().zip(hinted).collect();
+
+    // A zone keeps its own endpoints first. If 2 run there and 3 are hinted for it, two thirds of its traffic stay.
     let total = clients.iter().map(|(weight, _)| weight).sum();
-    let local = |(weight, zone): (u64, NameHash)| {
-        let share = match hinted.get(&zone).copied().unwrap_or(own(&zone)) {
-            0 => 0.0,
-            hinted => ratio(own(&zone).min(hinted).into(), hinted.into()),
+    let in_zone = |(weight, zone): (u64, NameHash)| {
+        let own = ready_in(&zone);
+        let hinted = hinted_by_zone.get(&zone).copied().unwrap_or(own);
+        let share = if hinted == 0 {
+            0.0
+        } else {
+            ratio(own.min(hinted).into(), hinted.into())
         };
         ratio(weight, total) * share
     };
-    Some(clients.into_iter().map(local).sum())
+    Some(clients.into_iter().map(in_zone).sum())
 }
 
 fn rewritten_with_auto<'a>(
@@ -137,7 +152,19 @@ fn rewritten_with_auto<'a>(
             rewritten.extend(family().filter(|slice| has_hints(slice)));
             continue;
         };
-        let (kept, refused): (Vec<_>, Vec<_>) = family().partition(|it| take_hints(it, &mut left));
+
+        let mut kept = Vec::new();
+        let mut refused = Vec::new();
+        for slice in family() {
+            match remainder_after(slice, &left) {
+                Some(remainder) => {
+                    left = remainder;
+                    kept.push(slice);
+                }
+                None => refused.push(slice),
+            }
+        }
+
         // The controller can't hint an endpoint without a zone, and then removes the hints of all slices.
         let mut to_hint = refused.iter().copied().flat_map(ready);
         if to_hint.any(|endpoint| endpoint.zone.is_none()) {
@@ -148,30 +175,38 @@ fn rewritten_with_auto<'a>(
     rewritten
 }
 
-/// Subtracts the slice's hints from what is `left` of the allocation. Returns false, and subtracts nothing, if they do
-/// not fit or a ready endpoint has none.
-fn take_hints(slice: &SliceRecord, left: &mut HintCounts) -> bool {
-    let mut after = left.clone();
-    let mut take = |zone: &NameHash| {
-        let count = after.get_mut(zone).filter(|count| **count > 0);
-        count.map(|count| *count -= 1).is_some()
-    };
-    let mut hints = ready(slice).map(|endpoint| endpoint.hints.zones());
-    let fits = hints.all(|zones| !zones.is_empty() && zones.iter().all(&mut take));
-    if fits {
-        *left = after;
+/// What is `left` of the allocation after the slice's hints. `None` if they do not fit, or a ready endpoint has none.
+fn remainder_after(slice: &SliceRecord, left: &HintCounts) -> Option<HintCounts> {
+    let mut remainder = left.clone();
+    for endpoint in ready(slice) {
+        let zones = endpoint.hints.zones();
+        if zones.is_empty() {
+            return None;
+        }
+        for zone in zones {
+            let count = remainder.get_mut(zone)?;
+            *count = count.checked_sub(1)?;
+        }
     }
-    fits
+    Some(remainder)
 }
 
+/// Whether each ready endpoint has exactly the hints that the controller sets for `distribution`.
 fn has_own_hints(slice: &SliceRecord, distribution: TrafficDistribution) -> bool {
-    let endpoints = slice.endpoints.iter().enumerate();
-    endpoints.filter(|(_, it)| it.ready).all(|(index, it)| {
-        let node = it
-            .node
-            .filter(|_| distribution == TrafficDistribution::SameNode);
-        it.hints.zones() == it.zone.as_slice() && slice.hinted_nodes(index).eq(node)
-    })
+    for (index, endpoint) in slice.endpoints.iter().enumerate() {
+        if !endpoint.ready {
+            continue;
+        }
+        let expected_node = match distribution {
+            TrafficDistribution::SameNode => endpoint.node,
+            TrafficDistribution::SameZone => None,
+        };
+        let has_own_zone = endpoint.hints.zones() == endpoint.zone.as_slice();
+        if !has_own_zone || !slice.hinted_nodes(index).eq(expected_node) {
+            return false;
+        }
+    }
+    true
 }
 
 fn has_hints(slice: &SliceRecord) -> bool {

@@ -42,6 +42,7 @@ impl Revision {
     pub fn are_mixed(revisions: impl Iterator<Item = Self>) -> bool {
         let mut all: Vec<Self> = revisions.collect();
         all.sort_unstable();
+        // Sorted and without repeats, two neighbors of one workload must differ in their template.
         all.dedup();
         all.windows(2).any(|two| two[0].workload == two[1].workload)
     }
@@ -65,8 +66,11 @@ impl Samples {
 
     /// Keeps the newest of several samples of a pod.
     pub fn new(samples: impl IntoIterator<Item = Sample>, idle_below: f64) -> Self {
-        let keyed = samples.into_iter().map(|it| (PodId::of(&it.pod), it));
+        let keyed = samples
+            .into_iter()
+            .map(|sample| (PodId::of(&sample.pod), sample));
         let mut by_pod: Vec<_> = keyed.collect();
+        // `dedup_by_key` keeps the first of each pod, so the newest must come first.
         by_pod.sort_unstable_by_key(|(id, sample)| (*id, std::cmp::Reverse(sample.to)));
         by_pod.dedup_by_key(|(id, _)| *id);
         Self {
@@ -91,7 +95,8 @@ impl Samples {
     /// The sample of a pod.
     pub fn of(&self, pod: PodId) -> Option<&Sample> {
         let index = self.by_pod.binary_search_by_key(&pod, |(id, _)| *id);
-        Some(&self.by_pod[index.ok()?].1)
+        let (_, sample) = &self.by_pod[index.ok()?];
+        Some(sample)
     }
 
     /// All samples, in no meaningful order.

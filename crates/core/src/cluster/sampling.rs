@@ -37,22 +37,39 @@ impl SteadySlice {
     /// `None` if the EndpointSlice has no Service or no time.
     pub fn read(slice: &Value) -> Option<Self> {
         let metadata = &slice["metadata"];
-        let (annotations, time) = (&metadata["annotations"], |it: &Value| {
-            it.as_str()?.parse().ok()
-        });
-        let new_pods = [&annotations[TRIGGER_TIME], &metadata["creationTimestamp"]];
-        let warm = new_pods.into_iter().filter_map(time);
-        let warm = warm.map(|at: Timestamp| at.checked_add(WARM_UP).unwrap_or(at));
-        let managers = metadata["managedFields"].as_array().into_iter().flatten();
-        let writes = managers.filter_map(|manager| time(&manager["time"]));
-        let weights = annotations[WEIGHTS].as_str().and_then(StoredWeights::parse);
-        let weights = weights.and_then(|stored| stored.time().parse().ok());
-        let since = warm.chain(writes).chain(weights).max()?;
+        let annotations = &metadata["annotations"];
+
+        let mut changes = Vec::new();
+        // These two times can mean new pods.
+        for field in [&annotations[TRIGGER_TIME], &metadata["creationTimestamp"]] {
+            if let Some(time) = timestamp(field) {
+                changes.push(time.checked_add(WARM_UP).unwrap_or(time));
+            }
+        }
+        // Any write to the slice, and any new weights, can have changed its hints.
+        if let Some(managers) = metadata["managedFields"].as_array() {
+            changes.extend(
+                managers
+                    .iter()
+                    .filter_map(|manager| timestamp(&manager["time"])),
+            );
+        }
+        if let Some(text) = annotations[WEIGHTS].as_str()
+            && let Some(stored) = StoredWeights::parse(text)
+        {
+            changes.extend(stored.timestamp());
+        }
+        let since = changes.into_iter().max()?;
+
         let namespace = metadata["namespace"].as_str()?;
         let name = metadata["labels"][SERVICE_NAME_LABEL].as_str()?;
         let service = format!("{namespace}/{name}").into();
         Some(Self { service, since })
     }
+}
+
+fn timestamp(value: &Value) -> Option<Timestamp> {
+    value.as_str()?.parse().ok()
 }
 
 impl Sampling {

@@ -24,10 +24,13 @@ impl HashedLabels {
     /// Whether the label `key` exists. If `values` is given, the label must have one of them.
     pub fn has(&self, key: &str, values: Option<&[String]>) -> bool {
         let key = short_hash(key);
-        let value = self.0.iter().find(|(known, _)| *known == key);
-        value.is_some_and(|(_, value)| {
-            values.is_none_or(|values| values.iter().any(|one| short_hash(one) == *value))
-        })
+        let Some((_, value)) = self.0.iter().find(|(known, _)| *known == key) else {
+            return false;
+        };
+        match values {
+            Some(values) => values.iter().any(|wanted| short_hash(wanted) == *value),
+            None => true,
+        }
     }
 }
 
@@ -94,7 +97,9 @@ impl Selector {
 
 /// Splits at commas outside parentheses. `None` if parentheses are unbalanced or nested.
 fn parts(text: &str) -> Option<Vec<&str>> {
-    let (mut parts, mut start, mut in_parens) = (Vec::new(), 0, false);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    let mut in_parens = false;
     for (index, character) in text.char_indices() {
         match character {
             '(' if !in_parens => in_parens = true,
@@ -107,38 +112,55 @@ fn parts(text: &str) -> Option<Vec<&str>> {
             _ => {}
         }
     }
+    if in_parens {
+        return None;
+    }
     parts.push(&text[start..]);
-    (!in_parens).then_some(parts)
+    Some(parts)
 }
 
 fn requirement(part: &str) -> Result<Requirement, SelectorError> {
     let part = part.trim();
-    let (key, values, is_negated) = if let Some((before, values)) = part.split_once('(') {
+    if let Some((before, list)) = part.split_once('(') {
         let (key, is_negated) = match before.trim().rsplit_once(char::is_whitespace) {
             Some((key, "in")) => (key, false),
             Some((key, "notin")) => (key, true),
             _ => return Err(SelectorError::Operator(part.to_owned())),
         };
-        let values = values.trim_end_matches(')').split(',');
-        (key, Some(values.collect()), is_negated)
+        let values: Vec<&str> = list.trim_end_matches(')').split(',').collect();
+        Requirement::new(key, Some(&values), is_negated)
     } else if let Some((key, value)) = part.split_once("!=") {
-        (key, Some(vec![value]), true)
+        Requirement::new(key, Some(&[value]), true)
     } else if let Some((key, value)) = part.split_once('=') {
-        (
-            key,
-            Some(vec![value.strip_prefix('=').unwrap_or(value)]),
-            false,
-        )
+        // `==` means the same as `=`.
+        let value = value.strip_prefix('=').unwrap_or(value);
+        Requirement::new(key, Some(&[value]), false)
+    } else if let Some(key) = part.strip_prefix('!') {
+        Requirement::new(key, None, true)
     } else {
-        let absent = part.strip_prefix('!');
-        (absent.unwrap_or(part), None, absent.is_some())
-    };
-    let values = values.map(|values: Vec<&str>| values.into_iter().map(parse_value).collect());
-    Ok(Requirement {
-        key: parse_key(key.trim())?,
-        values: values.transpose()?,
-        is_negated,
-    })
+        Requirement::new(part, None, false)
+    }
+}
+
+impl Requirement {
+    fn new(key: &str, values: Option<&[&str]>, is_negated: bool) -> Result<Self, SelectorError> {
+        let key = parse_key(key.trim())?;
+        let values = match values {
+            Some(values) => Some(
+                values
+                    .iter()
+                    .copied()
+                    .map(parse_value)
+                    .collect::<Result<_, _>>()?,
+            ),
+            None => None,
+        };
+        Ok(Self {
+            key,
+            values,
+            is_negated,
+        })
+    }
 }
 
 /// Validates a label key, such as `example.com/pool`.
@@ -146,8 +168,11 @@ fn requirement(part: &str) -> Result<Requirement, SelectorError> {
 /// # Errors
 /// [`SelectorError::Key`].
 pub fn parse_key(key: &str) -> Result<String, SelectorError> {
-    let (prefix, name) = key.split_once('/').unzip();
-    if is_name(name.unwrap_or(key)) && prefix.is_none_or(is_subdomain) {
+    let is_valid = match key.split_once('/') {
+        Some((prefix, name)) => is_subdomain(prefix) && is_name(name),
+        None => is_name(key),
+    };
+    if is_valid {
         Ok(key.to_owned())
     } else {
         Err(SelectorError::Key(key.to_owned()))

@@ -104,15 +104,19 @@ fn is_externally_accessible(
 ) -> bool {
     let mut ports = spec.ports.items().iter().filter_map(Loose::get);
     let has_node_port = ports.any(|port| port.node_port.get().is_some_and(|number| *number != 0));
+
     // kube-proxy ignores hostnames, and addresses with `ipMode: Proxy`.
     let is_virtual_ip = |ingress: &Ingress<Box<str>>| {
         let ip = ingress.ip.text().unwrap_or_default();
         !ip.is_empty() && ingress.ip_mode.text().is_none_or(|mode| mode == "VIP")
     };
     let load_balancer = status.and_then(|status| status.load_balancer.get());
-    let ingress = load_balancer.map_or(&[][..], |balancer| balancer.ingress.items());
-    let mut ingress = ingress.iter().filter_map(Loose::get);
-    has_node_port || ingress.any(is_virtual_ip) || !spec.external_ips.items().is_empty()
+    let ingress = load_balancer
+        .into_iter()
+        .flat_map(|balancer| balancer.ingress.items());
+    let has_virtual_ip = ingress.filter_map(Loose::get).any(is_virtual_ip);
+
+    has_node_port || has_virtual_ip || !spec.external_ips.items().is_empty()
 }
 
 #[cfg(test)]

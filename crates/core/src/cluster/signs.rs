@@ -25,6 +25,9 @@ impl ProxiedServices {
         if metadata["annotations"]["nginx.ingress.kubernetes.io/service-upstream"] == "true" {
             return;
         }
+
+        // An Ingress names its Services under `defaultBackend` and `http.paths`, and an HTTPRoute under `backendRefs`. A
+        // field that the route lacks is null, and so names nothing.
         let spec = &route["spec"];
         let mut backends = vec![&spec["defaultBackend"]["service"]];
         for rule in items(&spec["rules"]) {
@@ -32,8 +35,11 @@ impl ProxiedServices {
             backends.extend(paths.map(|path| &path["backend"]["service"]));
             backends.extend(items(&rule["backendRefs"]));
         }
+
         for backend in backends {
-            let is_service = backend["kind"].as_str().is_none_or(|it| it == "Service")
+            let is_service = backend["kind"]
+                .as_str()
+                .is_none_or(|kind| kind == "Service")
                 && text(&backend["group"]).is_empty();
             if is_service && let Some(name) = backend["name"].as_str() {
                 let namespace = backend.get("namespace").unwrap_or(&metadata["namespace"]);
@@ -50,8 +56,9 @@ impl ProxiedServices {
         if service["spec"]["loadBalancerClass"] == "eks.amazonaws.com/nlb"
             && metadata["annotations"][TARGET_TYPE] != "instance"
         {
-            let key = ["namespace", "name"].map(|field| text(&metadata[field]).to_owned());
-            self.0.insert(key.into(), Bypass::PodTargets);
+            let namespace = text(&metadata["namespace"]).to_owned();
+            let name = text(&metadata["name"]).to_owned();
+            self.0.insert((namespace, name), Bypass::PodTargets);
         }
     }
 
@@ -97,7 +104,7 @@ impl PodSign {
         let pod = PodId::of(text(&metrics["metadata"]["name"]));
         let mut signs = Vec::new();
         let mut containers = items(&metrics["containers"]);
-        if containers.len() > 1 && containers.any(|it| it["name"] == "istio-proxy") {
+        if containers.len() > 1 && containers.any(|container| container["name"] == "istio-proxy") {
             signs.push((pod, Self::IstioSidecar));
         }
         // Only the DaemonSet controller sets this label.
@@ -109,7 +116,10 @@ impl PodSign {
 }
 
 fn items(list: &Value) -> std::slice::Iter<'_, Value> {
-    list.as_array().map_or(&[][..], Vec::as_slice).iter()
+    match list {
+        Value::Array(items) => items.iter(),
+        _ => [].iter(),
+    }
 }
 
 fn text(value: &Value) -> &str {

@@ -9,7 +9,7 @@ use super::name_hash::NameHash;
 use super::pod_id::PodId;
 use super::selector::HashedLabels;
 use super::weights::StoredWeights;
-use super::wire::{Endpoint, EndpointSlice, Port, Wire};
+use super::wire::{Endpoint, EndpointSlice, Wire};
 
 /// The label that ties a slice to its Service.
 pub const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
@@ -195,8 +195,11 @@ const _: () = assert!(size_of::<EndpointRecord>() <= 56);
 impl EndpointRecord {
     /// The zone, or else the node.
     pub fn location(&self) -> Location {
-        let node = self.node.map_or(Location::Unknown, Location::Node);
-        self.zone.map_or(node, Location::Zone)
+        match (self.zone, self.node) {
+            (Some(zone), _) => Location::Zone(zone),
+            (None, Some(node)) => Location::Node(node),
+            (None, None) => Location::Unknown,
+        }
     }
 }
 
@@ -292,25 +295,39 @@ impl SliceRecord {
 
     /// Whether any endpoint, ready or not, is hinted for a zone.
     pub fn has_zone_hints(&self) -> bool {
-        self.endpoints.iter().any(|it| !it.hints.zones().is_empty())
+        self.endpoints
+            .iter()
+            .any(|endpoint| !endpoint.hints.zones().is_empty())
     }
 
     /// The nodes that the endpoint at `index` is hinted for.
     pub fn hinted_nodes(&self, index: usize) -> impl Iterator<Item = NameHash> {
         let all = self.node_hints.as_deref().unwrap_or_default();
-        let rest = all[all.partition_point(|(endpoint, _)| *endpoint < index)..].iter();
-        rest.map_while(move |(endpoint, node)| (*endpoint == index).then_some(*node))
+        let start = all.partition_point(|(endpoint, _)| *endpoint < index);
+        let own = all[start..]
+            .iter()
+            .take_while(move |(endpoint, _)| *endpoint == index);
+        own.map(|(_, node)| *node)
     }
 }
 
 fn read_node_hints<T: WireText>(wire: &EndpointSlice<T>) -> Option<Box<[(usize, NameHash)]>> {
-    let endpoints = wire.endpoints.items().iter().enumerate();
-    let hints = endpoints.flat_map(|(index, endpoint)| {
-        let nodes = endpoint.get().into_iter().flat_map(Endpoint::node_hints);
-        nodes.map(move |node| (index, NameHash::of(node)))
-    });
-    let has_any = wire.endpoints().any(Endpoint::has_node_hints);
-    has_any.then(|| hints.collect())
+    if !wire.endpoints().any(Endpoint::has_node_hints) {
+        return None;
+    }
+
+    // The indexes count malformed endpoints too, as those of the records do.
+    let mut hints = Vec::new();
+    for (index, endpoint) in wire.endpoints.items().iter().enumerate() {
+        if let Some(endpoint) = endpoint.get() {
+            hints.extend(
+                endpoint
+                    .node_hints()
+                    .map(|node| (index, NameHash::of(node))),
+            );
+        }
+    }
+    Some(hints.into())
 }
 
 /// The Service that a slice belongs to, as `namespace/name`.
@@ -332,18 +349,22 @@ pub fn service_in<T: WireText>(namespace: &str, wire: &EndpointSlice<T>) -> Opti
 }
 
 fn read_ports<T: WireText>(wire: &EndpointSlice<T>) -> (Arc<[PortKey]>, Arc<[i64]>) {
-    let port = |port: &Loose<Port<T>>| {
-        let port = port.get()?;
-        let number = port.port.get().copied().filter(|number| *number != 0)?;
-        let key = PortKey {
-            name: port.name.text().unwrap_or_default().into(),
-            protocol: port.protocol.text().unwrap_or("TCP").into(),
-        };
-        Some((key, number))
-    };
-    let mut ports: Vec<_> = wire.ports.items().iter().filter_map(port).collect();
+    let mut ports = Vec::new();
+    for port in wire.ports.items().iter().filter_map(Loose::get) {
+        if let Some(&number) = port.port.get()
+            && number != 0
+        {
+            let key = PortKey {
+                name: port.name.text().unwrap_or_default().into(),
+                protocol: port.protocol.text().unwrap_or("TCP").into(),
+            };
+            ports.push((key, number));
+        }
+    }
+
+    // Of ports with the same name and protocol, the one with the lowest number stays.
     ports.sort_unstable();
-    ports.dedup_by(|later, first| later.0 == first.0);
+    ports.dedup_by(|(later, _), (first, _)| later == first);
     let (keys, numbers): (Vec<PortKey>, Vec<i64>) = ports.into_iter().unzip();
     (keys.into(), numbers.into())
 }

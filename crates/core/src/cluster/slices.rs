@@ -41,6 +41,7 @@ impl From<Vec<Arc<SliceRecord>>> for Slices {
 impl Slices {
     /// Iterates in name order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<SliceRecord>> {
+        // Both variants must give the same type of iterator, so one of its two parts is always empty.
         let (one, many) = match &self.0 {
             Chunks::One(slices) => (&**slices, &[][..]),
             Chunks::Many(chunks) => (&[][..], &**chunks),
@@ -97,6 +98,7 @@ impl Slices {
         match &self.0 {
             Chunks::One(slices) => (0, slices),
             Chunks::Many(chunks) => {
+                // It is the last chunk that starts at or before `name`. A name before all chunks goes into the first.
                 let after = chunks.partition_point(|chunk| *chunk[0].name <= *name);
                 let number = after.saturating_sub(1);
                 (number, &chunks[number])
@@ -104,17 +106,20 @@ impl Slices {
         }
     }
 
+    /// Returns a copy in which `slices` replace the chunk `number`.
     fn with_chunk(&self, number: usize, slices: Vec<Arc<SliceRecord>>) -> Self {
         let Chunks::Many(chunks) = &self.0 else {
             return slices.into();
         };
-        let max = match slices.len() {
-            0..=MAX_CHUNK_LEN => MAX_CHUNK_LEN,
-            over => over.div_ceil(2),
+        // A chunk that has grown too long is split in half. An empty one disappears.
+        let chunk_len = if slices.len() > MAX_CHUNK_LEN {
+            slices.len().div_ceil(2)
+        } else {
+            MAX_CHUNK_LEN
         };
         let mut next = Vec::with_capacity(chunks.len() + 1);
         next.extend_from_slice(&chunks[..number]);
-        next.extend(slices.chunks(max).map(Arc::from));
+        next.extend(slices.chunks(chunk_len).map(Arc::from));
         next.extend_from_slice(&chunks[number + 1..]);
         match next.as_slice() {
             [] => Self::default(),

@@ -62,7 +62,12 @@ impl Resource {
     }
 
     fn kind(self) -> &'static str {
-        ["Node", "Namespace", "Service", "EndpointSlice"][self as usize]
+        match self {
+            Self::Nodes => "Node",
+            Self::Namespaces => "Namespace",
+            Self::Services => "Service",
+            Self::EndpointSlices => "EndpointSlice",
+        }
     }
 }
 
@@ -101,8 +106,10 @@ impl Cluster {
     /// The store's copy of a Service's `namespace/name`, or a new copy. Maps that are keyed by Service share it.
     pub fn shared_name(&self, name: &str) -> Arc<str> {
         let services = self.services.pin();
-        let known = services.get_key_value(name);
-        known.map_or_else(|| name.into(), |(name, _)| name.clone())
+        match services.get_key_value(name) {
+            Some((shared, _)) => shared.clone(),
+            None => name.into(),
+        }
     }
 
     /// The current capacity.
@@ -122,11 +129,12 @@ impl Cluster {
 
     /// What that controller rewrites when it syncs the Service `namespace/name`.
     pub fn rewrites(&self, key: &str) -> ServiceRewrites {
-        let rewrites = self.service(key).and_then(|state| {
-            let (service, capacity) = (state.service.as_ref()?, self.kubernetes_capacity.load());
-            Some(ServiceRewrites::of(service, &state.slices, &capacity))
-        });
-        rewrites.unwrap_or_default()
+        if let Some(state) = self.service(key)
+            && let Some(service) = &state.service
+        {
+            return ServiceRewrites::of(service, &state.slices, &self.kubernetes_capacity.load());
+        }
+        ServiceRewrites::default()
     }
 
     /// The current state of a Service, by `namespace/name`.

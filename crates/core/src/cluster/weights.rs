@@ -14,6 +14,10 @@ use crate::planner::zone_weights::ZoneWeights;
 /// weights means that the weights without callers and measured load apply.
 pub const WEIGHTS: &str = "zonewise.dev/weights";
 
+/// The weights 1 and 0.01, in millionths.
+const ONE: u64 = 1_000_000;
+const HUNDREDTH: u64 = ONE / 100;
+
 /// The limit for the sum of the weights, in millionths.
 pub(crate) const MAX_TOTAL: u64 = 200_000_000_000_000;
 
@@ -32,13 +36,30 @@ pub struct StoredWeights(Arc<str>);
 impl StoredWeights {
     /// Returns `None` for a malformed value, which then counts as absent.
     pub fn parse(text: &str) -> Option<Self> {
-        let value = (text.len() <= MAX_BYTES).then(|| Self(text.into()))?;
-        let second = value.second().filter(|s| (0..MAX_SECOND).contains(s))?;
-        let is_canonical = Timestamp::from_second(second).ok()?.to_string() == value.time();
-        let total = value
-            .items()
-            .try_fold(0, |sum, item| item?.1.checked_add(sum))?;
-        (is_canonical && total <= MAX_TOTAL).then_some(value)
+        if text.len() > MAX_BYTES {
+            return None;
+        }
+        let value = Self(text.into());
+
+        let second = value.second()?;
+        if !(0..MAX_SECOND).contains(&second) {
+            return None;
+        }
+        // Values are compared as text, so each time may have only one spelling.
+        let canonical = Timestamp::from_second(second).ok()?.to_string();
+        if value.time() != canonical {
+            return None;
+        }
+
+        let mut total: u64 = 0;
+        for item in value.items() {
+            let (_, weight) = item?;
+            total = total.checked_add(weight)?;
+        }
+        if total > MAX_TOTAL {
+            return None;
+        }
+        Some(value)
     }
 
     /// Reads the annotation of a slice.
@@ -52,9 +73,10 @@ impl StoredWeights {
         now: Timestamp,
         weights: &ZoneWeights,
     ) -> Option<Self> {
-        let earliest = previous
-            .and_then(Self::second)
-            .map_or(0, |second| second + 1);
+        let earliest = match previous.and_then(Self::second) {
+            Some(second) => second + 1,
+            None => 0,
+        };
         let time = Timestamp::from_second(now.as_second().max(earliest)).ok()?;
         Self::parse(format!("{time} {weights}").trim_end())
     }
@@ -62,10 +84,11 @@ impl StoredWeights {
     /// Stops a client from storing the last valid time, which the leader could never replace. A time beyond `MAX_SECOND
     /// / 2` is allowed only up to a minute after `newest`.
     pub(crate) fn may_follow(&self, newest: Option<&Self>) -> bool {
-        let next = newest
-            .and_then(Self::second)
-            .map_or(0, |second| second + 60);
-        self.second() <= Some(next.max(MAX_SECOND / 2))
+        let mut latest = MAX_SECOND / 2;
+        if let Some(second) = newest.and_then(Self::second) {
+            latest = latest.max(second + 60);
+        }
+        self.second().is_none_or(|second| second <= latest)
     }
 
     /// The text of the annotation.
@@ -86,10 +109,11 @@ impl StoredWeights {
     /// Whether the value comes from measured load, on a Service that also has callers. Learned weights are percentages,
     /// and at least one has decimals. The weights of callers are counts of pods.
     pub(crate) fn is_learned(&self) -> bool {
-        const ONE: u64 = 1_000_000;
         let weights = || self.zones().map(|(_, weight)| weight);
-        let rounding = weights().count() as u64 * ONE / 100;
-        weights().sum::<u64>().abs_diff(100 * ONE) <= rounding && weights().any(|it| it % ONE != 0)
+        // Each percentage is rounded to two decimals, so the sum may miss 100 by 0.01 for each zone.
+        let rounding = weights().count() as u64 * HUNDREDTH;
+        let are_percentages = weights().sum::<u64>().abs_diff(100 * ONE) <= rounding;
+        are_percentages && weights().any(|weight| weight % ONE != 0)
     }
 
     /// Like [`Self::after`] for percentages, so that [`Self::is_learned`] holds: 50 and 50 become 49.99 and 50.
@@ -98,19 +122,24 @@ impl StoredWeights {
         now: Timestamp,
         percentages: &ZoneWeights,
     ) -> Option<Self> {
-        let exact = Self::after(previous, now, percentages).filter(Self::is_learned);
-        exact.or_else(|| {
-            let cuts = std::iter::once(10_000).chain(std::iter::repeat(0));
-            let marked = percentages.entries().zip(cuts);
-            let marked = marked.map(|((zone, weight), cut)| (zone, weight.saturating_sub(cut)));
-            Self::after(previous, now, &marked.collect())
-        })
+        if let Some(exact) = Self::after(previous, now, percentages)
+            && exact.is_learned()
+        {
+            return Some(exact);
+        }
+
+        let mut marked: Vec<(&str, u64)> = percentages.entries().collect();
+        if let Some((_, first)) = marked.first_mut() {
+            *first = first.saturating_sub(HUNDREDTH);
+        }
+        Self::after(previous, now, &marked.into_iter().collect())
     }
 
     pub(crate) fn timestamp(&self) -> Option<Timestamp> {
         self.time().parse().ok()
     }
 
+    /// The time and the list of weights.
     fn parts(&self) -> (&str, &str) {
         self.0.split_once(' ').unwrap_or((&self.0, ""))
     }
@@ -119,11 +148,15 @@ impl StoredWeights {
         self.timestamp().map(Timestamp::as_second)
     }
 
+    /// Each zone with its weight, or `None` for a malformed item.
     fn items(&self) -> impl Iterator<Item = Option<(&str, u64)>> {
         self.parts().1.split_terminator(',').map(|item| {
             let (zone, weight) = item.split_once('=')?;
             let weight = decimal::millionths(weight, u32::MAX)?;
-            (weight > 0).then_some((zone, weight))
+            if weight == 0 {
+                return None;
+            }
+            Some((zone, weight))
         })
     }
 }

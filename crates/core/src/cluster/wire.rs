@@ -234,7 +234,7 @@ pub trait Wire: Field {
     /// `namespace/name`, or `name` alone.
     fn full_name(&self) -> String {
         let metadata = self.metadata();
-        let name = metadata.and_then(|m| m.name.text()).unwrap_or("");
+        let name = metadata.and_then(|m| m.name.text()).unwrap_or_default();
         match metadata.and_then(|m| m.namespace.text()) {
             Some(namespace) => [namespace, name].join("/"),
             None => name.to_owned(),

@@ -20,12 +20,17 @@ impl CallerName {
     pub fn parse(text: &str, has_factor: bool, own_namespace: &str) -> Result<Self, CallersError> {
         let unknown = || CallersError::Name(text.to_owned());
         let url = text.split_once("://");
-        let address = url.map_or(Some(text), address_of).ok_or_else(unknown)?;
+        let address = match url {
+            Some((scheme, rest)) => address_of(scheme, rest).ok_or_else(unknown)?,
+            None => text,
+        };
         let (host, port) = match address.split_once(':') {
             Some((host, port)) => (host, Some(port.parse::<u16>().map_err(|_| unknown())?)),
             None => (address, None),
         };
         let name = Self::of_host(host, own_namespace).ok_or_else(unknown)?;
+
+        // `web:3` may be a slip for `web=3`. Only numbers that are usual for ports count as ports without another sign.
         let may_be_factor = |port: u16| !matches!(port, 80 | 443 | 1024..);
         if url.is_none() && !has_factor && port.is_some_and(may_be_factor) {
             return Err(CallersError::PortOrFactor(text.to_owned()));
@@ -37,14 +42,28 @@ impl CallerName {
         let Some((prefix, name)) = host.split_once('/') else {
             return Self::of_dns(host, own_namespace);
         };
-        let (prefix, name) = (prefix.trim_end(), name.trim_start());
+        let prefix = prefix.trim_end();
+        let name = name.trim_start();
+
+        // In `svc/front`, the prefix is a Namespace or a kind. `Service/front` can only name a kind, because the name of
+        // a Namespace has no capitals.
+        let as_namespace = full_name(prefix, name);
         let is_kind = KINDS.iter().any(|kind| kind.eq_ignore_ascii_case(prefix));
-        let own = is_kind.then(|| full_name(own_namespace, name)).flatten();
-        let mut meanings = full_name(prefix, name).into_iter().chain(own);
-        Some(Self {
-            service: meanings.next()?,
-            fallback: meanings.next(),
-        })
+        let as_kind = if is_kind {
+            full_name(own_namespace, name)
+        } else {
+            None
+        };
+        match as_namespace {
+            Some(service) => Some(Self {
+                service,
+                fallback: as_kind,
+            }),
+            None => Some(Self {
+                service: as_kind?,
+                fallback: None,
+            }),
+        }
     }
 
     /// Any cluster domain may follow `svc`. Other names belong to pods or to hosts outside the cluster.
@@ -55,15 +74,18 @@ impl CallerName {
         let namespace = labels.next().unwrap_or(own_namespace);
         let is_service =
             labels.next().is_none_or(|label| label == "svc") && labels.all(is_dns_label);
+        if !is_service {
+            return None;
+        }
         Some(Self {
-            service: full_name(namespace, name).filter(|_| is_service)?,
+            service: full_name(namespace, name)?,
             fallback: None,
         })
     }
 }
 
 /// The host and port of a URL. `None` for `http://shop/front`, in which `shop` may be a Service or a Namespace.
-fn address_of<'a>((scheme, rest): (&str, &'a str)) -> Option<&'a str> {
+fn address_of<'a>(scheme: &str, rest: &'a str) -> Option<&'a str> {
     let is_scheme = scheme
         .chars()
         .all(|c| c.is_ascii_alphanumeric() || c == '+');
@@ -71,9 +93,16 @@ fn address_of<'a>((scheme, rest): (&str, &'a str)) -> Option<&'a str> {
     let rest = rest.trim_start_matches('/');
     let (address, path) = rest.split_once('/').unwrap_or((rest, ""));
     let is_clear = path.is_empty() || address.contains(['.', ':']);
-    (is_scheme && is_clear && !path.contains(char::is_whitespace)).then_some(address)
+    if !is_scheme || !is_clear || path.contains(char::is_whitespace) {
+        return None;
+    }
+    Some(address)
 }
 
+/// `namespace/name`, if both are valid names.
 fn full_name(namespace: &str, name: &str) -> Option<String> {
-    (is_label(namespace) && is_label(name)).then(|| format!("{namespace}/{name}"))
+    if !is_label(namespace) || !is_label(name) {
+        return None;
+    }
+    Some(format!("{namespace}/{name}"))
 }

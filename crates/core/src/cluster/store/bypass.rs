@@ -32,25 +32,35 @@ impl Cluster {
     pub(crate) fn bypass(&self, key: &str) -> Option<Bypass> {
         let state = self.service(key)?;
         let service = state.service.as_ref()?;
-        let signs = [
-            (state.has_pod_targets, Bypass::PodTargets),
-            (service.policies.external_local, Bypass::ExternalLocal),
-            (service.policies.internal_local, Bypass::InternalLocal),
-            (state.has_only_metrics(), Bypass::MetricsPorts),
-        ];
-        let own = signs.into_iter().find_map(|(is, sign)| is.then_some(sign));
-        own.or_else(|| self.headless_twin(key, &state).map(Bypass::HeadlessTwin))
+        if state.has_pod_targets {
+            Some(Bypass::PodTargets)
+        } else if service.policies.external_local {
+            Some(Bypass::ExternalLocal)
+        } else if service.policies.internal_local {
+            Some(Bypass::InternalLocal)
+        } else if state.has_only_metrics() {
+            Some(Bypass::MetricsPorts)
+        } else {
+            self.headless_twin(key, &state).map(Bypass::HeadlessTwin)
+        }
     }
 
+    /// The first headless Service in the same namespace that shares a pod. Clients can reach the pods through its DNS name.
     fn headless_twin(&self, key: &str, state: &ServiceState) -> Option<Arc<str>> {
         let headless = self.headless.pin();
-        let others = headless.get(&NameHash::of(split(key).0))?.iter();
+        let candidates = headless.get(&NameHash::of(split(key).0))?;
         let pods = state.sorted_pods();
-        let is_twin = |other: Arc<ServiceState>| other.has_any(&pods) && !other.has_only_metrics();
-        let mut others = others.filter(|other| ***other != *key);
-        others
-            .find(|other| self.service(other).is_some_and(is_twin))
-            .cloned()
+        for name in candidates {
+            // A headless Service that only exposes metrics says nothing about the clients.
+            if **name != *key
+                && let Some(other) = self.service(name)
+                && other.has_any(&pods)
+                && !other.has_only_metrics()
+            {
+                return Some(name.clone());
+            }
+        }
+        None
     }
 
     /// Lists the Service `name` under its namespace if it is headless. Returns whether other Services may have gained or
@@ -61,16 +71,22 @@ impl Cluster {
         before: &ServiceState,
         after: &ServiceState,
     ) -> bool {
-        let is_headless = after.is_headless();
-        if before.is_headless() == is_headless {
-            return is_headless
-                && (!after.has_any(&before.sorted_pods())
-                    || before.has_only_metrics() != after.has_only_metrics());
+        if !before.is_headless() && !after.is_headless() {
+            return false;
         }
-        let (headless, namespace) = (self.headless.pin(), NameHash::of(split(name).0));
+        if before.is_headless() && after.is_headless() {
+            let keeps_a_pod = after.has_any(&before.sorted_pods());
+            return !keeps_a_pod || before.has_only_metrics() != after.has_only_metrics();
+        }
+
+        // The Service became headless or stopped being so. It is in the list exactly if it was headless before.
+        let headless = self.headless.pin();
+        let namespace = NameHash::of(split(name).0);
         let mut names = headless.get(&namespace).cloned().unwrap_or_default();
         match names.binary_search(name) {
-            Ok(index) => drop(names.remove(index)),
+            Ok(index) => {
+                names.remove(index);
+            }
             Err(index) => names.insert(index, name.clone()),
         }
         if names.is_empty() {
@@ -82,18 +98,26 @@ impl Cluster {
     }
 }
 
-/// Pods on the host network share an address, so it counts only for an endpoint that names no pod.
-type Pod = Result<PodId, Address>;
+/// Identifies the pod behind an endpoint.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Pod {
+    Named(PodId),
+    /// Pods on the host network share an address, so it counts only for an endpoint that names no pod.
+    Unnamed(Address),
+}
 
 impl ServiceState {
     fn is_headless(&self) -> bool {
-        let unused = self.service.as_ref().and_then(|it| it.hints_unused);
-        unused == Some(HintsUnused::Headless)
+        let service = self.service.as_ref();
+        service.is_some_and(|service| service.hints_unused == Some(HintsUnused::Headless))
     }
 
     fn pods(&self) -> impl Iterator<Item = Pod> {
         let endpoints = self.slices.iter().flat_map(|slice| &slice.endpoints);
-        endpoints.map(|it| it.pod.ok_or(it.address))
+        endpoints.map(|endpoint| match endpoint.pod {
+            Some(pod) => Pod::Named(pod),
+            None => Pod::Unnamed(endpoint.address),
+        })
     }
 
     pub(super) fn sorted_pods(&self) -> Vec<Pod> {
@@ -126,6 +150,6 @@ pub(super) fn has_pod_targets(metadata: &Metadata<Box<str>>) -> bool {
     value("service.beta.kubernetes.io/aws-load-balancer-nlb-target-type") == Some("ip")
         || value("service.beta.kubernetes.io/aws-load-balancer-type") == Some("nlb-ip")
         || value("alb.ingress.kubernetes.io/target-type") == Some("ip")
-        || value("cloud.google.com/neg").is_some_and(|it| it.contains("exposed_ports"))
-        || value("cloud.google.com/neg-status").is_some_and(|it| !it.contains(r#"{"0":"#))
+        || value("cloud.google.com/neg").is_some_and(|json| json.contains("exposed_ports"))
+        || value("cloud.google.com/neg-status").is_some_and(|json| !json.contains(r#"{"0":"#))
 }

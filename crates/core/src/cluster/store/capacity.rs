@@ -37,7 +37,7 @@ impl MeasuredCapacity {
         let hashes: Box<[_]> = capacity
             .zones
             .iter()
-            .map(|z| NameHash::of(&z.name))
+            .map(|zone| NameHash::of(&zone.name))
             .collect();
         let mut by_hash: Box<[_]> = hashes.iter().copied().zip(0..=u16::MAX).collect();
         by_hash.sort_unstable();
@@ -113,6 +113,7 @@ impl MeasuredCapacity {
     /// The zone's number, which is its index in `capacity.zones`. `None` if none of its nodes counts toward capacity.
     pub fn zone_number(&self, zone: NameHash) -> Option<u16> {
         let index = self.by_hash.binary_search_by_key(&zone, |(hash, _)| *hash);
-        Some(self.by_hash[index.ok()?].1)
+        let (_, number) = self.by_hash[index.ok()?];
+        Some(number)
     }
 }

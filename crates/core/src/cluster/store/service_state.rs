@@ -44,10 +44,10 @@ impl ServiceState {
     /// Where the ready endpoints run; `None` if the Service does not exist.
     pub(crate) fn spread(&self) -> Option<&CallerSpread> {
         self.service.as_ref()?;
-        Some(
-            self.spread
-                .get_or_init(|| callers::spread(&self.slices, |_| true)),
-        )
+        let spread = self
+            .spread
+            .get_or_init(|| callers::spread(&self.slices, |_| true));
+        Some(spread)
     }
 
     /// The part of [`Self::spread`] that runs on Windows nodes. It depends on the Nodes, so it is not cached.

@@ -68,6 +68,7 @@ pub struct Writer {
     isolation: Isolation,
     /// When the next grace period of a node or the next isolation ends.
     settles_at: Option<Timestamp>,
+    /// Whether the first list of Nodes is complete.
     nodes_listed: bool,
     freeze: Option<Freeze>,
 }
@@ -107,6 +108,7 @@ impl Writer {
         for name in unseen {
             remove(self, &name);
         }
+
         if resource == Resource::Nodes {
             self.nodes_listed = true;
             self.capacity_is_stale = true;
@@ -115,6 +117,7 @@ impl Writer {
         if matches!(resource, Resource::Nodes | Resource::Namespaces) {
             self.update_capacity(now);
         }
+
         self.cluster.synced[resource as usize].store(true, Ordering::Release);
     }
 

@@ -36,11 +36,14 @@ impl NodeFacts {
     ) -> Self {
         let rules = measured.capacity.rules;
         let mut facts = Self::default();
-        let (mut counted, mut control_plane) = (Vec::new(), Vec::new());
+        let mut counted = Vec::new();
+        let mut control_plane = Vec::new();
         let mut has_ready_node: BTreeMap<&Arc<str>, bool> = BTreeMap::new();
         for record in nodes {
             let node = &record.node;
-            if let (Some(zone), None) = (&node.zone, node.excluded) {
+            if let Some(zone) = &node.zone
+                && node.excluded.is_none()
+            {
                 *has_ready_node.entry(zone).or_default() |= node.ready;
             }
             if record.traits.windows {
@@ -49,7 +52,10 @@ impl NodeFacts {
             if let Some(cause) = node.excluded {
                 facts.excluded.insert(NameHash::of(&node.name), cause);
             }
-            if !node.ready && (!measured.frozen || record.ready_until.is_none()) {
+
+            // During a freeze, a node that was once Ready is treated as if it still were.
+            let is_held = measured.frozen && record.ready_until.is_some();
+            if !node.ready && !is_held {
                 continue;
             }
             match node.excluded {
@@ -65,33 +71,47 @@ impl NodeFacts {
                 Some(_) => {}
             }
         }
-        if counted.iter().any(|it| it.traits.tainted) {
-            let untainted = counted.iter().filter(|it| !it.traits.tainted);
-            facts.without_tainted = measure(untainted.map(|it| &it.node), measured);
+
+        if counted.iter().any(|record| record.traits.tainted) {
+            let untainted = counted.iter().filter(|record| !record.traits.tainted);
+            facts.without_tainted = measure(untainted.map(|record| &record.node), measured);
         }
         if !control_plane.is_empty() {
-            let all = counted.iter().map(|it| &it.node).chain(&control_plane);
+            let all = counted
+                .iter()
+                .map(|record| &record.node)
+                .chain(&control_plane);
             facts.with_control_plane = measure(all, measured);
         }
-        has_ready_node.retain(|_, has_any| !*has_any);
-        facts.not_ready_zones = has_ready_node.into_keys().cloned().collect();
+        for (zone, has_any) in has_ready_node {
+            if !has_any {
+                facts.not_ready_zones.push(zone.clone());
+            }
+        }
         facts.note_cordons(&counted, measured);
         facts
     }
 
     fn note_cordons(&mut self, counted: &[&NodeRecord], measured: &MeasuredCapacity) {
-        let cordoned = counted.iter().filter(|it| it.traits.cordoned);
-        self.cordoned = cordoned.map(|it| it.node.name.clone()).collect();
+        let cordoned = counted.iter().filter(|record| record.traits.cordoned);
+        self.cordoned = cordoned.map(|record| record.node.name.clone()).collect();
         if self.cordoned.is_empty() {
             return;
         }
         self.cordoned.sort_unstable();
-        let open = counted.iter().filter(|it| !it.traits.cordoned);
-        let open: HashSet<&str> = open.filter_map(|it| it.node.zone.as_deref()).collect();
-        if !open.is_empty() {
-            let zones = (0..=u16::MAX).zip(&measured.capacity.zones);
-            let closed = zones.filter(|(_, zone)| zone.nodes > 0 && !open.contains(&*zone.name));
-            self.cordoned_zones = closed.map(|(number, _)| number).collect();
+
+        let schedulable = counted.iter().filter(|record| !record.traits.cordoned);
+        let schedulable_zones: HashSet<&str> = schedulable
+            .filter_map(|record| record.node.zone.as_deref())
+            .collect();
+        if schedulable_zones.is_empty() {
+            return;
+        }
+        for (number, zone) in (0..=u16::MAX).zip(&measured.capacity.zones) {
+            // During an isolation, the capacity also lists zones without counted nodes.
+            if zone.nodes > 0 && !schedulable_zones.contains(&*zone.name) {
+                self.cordoned_zones.push(number);
+            }
         }
     }
 
@@ -120,6 +140,8 @@ fn measure<'a>(
     let rules = like.capacity.rules;
     let nodes = nodes.filter(|node| node.has_capacity(rules.measure));
     let capacity = Capacity::measure_as(nodes.map(|node| (node, true)), rules);
-    let is_usable = !capacity.zones.is_empty() && !capacity.has_too_many_zones();
-    is_usable.then(|| Arc::new(MeasuredCapacity::new(capacity, false)))
+    if capacity.zones.is_empty() || capacity.has_too_many_zones() {
+        return None;
+    }
+    Some(Arc::new(MeasuredCapacity::new(capacity, false)))
 }

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use super::Writer;
-use crate::cluster::callers::Callers;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::store::ServiceState;
 
 impl Writer {
+    /// Keeps `dependencies` in step with the callers that the Service `name` lists.
     pub(super) fn index_callers(
         &mut self,
         name: &str,
@@ -17,39 +17,43 @@ impl Writer {
         if before.callers() == after.callers() {
             return;
         }
+
         let callee: Arc<str> = name.into();
-        let dependency = |caller| (NameHash::of(caller), callee.clone());
-        for caller in before
-            .callers()
-            .into_iter()
-            .flatten()
-            .flat_map(Callers::candidates)
-        {
-            self.dependencies.remove(&dependency(caller));
+        if let Some(Ok(callers)) = before.callers() {
+            for caller in callers.candidates() {
+                self.dependencies
+                    .remove(&(NameHash::of(caller), callee.clone()));
+            }
         }
-        let callers = after
-            .callers()
-            .into_iter()
-            .flatten()
-            .flat_map(Callers::candidates);
-        self.dependencies.extend(callers.map(dependency));
+        if let Some(Ok(callers)) = after.callers() {
+            for caller in callers.candidates() {
+                self.dependencies
+                    .insert((NameHash::of(caller), callee.clone()));
+            }
+        }
     }
 
     /// If the endpoint counts of Service `name` changed, marks the Services that it calls as changed. zonewise's own
     /// writes never change these counts, so Services that call each other cause no loop.
     pub(super) fn notify_callees(&self, name: &str, before: &ServiceState, after: &ServiceState) {
+        // The pairs are sorted by caller, and the empty name sorts before every callee.
         let hash = NameHash::of(name);
-        let following = self.dependencies.range((hash, Arc::default())..);
-        let mut dependents = following
+        let from_caller = self.dependencies.range((hash, Arc::default())..);
+        let mut dependents = from_caller
             .take_while(|(caller, _)| *caller == hash)
             .peekable();
-        let has_moved = || {
-            let capacity = self.cluster.capacity();
-            before.spread() != after.spread()
-                || before.spread_on_windows(&capacity) != after.spread_on_windows(&capacity)
-        };
-        if dependents.peek().is_some() && has_moved() {
-            dependents.for_each(|(_, callee)| self.cluster.changes.note_service(callee));
+        // Counting endpoints is costly, and most Services are nobody's caller.
+        if dependents.peek().is_none() {
+            return;
+        }
+
+        let capacity = self.cluster.capacity();
+        let has_moved = before.spread() != after.spread()
+            || before.spread_on_windows(&capacity) != after.spread_on_windows(&capacity);
+        if has_moved {
+            for (_, callee) in dependents {
+                self.cluster.changes.note_service(callee);
+            }
         }
     }
 }

@@ -7,7 +7,8 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub(super) struct EpochMap<V> {
     epoch: u32,
-    pub entries: HashMap<Arc<str>, (V, u32)>,
+    /// Each value with the epoch in which it was last inserted.
+    entries: HashMap<Arc<str>, (V, u32)>,
 }
 
 impl<V> Default for EpochMap<V> {
@@ -37,9 +38,22 @@ impl<V> EpochMap<V> {
         self.entries.remove(name).map(|(value, _)| value)
     }
 
+    pub fn values(&self) -> impl Iterator<Item = &V> + Clone {
+        self.entries.values().map(|(value, _)| value)
+    }
+
+    pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
+        self.entries.values_mut().map(|(value, _)| value)
+    }
+
+    /// The names that were not inserted since [`Self::begin`].
     pub fn unseen(&self) -> Vec<Arc<str>> {
-        let is_unseen =
-            |(name, (_, seen)): (&Arc<str>, &(V, u32))| (*seen != self.epoch).then(|| name.clone());
-        self.entries.iter().filter_map(is_unseen).collect()
+        let mut names = Vec::new();
+        for (name, (_, epoch)) in &self.entries {
+            if *epoch != self.epoch {
+                names.push(name.clone());
+            }
+        }
+        names
     }
 }

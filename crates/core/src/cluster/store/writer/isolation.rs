@@ -21,19 +21,26 @@ impl Writer {
 
     /// Takes effect in [`Self::update_capacity`], which knows the time. An invalid value isolates nothing.
     pub(super) fn request_isolation(&mut self, requested: ParseResult<Isolation>) {
-        let error = requested
-            .as_ref()
-            .err()
-            .map(|error| Arc::from(error.clone()));
-        if self.cluster.invalid_isolation.swap(error.clone()) != error {
+        let error = match &requested {
+            Ok(_) => None,
+            Err(error) => Some(Arc::from(error.clone())),
+        };
+        let previous_error = self.cluster.invalid_isolation.swap(error.clone());
+        if previous_error != error {
             self.cluster.changes.note_capacity();
             if let Some(error) = error {
-                let (annotation, problem) = (error.key, &*error.problem);
-                tracing::warn!(annotation, problem, "invalid value; no zone is isolated");
+                tracing::warn!(
+                    annotation = error.key,
+                    problem = &*error.problem,
+                    "invalid value; no zone is isolated"
+                );
             }
         }
+
         let requested = requested.unwrap_or_default();
-        self.capacity_is_stale |= requested != self.isolation;
+        if requested != self.isolation {
+            self.capacity_is_stale = true;
+        }
         self.isolation = requested;
     }
 }

@@ -20,9 +20,11 @@ impl Writer {
         if self.is_own_namespace(&name) {
             self.request_isolation(Isolation::read(wire.metadata()));
         }
-        let labels = HashedLabels::read(wire.metadata().and_then(|m| m.labels.get()));
+
+        let labels = HashedLabels::read(wire.metadata().and_then(|metadata| metadata.labels.get()));
         let all = self.cluster.namespace_labels.pin();
-        let has_changed = all.insert(NameHash::of(&name), labels.clone()) != Some(&labels);
+        let before = all.insert(NameHash::of(&name), labels.clone());
+        let has_changed = before != Some(&labels);
         // The webhook's namespaceSelector may now select or exclude the Services.
         if has_changed && self.cluster.has_synced(Resource::Namespaces) {
             self.note_services_in(&name);
@@ -44,10 +46,15 @@ impl Writer {
 
     fn update_namespace(&mut self, name: &str, record: NamespaceRecord) {
         let namespaces = self.cluster.namespaces.pin();
-        let before = namespaces.get(name).map(|record| &**record);
-        if *before.unwrap_or(&NamespaceRecord::default()) == record {
+        // Empty records are not stored.
+        let is_unchanged = match namespaces.get(name) {
+            Some(before) => **before == record,
+            None => record.is_empty(),
+        };
+        if is_unchanged {
             return;
         }
+
         if record.is_empty() {
             namespaces.remove(name);
         } else {

@@ -34,14 +34,19 @@ impl Writer {
         if let Some(zone) = &mut record.node.zone {
             self.zones.share(zone);
         }
+
         let known = self.nodes.get(&name).map(|known| &**known);
         record.carry_over(known, &self.rules.nodes, now);
+        // Most updates of a Node are heartbeats, which leave its record as it is.
+        if known != Some(&record) {
+            self.capacity_is_stale = true;
+        }
+        let has_moved = known.is_some_and(|known| known.node.zone != record.node.zone);
+
         self.cluster.note_zone(&record.node);
-        let kept = record.clone();
-        let before = self.nodes.insert(name.into(), record.into());
-        self.capacity_is_stale |= before.as_deref() != Some(&kept);
+        self.nodes.insert(name.into(), record.into());
         // Endpoints without a zone move with their node, even if it adds no capacity.
-        if before.is_some_and(|before| before.node.zone != kept.node.zone) {
+        if has_moved {
             self.cluster.changes.note_capacity();
         }
     }
@@ -59,32 +64,42 @@ impl Writer {
     /// Recomputes capacity if nodes or the isolation changed, or a grace period or an isolation ended. Returns when the
     /// next one ends.
     pub fn update_capacity(&mut self, now: Timestamp) -> Option<Timestamp> {
-        let due = self.settles_at.is_some_and(|at| at <= now);
         // An incomplete list would give wrong shares.
-        if !self.nodes_listed || (!due && !self.capacity_is_stale) {
+        if !self.nodes_listed {
             return self.settles_at;
         }
-        for (record, _) in self.nodes.entries.values_mut() {
+        let is_due = self.settles_at.is_some_and(|at| at <= now);
+        if !is_due && !self.capacity_is_stale {
+            return self.settles_at;
+        }
+
+        for record in self.nodes.values_mut() {
             let had_zone = record.node.zone.is_some();
             record.expire_grace(now);
             if had_zone && record.node.zone.is_none() {
                 self.cluster.note_zone(&record.node);
             }
         }
+
         self.capacity_is_stale = false;
         self.measure(now);
         self.measure_as_kubernetes();
         self.index_addresses();
         self.note_provider();
-        let nodes = self.nodes.entries.values();
-        let graces = nodes.filter_map(|(record, _)| record.settles_at());
+
+        let graces = self.records().filter_map(NodeRecord::settles_at);
         let expiry = self.cluster.capacity.load().isolation.next_expiry();
         self.settles_at = graces.chain(expiry).min();
         self.settles_at
     }
 
+    fn records(&self) -> impl Iterator<Item = &NodeRecord> + Clone {
+        self.nodes.values().map(|record| &**record)
+    }
+
+    /// Publishes the capacity at `now`, and reports it if it can change a decision or advice.
     fn measure(&mut self, now: Timestamp) {
-        let nodes = self.nodes.entries.values().map(|(record, _)| &**record);
+        let nodes = self.nodes.values().map(|record| &**record);
         let mut result = freeze::measure(
             nodes.clone(),
             self.rules.nodes.capacity,
@@ -93,23 +108,27 @@ impl Writer {
             now,
         );
         self.freeze = result.freeze;
+
         let isolation = self.isolation.clone().at(now);
         if !isolation.is_empty() {
             // Hints must name an isolated zone, and each zone that can have clients.
             let is_isolated = |zone: &str| isolation.until(zone).is_some();
             let all = nodes.clone().map(|record| &record.node);
-            let named = all.filter(|it| it.ready || it.zone.as_deref().is_some_and(is_isolated));
+            let named =
+                all.filter(|node| node.ready || node.zone.as_deref().is_some_and(is_isolated));
             result.capacity.add_empty_zones(named);
         }
+
         let mut next = MeasuredCapacity::new(result.capacity, result.frozen);
         next.isolation = isolation;
         next.facts = NodeFacts::of(nodes.clone(), &next);
         next.index_regions(nodes.map(|record| &record.node));
+
         let current = self.cluster.capacity.load_full();
-        let regions_changed = next.node_regions != current.node_regions;
         if next == *current {
             return;
         }
+
         let freeze_changed = next.frozen != current.frozen;
         if freeze_changed {
             let state = if next.frozen {
@@ -124,9 +143,11 @@ impl Writer {
         if isolation_changed {
             tracing::warn!(isolated = %next.isolation, "the isolated zones changed");
         }
+
+        // Other details, such as the list of ignored nodes, are published without a new evaluation of every Service.
         let has_changed = freeze_changed
             || isolation_changed
-            || regions_changed
+            || next.node_regions != current.node_regions
             || next.facts.affects_services(&current.facts)
             || next.capacity.zones != current.capacity.zones
             || next.capacity.insufficient != current.capacity.insufficient;
@@ -137,25 +158,23 @@ impl Writer {
     }
 
     fn index_addresses(&self) {
-        let nodes = self.nodes.entries.values();
-        let mut all: Vec<_> = nodes
-            .flat_map(|(record, _)| &record.addresses)
-            .copied()
-            .collect();
+        let mut all = Vec::new();
+        for record in self.records() {
+            all.extend_from_slice(&record.addresses);
+        }
         all.sort_unstable();
         self.cluster.node_addresses.store(Arc::new(all));
     }
 
     fn note_provider(&self) {
-        let nodes = self.nodes.entries.values();
-        let provider = Provider::of_most(nodes.filter_map(|(record, _)| record.provider));
+        let provider = Provider::of_most(self.records().filter_map(|record| record.provider));
         self.cluster.provider.store(Arc::new(provider));
     }
 
     fn measure_as_kubernetes(&self) {
-        let nodes = self.nodes.entries.values().map(|(record, _)| &**record);
-        let next = Arc::new(KubernetesCapacity::measure(nodes));
-        if self.cluster.kubernetes_capacity.swap(next.clone()) != next {
+        let next = Arc::new(KubernetesCapacity::measure(self.records()));
+        let before = self.cluster.kubernetes_capacity.swap(next.clone());
+        if before != next {
             self.cluster.changes.note_kubernetes_capacity();
         }
     }

@@ -15,7 +15,8 @@ impl Writer {
     }
 
     pub(crate) fn store_service(&mut self, update: ServiceUpdate) {
-        let (name, mut record) = (self.cluster.shared_name(&update.name), update.record);
+        let name = self.cluster.shared_name(&update.name);
+        let mut record = update.record;
         self.service_records.share(&mut record);
         self.report_malformed(Resource::Services, &name, record.malformed_field);
         self.services.insert(name.clone(), ());
@@ -24,6 +25,7 @@ impl Writer {
             .service_labels
             .pin()
             .insert(hash, update.labels);
+
         let changed = self.update(&name, |state| {
             if state.service.as_ref() == Some(&record)
                 && state.uid.as_ref() == Some(&update.uid)
@@ -64,7 +66,8 @@ impl Writer {
     }
 
     pub(crate) fn store_slice(&mut self, update: SliceUpdate) {
-        let (name, mut record) = (update.name, update.record);
+        let name = update.name;
+        let mut record = update.record;
         self.report_malformed(Resource::EndpointSlices, &name, record.malformed_field);
         let service = if update.has_malformed_labels {
             // Keep the previous Service, so that its plan still covers these endpoints.
@@ -72,23 +75,31 @@ impl Writer {
         } else {
             update.service.map(|name| self.cluster.shared_name(&name))
         };
-        let before = self.slices.insert(name.into(), service.clone()).flatten();
         let slice = Arc::make_mut(&mut record);
         self.ports.share(&mut slice.ports);
         self.port_numbers.share(&mut slice.port_numbers);
-        if let Some(before) = before.filter(|before| Some(before) != service.as_ref()) {
-            self.take_slice_from(&before, &record.name);
+
+        // A change of the slice's label moves it to another Service, or to none.
+        let previous_service = self.slices.insert(name.into(), service.clone()).flatten();
+        if previous_service != service
+            && let Some(previous) = &previous_service
+        {
+            self.take_slice_from(previous, &record.name);
         }
-        if let Some(service) = service {
-            let (slice, version) = (record.name.clone(), record.version);
-            let changed = self.update(&service, |state| {
-                Some(state.with_slices(state.slices.with(record)?))
-            });
-            if changed {
-                self.cluster
-                    .changes
-                    .note_slice(&service, &slice, Some(version));
-            }
+
+        let Some(service) = service else {
+            return;
+        };
+        let slice_name = record.name.clone();
+        let version = record.version;
+        let changed = self.update(&service, |state| {
+            let slices = state.slices.with(record)?;
+            Some(state.with_slices(slices))
+        });
+        if changed {
+            self.cluster
+                .changes
+                .note_slice(&service, &slice_name, Some(version));
         }
     }
 
@@ -103,12 +114,14 @@ impl Writer {
 
     fn take_slice_from(&mut self, service: &Arc<str>, name: &str) {
         self.update(service, |state| {
-            Some(state.with_slices(state.slices.without(name)?))
+            let slices = state.slices.without(name)?;
+            Some(state.with_slices(slices))
         });
         self.cluster.changes.note_slice(service, name, None);
     }
 
-    /// Applies `change` and returns whether the state changed. An entry without a Service or slices is removed.
+    /// Replaces the state of a Service by the result of `change`, and returns true. `change` returns `None` to keep the
+    /// state. An entry without a Service or slices is removed.
     fn update(
         &mut self,
         name: &Arc<str>,
@@ -119,6 +132,7 @@ impl Writer {
         let Some(next) = change(&current) else {
             return false;
         };
+
         let next = Arc::new(next);
         if next.service.is_none() && next.slices.is_empty() {
             services.remove(name);
@@ -126,9 +140,12 @@ impl Writer {
             services.insert(name.clone(), next.clone());
         }
         drop(services);
+
         self.index_callers(name, &current, &next);
         self.notify_callees(name, &current, &next);
-        if self.cluster.index_headless(name, &current, &next) && self.cluster.all_synced() {
+        let twins_may_differ = self.cluster.index_headless(name, &current, &next);
+        // The search for twins visits all Services, which would make the initial lists quadratic.
+        if twins_may_differ && self.cluster.all_synced() {
             self.note_twins(name, [&current, &next]);
         }
         true

@@ -177,7 +177,9 @@ fn zones(writer: &Writer) -> String {
     let measured = writer.cluster().capacity();
     let zones = measured.capacity.zones.iter();
     let mut words: Vec<_> = zones.map(|z| format!("{}{}", z.name, z.nodes)).collect();
-    words.extend(measured.frozen.then(|| "frozen".to_owned()));
+    if measured.frozen {
+        words.push("frozen".to_owned());
+    }
     words.join(" ")
 }
 
