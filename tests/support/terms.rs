@@ -1,45 +1,53 @@
-//! Continuously samples the leadership terms of several replicas.
+//! Records the leadership terms of several replicas, and any overlap between them.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
 
+use tokio::task::JoinSet;
+use tokio::time::Instant;
 use zonewise_server::controller::lease::Leadership;
 
 /// The terms of all replicas at a moment.
 type Terms = Vec<Option<u64>>;
 
-/// A thread that samples terms until [`Observer::terms`] is called.
+/// Reads all terms whenever one of them changes. An overlap can start only when a term begins, so it needs no polling,
+/// and it works on a paused clock.
 pub struct Observer {
-    ended: Arc<AtomicBool>,
-    thread: Option<JoinHandle<Log>>,
+    log: Arc<Mutex<Log>>,
+    _watchers: JoinSet<()>,
 }
 
-/// When terms changed, and the moments at which two replicas led.
-#[derive(Debug, Default)]
 struct Log {
-    changes: Vec<(Instant, Terms)>,
+    replicas: Vec<Leadership>,
+    /// The replica's index and the number of each term so far.
+    terms: BTreeSet<(usize, u64)>,
+    /// The moments at which two replicas led.
     overlaps: Vec<(Instant, Terms)>,
 }
 
 impl Observer {
     pub fn over(replicas: Vec<Leadership>) -> Self {
-        let ended = Arc::new(AtomicBool::new(false));
-        let until = ended.clone();
-        let mut log = Log::default();
-        log.read(&replicas);
-        let thread = thread::spawn(move || {
-            while !until.load(Ordering::Relaxed) {
-                thread::sleep(Duration::from_micros(500));
-                log.read(&replicas);
-            }
-            log.read(&replicas);
-            log
-        });
+        let mut log = Log {
+            replicas: replicas.clone(),
+            terms: BTreeSet::new(),
+            overlaps: Vec::new(),
+        };
+        log.read();
+        let log = Arc::new(Mutex::new(log));
+
+        let mut watchers = JoinSet::new();
+        for mut replica in replicas {
+            let log = log.clone();
+            watchers.spawn(async move {
+                loop {
+                    replica.changed().await;
+                    log.lock().expect("no task panicked").read();
+                }
+            });
+        }
         Self {
-            ended,
-            thread: Some(thread),
+            log,
+            _watchers: watchers,
         }
     }
 
@@ -47,46 +55,29 @@ impl Observer {
     ///
     /// # Panics
     /// When two replicas led at one moment.
-    pub fn terms(mut self) -> usize {
-        let log = self.end().expect("the observer still runs");
-        assert!(log.overlaps.is_empty(), "two leaders: {log:#?}");
-        let mut terms: Vec<_> = log
-            .changes
-            .iter()
-            .flat_map(|(_, terms)| terms.iter().enumerate())
-            .filter(|(_, term)| term.is_some())
-            .collect();
-        terms.sort_unstable();
-        terms.dedup();
-        terms.len()
-    }
-
-    fn end(&mut self) -> Option<Log> {
-        self.ended.store(true, Ordering::Relaxed);
-        self.thread.take()?.join().ok()
-    }
-}
-
-impl Drop for Observer {
-    fn drop(&mut self) {
-        self.end();
+    pub fn terms(self) -> usize {
+        let mut log = self.log.lock().expect("no task panicked");
+        log.read();
+        assert!(log.overlaps.is_empty(), "two leaders: {:#?}", log.overlaps);
+        log.terms.len()
     }
 }
 
 impl Log {
-    /// Reads all terms twice. If a replica has the same term in both passes, it also led in between.
-    fn read(&mut self, replicas: &[Leadership]) {
-        let now = Instant::now();
-        let terms = || replicas.iter().map(Leadership::term).collect::<Terms>();
-        let (before, after) = (terms(), terms());
-        let throughout = |i: usize| before[i].is_some() && before[i] == after[i];
-        let two = (0..replicas.len())
-            .any(|i| throughout(i) && before[i + 1..].iter().any(Option::is_some));
-        if two {
-            self.overlaps.push((now, before.clone()));
-        }
-        if self.changes.last().is_none_or(|(_, last)| *last != before) {
-            self.changes.push((now, before));
+    fn read(&mut self) {
+        // On a real clock, one term can end and the next begin while the replicas are read. So they are read twice: a
+        // replica that has the same term in both passes also led in between.
+        let first: Terms = self.replicas.iter().map(Leadership::term).collect();
+        let second: Terms = self.replicas.iter().map(Leadership::term).collect();
+
+        for (replica, term) in first.iter().enumerate() {
+            let Some(term) = *term else { continue };
+            self.terms.insert((replica, term));
+
+            let led_throughout = second[replica] == Some(term);
+            if led_throughout && first[replica + 1..].iter().any(Option::is_some) {
+                self.overlaps.push((Instant::now(), first.clone()));
+            }
         }
     }
 }

@@ -1,12 +1,15 @@
 //! One Lease, with network links that fail independently.
 
+use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use hyper::body::Bytes;
+use http_body_util::BodyExt as _;
 use hyper::{Method, Request};
+use kube::client::Body;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
-use super::{Answer, Fault, Server, lock, refusal, respond};
+use super::{Answer, Fault, lock, refusal, respond};
 
 #[derive(Debug, Clone, Default)]
 pub struct Store(Arc<Mutex<Stored>>);
@@ -18,6 +21,7 @@ struct Stored {
     made: u64,
     reads: usize,
     writes: usize,
+    spec_written_at: Option<Instant>,
     refuses_updates: bool,
 }
 
@@ -47,6 +51,11 @@ impl Store {
         self.lock().writes
     }
 
+    /// When a candidate or [`Self::write`] last wrote the spec, on tokio's clock.
+    pub fn spec_written_at(&self) -> Instant {
+        self.lock().spec_written_at.expect("a Lease")
+    }
+
     /// Answers every update with a conflict, as if another client kept writing the Lease.
     pub fn refuse_updates(&self) {
         self.lock().refuses_updates = true;
@@ -60,6 +69,7 @@ impl Store {
     /// Overwrites the spec.
     pub fn write(&self, spec: &Value) {
         let mut stored = self.lock();
+        stored.spec_written_at = Some(Instant::now());
         if let Some(mut lease) = stored.lease.clone() {
             lease["spec"] = spec.clone();
             stored.replace(lease);
@@ -91,12 +101,17 @@ impl Store {
             ("GET" | "PUT", None) => Err((404, "NotFound")),
             _ => Err((405, "MethodNotAllowed")),
         };
-        stored.reads += usize::from(method == Method::GET);
-        stored.writes += usize::from(method != Method::GET && result.is_ok());
-        result.map_or_else(
-            |(code, reason)| refusal(code, reason),
-            |lease| respond(200, lease.to_string()),
-        )
+
+        if method == Method::GET {
+            stored.reads += 1;
+        } else if result.is_ok() {
+            stored.writes += 1;
+            stored.spec_written_at = Some(Instant::now());
+        }
+        match result {
+            Ok(lease) => respond(200, lease.to_string()),
+            Err((code, reason)) => refusal(code, reason),
+        }
     }
 }
 
@@ -121,10 +136,9 @@ fn version(lease: &Value) -> (String, String) {
     (field("uid"), field("resourceVersion"))
 }
 
-/// A network link to the store, with its own port.
-#[derive(Debug)]
+/// A link to the store that can fail. It has no socket, because a paused clock jumps ahead while a task waits for one.
+#[derive(Debug, Clone)]
 pub struct Link {
-    server: Server,
     store: Store,
     fault: Arc<Mutex<Fault>>,
 }
@@ -132,37 +146,32 @@ pub struct Link {
 impl Link {
     /// A working link.
     pub fn to(store: &Store) -> Self {
-        let link = Self {
-            server: Server::stopped(),
+        Self {
             store: store.clone(),
             fault: Arc::new(Mutex::new(Fault::Nothing)),
-        };
-        link.set(Fault::Nothing);
-        link
+        }
     }
 
-    /// Its port on loopback.
-    pub fn port(&self) -> u16 {
-        self.server.port.number()
+    /// A client whose requests take this link.
+    pub fn client(&self) -> kube::Client {
+        let link = self.clone();
+        let service = tower::service_fn(move |request| link.clone().answer(request));
+        kube::Client::new(service, "default")
     }
 
     /// Sets the fault for all later requests.
     pub fn set(&self, fault: Fault) {
-        let is_away = matches!(fault, Fault::Refuse);
         *lock(&self.fault) = fault;
-        if is_away {
-            drop(self.server.stop());
-            return;
-        }
-        let (store, fault) = (self.store.clone(), self.fault.clone());
-        self.server
-            .start(move |request| answer(store.clone(), fault.clone(), request));
     }
-}
 
-async fn answer(store: Store, fault: Arc<Mutex<Fault>>, request: Request<Bytes>) -> Answer {
-    let fault = lock(&fault).clone();
-    fault
-        .apply(|| store.answer(request.method(), request.body()))
-        .await
+    async fn answer(self, request: Request<Body>) -> io::Result<Answer> {
+        let (head, body) = request.into_parts();
+        let body = body.collect().await.expect("a whole body").to_bytes();
+
+        let fault = lock(&self.fault).clone();
+        if matches!(fault, Fault::Refuse) {
+            return Err(io::ErrorKind::ConnectionRefused.into());
+        }
+        Ok(fault.apply(|| self.store.answer(&head.method, &body)).await)
+    }
 }

@@ -39,7 +39,7 @@ pub enum Fault {
     Throttle(u64),
     /// Responds normally once the gate opens.
     Hold(Gate),
-    /// Connections are refused, and open ones are cut. For a [`lease::Link`] only.
+    /// Connections are refused. For a [`lease::Link`] only.
     Refuse,
     /// Connections are accepted. The request has no effect and no answer.
     Silence,
