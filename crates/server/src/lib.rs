@@ -31,8 +31,4 @@ mod server;
 pub mod status;
 pub mod telemetry;
 mod thread;
-#[cfg(test)]
-#[expect(unreachable_pub, reason = "shared with integration tests")]
-#[path = "../../../tests/support/wait.rs"]
-mod wait;
 mod watch;

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::builders::{self, Build as _, endpoint, hints};
 use crate::controller::evaluation;
-use crate::controller::lease::{Elector, LeaseSettings, LeaseTimes};
+use crate::controller::lease::{Elector, LeaseSettings};
 use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, Manager};
 use zonewise_core::cluster::store::{StoreRules, Writer};
@@ -216,14 +216,7 @@ fn deps(
     decisions: Settings,
     debounce: Duration,
 ) -> (DriftDeps, Elector) {
-    let lease = LeaseSettings {
-        times: LeaseTimes {
-            lease_duration: Duration::from_millis(1500),
-            renew_deadline: Duration::from_secs(1),
-            retry_period: Duration::from_millis(200),
-        },
-        ..LeaseSettings::new("zonewise", "zonewise", "z-0")
-    };
+    let lease = LeaseSettings::new("zonewise", "zonewise", "z-0");
     let elector = Elector::new(server.client(), lease);
     let mut registry = Registry::default();
     let events = Events::new(server.client(), "z-0", Duration::ZERO, &mut registry);
@@ -271,7 +264,8 @@ impl DriftReplica {
         server: &ApiServer,
         (deps, elector): (DriftDeps, Elector),
     ) -> Self {
-        let (leadership, metrics) = (deps.leadership.clone(), deps.metrics.clone());
+        let leadership = deps.leadership.clone();
+        let metrics = deps.metrics.clone();
         let mut running = JoinSet::new();
         running.spawn(elector.run(std::future::pending()));
         running.spawn(run(deps));
@@ -329,11 +323,18 @@ impl DriftReplica {
     }
 }
 
+/// Waits until `holds` returns true. The tests run on tokio's paused clock, which advances only while every task waits.
+/// So each sleep is also a barrier: all work that was due before it has been done.
 async fn until(what: &str, holds: impl Fn() -> bool) {
-    crate::wait::eventually(what, async || holds().then_some(()).ok_or_else(String::new)).await;
+    // This covers a takeover of the Lease, but none of the hour-long delays that tests use to hold work back.
+    let deadline = Instant::now() + Duration::from_secs(30);
+    while !holds() {
+        assert!(Instant::now() < deadline, "timed out: {what}");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_panic_in_a_decision_affects_only_its_service() {
     let settings = Settings {
         panic_on_service: Some("shop/api".to_owned()),
@@ -354,7 +355,7 @@ async fn a_panic_in_a_decision_affects_only_its_service() {
     assert!(!patched.contains(&"api-1".to_owned()), "{patched:?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn hints_are_removed_once_when_the_opt_in_is_withdrawn() {
     let names = ["never", "other", "web"];
     let writer = cluster(
@@ -390,10 +391,11 @@ async fn hints_are_removed_once_when_the_opt_in_is_withdrawn() {
     assert_eq!(patched, ["web-1", "last-1"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_a_removal_clears_a_leftover_slice() {
     let writer = cluster(vec![service("web", false)], vec![slice("web", 3, true)]);
-    let (server, settings) = (ApiServer::new(), Settings::default());
+    let server = ApiServer::new();
+    let settings = Settings::default();
     let (deps, _) = deps(writer.cluster(), &server, settings, Duration::ZERO);
     let mut controller = DriftController::new(deps);
     let name = SliceName {
@@ -416,7 +418,7 @@ async fn only_a_removal_clears_a_leftover_slice() {
     assert!(ends(SliceWrite::Remove(Decision::bare(Reason::NotOptedIn))));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_slice_that_was_reordered_meanwhile_loses_all_its_hints_and_no_others() {
     let mut web = service("web", true);
     web["metadata"]["annotations"][TOPOLOGY_MODE] = "zonewise.dev/Overlap".into();
@@ -453,7 +455,7 @@ fn managed(zone: &str) -> Value {
     slice
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_new_leader_removes_the_hints_of_an_opt_in_that_is_gone() {
     let mut web = service("web", false);
     web["spec"]["trafficDistribution"] = "PreferClose".into();
@@ -473,7 +475,8 @@ async fn a_new_leader_removes_the_hints_of_an_opt_in_that_is_gone() {
 fn a_service_left_to_kubernetes_loses_only_hints_that_kubernetes_never_writes() {
     let is_removed = |service: &Value, slice: Value| {
         let writer = cluster(vec![service.clone()], vec![slice]);
-        let (settings, leftovers) = (Settings::default(), HashSet::new());
+        let settings = Settings::default();
+        let leftovers = HashSet::new();
         let evaluation = evaluation::evaluate(&writer.cluster(), &settings, "shop/web", &leftovers);
         let evaluation = evaluation.unwrap();
         match evaluation.drifted.first().map(|slice| &slice.write) {
@@ -508,7 +511,7 @@ fn a_service_left_to_kubernetes_loses_only_hints_that_kubernetes_never_writes() 
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_former_leader_still_evaluates_pending_services() {
     let server = ApiServer::new();
     let writer = cluster(vec![service("web", false)], vec![slice("web", 3, false)]);
@@ -525,7 +528,7 @@ async fn a_former_leader_still_evaluates_pending_services() {
     until("it is evaluated", || replica.services("Hints", "") == 1).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn hints_from_before_a_freeze_are_reconciled_with_the_frozen_capacity() {
     let server = ApiServer::new();
     let writer = cluster(vec![service("web", true)], vec![slice("web", 3, true)]);
@@ -556,7 +559,7 @@ fn narrow_configuration() -> Value {
     }]})
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn slices_out_of_scope_are_neither_resubmitted_nor_counted() {
     let server = ApiServer::new();
     server.stored().configuration = Some(narrow_configuration());
@@ -595,7 +598,7 @@ async fn slices_out_of_scope_are_neither_resubmitted_nor_counted() {
     assert_eq!(replica.metrics.bypassed.get(), 1, "only `later-1` counts");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn weights_are_stored_even_if_the_hints_fit_but_not_in_observe_mode() {
     let mut web = service("web", true);
     web["metadata"]["annotations"]["zonewise.dev/callers"] = "web".into();
@@ -614,7 +617,7 @@ async fn weights_are_stored_even_if_the_hints_fit_but_not_in_observe_mode() {
     assert_eq!(observing.server.stored().patched, Vec::<String>::new());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn weights_are_stored_during_a_freeze_even_after_a_foreign_write() {
     let mut web = service("web", true);
     web["metadata"]["annotations"]["zonewise.dev/callers"] = "web".into();
@@ -646,7 +649,8 @@ fn callers_give_a_service_that_learns_only_its_starting_weights() {
         let mut slice = slice("web", 3, true);
         slice["metadata"]["annotations"] = json!({"zonewise.dev/weights": stored});
         let cluster = cluster(vec![web.clone()], vec![slice]).cluster();
-        let (settings, leftovers) = (Settings::default(), HashSet::new());
+        let settings = Settings::default();
+        let leftovers = HashSet::new();
         let evaluation = evaluation::evaluate(&cluster, &settings, "shop/web", &leftovers);
         evaluation.unwrap().callers.is_some()
     };

@@ -49,7 +49,7 @@ async fn web_in_two_slices() -> DriftReplica {
     leader(in_two_slices(vec![service("web", true)]), &ApiServer::new()).await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn each_cause_of_a_breach_is_repaired_without_delay() {
     let causes: [fn(&mut DriftReplica); 5] = [
         |replica| replica.writer.remove_slice("shop/web-2"),
@@ -73,7 +73,7 @@ async fn each_cause_of_a_breach_is_repaired_without_delay() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_new_leader_counts_the_breach_that_it_finds() {
     let writer = cluster(vec![service("web", true)], vec![part("web", 1, "aabc")]);
     let replica = leader(writer, &ApiServer::new()).await;
@@ -81,7 +81,7 @@ async fn a_new_leader_counts_the_breach_that_it_finds() {
     assert_eq!(replica.metrics.breaches.get(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_freeze_does_not_withhold_the_repair() {
     let mut replica = web_in_two_slices().await;
     replica.fail_node("zone-b");
@@ -91,7 +91,7 @@ async fn a_freeze_does_not_withhold_the_repair() {
     replica.await_patch("web-1").await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_breach_is_measured_until_any_write_ends_it() {
     let mut replica = web_in_two_slices().await;
     let metrics = replica.metrics.clone();
@@ -105,7 +105,7 @@ async fn a_breach_is_measured_until_any_write_ends_it() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_services_that_zonewise_hints_have_breaches() {
     let server = ApiServer::new();
     server.stored().configuration = Some(narrow_configuration());
@@ -146,7 +146,8 @@ fn seconds_add_up_over_services_while_their_breaches_last() {
     let mut record = |seconds, service: &str, breach| {
         breaches.record(&service.into(), breach, at(seconds));
         breaches.update_metrics(at(seconds));
-        let (total, longest) = (metrics.breach_seconds.get(), metrics.longest_breach.get());
+        let total = metrics.breach_seconds.get();
+        let longest = metrics.longest_breach.get();
         (metrics.breaches.get(), total, longest)
     };
     assert_eq!(record(10, "shop/web", Some(&breach)), (1, 0.0, 0.0));

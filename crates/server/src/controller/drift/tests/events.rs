@@ -5,7 +5,7 @@ use super::*;
 const ENABLED: &str = "TopologyAwareHintsEnabled";
 const DISABLED: &str = "TopologyAwareHintsDisabled";
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_changes_after_startup_cause_events() {
     let server = ApiServer::new();
     // `few` is correctly stripped, `web` has hints, `late` is not opted in yet.
@@ -31,7 +31,7 @@ async fn only_changes_after_startup_cause_events() {
     assert_eq!(posted.len(), 2, "{posted:?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn hints_that_were_on_before_a_replica_could_decide_have_no_event() {
     let server = ApiServer::new();
     let mut unreadable = service("web", true);
@@ -48,7 +48,7 @@ async fn hints_that_were_on_before_a_replica_could_decide_have_no_event() {
     assert_eq!(posted, [("www".to_owned(), ENABLED.to_owned())]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_initial_state_causes_no_event_after_a_start_during_a_freeze() {
     let server = ApiServer::new();
     let mut writer = cluster(vec![service("web", true)], vec![slice("web", 3, true)]);
@@ -73,7 +73,7 @@ async fn the_initial_state_causes_no_event_after_a_start_during_a_freeze() {
     assert_eq!(posted, [("www".to_owned(), ENABLED.to_owned())]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_new_leader_posts_earlier_changes_with_nodes_first() {
     let server = ApiServer::new();
     server.set_lease(&json!({"holderIdentity": "another"}));
