@@ -106,7 +106,8 @@ fn trusts(
 /// Asserts the invariants of a healthy Secret.
 fn assert_good(data: &Data, rules: &CertificateRules, now: OffsetDateTime) {
     let contents = Contents::read(data);
-    let (ca, server) = (contents.signing.unwrap(), contents.server.unwrap());
+    let ca = contents.signing.unwrap();
+    let server = contents.server.unwrap();
     assert!(ca.is_valid(now));
     assert!(server.is_usable(&ca, rules, now));
     assert!(server.leaf.validity.until <= ca.certificate.validity.until);
@@ -125,25 +126,30 @@ struct SecretHistory {
     now: OffsetDateTime,
     clock: Instant,
     secret: Data,
-    configured: Vec<u8>,
+    /// `secret`, parsed. Parsing costs far more than the rest of a step, and most steps change nothing.
+    contents: Contents,
+    /// The CAs in the webhook configuration.
+    configured: Vec<Certificate>,
     trust: TrustTimes,
     /// Each entry has the time at which it was replaced.
     certificates: VecDeque<(ServerCertificate, Option<OffsetDateTime>)>,
-    bundles: VecDeque<(Vec<u8>, Option<OffsetDateTime>)>,
+    bundles: VecDeque<(Vec<Certificate>, Option<OffsetDateTime>)>,
     rotations: usize,
 }
 
 impl SecretHistory {
     fn begin(rules: CertificateRules) -> Self {
         let secret = sync(&Data::new(), &rules, &context_at(start())).1;
-        let configured = secret[BUNDLE].clone();
-        let server = Contents::read(&secret).server.unwrap();
+        let contents = Contents::read(&secret);
+        let configured = read::certificates(&secret[BUNDLE]).0;
+        let server = contents.server.clone().unwrap();
         Self {
             rules,
             now: start(),
             clock: Instant::now(),
             configured: configured.clone(),
             secret,
+            contents,
             trust: TrustTimes::default(),
             certificates: [(server, None)].into(),
             bundles: [(configured, None)].into(),
@@ -156,12 +162,21 @@ impl SecretHistory {
         self.clock += time;
     }
 
+    /// Replaces the Secret's data, and returns whether it changed.
+    fn store(&mut self, secret: Data) -> bool {
+        if secret == self.secret {
+            return false;
+        }
+        self.contents = Contents::read(&secret);
+        self.secret = secret;
+        true
+    }
+
     /// Runs one reconciliation of the leader. With `write_bundle`, it also updates the webhook configuration.
-    fn step(&mut self, write_bundle: bool) {
-        let contents = Contents::read(&self.secret);
-        let cas = zonewise_client::certs::read::certificates(&self.configured).0;
-        let next = contents.next.as_ref().map(|next| &next.certificate);
-        let seen = next.filter(|next| cas.contains(next));
+    /// Returns whether the Secret changed.
+    fn step(&mut self, write_bundle: bool) -> bool {
+        let next = self.contents.next.as_ref().map(|next| &next.certificate);
+        let seen = next.filter(|next| self.configured.contains(next));
         let seen = seen.map(|next| next.public_key.as_slice());
         self.trust.record(seen, self.clock);
         let next_is_trusted = next.is_some_and(|next| {
@@ -173,17 +188,22 @@ impl SecretHistory {
             next_is_trusted,
             ..context_at(self.now)
         };
-        let (due, after) = sync(&self.secret, &self.rules, &context);
-        self.rotations += usize::from(due.ca == CaStep::PromoteNext);
+
+        let due = plan(&self.contents, &self.rules, &context);
+        let after = apply(&due, &self.contents, &self.rules, &context).unwrap();
+        let has_changed = self.store(after.merged_into(&self.secret));
+        if due.ca == CaStep::PromoteNext {
+            self.rotations += 1;
+        }
         if due.server.is_some() {
-            let server = Contents::read(&after).server.unwrap();
+            let server = self.contents.server.clone().unwrap();
             publish(&mut self.certificates, server, self.now);
         }
-        self.secret = after;
-        if write_bundle && self.configured != self.secret[BUNDLE] {
-            self.configured = self.secret[BUNDLE].clone();
+        if write_bundle && self.configured != self.contents.bundle {
+            self.configured = read::certificates(&self.secret[BUNDLE]).0;
             publish(&mut self.bundles, self.configured.clone(), self.now);
         }
+        has_changed
     }
 
     /// Asserts that every recent bundle trusts every recent certificate.
@@ -197,15 +217,14 @@ impl SecretHistory {
                 continue;
             }
             for (bundle, _) in &self.bundles {
-                let trusted = trusts(bundle, server, self.now);
+                let trusted = trust::verify_chain(server.serving.chain(), bundle, NAME, self.now);
                 assert!(trusted.is_ok(), "at {}: {trusted:?}", self.now);
             }
         }
     }
 
     fn is_rotating(&self) -> bool {
-        Contents::read(&self.secret).next.is_some()
-            || self.bundles.len() + self.certificates.len() > 2
+        self.contents.next.is_some() || self.bundles.len() + self.certificates.len() > 2
     }
 }
 
@@ -216,12 +235,15 @@ fn publish<T>(published: &mut VecDeque<(T, Option<OffsetDateTime>)>, next: T, no
     published.push_back((next, None));
 }
 
-/// A quarter of the usual number of random cases. The environment variable `CASES` overrides it.
+/// The number of random cases in a full run. The environment variable `CASES` scales it.
 const CASES: u32 = 64;
 
 #[test]
 fn every_recent_bundle_trusts_every_recent_certificate() {
-    let any_case = (lifetimes(), vec((0.2_f64..1.5, any::<Index>()), 50));
+    // Each step verifies signatures, and the number of steps grows with the renewals under one CA. More than a dozen only
+    // repeat each other. A CA of 720 s still has the longest overlap period.
+    let lifetimes = lifetimes().prop_map(|(server, ca)| (server, ca.min(12 * server)));
+    let any_case = (lifetimes, vec((0.2_f64..1.5, any::<Index>()), 50));
     for_all(CASES, any_case, |(lifetimes, steps)| {
         let mut history = SecretHistory::begin(rules(lifetimes));
         let end = start() + history.rules.ca_lifetime() * 3;
@@ -235,9 +257,8 @@ fn every_recent_bundle_trusts_every_recent_certificate() {
             };
             history.advance(step.mul_f64(*factor));
             // One bundle write in five fails, as in an outage or a conflict.
-            let before = history.secret.clone();
-            history.step(chance.index(5) > 0);
-            if history.secret != before {
+            let has_changed = history.step(chance.index(5) > 0);
+            if has_changed {
                 assert_good(&history.secret, &history.rules, history.now);
             }
             if history.is_rotating() {
@@ -261,7 +282,7 @@ fn the_secret_recovers_after_any_time_without_a_leader() {
         for absence in absences {
             history.advance(StdDuration::from_secs(lifetimes.1).mul_f64(absence));
             history.step(true);
-            history.secret = settled(&history.secret, &history.rules, history.now);
+            history.store(settled(&history.secret, &history.rules, history.now));
             assert_good(&history.secret, &history.rules, history.now);
         }
         Ok(())
@@ -338,7 +359,8 @@ impl Damage {
             Self::Cut(_) | Self::Flip(_) if value.is_empty() => value,
             Self::Cut(at) => value[..at.index(value.len())].to_vec(),
             Self::Flip(at) => {
-                let (mut value, at) = (value.clone(), at.index(value.len()));
+                let mut value = value;
+                let at = at.index(value.len());
                 value[at] ^= 1;
                 value
             }
@@ -375,7 +397,8 @@ fn the_first_certificate_is_backdated_and_has_the_configured_lifetime() {
         from: start() + from,
         until: start() + until,
     };
-    let (ca, server) = (contents.signing.unwrap(), contents.server.unwrap());
+    let ca = contents.signing.unwrap();
+    let server = contents.server.unwrap();
     assert_eq!(
         ca.certificate.validity,
         of(-Duration::HOUR, Duration::HOUR * 2)
