@@ -109,7 +109,7 @@ impl LoadLoop {
         loop {
             let end = Instant::now() + self.window();
             let targets = targets::find(&self.cluster, &self.decisions, self.settings.measure_all);
-            let wanted = targets.iter().map(|it| it.wanted.len()).sum();
+            let wanted = targets.iter().map(|namespace| namespace.wanted.len()).sum();
             self.loads.begin_window(self.window(), wanted);
             if self.leadership.is_leader() {
                 self.run_window(&targets, &mut term).await;
@@ -121,58 +121,74 @@ impl LoadLoop {
     async fn run_window(&self, targets: &[NamespaceTargets], term: &mut Term) {
         term.windows += 1;
         let missing = self.missing_source(targets, term.windows).await;
-        if term
+        // The error can differ from one namespace to the next, so only its presence counts as a change.
+        let is_new = term
             .log
-            .is_new("the source", missing.as_ref().map(|_| "missing"))
-            && let Some(why) = &missing
-        {
+            .is_new("the source", missing.as_ref().map(|_| "missing"));
+        if is_new && let Some(why) = &missing {
             log::info!("no load is measured, so the ceiling is only planned: {why}");
         }
         self.loads
             .retain(|service| missing.is_none() && targets::includes(targets, service));
         self.loads.set_unavailable(missing.clone());
+
         let before = std::mem::take(&mut term.histories);
         term.histories = self
             .measure_all(targets, before, &term.zones, missing.is_some())
             .await;
         self.watch_zones(term);
+
         let problem = self.loads.read(store::Loads::problem);
-        let problem = problem.map(|it| format!("fails: {it}"));
+        let problem = problem.map(|error| format!("fails: {error}"));
         term.log.report("measuring load", problem);
     }
 
-    /// Why the cluster has no source, if only the defaults want one. That is no failure. Until the source first answers,
-    /// each window asks it about one namespace, in turn.
+    /// Returns why the cluster has no source of load, if that is acceptable: the source is optional, and no Service asks
+    /// for it. Until the source first answers, each window probes it with one namespace, taking them in turn.
     async fn missing_source(
         &self,
         targets: &[NamespaceTargets],
         window: usize,
     ) -> Option<SourceError> {
-        let is_required = !self.settings.is_optional || targets.iter().any(|it| it.is_requested);
+        let is_requested = targets.iter().any(|namespace| namespace.is_requested);
+        let is_required = !self.settings.is_optional || is_requested;
         if is_required || self.loads.has_answered() {
             return None;
         }
+
         let namespace = &targets[window.checked_rem(targets.len())?].namespace;
         let error = self.read(Some(namespace)).await.err()?;
-        matches!(error.cause, Cause::Absent | Cause::Forbidden).then_some(error)
+        match error.cause {
+            Cause::Absent | Cause::Forbidden => Some(error),
+            _ => None,
+        }
     }
 
     async fn read(&self, namespace: Option<&str>) -> Result<SamplesByNamespace, SourceError> {
-        let read = self.source.read(namespace).await;
-        read.inspect(|_| self.loads.note_answer())
+        let samples = self.source.read(namespace).await?;
+        self.loads.note_answer();
+        Ok(samples)
     }
 
+    /// Looks for zones that fail in many Services, and reports each new one.
     fn watch_zones(&self, term: &mut Term) {
         let before = term.zones.failing().to_vec();
         let trackers = term.histories.values().flat_map(NamespaceHistory::trackers);
         term.zones.observe(trackers, Timestamp::now());
+
         // An isolation is the remedy, so it ends the report.
-        let (capacity, mut failing) = (self.cluster.capacity(), term.zones.failing().to_vec());
-        failing.retain(|it| capacity.isolation.until(&it.zone).is_none());
-        for failing in failing.iter().filter(|it| !before.contains(it)) {
-            let is_active = self.decisions.mode == Mode::Active;
-            let namespace = self.decisions.own_namespace().filter(|_| is_active);
-            notices::failing_zone(&self.events, namespace, failing);
+        let capacity = self.cluster.capacity();
+        let mut failing = term.zones.failing().to_vec();
+        failing.retain(|failing| capacity.isolation.until(&failing.zone).is_none());
+
+        let event_namespace = match self.decisions.mode {
+            Mode::Active => self.decisions.own_namespace(),
+            _ => None,
+        };
+        for zone in &failing {
+            if !before.contains(zone) {
+                notices::failing_zone(&self.events, event_namespace, zone);
+            }
         }
         self.loads.set_failing(failing);
     }
@@ -186,20 +202,29 @@ impl LoadLoop {
         zones: &ZoneWatch,
         lacks_source: bool,
     ) -> Histories {
-        let by_namespace = self.source.reads_by_namespace();
-        let reads = targets.chunk_by(|_, _| !by_namespace);
-        let count = u32::try_from(reads.clone().count()).unwrap_or(u32::MAX);
-        let (began, interval) = (Instant::now(), self.window() / count.max(1));
+        let namespaces_per_read = if self.source.reads_by_namespace() {
+            1
+        } else {
+            targets.len().max(1)
+        };
+        let reads = targets.chunks(namespaces_per_read);
+        let count = u32::try_from(reads.len()).unwrap_or(u32::MAX);
+        let began = Instant::now();
+        let interval = self.window() / count.max(1);
+
         let mut turns = Vec::new();
         for (covered, turn) in reads.zip(0..) {
-            let history = |it: &NamespaceTargets| before.remove(&it.namespace).unwrap_or_default();
-            let histories: Vec<_> = covered.iter().map(history).collect();
+            let histories: Vec<_> = covered
+                .iter()
+                .map(|targets| before.remove(&targets.namespace).unwrap_or_default())
+                .collect();
             turns.push(async move {
                 sleep_until(began + interval * turn).await;
                 self.measure_some(covered, histories, zones, lacks_source)
                     .await
             });
         }
+
         let turns = stream::iter(turns).buffer_unordered(MAX_READS);
         turns.flat_map(stream::iter).collect().await
     }
@@ -217,17 +242,19 @@ impl LoadLoop {
             [only] => Some(self.read(Some(&only.namespace)).await),
             _ => Some(self.read(None).await),
         };
+
         let mut measured = Vec::new();
         for (targets, history) in covered.iter().zip(histories) {
             let history = self.measure(targets, history, zones, read.as_ref());
             measured.push((targets.namespace.clone(), history));
-            // A change of leader ends the window here.
+            // Yielding lets `run` notice a change of leader, and abandon the window.
             tokio::task::yield_now().await;
         }
         measured
     }
 
-    /// Without a `read`, it reports nothing.
+    /// Measures one namespace, and returns its updated history. `read` is `None` if the cluster has no source: the weights
+    /// can then still fade, but the status API gets no measurement.
     fn measure(
         &self,
         targets: &NamespaceTargets,
@@ -235,47 +262,61 @@ impl LoadLoop {
         zones: &ZoneWatch,
         read: Option<&Result<SamplesByNamespace, SourceError>>,
     ) -> NamespaceHistory {
-        let (namespace, none) = (targets.namespace.clone(), Samples::default());
-        let samples = read.and_then(|all| all.as_ref().ok()?.get(&*namespace));
+        let namespace = targets.namespace.clone();
+        let no_samples = Samples::default();
+        let samples = match read {
+            Some(Ok(all)) => all.get(&*namespace).unwrap_or(&no_samples),
+            Some(Err(_)) | None => &no_samples,
+        };
         let window = Window {
             cluster: &self.cluster,
             settings: &self.decisions,
-            samples: samples.unwrap_or(&none),
+            samples,
             zones,
             now: Timestamp::now(),
             length: self.window(),
         };
+
         let observe = || history.observe(&targets.wanted, &window);
         let Ok(outcomes) = catch_unwind(AssertUnwindSafe(observe)) else {
             log::warn!(
                 namespace = &*namespace,
                 "measuring load panicked, which is a bug; the weights in this namespace stay"
             );
+            // The panic may have left the history half updated.
             return NamespaceHistory::default();
         };
+
         for outcome in outcomes {
             self.act(&outcome);
             if read.is_some() {
                 self.loads.set_entry(&outcome.service, outcome.entry);
             }
         }
+
         if let Some(read) = read {
-            let problem = read.as_ref().err().cloned();
-            let problem = problem.or_else(|| history.defect(self.source.gap_remedy()));
+            let problem = match read {
+                Ok(_) => history.defect(self.source.gap_remedy()),
+                Err(error) => Some(error.clone()),
+            };
             self.loads.set_problem(namespace, problem);
         }
         history
     }
 
+    /// Hands new weights to the drift controller, and queues the Event of a hold.
     fn act(&self, outcome: &Outcome) {
-        let (service, entry) = (&outcome.service, &outcome.entry);
+        let Outcome { service, entry, .. } = outcome;
         if let Some(proposal) = &outcome.proposal {
             self.proposals.add(service.clone(), proposal.clone());
         } else if entry.load.hold.is_some() {
             self.proposals.withdraw(service);
         }
-        if let Some(hold) = outcome.announces_hold.then(|| entry.why()).flatten() {
-            notices::hold(&self.events, &self.cluster, service, hold);
+
+        if outcome.announces_hold
+            && let Some(reason) = entry.hold_reason()
+        {
+            notices::hold(&self.events, &self.cluster, service, reason.report());
         }
     }
 }

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::gaps::Gaps;
 use super::notices;
 use super::proposals::Proposal;
-use super::state::{LoopState, Restraint};
+use super::state::{HoldReason, LoopState};
 use super::store::Entry;
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_core::cluster::name_hash::NameHash;
@@ -67,34 +67,46 @@ impl NamespaceHistory {
         let load = load.avoiding(window.zones);
         self.0
             .iter_mut()
-            .map(|it| it.observe(&load, window))
+            .map(|service| service.observe(&load, window))
             .collect()
     }
 
     pub(super) fn trackers(&self) -> impl Iterator<Item = &Tracker> {
-        self.0.iter().map(|it| &it.tracker)
+        self.0.iter().map(|service| &service.tracker)
     }
 
     /// Adds the new Services of `wanted`, and drops all others.
     fn keep_only(&mut self, wanted: &[Arc<str>]) {
-        if self.0.iter().map(|it| &it.name).eq(wanted) {
+        if self.0.iter().map(|service| &service.name).eq(wanted) {
             return;
         }
+
+        // Both lists are sorted, so one pass merges them.
         let mut before = std::mem::take(&mut self.0).into_iter().peekable();
-        let history = |name: &Arc<str>| {
-            while before.next_if(|it| it.name < *name).is_some() {}
-            let known = before.next_if(|it| it.name == *name);
-            known.unwrap_or_else(|| ServiceHistory::new(name.clone(), None))
-        };
-        self.0 = wanted.iter().map(history).collect();
+        self.0.reserve_exact(wanted.len());
+        for name in wanted {
+            while before.next_if(|old| old.name < *name).is_some() {}
+            let history = match before.next_if(|old| old.name == *name) {
+                Some(known) => known,
+                None => ServiceHistory::new(name.clone(), None),
+            };
+            self.0.push(history);
+        }
     }
 
     /// What the samples reveal about their source. `remedy` is its advice for missing or stale samples.
     pub(super) fn defect(&self, remedy: &str) -> Option<SourceError> {
-        let with_pods = || self.0.iter().filter(|it| it.has_pods);
-        let cause = with_pods().filter_map(|it| it.gaps.defect()).min()?;
-        let affected = with_pods().filter(|it| it.gaps.defect() == Some(cause));
-        let names = words::short_list(&affected.map(|it| &it.name).collect::<Vec<_>>());
+        let with_pods = || self.0.iter().filter(|service| service.has_pods);
+        // Causes sort by severity, the worst first.
+        let cause = with_pods()
+            .filter_map(|service| service.gaps.defect())
+            .min()?;
+        let affected: Vec<_> = with_pods()
+            .filter(|service| service.gaps.defect() == Some(cause))
+            .map(|service| &service.name)
+            .collect();
+
+        let names = words::short_list(&affected);
         let symptom = match cause {
             Cause::Stale => "are stale",
             _ => "are missing for too many pods",
@@ -119,30 +131,36 @@ impl ServiceHistory {
     fn observe(&mut self, load: &NamespaceLoad<'_>, window: &Window<'_>) -> Outcome {
         let snapshot = Snapshot::take(window.cluster, Some(&self.name));
         let state = snapshot.service();
-        let uid = NameHash::of_present(state.and_then(|it| it.uid.as_deref()));
+        let uid = NameHash::of_present(state.and_then(|state| state.uid.as_deref()));
         if uid != self.uid {
             *self = Self::new(self.name.clone(), uid);
         }
-        let mut slices = state.into_iter().flat_map(|it| it.slices.iter());
+        let mut slices = state.into_iter().flat_map(|state| state.slices.iter());
         self.has_pods = slices.any(|slice| slice.endpoints.iter().any(|it| it.pod.is_some()));
+
         let policy = Policy::of(&snapshot, &self.name, window.settings);
         let is_active = policy.mode == Mode::Active;
         let params = policy.params();
-        let stored = state.and_then(|it| it.stored_weights());
-        let had_learned = params
-            .as_ref()
-            .zip(stored.as_ref())
-            .is_some_and(|(params, it)| params.has_learned(it));
-        let threshold = params.map_or(window.settings.threshold, |it| it.threshold);
+        let stored = state.and_then(|state| state.stored_weights());
+        let had_learned = match (&params, &stored) {
+            (Some(params), Some(stored)) => params.has_learned(stored),
+            _ => false,
+        };
+        let threshold = match params {
+            Some(params) => params.threshold,
+            None => window.settings.threshold,
+        };
 
         let observation = self.tracker.observe(load, &self.name, window.now);
         self.gaps.observe(&observation.measurement);
         let is_overloaded = matches!(&observation.measurement, Ok(fit) if fit.exceeds(threshold));
+        // Only mode Active stores what the tracker learns. In the other modes, the stored weights stay in force.
         let is_learned = if is_active {
             self.tracker.has_learned()
         } else {
             had_learned
         };
+
         let mut proposal = None;
         if is_active
             && let Some(change) = &observation.change
@@ -155,34 +173,46 @@ impl ServiceHistory {
                 needs_event: is_learned != had_learned,
             });
         }
-        let mut restraint = self.pause(window);
-        if restraint.is_none() && is_overloaded {
-            restraint = self.restraint(threshold, is_active);
+
+        let paused_until = self.update_pause(window);
+        let mut reason = match paused_until {
+            Some(until) => Some(HoldReason::Paused(until)),
+            None if is_overloaded => self.why_overload_stays(threshold, is_active),
+            None => None,
+        };
+        // Nobody needs to act on an overload that the loop tolerates.
+        let is_lasting = self.tracker.lasting_overload().is_some()
+            && reason != Some(HoldReason::WithinTolerance);
+        // The state of the cluster outranks the loop's own reasons.
+        if let Some(hold) = &observation.hold {
+            reason = Some(HoldReason::Cluster(hold.clone()));
         }
-        let lasts = self.tracker.lasting_overload().is_some();
+        let announces_hold = is_active && self.announce(reason.as_ref(), is_overloaded);
+
+        // Only a Service whose weights follow its load has a stance.
+        let state = self
+            .tracker
+            .stance()
+            .map(|_| LoopState { is_learned, reason });
         let entry = Entry {
             load: ServiceLoad {
                 measurement: observation.measurement,
                 hold: observation.hold,
                 is_one_sample: false,
             },
-            // Nobody needs to act on an overload that the loop tolerates.
-            is_lasting: lasts && restraint != Some(Restraint::WithinTolerance),
-            state: self.tracker.stance().map(|_| LoopState {
-                is_learned,
-                restraint,
-            }),
+            is_lasting,
+            state,
         };
         Outcome {
             service: self.name.clone(),
-            announces_hold: is_active && self.announces(entry.load.hold.as_ref(), is_overloaded),
+            announces_hold,
             entry,
             proposal,
         }
     }
 
-    /// The present pause. Its end is fixed when it begins.
-    fn pause(&mut self, window: &Window<'_>) -> Option<Restraint> {
+    /// Returns the end of the present pause, which is fixed when the pause begins.
+    fn update_pause(&mut self, window: &Window<'_>) -> Option<Timestamp> {
         let Some(Stance::Paused { windows, .. }) = self.tracker.stance() else {
             self.paused_until = None;
             return None;
@@ -191,35 +221,38 @@ impl ServiceHistory {
             let length = window.length * u32::try_from(*windows).ok()?;
             self.paused_until = window.now.checked_add(length).ok();
         }
-        self.paused_until.map(Restraint::Paused)
+        self.paused_until
     }
 
     /// Why the weights of an overloaded Service stay; `None` if the loop corrects them, or the overload is new.
-    fn restraint(&self, threshold: Threshold, is_active: bool) -> Option<Restraint> {
+    fn why_overload_stays(&self, threshold: Threshold, is_active: bool) -> Option<HoldReason> {
         let stance = self.tracker.stance()?;
         if !is_active {
-            return Some(Restraint::ModeObserve);
+            return Some(HoldReason::ModeObserve);
         }
         match stance {
-            Stance::Doubting { .. } => Some(Restraint::Suspect),
+            Stance::Doubting { .. } => Some(HoldReason::Suspect),
             Stance::Content => {
                 // The estimate sees no need for other weights. So a higher overload is one that hints do not explain.
                 if self.tracker.lasting_overload()? > threshold.as_fraction() + TOLERANCE {
-                    return Some(Restraint::Suspect);
+                    return Some(HoldReason::Suspect);
                 }
-                Some(Restraint::WithinTolerance)
+                Some(HoldReason::WithinTolerance)
             }
             _ => None,
         }
     }
 
+    /// Returns whether `reason` needs an Event now, and remembers that it got one.
+    ///
     /// A hold or a pause gets one Event, and none while the Service is not overloaded: a freeze would otherwise cause an
-    /// Event for every Service. A failing zone has one Event for the whole cluster.
-    fn announces(&mut self, hold: Option<&Hold>, is_overloaded: bool) -> bool {
-        let name = match hold {
-            Some(Hold::ZoneCollapsed { .. }) => None,
-            Some(hold) => Some(hold.as_str()),
-            None => self.paused_until.map(|_| "Paused"),
+    /// Event for every Service.
+    fn announce(&mut self, reason: Option<&HoldReason>, is_overloaded: bool) -> bool {
+        let name = match reason {
+            // A failing zone has one Event for the whole cluster.
+            Some(HoldReason::Cluster(Hold::ZoneCollapsed { .. })) => None,
+            Some(reason) if reason.is_hold_or_pause() => Some(reason.as_str()),
+            _ => None,
         };
         if self.announced != name {
             self.announced = None;

@@ -10,13 +10,13 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 use strum::VariantArray as _;
 
+use super::state::HoldReason;
 use super::store::{LoadStore, Loads};
 use super::summary::MAX_LISTED;
 use crate::admin::{Descriptor, gauge, gauges, number};
 use zonewise_client::samples::source::Cause;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::load::Silence;
 
 #[derive(Debug)]
 pub(crate) struct LoadCollector {
@@ -39,9 +39,12 @@ fn encode_counts(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Res
         name: "zonewise_load_source_failing",
         help: "1 if the source of load has this problem in some namespace: Absent, Forbidden, Slow, Failed, Stale or Partial",
     };
-    let has = |cause: Cause| f64::from(loads.problems().any(|it| it.cause == cause));
-    let causes = Cause::VARIANTS.iter().map(|it| (it.into(), has(*it)));
+    let causes = Cause::VARIANTS.iter().map(|cause| {
+        let is_present = loads.problems().any(|problem| problem.cause == *cause);
+        (cause.into(), f64::from(is_present))
+    });
     gauges(encoder, failing, "cause", causes)?;
+
     let services = Descriptor {
         name: "zonewise_load_services",
         help: "Services by the result of their last window: Measured, or why not, such as NoHints or Idle",
@@ -49,9 +52,12 @@ fn encode_counts(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Res
     let results = loads
         .services
         .values()
-        .map(|it| it.load.measurement.as_ref());
-    let results = results.map(|it| it.map_or_else(Silence::as_str, |_| "Measured"));
+        .map(|entry| match &entry.load.measurement {
+            Ok(_) => "Measured",
+            Err(why) => why.as_str(),
+        });
     gauges(encoder, services, "result", count(results, "Measured"))?;
+
     let holds = Descriptor {
         name: "zonewise_load_holds",
         help: "Services whose weights are held or limited: ZoneCollapsed, Freeze, ZoneIsolated, ZoneNotReady, \
@@ -60,10 +66,9 @@ fn encode_counts(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Res
     let reasons = loads
         .services
         .values()
-        .filter_map(|it| match &it.load.hold {
-            Some(hold) => Some(hold.as_str()),
-            None => it.state.as_ref()?.paused_until().map(|_| "Paused"),
-        });
+        .filter_map(|entry| entry.hold_reason())
+        .filter(|reason| reason.is_hold_or_pause())
+        .map(HoldReason::as_str);
     gauges(encoder, holds, "reason", count(reasons, "ZoneCollapsed"))
 }
 
@@ -76,18 +81,15 @@ fn encode_zones(
         name: "zonewise_load_failing_zone",
         help: "1 for a zone whose load fell far below that of the other zones in at least three measured Services that follow their load, and in half of them",
     };
-    let (capacity, fails) = (cluster.capacity(), |zone: &str| {
-        loads.failing_zones.iter().any(|it| *it.zone == *zone)
+    let measured = cluster.capacity();
+    let zones = measured.capacity.zones.iter().map(|zone| {
+        let fails = loads.failing_zones.iter().any(|it| *it.zone == *zone.name);
+        (&*zone.name, f64::from(fails))
     });
-    let zones = capacity
-        .capacity
-        .zones
-        .iter()
-        .map(|it| (&*it.name, f64::from(fails(&it.name))));
     gauges(encoder, failing, "zone", zones)
 }
 
-/// The series `always` exists even at zero.
+/// Counts how often each name occurs. `always` is listed even at zero, so that the metric has a series.
 fn count<'a>(names: impl Iterator<Item = &'a str>, always: &'a str) -> BTreeMap<&'a str, f64> {
     let mut counts = BTreeMap::from([(always, 0.0)]);
     for name in names {
@@ -102,10 +104,9 @@ fn encode_overloads(encoder: &mut DescriptorEncoder<'_>, all: &[(&Arc<str>, f64)
         help: "Services with a lasting overload: five measured windows in a row more than 5 points above the threshold",
     };
     gauge(encoder, count, number(all.len() as u64))?;
-    let (name, help) = (
-        "zonewise_service_measured_overload_ratio",
-        "Measured load of the busiest endpoint above the average, for the 100 worst lasting overloads",
-    );
+
+    let name = "zonewise_service_measured_overload_ratio";
+    let help = "Measured load of the busiest endpoint above the average, for the 100 worst lasting overloads";
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
     for (service, overload) in all.iter().take(MAX_LISTED) {
         let (namespace, name) = split(service);

@@ -9,7 +9,9 @@ use zonewise_core::words;
 use crate::controller::events::{EventState, Events};
 
 pub(super) fn describe(change: &Change, is_learned: bool) -> String {
-    let (weights, before) = (&change.weights, &change.before);
+    let Change {
+        weights, before, ..
+    } = change;
     if is_learned {
         let overload = words::busiest(Some(change.overload));
         format!(
@@ -22,14 +24,16 @@ pub(super) fn describe(change: &Change, is_learned: bool) -> String {
 
 pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: HoldReport) {
     let message = format!("The zone weights stay, because {}.", hold.message);
-    if let Some(uid) = cluster.service(service).and_then(|it| it.uid.clone()) {
-        events.announce(service, &uid, EventState::WeightsHeld(hold.reason), message);
+    if let Some(state) = cluster.service(service)
+        && let Some(uid) = &state.uid
+    {
+        events.announce(service, uid, EventState::WeightsHeld(hold.reason), message);
     }
 }
 
-/// `namespace` is zonewise's own.
+/// Logs a failing zone. With `namespace`, which is zonewise's own, it also queues an Event there.
 pub(super) fn failing_zone(events: &Events, namespace: Option<&str>, failing: &FailingZone) {
-    let (zone, until) = (&failing.zone, failing.until);
+    let FailingZone { zone, until, .. } = failing;
     let message = format!(
         "In {}, the load of the pods in {zone} fell far below that of other pods. Either they fail, or their clients have left. \
          No new weights send more traffic there until its load returns, or until {until:.0}. If these pods fail, run \

@@ -61,7 +61,9 @@ impl Proposals {
     /// Removes the Service's proposal, unless `keep` returns true.
     pub(crate) fn review(&self, service: &str, keep: impl FnOnce(&Proposal) -> bool) {
         let mut state = self.state();
-        if state.pending.get(service).is_some_and(|it| !keep(it)) {
+        if let Some(proposal) = state.pending.get(service)
+            && !keep(proposal)
+        {
             state.pending.remove(service);
         }
     }

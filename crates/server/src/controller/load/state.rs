@@ -1,9 +1,8 @@
-//! What the loop does about one Service, in the words of all reports.
+//! What the loop does about one Service, as the status API, the metrics and Events report it.
 
 use std::fmt;
 
 use jiff::Timestamp;
-use strum::IntoStaticStr;
 
 use zonewise_core::load::Hold;
 use zonewise_core::report::HoldReport;
@@ -12,27 +11,33 @@ use zonewise_core::report::HoldReport;
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct LoopState {
     pub is_learned: bool,
-    pub restraint: Option<Restraint>,
+    pub reason: Option<HoldReason>,
 }
 
-/// Why the weights stay, if no [`Hold`] says so. All but a pause are reported only beside an overload. It displays as a
-/// lowercase clause.
-#[derive(Debug, Clone, PartialEq, IntoStaticStr)]
-pub(super) enum Restraint {
+/// Why the weights of a Service stay. It displays as a lowercase clause.
+///
+/// [`Hold`] is released and exhaustive, so it can't take the other variants.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) enum HoldReason {
+    /// The state of the cluster or of a zone keeps the weights.
+    Cluster(Hold),
     /// The load did not follow the hints for long, so the starting weights apply until this time.
     Paused(Timestamp),
     /// The load does not follow the hints.
     Suspect,
+    /// The Service is overloaded, but too little for the loop to act.
     WithinTolerance,
+    /// The Service is overloaded, but its mode allows no writes.
     ModeObserve,
 }
 
-impl fmt::Display for Restraint {
+impl fmt::Display for HoldReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // One Service can't tell these causes apart, so the message names no zone.
         const CAUSE: &str = "the load does not follow the hints, as with long-lived connections, or pods whose CPU is not traffic \
                              or that do no work";
         match self {
+            Self::Cluster(hold) => hold.fmt(f),
             Self::Paused(until) => write!(
                 f,
                 "{CAUSE}; other hints can't help, so the starting weights apply until {until:.0}"
@@ -46,22 +51,27 @@ impl fmt::Display for Restraint {
     }
 }
 
-impl LoopState {
-    pub(super) fn paused_until(&self) -> Option<Timestamp> {
-        match self.restraint {
-            Some(Restraint::Paused(until)) => Some(until),
-            _ => None,
+impl HoldReason {
+    /// The name used in JSON, metrics and Events.
+    pub(super) fn as_str(&self) -> &'static str {
+        match self {
+            Self::Cluster(hold) => hold.as_str(),
+            Self::Paused(_) => "Paused",
+            Self::Suspect => "Suspect",
+            Self::WithinTolerance => "WithinTolerance",
+            Self::ModeObserve => "ModeObserve",
         }
     }
 
-    /// Why the weights stay. `hold` comes first.
-    pub(super) fn why(&self, hold: Option<&Hold>) -> Option<HoldReport> {
-        let (reason, message): (&str, _) = match (hold, &self.restraint) {
-            (Some(hold), _) => (hold.as_str(), hold.to_string()),
-            (None, Some(restraint)) => (restraint.into(), restraint.to_string()),
-            (None, None) => return None,
-        };
-        let reason = reason.into();
-        Some(HoldReport { reason, message })
+    /// A hold or a pause applies whatever the load is. The other reasons only explain why an overload stays.
+    pub(super) fn is_hold_or_pause(&self) -> bool {
+        matches!(self, Self::Cluster(_) | Self::Paused(_))
+    }
+
+    pub(super) fn report(&self) -> HoldReport {
+        HoldReport {
+            reason: self.as_str().into(),
+            message: self.to_string(),
+        }
     }
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use super::state::LoopState;
+use super::state::{HoldReason, LoopState};
 use zonewise_client::samples::source::SourceError;
 use zonewise_core::cluster::split;
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
-use zonewise_core::report::{HoldReport, ServiceLoad, ServiceRow};
+use zonewise_core::report::{ServiceLoad, ServiceRow};
 
 #[derive(Debug)]
 pub struct LoadStore {
@@ -28,7 +28,7 @@ pub(super) struct Loads {
     pub services: BTreeMap<Arc<str>, Box<Entry>>,
     /// Each namespace that was read, with the problem of the source there.
     pub namespaces: BTreeMap<Arc<str>, Option<SourceError>>,
-    /// Why the cluster has no source, if only the defaults want one.
+    /// Why the cluster has no source of load, if no Service asks for one.
     pub unavailable: Option<SourceError>,
     pub failing_zones: Vec<FailingZone>,
     /// Whether the source has ever answered this process.
@@ -49,12 +49,14 @@ pub(super) struct Entry {
 
 impl Entry {
     /// Why weights that follow the load stay.
-    pub(super) fn why(&self) -> Option<HoldReport> {
-        self.state.as_ref()?.why(self.load.hold.as_ref())
+    pub(super) fn hold_reason(&self) -> Option<&HoldReason> {
+        self.state.as_ref()?.reason.as_ref()
     }
 
-    /// Keeps the `known` shares of the demand until one has moved by [`MARGIN`] of itself. No two windows are equal, and
-    /// other shares have the advice of the Service planned again. Only reports read these shares; the loop has its own.
+    /// Keeps the `known` shares of the demand until one of them has moved by [`MARGIN`], relative to its size.
+    ///
+    /// Shares differ a little in every window, and each change makes the indexer plan the Service's advice again. Only
+    /// reports read these shares; the loop has its own.
     fn keep_close_shares(&mut self, known: &Self) {
         let (Ok(new), Ok(old)) = (&mut self.load.measurement, &known.load.measurement) else {
             return;
@@ -87,18 +89,22 @@ impl LoadStore {
 
     pub(crate) fn overload_lasts(&self, service: &str) -> bool {
         let loads = self.loads();
-        loads.services.get(service).is_some_and(|it| it.is_lasting)
+        loads
+            .services
+            .get(service)
+            .is_some_and(|entry| entry.is_lasting)
     }
 
     /// Adds why the weights stay. [`ServiceLoad`] has only some of the reasons.
     pub(crate) fn complete(&self, row: &mut ServiceRow) {
-        let why = self
-            .loads()
-            .services
-            .get(&*row.key())
-            .and_then(|it| it.why());
-        if let Some((measured, why)) = row.measured.as_mut().zip(why) {
-            Arc::make_mut(measured).hold = Some(why.into());
+        let report = match self.loads().services.get(&*row.key()) {
+            Some(entry) => entry.hold_reason().map(HoldReason::report),
+            None => None,
+        };
+        if let Some(measured) = &mut row.measured
+            && let Some(report) = report
+        {
+            Arc::make_mut(measured).hold = Some(report.into());
         }
     }
 
@@ -115,14 +121,16 @@ impl LoadStore {
     /// Replaces the last window of a Service, and has its rows updated.
     pub(super) fn set_entry(&self, service: &Arc<str>, mut entry: Entry) {
         let mut loads = self.loads();
-        if let Some(known) = loads.services.get(service) {
+        if let Some(known) = loads.services.get_mut(service) {
             entry.keep_close_shares(known);
+            if **known == entry {
+                return;
+            }
+            **known = entry;
+        } else {
+            loads.services.insert(service.clone(), Box::new(entry));
         }
-        match loads.services.get_mut(service) {
-            Some(known) if **known == entry => return,
-            Some(known) => **known = entry,
-            None => drop(loads.services.insert(service.clone(), Box::new(entry))),
-        }
+
         loads.outdated.insert(service.clone());
         self.changed.notify_one();
     }
@@ -132,7 +140,8 @@ impl LoadStore {
         let loads = &mut *self.loads();
         let gone = loads.services.extract_if(.., |name, _| !keep(name));
         loads.outdated.extend(gone.map(|(name, _)| name));
-        let left: BTreeSet<&str> = loads.services.keys().map(|it| split(it).0).collect();
+
+        let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
         loads.namespaces.retain(|name, _| left.contains(&**name));
         if !loads.outdated.is_empty() {
             self.changed.notify_one();
@@ -193,16 +202,19 @@ impl Loads {
 
     /// The most severe problem of the source.
     pub(super) fn problem(&self) -> Option<SourceError> {
-        self.problems().min_by_key(|it| it.cause).cloned()
+        self.problems().min_by_key(|problem| problem.cause).cloned()
     }
 
     /// The lasting overloads, the worst first.
     pub(super) fn overloaded(&self) -> Vec<(&Arc<str>, f64)> {
-        let lasting = self.services.iter().filter(|(_, it)| it.is_lasting);
-        let all = lasting.filter_map(|(name, it)| {
-            Some((name, it.load.measurement.as_ref().ok()?.worst_overload))
-        });
-        let mut all: Vec<_> = all.collect();
+        let mut all = Vec::new();
+        for (name, entry) in &self.services {
+            if entry.is_lasting
+                && let Ok(fit) = &entry.load.measurement
+            {
+                all.push((name, fit.worst_overload));
+            }
+        }
         all.sort_by(|(_, one), (_, other)| other.total_cmp(one));
         all
     }

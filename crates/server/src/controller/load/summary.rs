@@ -2,7 +2,8 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use super::store::{Entry, LoadStore, Loads};
+use super::state::HoldReason;
+use super::store::{LoadStore, Loads};
 use crate::controller::lease::Leadership;
 use zonewise_client::status_api::load::{FailingZone, Held, LoadState, LoadSummary, Overloaded};
 use zonewise_core::load::Hold;
@@ -24,23 +25,30 @@ impl LoadStore {
                 Some(_) if loads.namespaces.is_empty() => LoadState::Pending,
                 _ => LoadState::Ok,
             };
+
             let measured = loads
                 .services
                 .values()
-                .filter(|it| it.load.measurement.is_ok());
+                .filter(|entry| entry.load.measurement.is_ok());
             let overloaded = loads.overloaded().into_iter().take(MAX_LISTED);
             let overloaded = overloaded.map(|(service, overload)| Overloaded {
                 service: service.clone(),
                 overload,
                 follows_load: loads.services[service].state.is_some(),
-                hold: loads.services[service].why(),
+                hold: loads.services[service]
+                    .hold_reason()
+                    .map(HoldReason::report),
             });
-            let states = loads.services.values().filter_map(|it| it.state.as_ref());
-            let failing = loads.failing_zones.iter().map(|it| FailingZone {
-                zone: it.zone.clone(),
-                until: Time(it.until),
-                message: it.hold().to_string(),
+            let states = loads
+                .services
+                .values()
+                .filter_map(|entry| entry.state.as_ref());
+            let failing = loads.failing_zones.iter().map(|failing| FailingZone {
+                zone: failing.zone.clone(),
+                until: Time(failing.until),
+                message: failing.hold().to_string(),
             });
+
             Some(LoadSummary {
                 state,
                 problem,
@@ -57,21 +65,35 @@ impl LoadStore {
     }
 }
 
+/// The Services whose weights are held or paused.
 fn holds(loads: &Loads) -> Vec<Held> {
-    let until = |entry: &Entry| entry.state.as_ref()?.paused_until();
-    let all = loads.services.iter();
-    let mut all: Vec<_> = all
-        .filter(|(_, it)| it.load.hold.is_some() || until(it).is_some())
-        .collect();
-    all.sort_by_key(|(_, it)| !matches!(it.load.hold, Some(Hold::ZoneCollapsed { .. })));
-    let held = all.into_iter().filter_map(|(service, entry)| {
-        let HoldReport { reason, message } = entry.why()?;
-        Some(Held {
+    let mut all = Vec::new();
+    for (service, entry) in &loads.services {
+        if let Some(reason) = entry.hold_reason()
+            && reason.is_hold_or_pause()
+        {
+            all.push((service, reason));
+        }
+    }
+
+    // Holds for a failing zone go first, so that the limit cuts off the others.
+    all.sort_by_key(|(_, reason)| {
+        !matches!(reason, HoldReason::Cluster(Hold::ZoneCollapsed { .. }))
+    });
+    all.truncate(MAX_LISTED);
+
+    let held = all.into_iter().map(|(service, reason)| {
+        let until = match reason {
+            HoldReason::Paused(until) => Some(Time(*until)),
+            _ => None,
+        };
+        let HoldReport { reason, message } = reason.report();
+        Held {
             service: service.clone(),
             reason,
             message,
-            until: until(entry).filter(|_| entry.load.hold.is_none()).map(Time),
-        })
+            until,
+        }
     });
-    held.take(MAX_LISTED).collect()
+    held.collect()
 }

@@ -13,7 +13,8 @@ pub(super) struct NamespaceTargets {
     pub namespace: Arc<str>,
     /// Sorted, as `namespace/name`.
     pub wanted: Vec<Arc<str>>,
-    /// Whether more than the settings need a source: an annotation asks for load, or learned weights show that there was one.
+    /// Whether a Service here depends on a source of load, beyond the default settings: an annotation asks for load, or
+    /// its slices store learned weights.
     pub is_requested: bool,
 }
 
@@ -24,48 +25,78 @@ pub(super) fn find(
     measure_all: bool,
 ) -> Vec<NamespaceTargets> {
     let names = cluster.service_names();
-    let namespaces = names.chunk_by(|one, other| split(one).0 == split(other).0);
-    let found = namespaces.filter_map(|all| {
-        let namespace = split(&all[0]).0;
-        let record = cluster.namespace(namespace);
-        let mut is_requested = false;
-        let mut weights_from = |name: &str| {
-            let state = cluster.service(name)?;
-            let service = state.service.clone()?;
-            let policy = Policy::resolve(name, &service, record.as_deref(), settings);
-            let applies = policy.mode != Mode::Off && !policy.is_reserved;
-            let params = policy.params().filter(|_| applies)?;
-            let mut stored = state.slices.iter().filter_map(|it| it.weights.as_ref());
-            is_requested |= stored.any(|it| params.has_learned(it));
-            let weights_from = params.weights_from;
-            let mut annotations = record
-                .iter()
-                .map(|it| &it.annotations)
-                .chain([&service.annotations]);
-            is_requested |= weights_from == WeightsFrom::Load
-                && annotations.any(|it| it.weights_from.is_some());
-            Some(weights_from)
-        };
-        let wanted = all.iter().filter(|name| {
-            weights_from(name).is_some_and(|it| measure_all || it == WeightsFrom::Load)
-        });
-        let wanted: Vec<_> = wanted.cloned().collect();
-        (!wanted.is_empty()).then(|| NamespaceTargets {
-            namespace: namespace.into(),
-            wanted,
-            is_requested,
-        })
-    });
-    let mut found: Vec<_> = found.collect();
-    // `a-b/web` sorts before `a/web`.
+    let mut found = Vec::new();
+    for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
+        let targets = find_in_namespace(cluster, settings, measure_all, services);
+        if !targets.wanted.is_empty() {
+            found.push(targets);
+        }
+    }
+
+    // The order of the Services is not that of their namespaces: `a-b/web` sorts before `a/web`.
     found.sort_unstable_by(|one, other| one.namespace.cmp(&other.namespace));
     found
 }
 
+/// `services` has all Services of one namespace, and at least one.
+fn find_in_namespace(
+    cluster: &Cluster,
+    settings: &Settings,
+    measure_all: bool,
+    services: &[Arc<str>],
+) -> NamespaceTargets {
+    let (namespace, _) = split(&services[0]);
+    let record = cluster.namespace(namespace);
+    let mut wanted = Vec::new();
+    let mut is_requested = false;
+
+    for name in services {
+        let Some(state) = cluster.service(name) else {
+            continue;
+        };
+        let Some(service) = &state.service else {
+            continue;
+        };
+        let policy = Policy::resolve(name, service, record.as_deref(), settings);
+        if policy.mode == Mode::Off || policy.is_reserved {
+            continue;
+        }
+        let Some(params) = policy.params() else {
+            continue;
+        };
+
+        let follows_load = params.weights_from == WeightsFrom::Load;
+        if measure_all || follows_load {
+            wanted.push(name.clone());
+        }
+
+        let mut stored = state
+            .slices
+            .iter()
+            .filter_map(|slice| slice.weights.as_ref());
+        let has_learned = stored.any(|weights| params.has_learned(weights));
+        let is_annotated = service.annotations.weights_from.is_some()
+            || record
+                .as_ref()
+                .is_some_and(|record| record.annotations.weights_from.is_some());
+        if has_learned || (follows_load && is_annotated) {
+            is_requested = true;
+        }
+    }
+
+    NamespaceTargets {
+        namespace: namespace.into(),
+        wanted,
+        is_requested,
+    }
+}
+
+/// Whether `service` is among `targets`, as [`find`] returns them.
 pub(super) fn includes(targets: &[NamespaceTargets], service: &str) -> bool {
-    let found = targets.binary_search_by_key(&split(service).0, |it| &it.namespace);
-    found.is_ok_and(|index| {
-        let wanted = &targets[index].wanted;
-        wanted.binary_search_by_key(&service, |it| it).is_ok()
-    })
+    let (namespace, _) = split(service);
+    let Ok(index) = targets.binary_search_by_key(&namespace, |targets| &targets.namespace) else {
+        return false;
+    };
+    let wanted = &targets[index].wanted;
+    wanted.binary_search_by_key(&service, |name| name).is_ok()
 }
