@@ -30,6 +30,7 @@ pub(super) async fn write(
 ) -> Result<WriteOutcome, ApiError> {
     let (namespace, _) = split(service);
     let written = match write {
+        // An empty patch changes nothing by itself, but the API server still calls the webhook.
         SliceWrite::Resubmit => merge(client, namespace, slice, json!({})).await,
         SliceWrite::Weights(weights) => {
             let value = weights.as_ref().map(StoredWeights::as_str);
@@ -38,15 +39,15 @@ pub(super) async fn write(
         }
         SliceWrite::Remove(strip) => remove_hints(client, namespace, slice, strip, version).await,
     };
+
     match written {
         Ok(stored) => {
             let stored = NameHash::of(removal::version_of(&stored));
-            let is_new = stored != version;
-            Ok(if is_new {
-                WriteOutcome::Stored(stored)
+            if stored == version {
+                Ok(WriteOutcome::Unchanged)
             } else {
-                WriteOutcome::Unchanged
-            })
+                Ok(WriteOutcome::Stored(stored))
+            }
         }
         Err(ApiError::NotFound(_)) => Ok(WriteOutcome::Gone),
         Err(ApiError::Conflict(_)) => Ok(WriteOutcome::Conflict),
@@ -65,7 +66,8 @@ async fn merge(
     patch: Value,
 ) -> Result<StoredSlice, ApiError> {
     let slices = objects::<StoredSlice>(client, Some(namespace));
-    let (parameters, patch) = (PatchParams::apply(FIELD_MANAGER), Patch::Merge(patch));
+    let parameters = PatchParams::apply(FIELD_MANAGER);
+    let patch = Patch::Merge(patch);
     Ok(call(slices.patch(slice, &parameters, &patch)).await?.wire)
 }
 
@@ -77,8 +79,9 @@ async fn remove_hints(
     strip: &Decision,
     version: NameHash,
 ) -> Result<StoredSlice, ApiError> {
-    let stored = removal::read(client, namespace, slice).await?;
-    let stored = stored.ok_or_else(|| ApiError::NotFound(slice.to_owned()))?;
+    let Some(stored) = removal::read(client, namespace, slice).await? else {
+        return Err(ApiError::NotFound(slice.to_owned()));
+    };
     if NameHash::of(removal::version_of(&stored)) != version {
         return Err(ApiError::Conflict(slice.to_owned()));
     }

@@ -153,6 +153,7 @@ impl CertificateController {
         self.cache.refresh(&self.deps.client).await;
         let secret = self.deps.secret.get(&self.deps.client).await;
         self.log_read_errors(&secret);
+
         let data = match &secret {
             Ok(Some(secret)) => secret::data(secret),
             Ok(None) | Err(_) => Data::new(),
@@ -160,29 +161,38 @@ impl CertificateController {
         let contents = Contents::read(&data);
         let now = Moment::now();
         self.record_trust(&contents, now);
+
         let problem = match &secret {
             Ok(_) => "has no certificate yet; the leader issues one",
             Err(_) => "can't be read",
         };
         self.serve(&contents, problem, now);
+
         self.next_write = None;
-        let (Ok(secret), true) = (secret, self.deps.leadership.is_leader()) else {
+        let Ok(secret) = secret else {
             return false;
         };
+        if !self.deps.leadership.is_leader() {
+            return false;
+        }
         self.lead(secret.as_ref(), &data, &contents, now.time).await
     }
 
+    /// Waits until the next reconciliation is due, or the leader changes.
     async fn pause(&mut self, wrote: bool) {
         let interval = self.deps.rules.interval();
-        let pause = if wrote {
+        let mut pause = if wrote {
             MIN_PAUSE
         } else if self.has_been_trusted {
             interval
         } else {
             interval.min(PAUSE_BEFORE_READY)
         };
-        let retry = self.next_write.map(|at| at - Instant::now());
-        let pause = retry.map_or(pause, |retry| pause.min(retry.max(MIN_PAUSE)));
+        if let Some(next_write) = self.next_write {
+            let until_write = (next_write - Instant::now()).max(MIN_PAUSE);
+            pause = pause.min(until_write);
+        }
+
         tokio::select! {
             () = self.deps.leadership.changed() => sleep(MIN_PAUSE).await,
             () = sleep(pause) => {}
@@ -195,6 +205,7 @@ impl CertificateController {
         let problem = secret.as_ref().err().map(unreadable);
         self.log
             .report(&format!("Secret {}", self.deps.secret), problem);
+
         for (name, seen) in self.cache.latest() {
             let problem = match seen {
                 Err(ApiError::NotFound(_)) => Some(
@@ -224,17 +235,19 @@ impl CertificateController {
 
     /// Serves the Secret's certificate and reports whether it is trusted. `problem` explains a missing certificate.
     fn serve(&mut self, contents: &Contents, problem: &str, now: Moment) {
-        let offered = contents.server.as_ref();
-        let offered = offered.filter(|server| server.leaf.validity.contains(now.time));
-        if let Some(server) = offered {
+        if let Some(server) = &contents.server
+            && server.leaf.validity.contains(now.time)
+        {
             self.switch_to(server, contents, now);
         }
+
         if let Some(ca) = &contents.signing {
             let until = ca.certificate.validity.until.unix_timestamp();
             self.deps
                 .serving_metrics
                 .set_certificate_expiration("ca", until);
         }
+
         let cache = &self.cache;
         self.last_good
             .record(contents, now.time, |ca| cache.may_trust_ca(ca));
@@ -248,10 +261,12 @@ impl CertificateController {
 
     /// Switches to the Secret's certificate, unless the current one is safer.
     fn switch_to(&mut self, offered: &ServerCertificate, contents: &Contents, now: Moment) {
-        let serving = self.deps.current.get();
-        if serving.is_some_and(|serving| self.should_keep(&serving, offered, contents, now)) {
+        if let Some(serving) = self.deps.current.get()
+            && self.should_keep(&serving, offered, contents, now)
+        {
             return;
         }
+
         let offered = &offered.serving;
         self.deps.current.replace(offered);
         let until = jiff::Timestamp::from_second(offered.not_after()).unwrap_or_default();
@@ -270,35 +285,49 @@ impl CertificateController {
         if serving.chain() == offered.serving.chain() {
             return true;
         }
-        let trust = |serving: &ServingCertificate| {
-            check(self.cache.latest(), serving.chain(), Issuer::Own, now.time)
+
+        let trust = |certificate: &ServingCertificate| {
+            check(
+                self.cache.latest(),
+                certificate.chain(),
+                Issuer::Own,
+                now.time,
+            )
         };
-        let (interval, new_trust) = (self.deps.rules.interval(), trust(&offered.serving));
-        let soon = now.time + interval * 2;
-        let has_propagated = |ca: &Certificate| {
-            let is_known = self.trust.trusted_for(&ca.public_key, interval, now.clock);
-            is_known && offered.is_from(ca, &self.deps.rules, now.time)
-        };
+        // API servers already reject the current certificate, so a switch can do no harm.
         if matches!(trust(serving), Trust::Distrusted(_)) {
-            false
-        } else if matches!(new_trust, Trust::Distrusted(_)) {
-            true
-        } else if serving.not_after() <= soon.unix_timestamp() {
-            false
-        } else {
-            new_trust != Trust::Trusted || !contents.bundle.iter().any(has_propagated)
+            return false;
         }
+        let offered_trust = trust(&offered.serving);
+        if matches!(offered_trust, Trust::Distrusted(_)) {
+            return true;
+        }
+
+        // The current certificate may expire before a later reconciliation can confirm that the new one is trusted.
+        let interval = self.deps.rules.interval();
+        let soon = now.time + interval * 2;
+        if serving.not_after() <= soon.unix_timestamp() {
+            return false;
+        }
+
+        let has_propagated = |ca: &Certificate| {
+            self.trust.trusted_for(&ca.public_key, interval, now.clock)
+                && offered.is_from(ca, &self.deps.rules, now.time)
+        };
+        offered_trust != Trust::Trusted || !contents.bundle.iter().any(has_propagated)
     }
 
     /// Until the certificate is first trusted, problems appear in `/readyz` and not in the log.
     fn report_trust(&mut self, trust: Trust) {
         if self.has_been_trusted {
-            return trust_monitor::report(trust, &self.deps.metrics, &mut self.log);
+            trust_monitor::report(trust, &self.deps.metrics, &mut self.log);
+            return;
         }
         self.deps.metrics.set_trusted(&trust);
         if let Trust::Distrusted(why) | Trust::Unknown(why) = trust {
             let what = format!("the API server to trust the certificate: {why}");
-            return self.deps.readiness.wait_for(what);
+            self.deps.readiness.wait_for(what);
+            return;
         }
         self.has_been_trusted = true;
         self.deps.readiness.stop_waiting();
@@ -307,6 +336,7 @@ impl CertificateController {
 
     // === The leader ===
 
+    /// Updates the Secret, or else the CA bundles. Returns whether to reconcile again at once.
     async fn lead(
         &mut self,
         secret: Option<&Secret>,
@@ -316,6 +346,7 @@ impl CertificateController {
     ) -> bool {
         self.log_replaced(contents, now);
         match self.sync_secret(secret, data, contents, now).await {
+            // Bundles are written only from a Secret that was read back, never from one that may have lost a race.
             SecretSync::Written => true,
             // Without a signing CA there is no useful bundle to write.
             SecretSync::Failed if contents.signing.is_none() => false,
@@ -328,11 +359,13 @@ impl CertificateController {
 
     fn log_replaced(&mut self, contents: &Contents, now: OffsetDateTime) {
         let is_missing = self.last_good.is_missing_in(&contents.bundle, now);
-        let is_replaced = is_missing && contents.signing.is_some();
-        let problem = "was replaced: it lacks the serving certificate's CA; that CA stays trusted";
+        let mut problem = None;
+        if is_missing && contents.signing.is_some() {
+            let text = "was replaced: it lacks the serving certificate's CA; that CA stays trusted";
+            problem = Some(text.to_owned());
+        }
         let subject = format!("the bundle of Secret {}", self.deps.secret);
-        self.log
-            .report(&subject, is_replaced.then(|| problem.to_owned()));
+        self.log.report(&subject, problem);
     }
 
     /// Writes the Secret if its data or its owner must change.
@@ -349,8 +382,7 @@ impl CertificateController {
             last_good: &self.last_good,
         };
         let due = plan(contents, &self.deps.rules, &context);
-        let after = plan::apply(&due, contents, &self.deps.rules, &context);
-        let after = match after {
+        let after = match plan::apply(&due, contents, &self.deps.rules, &context) {
             Ok(after) => {
                 self.log.report("a certificate", None);
                 after
@@ -362,29 +394,36 @@ impl CertificateController {
                 return SecretSync::Failed;
             }
         };
+
         let desired = after.merged_into(data);
-        let (name, client) = (&self.deps.secret, &self.deps.client);
-        let mut written = secret.cloned().unwrap_or_else(|| name.empty());
-        let owner = self.deps.owner.as_ref();
-        if let Some(owner) = owner.filter(|owner| !owner.owns(&written.metadata)) {
+        let client = &self.deps.client;
+        let mut updated = match secret {
+            Some(secret) => secret.clone(),
+            None => self.deps.secret.empty(),
+        };
+        if let Some(owner) = &self.deps.owner
+            && !owner.owns(&updated.metadata)
+        {
             owner
-                .add_to(&mut written.metadata, client, &mut self.log)
+                .add_to(&mut updated.metadata, client, &mut self.log)
                 .await;
         }
-        if desired == *data && secret.is_some_and(|secret| secret.metadata == written.metadata) {
+        if desired == *data && secret.is_some_and(|secret| secret.metadata == updated.metadata) {
             return SecretSync::UpToDate;
         }
-        let written = name.put(client, written, &desired).await;
+
+        let written = self.deps.secret.put(client, updated, &desired).await;
         let is_immutable = secret.is_some_and(|secret| secret.immutable == Some(true));
         self.on_secret_write(written, is_immutable, &due, &after)
     }
 
     fn next_is_trusted(&self, contents: &Contents) -> bool {
-        let overlap = self.deps.rules.overlap();
-        contents.next.as_ref().is_some_and(|next| {
-            let key = &next.certificate.public_key;
-            self.trust.trusted_for(key, overlap, Instant::now())
-        })
+        let Some(next) = &contents.next else {
+            return false;
+        };
+        let key = &next.certificate.public_key;
+        self.trust
+            .trusted_for(key, self.deps.rules.overlap(), Instant::now())
     }
 
     fn on_secret_write(
@@ -426,16 +465,22 @@ impl CertificateController {
     /// Writes the bundle to each configuration that lacks it. Returns whether any configuration changed.
     async fn sync_bundles(&mut self, trusted: &Contents, now: OffsetDateTime) -> bool {
         let may_remove_cas = self.has_led_for(CA_REMOVAL_DELAY);
-        let seen = self.cache.latest();
-        let seen = seen.filter_map(|(name, seen)| Some((name.clone(), seen.clone().ok()?)));
+        let mut readable = Vec::new();
+        for (name, read) in self.cache.latest() {
+            if let Ok(configuration) = read {
+                readable.push((name.clone(), configuration.clone()));
+            }
+        }
+
         let mut wrote = false;
-        for (name, configuration) in seen.collect::<Vec<_>>() {
+        for (name, configuration) in readable {
             let mut trusted = trusted.clone();
             if !may_remove_cas {
                 let mut others = configuration.cas();
                 others.retain(|ca| !ca.is_expired(now) && !trusted.bundle.contains(ca));
                 trusted.bundle.extend(others);
             }
+
             let desired = DesiredBundle {
                 uid: configuration.metadata.uid.clone().unwrap_or_default(),
                 bundle: trusted.bundle_pem().into_bytes(),
@@ -443,6 +488,7 @@ impl CertificateController {
             if !self.needs_write(&name, &configuration, &desired, Instant::now()) {
                 continue;
             }
+
             let client = &self.deps.client;
             let put = name
                 .set_ca_bundle(client, &configuration, &desired.bundle)
@@ -453,11 +499,16 @@ impl CertificateController {
     }
 
     fn has_led_for(&mut self, duration: Duration) -> bool {
-        let term = self.deps.leadership.term();
-        let known = self.term.filter(|(known, _)| Some(*known) == term);
-        self.term = known.or_else(|| Some((term?, Instant::now())));
-        self.term
-            .is_some_and(|(_, since)| since.elapsed() >= duration)
+        let Some(current) = self.deps.leadership.term() else {
+            self.term = None;
+            return false;
+        };
+        let since = match self.term {
+            Some((known, since)) if known == current => since,
+            _ => Instant::now(),
+        };
+        self.term = Some((current, since));
+        since.elapsed() >= duration
     }
 
     /// Whether the configuration lacks the bundle and the backoff allows a write.
@@ -476,24 +527,32 @@ impl CertificateController {
             }
             return false;
         }
-        let mut due = now;
-        if let Some(backoff) = self.writes.backoff(&name, desired, now) {
-            if !std::mem::replace(&mut backoff.is_reverted, true) {
-                self.deps.metrics.count_revert();
-            }
-            if backoff.times >= WARN_AFTER_REVERTS {
-                let problem = "is reverted after each write, retrying with backoff: find the responsible \
-                               tool in managedFields, and make it ignore webhooks[].clientConfig.caBundle";
-                self.log.report(&subject, Some(problem.to_owned()));
-            }
-            due = backoff.retry_at();
+
+        let Some(backoff) = self.writes.backoff(&name, desired, now) else {
+            return true;
+        };
+        // This replica wrote the same bundle recently, so something has reverted it. That counts once for each write.
+        if !backoff.is_reverted {
+            backoff.is_reverted = true;
+            self.deps.metrics.count_revert();
         }
-        if due > now {
-            self.next_write = Some(self.next_write.map_or(due, |next| next.min(due)));
+        if backoff.times >= WARN_AFTER_REVERTS {
+            let problem = "is reverted after each write, retrying with backoff: find the responsible \
+                           tool in managedFields, and make it ignore webhooks[].clientConfig.caBundle";
+            self.log.report(&subject, Some(problem.to_owned()));
         }
-        due <= now
+
+        let due = backoff.retry_at();
+        if due <= now {
+            return true;
+        }
+        if self.next_write.is_none_or(|next| due < next) {
+            self.next_write = Some(due);
+        }
+        false
     }
 
+    /// Returns whether the configuration changed, by this write or by another client's.
     fn on_bundle_write(
         &mut self,
         name: &ConfigurationName,
@@ -536,10 +595,9 @@ fn write_error(failed: &ApiError, is_immutable: bool) -> String {
 }
 
 fn log_step(due: &CertificatePlan, after: &Contents, secret: &SecretName) {
-    let ca = |ca: &Option<contents::Ca>| {
-        let ca = ca.as_ref().map(|ca| &ca.certificate);
-        ca.map(|ca| certs::fingerprint(&ca.public_key))
-            .unwrap_or_default()
+    let fingerprint = |ca: &Option<contents::Ca>| match ca {
+        Some(ca) => certs::fingerprint(&ca.certificate.public_key),
+        None => String::new(),
     };
     let what = match due.ca {
         CaStep::Keep => "the CAs are unchanged",
@@ -549,8 +607,8 @@ fn log_step(due: &CertificatePlan, after: &Contents, secret: &SecretName) {
     };
     log::info!(
         %secret,
-        ca = ca(&after.signing),
-        next_ca = ca(&after.next),
+        ca = fingerprint(&after.signing),
+        next_ca = fingerprint(&after.next),
         renewal_reason = due.server.unwrap_or_default(),
         // The former name of `renewal_reason`.
         new_certificate_because = due.server.unwrap_or_default(),

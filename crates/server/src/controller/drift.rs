@@ -133,10 +133,15 @@ impl Term {
     fn new(deps: &DriftDeps, number: Option<u64>, now: Instant) -> Self {
         let mut tasks = JoinSet::new();
         if number.is_some() {
+            // Dropping the term aborts its tasks, so only a leader posts Events.
             let events = deps.events.clone();
             tasks.spawn(async move { match events.run().await {} });
         }
-        let is_named = deps.settings.webhook_configuration.is_some();
+        // Without a named configuration, there is no read to wait for.
+        let configuration = match deps.settings.webhook_configuration {
+            Some(_) => None,
+            None => Some(WebhookScopes::default()),
+        };
         Self {
             number,
             began: (now, Timestamp::now()),
@@ -146,14 +151,17 @@ impl Term {
             evaluations: HashMap::new(),
             tasks,
             last_write: None,
-            configuration: (!is_named).then(WebhookScopes::default),
+            configuration,
             next_configuration: now,
         }
     }
 
     /// The scopes of the webhooks; empty if unknown.
     fn scopes(&self) -> &[Scope] {
-        self.configuration.as_ref().map_or(&[], |read| &read.scopes)
+        match &self.configuration {
+            Some(configuration) => &configuration.scopes,
+            None => &[],
+        }
     }
 }
 
@@ -177,6 +185,7 @@ impl DriftController {
         }
     }
 
+    /// Takes the changes since the last step, evaluates the Services that are due, and starts their writes.
     async fn step(&mut self) {
         let now = Instant::now();
         let term = self.deps.leadership.term();
@@ -186,6 +195,7 @@ impl DriftController {
             self.deps.metrics.leader.set(i64::from(term.is_some()));
             self.resync(now);
         }
+
         let changed = self.deps.cluster.changes().take(Subscriber::Controller);
         let mut names = Vec::new();
         for (name, change) in changed.services {
@@ -202,10 +212,15 @@ impl DriftController {
         if self.term.queue.take_resync(now) || now >= self.next_resync {
             self.resync(now);
         }
+
         self.check_for_breaches(names, changed.capacity, now).await;
         self.evaluate_due(now).await;
         self.write_due();
         self.read_configuration(now);
+        self.update_metrics(now);
+    }
+
+    fn update_metrics(&mut self, now: Instant) {
         self.term.breaches.update_metrics(now);
         let number = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
         let metrics = &self.deps.metrics;

@@ -81,6 +81,7 @@ pub fn evaluate(
     let Some(state) = snapshot.service().cloned() else {
         return Ok(ServiceEvaluation::default());
     };
+
     let evaluate = || {
         settings.inject_panic(service);
         evaluate_slices(&state, &snapshot, settings, service, leftovers)
@@ -88,6 +89,7 @@ pub fn evaluate(
     let evaluation = catch_unwind(AssertUnwindSafe(evaluate)).map_err(|_| DecisionPanic {
         address_types: address_types(state.slices.iter().map(|slice| &**slice)),
     })?;
+
     Ok(ServiceEvaluation {
         capacity: Some(snapshot.capacity().clone()),
         service: Some(state),
@@ -105,6 +107,7 @@ fn evaluate_slices(
     let slices = || state.slices.iter().map(|slice| &**slice);
     let hinted = address_types(slices().filter(|slice| slice.has_zone_hints()));
     let stored = state.stored_weights();
+
     let mut evaluation = ServiceEvaluation::default();
     let mut drifted = Vec::new();
     for (slice, decision) in slices().zip(decide_all(snapshot, Some(service), settings)) {
@@ -112,38 +115,50 @@ fn evaluate_slices(
         if let Some(Reason::IgnoredManager { .. }) = decision.reason {
             continue;
         }
+
         let write = SliceWrite::needed(snapshot, &decision, slice, leftovers.contains(&slice.name));
         let is_in_sync = match &write {
+            // Only the weights may differ, and they are no hints.
             Some(SliceWrite::Weights(_)) => !decision.differs(slice),
             write => write.is_none(),
         };
-        let learns = decision.params.as_ref().is_some_and(PlanParams::learns);
-        // The load loop moves learned weights with the callers.
-        let has_learned = decision
-            .params
-            .as_ref()
-            .zip(stored.as_ref())
-            .is_some_and(|(params, it)| params.has_learned(it));
-        if let Some(callers) = decision.callers().filter(|_| !has_learned) {
-            let count = || CallerCounts::take(snapshot, service, callers, settings);
-            evaluation.callers.get_or_insert_with(count);
+
+        // The load loop moves learned weights with the callers, so the callers are counted only without such weights.
+        let has_learned = match (&decision.params, &stored) {
+            (Some(params), Some(stored)) => params.has_learned(stored),
+            _ => false,
+        };
+        if let Some(callers) = decision.callers()
+            && !has_learned
+            && evaluation.callers.is_none()
+        {
+            evaluation.callers = Some(CallerCounts::take(snapshot, service, callers, settings));
         }
+        let learns = decision.params.as_ref().is_some_and(PlanParams::learns);
         if learns || decision.callers().is_some() {
             evaluation.weighted.push(slice.name.clone());
         }
-        let lacks_hints = !is_in_sync && !hinted.contains(&slice.address_type);
-        let write = write.map(|write| DriftedSlice {
-            name: slice.name.clone(),
-            was_bypassed: decision.verdict() == Verdict::Hints && lacks_hints,
-            write,
-        });
-        drifted.extend(write.map(|write| (slice, write)));
+
+        if let Some(write) = write {
+            let lacks_hints = !is_in_sync && !hinted.contains(&slice.address_type);
+            let drifted_slice = DriftedSlice {
+                name: slice.name.clone(),
+                was_bypassed: decision.verdict() == Verdict::Hints && lacks_hints,
+                write,
+            };
+            drifted.push((slice, drifted_slice));
+        }
         evaluation.record(slice.address_type, decision, is_in_sync);
     }
+
     sort_writes(snapshot, service, &mut drifted, settings);
     evaluation.drifted = drifted.into_iter().map(|(_, write)| write).collect();
     // Planned hints are never a breach.
-    if evaluation.address_types.iter().any(|it| !it.is_in_sync) {
+    if evaluation
+        .address_types
+        .iter()
+        .any(|decided| !decided.is_in_sync)
+    {
         evaluation.breach = Breach::find(snapshot, service, settings);
     }
     evaluation
@@ -166,17 +181,21 @@ pub(crate) fn summary(
     decided: &AddressTypeDecision,
 ) -> String {
     let snapshot = Snapshot::take(cluster, Some(service));
-    let all = snapshot
+    let slices = snapshot
         .service()
         .into_iter()
-        .flat_map(|it| it.slices.iter());
-    let mut all: Vec<_> = all
+        .flat_map(|state| state.slices.iter());
+    let mut all: Vec<_> = slices
         .zip(decide_all(&snapshot, Some(service), settings))
         .collect();
-    all.retain(|(it, _)| it.address_type == decided.address_type && !is_ignored(it, settings));
+    all.retain(|(slice, _)| {
+        slice.address_type == decided.address_type && !is_ignored(slice, settings)
+    });
     let Some((_, decision)) = all.first() else {
         return String::new();
     };
+
+    // Slices that are not in sync are described as they will be once they have the decided hints.
     let planned = all.iter().map(|(slice, decision)| {
         if decided.is_in_sync {
             return Cow::Borrowed(&***slice);
@@ -211,7 +230,7 @@ impl ServiceEvaluation {
             was_bypassed: self
                 .drifted
                 .iter()
-                .any(|d| d.was_bypassed && d.name == *name),
+                .any(|drifted| drifted.was_bypassed && drifted.name == *name),
             write: SliceWrite::Weights(Some(weights.clone())),
         });
         self.drifted = writes.collect();
@@ -230,17 +249,18 @@ impl ServiceEvaluation {
 
     /// Whether the Service and the capacity are unchanged since the evaluation.
     pub(crate) fn is_current(&self, cluster: &Cluster, service: &str) -> bool {
-        let (state, capacity) = (cluster.service(service), cluster.capacity());
-        let is_same = |(now, then): (Arc<ServiceState>, &Arc<_>)| Arc::ptr_eq(&now, then);
-        state.zip(self.service.as_ref()).is_some_and(is_same)
-            && self
-                .capacity
-                .as_ref()
-                .is_some_and(|then| Arc::ptr_eq(then, &capacity))
+        let (Some(old_state), Some(old_capacity)) = (&self.service, &self.capacity) else {
+            return false;
+        };
+        let Some(state) = cluster.service(service) else {
+            return false;
+        };
+        // The cache replaces a value whenever it changes, so comparing pointers is enough.
+        Arc::ptr_eq(&state, old_state) && Arc::ptr_eq(&cluster.capacity(), old_capacity)
     }
 
     pub(crate) fn opt_in(&self) -> OptInState {
-        OptInState::of(&self.address_types.iter().map(|it| &it.decision))
+        OptInState::of(&self.address_types.iter().map(|decided| &decided.decision))
     }
 
     fn record(&mut self, address_type: AddressType, decision: Decision, is_in_sync: bool) {
@@ -282,7 +302,8 @@ mod tests {
             ..Objects::default()
         };
         let mut writer = objects.load(StoreRules::default(), Timestamp::UNIX_EPOCH);
-        let (cluster, settings) = (writer.cluster(), Settings::default());
+        let cluster = writer.cluster();
+        let settings = Settings::default();
         let evaluation = evaluate(&cluster, &settings, "shop/web", &HashSet::new()).unwrap();
         objects.nodes.push(node("c"));
         objects.apply(&mut writer, Timestamp::UNIX_EPOCH);

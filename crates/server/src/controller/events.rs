@@ -171,6 +171,7 @@ impl Events {
             "zonewise_events",
             "Events by result: posted, already_exists, refused or failed",
         );
+        // Each series starts at 0, so that `increase` in Prometheus sees the first count.
         for result in PostResult::ALL {
             drop(posted.get_or_create(&result));
         }
@@ -250,14 +251,17 @@ impl Events {
         let mut backoff = Backoff::default();
         let mut log = ChangeLog::default();
         loop {
+            // The journal's lock must be released before the `await`.
             let next = self.journal().next();
             let Some(transition) = next else {
                 self.changed.notified().await;
                 continue;
             };
+
             let result = self.post(&transition, &mut log).await;
             self.journal()
                 .record_attempt(&transition, result != PostResult::FAILED);
+
             if result == PostResult::FAILED {
                 backoff.wait().await;
             } else {
@@ -274,11 +278,14 @@ impl Events {
         let created = call(events.create(&PostParams::default(), &event)).await;
         let result = PostResult::of(&created);
         self.posted.get_or_create(&result).inc();
-        let failed = created.err().filter(|_| result != PostResult::EXISTS);
-        let problem = failed.map(|error| {
-            let why = error.with_remedy("create events.events.k8s.io in every namespace");
-            format!("fails in namespace {namespace}: {why}")
-        });
+
+        let problem = match created {
+            Err(error) if result != PostResult::EXISTS => {
+                let why = error.with_remedy("create events.events.k8s.io in every namespace");
+                Some(format!("fails in namespace {namespace}: {why}"))
+            }
+            _ => None,
+        };
         log.report("posting an Event", problem);
         result
     }

@@ -58,6 +58,7 @@ impl LeaseTimes {
     };
 }
 
+// A leader's last call must end before another replica may take the Lease.
 const _: () = assert!(
     LeaseTimes::DEFAULT.renew_deadline.as_secs() + CALL_TIMEOUT.as_secs()
         < LeaseTimes::DEFAULT.lease_duration.as_secs()
@@ -108,8 +109,10 @@ struct LeaseTerm {
 
 impl LeaseTerm {
     fn current(self) -> Option<u64> {
-        let until = self.until.filter(|until| Instant::now() < *until);
-        until.map(|_| self.number)
+        match self.until {
+            Some(until) if Instant::now() < until => Some(self.number),
+            _ => None,
+        }
     }
 }
 
@@ -138,6 +141,7 @@ impl Leadership {
                 return;
             }
             if self.term.changed().await.is_err() {
+                // The elector is gone, so no further change is announced.
                 std::future::pending::<()>().await;
             }
         }
@@ -184,6 +188,7 @@ impl Elector {
             () = self.campaign() => {}
             () = stop => {}
         }
+
         if self.term.borrow().current().is_some() {
             self.end_term("shutting down");
             if let Err(error) = self.release().await {
@@ -197,25 +202,35 @@ impl Elector {
         loop {
             let started = Instant::now();
             let deadline = self.term.borrow().until;
-            let renewed = match deadline {
-                Some(deadline) => timeout_at(deadline, self.acquire_or_renew()).await,
-                None => Ok(self.acquire_or_renew().await),
+            let attempt = match deadline {
+                // A slow call must not keep the leader from ending its term on time.
+                Some(deadline) => timeout_at(deadline, self.acquire_or_renew())
+                    .await
+                    .unwrap_or_else(|_| Err(ApiError::timeout(started.elapsed()))),
+                None => self.acquire_or_renew().await,
             };
-            let renewed = renewed.unwrap_or_else(|_| Err(ApiError::timeout(started.elapsed())));
-            if let Ok(holder) = &renewed {
+
+            let mut replica = None;
+            if let Ok(holder) = &attempt {
                 self.record_holder(holder, started);
+                // An identity is the replica's name and a random suffix: `zonewise-0_3fa8…`.
+                if let Some((name, _suffix)) = holder.rsplit_once('_') {
+                    replica = Some(Arc::new(name.to_owned()));
+                }
             }
-            let identity = renewed.as_ref().ok().and_then(|it| it.rsplit_once('_'));
-            self.holder
-                .store(identity.map(|(replica, _)| Arc::new(replica.to_owned())));
-            self.log_result(renewed.map(drop));
+            self.holder.store(replica);
+            self.log_result(attempt.map(drop));
+
             let until = self.term.borrow().until;
             if until.is_some_and(|until| until <= Instant::now()) {
                 self.end_term("the Lease could not be renewed");
             }
-            let retry = started + jittered(self.settings.times.retry_period);
-            let next = until.map_or(retry, |until| until.min(retry));
-            sleep(next.saturating_duration_since(Instant::now())).await;
+
+            let mut next_attempt = started + jittered(self.settings.times.retry_period);
+            if let Some(until) = until {
+                next_attempt = next_attempt.min(until);
+            }
+            sleep(next_attempt.saturating_duration_since(Instant::now())).await;
         }
     }
 
@@ -233,12 +248,14 @@ impl Elector {
             },
             Err(error) => return Err(error),
         };
+
         let spec = lease.spec.clone().unwrap_or_default();
         let holder = spec.holder_identity.clone().unwrap_or_default();
         let is_ours = holder == self.settings.identity;
         if !is_ours && !self.is_free(&spec) {
             return Ok(holder);
         }
+
         lease.spec = Some(self.own_spec(spec, is_ours));
         let is_new = lease.metadata.resource_version.is_none();
         if !is_ours && let Some(owner) = &self.settings.owner {
@@ -246,7 +263,9 @@ impl Elector {
                 .add_to(&mut lease.metadata, &self.client, &mut self.log)
                 .await;
         }
+
         let parameters = PostParams::default();
+        // An update carries the resourceVersion that was read, so only one of two competing writes succeeds.
         let written = if is_new {
             call(self.leases.create(&parameters, &lease)).await
         } else {
@@ -263,6 +282,7 @@ impl Elector {
     /// Whether the Lease may be acquired. Uses only the local clock, because the holder's clock may be skewed.
     fn is_free(&mut self, spec: &LeaseSpec) -> bool {
         let now = Instant::now();
+        // Each renewal changes the spec. Other edits, such as an annotation, do not prolong the holder's time.
         let since = match &self.observed {
             Some((observed, since)) if observed == spec => *since,
             _ => {
@@ -270,6 +290,7 @@ impl Elector {
                 now
             }
         };
+
         let is_held = spec
             .holder_identity
             .as_ref()
@@ -280,6 +301,11 @@ impl Elector {
     fn own_spec(&self, before: LeaseSpec, is_renewal: bool) -> LeaseSpec {
         let now = Some(MicroTime(Timestamp::now()));
         let duration = self.settings.times.lease_duration.as_secs().max(1);
+        let transitions = match before.lease_transitions {
+            None => 0,
+            Some(count) if is_renewal => count,
+            Some(count) => count.saturating_add(1),
+        };
         LeaseSpec {
             holder_identity: Some(self.settings.identity.clone()),
             lease_duration_seconds: i32::try_from(duration).ok(),
@@ -289,11 +315,7 @@ impl Elector {
                 now.clone()
             },
             renew_time: now,
-            lease_transitions: Some(
-                before
-                    .lease_transitions
-                    .map_or(0, |count| count.saturating_add(i32::from(!is_renewal))),
-            ),
+            lease_transitions: Some(transitions),
             ..before
         }
     }
@@ -305,6 +327,7 @@ impl Elector {
         if spec.holder_identity.as_ref() != Some(&self.settings.identity) {
             return Ok(());
         }
+
         spec.holder_identity = Some(String::new());
         spec.lease_duration_seconds = Some(1);
         let parameters = PostParams::default();
@@ -323,9 +346,13 @@ impl Elector {
             }
             return;
         }
+
+        // Other replicas start to count when they see the write, which is never before the attempt began.
         let until = sent + self.settings.times.renew_deadline;
         self.term.send_modify(|term| {
-            term.number += u64::from(!leads);
+            if !leads {
+                term.number += 1;
+            }
             term.until = Some(until);
         });
         if !leads {

@@ -36,6 +36,7 @@ impl ControllerMetrics {
             "zonewise_drift_patches",
             "Patches that resubmit a slice or remove its hints: stored, unchanged, gone, conflict or failed",
         );
+        // Each series starts at 0, so that `increase` in Prometheus sees the first count.
         for result in ["stored", "unchanged", "gone", "conflict", "failed"] {
             drop(patches.get_or_create(&[("result", result)]));
         }

@@ -86,8 +86,14 @@ pub(crate) struct WorkQueue {
     /// Each Service's next slice to write, keyed by queue position.
     ready: BTreeMap<Position, SliceName>,
     arrivals: u64,
-    /// When the pending resync is due, and when the capacity first changed.
-    resync_at: Option<(Instant, Instant)>,
+    resync: Option<PendingResync>,
+}
+
+/// A resync that waits for the capacity to stop changing.
+#[derive(Debug, Clone, Copy)]
+struct PendingResync {
+    first_change: Instant,
+    due_at: Instant,
 }
 
 #[derive(Debug, Default)]
@@ -145,7 +151,7 @@ impl WorkQueue {
             resyncing: BTreeMap::new(),
             ready: BTreeMap::new(),
             arrivals: 0,
-            resync_at: None,
+            resync: None,
         }
     }
 
@@ -154,38 +160,50 @@ impl WorkQueue {
         let service = self.services.entry(name.clone()).or_default();
         let mut is_foreign = false;
         for (slice, version) in &change.written {
-            if !service.is_own(slice, *version) {
-                is_foreign = true;
-                if version.is_some() {
-                    service.written.insert(slice.clone());
-                    if let Some(stored) = service.stored.get_mut(slice) {
-                        stored.is_reverted = true;
-                    }
+            if service.match_own_write(slice, *version) {
+                continue;
+            }
+            is_foreign = true;
+            // A deleted slice has no version.
+            if version.is_some() {
+                service.written.insert(slice.clone());
+                if let Some(stored) = service.stored.get_mut(slice) {
+                    stored.is_reverted = true;
                 }
             }
         }
-        if is_foreign || change.written.is_empty() {
-            service.reset_retries();
-        }
+
         if is_foreign {
+            service.reset_retries();
             self.wait_for_quiet(name, now);
         } else if change.written.is_empty() {
+            // No slice was written: the change is to the Service, or to something else that its plan depends on.
+            service.reset_retries();
             self.schedule_by(name, now + self.delays.debounce);
         } else {
+            // The watch shows this replica's own write, so the Service's next slice can follow at once.
             self.schedule_by(name, now);
         }
     }
 
     /// Records a capacity change and schedules a debounced resync.
     pub(crate) fn record_capacity(&mut self, now: Instant) {
-        let since = self.resync_at.map_or(now, |(_, since)| since);
-        let latest = since + self.delays.debounce * MAX_DEBOUNCES;
-        self.resync_at = Some(((now + self.delays.debounce).min(latest), since));
+        let first_change = match self.resync {
+            Some(pending) => pending.first_change,
+            None => now,
+        };
+        let latest = first_change + self.delays.debounce * MAX_DEBOUNCES;
+        self.resync = Some(PendingResync {
+            first_change,
+            due_at: (now + self.delays.debounce).min(latest),
+        });
     }
 
     /// Returns whether the scheduled resync is due. If so, removes it from the schedule.
     pub(crate) fn take_resync(&mut self, now: Instant) -> bool {
-        self.resync_at.take_if(|(at, _)| *at <= now).is_some()
+        self.resync
+            .take_if(|pending| pending.due_at <= now)
+            .is_some()
     }
 
     /// Resets the retry counters of these Services and schedules their evaluation. Quiet periods still apply.
@@ -213,10 +231,12 @@ impl WorkQueue {
     /// Schedules an evaluation despite the debounce and the quiet period: at once, unless a repair is backing off.
     pub(crate) fn expedite(&mut self, name: &Arc<str>, now: Instant) {
         let service = self.services.entry(name.clone()).or_default();
-        let at = match &service.breach {
-            Some(retry) => retry.retry_at.map_or(now, |at| at.max(now)),
-            None => now,
-        };
+        let mut at = now;
+        if let Some(breach) = &service.breach
+            && let Some(retry_at) = breach.retry_at
+        {
+            at = at.max(retry_at);
+        }
         if service.due_at.is_none_or(|planned| at < planned) {
             self.schedule_at(name, at);
         }
@@ -230,13 +250,17 @@ impl WorkQueue {
 
     /// Takes the next due Service, with the slices that had foreign writes since its last evaluation.
     pub(crate) fn next_due(&mut self, now: Instant) -> Option<(Arc<str>, HashSet<Box<str>>)> {
+        // A resync adds its next Service only when no other is due.
         while self.schedule.first().is_none_or(|(at, _)| *at > now) {
             let (name, at) = self.resyncing.pop_first()?;
             self.schedule_by(&name, at);
         }
+
         let (_, name) = self.schedule.pop_first()?;
         let service = self.services.get_mut(&name)?;
         service.due_at = None;
+
+        // End the waits that have run out: for a quiet period, and for the watch to show a write.
         let is_over = |burst: &mut WriteBurst| burst.last + self.delays.quiet_period <= now;
         service.burst.take_if(is_over);
         if let Some(burst) = &mut service.burst {
@@ -245,6 +269,7 @@ impl WorkQueue {
         service
             .own
             .take_if(|own| own.awaited.is_some_and(|(_, until)| until <= now));
+
         let written = std::mem::take(&mut service.written);
         Some((name, written))
     }
@@ -260,46 +285,36 @@ impl WorkQueue {
         let Some(service) = self.services.get_mut(name) else {
             return;
         };
-        // A breach must end soon after the webhook is back, so its repair is never parked.
+
         let is_breach = priority != Priority::Drift;
-        if is_breach {
-            for retry in service.slices.values_mut().chain(&mut service.breach) {
-                retry.tries = retry.tries.min(MAX_TRIES - 1);
-            }
-        }
-        let retry = service.breach.take().unwrap_or_default();
-        service.is_urgent = is_breach && retry.is_due(now);
-        service.breach = is_breach.then_some(retry);
-        service.stored.retain(|_, stored| stored.is_recent(now));
-        let mut before = std::mem::take(&mut service.slices);
-        let mut next = None;
-        for slice in drifted {
-            let mut entry = before.remove(slice).unwrap_or_default();
-            let delay = service.stored.get(slice).map(RevertBackoff::retry_at);
-            if let Some(at) = delay.filter(|at| now < *at) {
-                entry.retry_at = Some(at);
-            }
-            if entry.is_due(now) {
-                next = next.or(Some(slice));
-            }
-            service.slices.insert(slice.clone(), entry);
-        }
+        service.record_breach(is_breach, now);
+        let next = service.record_drifted_slices(drifted, now);
+
         let queued = service.position.take();
         if let Some(position) = &queued {
             self.ready.remove(position);
         }
         if let Some(slice) = next {
             self.arrivals += 1;
-            let arrival = queued.map_or(self.arrivals, |(_, arrival)| arrival);
+            // A Service that is already queued keeps its place in the order of arrival.
+            let arrival = match queued {
+                Some((_, arrival)) => arrival,
+                None => self.arrivals,
+            };
             let priority = if service.is_urgent {
                 priority
             } else {
                 Priority::Drift
             };
-            let position = *service.position.insert((priority, arrival));
-            let (service, slice) = (name.clone(), slice.clone());
-            self.ready.insert(position, SliceName { service, slice });
+            let position = (priority, arrival);
+            service.position = Some(position);
+            let slice = SliceName {
+                service: name.clone(),
+                slice,
+            };
+            self.ready.insert(position, slice);
         }
+
         if let Some(at) = service.next_deadline(now, self.delays.quiet_period) {
             self.schedule_by(name, at);
         } else if service.slices.is_empty() && service.own.is_none() {
@@ -343,9 +358,16 @@ impl WorkQueue {
         outcome: WriteOutcome,
         now: Instant,
     ) {
-        let (name, slice) = (&written.service, &written.slice);
+        let SliceName {
+            service: name,
+            slice,
+        } = written;
         let service = self.services.entry(name.clone()).or_default();
-        let seen = service.own.take().map_or(Vec::new(), |own| own.seen);
+        let seen = match service.own.take() {
+            Some(own) => own.seen,
+            None => Vec::new(),
+        };
+
         let mut version = None;
         match outcome {
             WriteOutcome::Gone => {
@@ -356,6 +378,7 @@ impl WorkQueue {
                 version = Some(stored);
                 let before = service.stored.get(slice);
                 let mut backoff = RevertBackoff::after(before, now);
+                // The watch may already have shown another client's write on top of this one.
                 backoff.is_reverted = seen.last().is_some_and(|last| *last != stored);
                 service.stored.insert(slice.clone(), backoff);
                 service.try_later(slice, now);
@@ -369,9 +392,14 @@ impl WorkQueue {
                 }
             }
         }
+
         if seen.iter().any(|seen| Some(*seen) != version) {
+            // Some version that arrived during the call was not the one that this replica stored.
             self.wait_for_quiet(name, now);
-        } else if let Some(version) = version.filter(|_| seen.is_empty()) {
+        } else if let Some(version) = version
+            && seen.is_empty()
+        {
+            // Until the watch shows the write, an evaluation would read the old slice.
             service.own = Some(OwnWrite {
                 slice: slice.clone(),
                 seen,
@@ -386,7 +414,7 @@ impl WorkQueue {
     /// The time of the next evaluation or resync.
     pub(crate) fn wakes_at(&self) -> Option<Instant> {
         let due = self.schedule.first().map(|(at, _)| *at);
-        let resync = self.resync_at.map(|(at, _)| at);
+        let resync = self.resync.map(|pending| pending.due_at);
         let resyncing = self.resyncing.values().next().copied();
         due.into_iter().chain(resync).chain(resyncing).min()
     }
@@ -398,26 +426,34 @@ impl WorkQueue {
 
     /// Counts the drifted slices that wait for a write, and the parked ones.
     pub(crate) fn waiting_and_parked(&self) -> (usize, usize) {
-        let slices = || self.services.values().flat_map(|s| s.slices.values());
+        let slices = || {
+            self.services
+                .values()
+                .flat_map(|service| service.slices.values())
+        };
         let parked = slices().filter(|slice| slice.is_parked()).count();
         (slices().count() - parked, parked)
     }
 
     pub(crate) fn failing(&self) -> FailingSlices {
-        let services = self.services.iter().filter_map(|(service, entry)| {
-            let slices = entry
-                .slices
-                .iter()
-                .filter(|(_, it)| it.tries >= FAILING_TRIES);
-            let slices = slices.map(|(name, it)| FailingSlice {
-                name: name.clone(),
-                tries: it.tries,
-                parked: it.is_parked(),
-            });
-            let slices: BTreeSet<_> = slices.collect();
-            (!slices.is_empty()).then(|| (service.clone(), Vec::from_iter(slices)))
-        });
-        services.collect()
+        let mut failing = FailingSlices::new();
+        for (service, entry) in &self.services {
+            let mut slices = Vec::new();
+            for (name, retry) in &entry.slices {
+                if retry.tries >= FAILING_TRIES {
+                    slices.push(FailingSlice {
+                        name: name.clone(),
+                        tries: retry.tries,
+                        parked: retry.is_parked(),
+                    });
+                }
+            }
+            if !slices.is_empty() {
+                slices.sort_unstable();
+                failing.insert(service.clone(), slices);
+            }
+        }
+        failing
     }
 
     /// Records a foreign write. Delays the evaluation until a quiet period has passed, up to `max_quiet_wait`.
@@ -429,13 +465,14 @@ impl WorkQueue {
             timed_out: false,
         });
         burst.last = now;
+
         let has_breach = service.breach.is_some();
-        let pause = now + self.delays.quiet_period;
+        let quiet_at = now + self.delays.quiet_period;
         if burst.timed_out {
-            self.schedule_by(name, pause);
+            self.schedule_by(name, quiet_at);
         } else {
             let latest = burst.since + self.delays.max_quiet_wait;
-            self.schedule_at(name, pause.min(latest).max(now));
+            self.schedule_at(name, quiet_at.min(latest).max(now));
         }
         if has_breach {
             self.expedite(name, now);
@@ -445,11 +482,12 @@ impl WorkQueue {
     /// Schedules an evaluation no later than `at`, unless the Service waits for a quiet period.
     pub(crate) fn schedule_by(&mut self, name: &Arc<str>, at: Instant) {
         let service = self.services.entry(name.clone()).or_default();
-        let awaits_quiet = service.awaits_quiet();
-        let stays = |planned| awaits_quiet || planned <= at;
-        if !service.due_at.is_some_and(stays) {
-            self.schedule_at(name, at);
+        if let Some(planned) = service.due_at
+            && (planned <= at || service.awaits_quiet())
+        {
+            return;
         }
+        self.schedule_at(name, at);
     }
 
     fn schedule_at(&mut self, name: &Arc<str>, at: Instant) {
@@ -462,12 +500,54 @@ impl WorkQueue {
 }
 
 impl ServiceEntry {
+    /// Records whether the last evaluation found a breach. A breach that lasts keeps its backoff.
+    fn record_breach(&mut self, is_breach: bool, now: Instant) {
+        if !is_breach {
+            self.breach = None;
+            self.is_urgent = false;
+            return;
+        }
+
+        // A breach must end soon after the webhook is back, so its repair is never parked.
+        for retry in self.slices.values_mut().chain(&mut self.breach) {
+            retry.tries = retry.tries.min(MAX_TRIES - 1);
+        }
+        let retry = self.breach.get_or_insert_default();
+        self.is_urgent = retry.is_due(now);
+    }
+
+    /// Replaces the drifted slices. Those that still drift keep their retry state. Returns the first that may be written.
+    fn record_drifted_slices(&mut self, drifted: &[Box<str>], now: Instant) -> Option<Box<str>> {
+        self.stored.retain(|_, stored| stored.is_recent(now));
+
+        let mut before = std::mem::take(&mut self.slices);
+        let mut first_due = None;
+        for slice in drifted {
+            let mut retry = before.remove(slice).unwrap_or_default();
+            // A foreign write resets `retry`. If it reverted this replica's write, a backoff of its own applies.
+            if let Some(stored) = self.stored.get(slice)
+                && now < stored.retry_at()
+            {
+                retry.retry_at = Some(stored.retry_at());
+            }
+            if first_due.is_none() && retry.is_due(now) {
+                first_due = Some(slice.clone());
+            }
+            self.slices.insert(slice.clone(), retry);
+        }
+        first_due
+    }
+
     /// Whether a watch event shows this replica's write. While the API call is in flight, the new version is unknown,
     /// so any version of the slice matches. [`WorkQueue::record_outcome`] checks these versions later.
-    fn is_own(&mut self, slice: &str, version: Option<NameHash>) -> bool {
-        let Some(own) = self.own.as_mut().filter(|own| *own.slice == *slice) else {
+    fn match_own_write(&mut self, slice: &str, version: Option<NameHash>) -> bool {
+        let Some(own) = &mut self.own else {
             return false;
         };
+        if *own.slice != *slice {
+            return false;
+        }
+
         if let Some((stored, _)) = own.awaited {
             // Any version ends the wait. If it differs, another client wrote just before or after this replica.
             self.own = None;
@@ -501,14 +581,23 @@ impl ServiceEntry {
 
     /// The earliest timer that requires an evaluation.
     fn next_deadline(&self, now: Instant, quiet_period: Duration) -> Option<Instant> {
-        let retries = self.slices.values().chain(&self.breach);
-        let retries = retries.filter(|retry| !retry.is_parked());
-        let retries = retries.filter_map(|retry| retry.retry_at.filter(|at| now < *at));
+        let retries = self
+            .slices
+            .values()
+            .chain(&self.breach)
+            .filter(|retry| !retry.is_parked())
+            .filter_map(|retry| retry.retry_at)
+            .filter(|at| now < *at);
         let expiries = self.stored.values().map(RevertBackoff::expires_at);
         let awaited = self.own.as_ref().and_then(|own| own.awaited);
-        let pause = self.burst.as_ref().map(|burst| burst.last + quiet_period);
-        let once = awaited.map(|(_, until)| until).into_iter().chain(pause);
-        retries.chain(expiries).chain(once).min()
+        let watch_deadline = awaited.map(|(_, until)| until);
+        let quiet_at = self.burst.as_ref().map(|burst| burst.last + quiet_period);
+
+        retries
+            .chain(expiries)
+            .chain(watch_deadline)
+            .chain(quiet_at)
+            .min()
     }
 }
 
@@ -539,17 +628,25 @@ pub(crate) struct RevertBackoff {
 impl RevertBackoff {
     /// Records a write at `now`. The backoff grows if the previous write, `before`, is recent and was reverted.
     pub(crate) fn after(before: Option<&Self>, now: Instant) -> Self {
-        let before = before.filter(|before| before.is_reverted && before.is_recent(now));
+        let times = match before {
+            Some(before) if before.is_reverted && before.is_recent(now) => {
+                before.times.saturating_add(1)
+            }
+            _ => 1,
+        };
         Self {
-            times: before.map_or(1, |before| before.times.saturating_add(1)),
+            times,
             at: now,
             is_reverted: false,
         }
     }
 
     pub(crate) fn retry_at(&self) -> Instant {
-        let delay = self.is_reverted.then(|| backoff_after(self.times));
-        self.at + delay.unwrap_or_default()
+        if self.is_reverted {
+            self.at + backoff_after(self.times)
+        } else {
+            self.at
+        }
     }
 
     /// Only recent writes cause backoff.
@@ -562,6 +659,7 @@ impl RevertBackoff {
     }
 }
 
+/// 1 s after the first try, then 2, 4 … 32 s, and [`MAX_BACKOFF`] from the seventh on.
 fn backoff_after(tries: u32) -> Duration {
     Duration::from_secs(1 << tries.saturating_sub(1).min(6)).min(MAX_BACKOFF)
 }

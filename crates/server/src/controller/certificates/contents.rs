@@ -73,8 +73,9 @@ impl Ca {
 impl ServerCertificate {
     /// Parses a certificate and its key from PEM.
     pub fn read(certificate: &[u8], key: &[u8]) -> Option<Self> {
-        let (chain, private_key) = (serving::chain(certificate), serving::private_key(key));
-        let serving = ServingCertificate::new(chain.ok()?, private_key.ok()?).ok()?;
+        let chain = serving::chain(certificate).ok()?;
+        let private_key = serving::private_key(key).ok()?;
+        let serving = ServingCertificate::new(chain, private_key).ok()?;
         let leaf = Certificate::read(serving.chain().first()?).ok()?;
         Some(Self {
             serving,
@@ -128,15 +129,19 @@ impl Contents {
                 bundle.push(ca);
             }
         }
-        let ca = |key: &str| Ca::find(&bundle, data.get(key)?);
-        let (signing, next) = (ca(CA_KEY), ca(NEXT_CA_KEY));
-        let is_signing = |next: &Ca| {
-            let signing = signing.as_ref();
-            signing.is_some_and(|ca| ca.certificate == next.certificate)
+
+        let ca_with_key = |entry: &str| Ca::find(&bundle, data.get(entry)?);
+        let signing = ca_with_key(CA_KEY);
+        let mut next = ca_with_key(NEXT_CA_KEY);
+        // A CA can't be its own successor.
+        if let Some(signing) = &signing {
+            next.take_if(|next| next.certificate == signing.certificate);
+        }
+
+        let server = match (data.get(CERTIFICATE), data.get(KEY)) {
+            (Some(certificate), Some(key)) => ServerCertificate::read(certificate, key),
+            _ => None,
         };
-        let next = next.filter(|next| !is_signing(next));
-        let pair = data.get(CERTIFICATE).zip(data.get(KEY));
-        let server = pair.and_then(|(certificate, key)| ServerCertificate::read(certificate, key));
         Self {
             bundle,
             signing,
@@ -160,8 +165,8 @@ impl Contents {
 
     /// Whether `certificate` is the signing CA or the next CA.
     pub(crate) fn is_own(&self, certificate: &Certificate) -> bool {
-        let own = [&self.signing, &self.next].into_iter().flatten();
-        own.into_iter().any(|ca| ca.certificate == *certificate)
+        let mut own = [&self.signing, &self.next].into_iter().flatten();
+        own.any(|ca| ca.certificate == *certificate)
     }
 
     /// The `caBundle` for the webhook configurations.
@@ -176,6 +181,7 @@ impl Contents {
             Some(server) => server.pem.clone().map(Some),
             None => [None, None],
         };
+
         let mut data = data.clone();
         for (name, value) in [
             (BUNDLE, Some(self.bundle_pem().into_bytes())),
@@ -184,8 +190,10 @@ impl Contents {
             (CERTIFICATE, certificate),
             (KEY, private_key),
         ] {
-            data.remove(name);
-            data.extend(value.map(|value| (name.to_owned(), value)));
+            match value {
+                Some(value) => data.insert(name.to_owned(), value),
+                None => data.remove(name),
+            };
         }
         data
     }

@@ -47,6 +47,7 @@ impl CertificateMetrics {
             ),
             ..Self::register(registry)
         };
+        // Each series starts at 0, so that `increase` in Prometheus sees the first count.
         for usage in ["serving", "ca"] {
             for result in ["renewed", "failed"] {
                 let labels = [("usage", usage), ("result", result)];
@@ -74,7 +75,8 @@ impl CertificateMetrics {
 
     pub(crate) fn set_trusted(&self, trust: &Trust) {
         if let Trust::Unknown(_) = trust {
-            return self.trusted.clear();
+            self.trusted.clear();
+            return;
         }
         let is_trusted = *trust == Trust::Trusted;
         self.trusted.get_or_create(&[]).set(is_trusted.into());

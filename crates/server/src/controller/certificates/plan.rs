@@ -60,14 +60,17 @@ pub fn plan(
         ca.as_ref()
             .is_some_and(|ca| may_sign(ca, contents, rules, now))
     };
-    let (signs, next_signs) = (usable(&contents.signing), usable(&contents.next));
-    let ca = match (signs, next_signs) {
+    let is_signing_usable = usable(&contents.signing);
+    let is_next_usable = usable(&contents.next);
+    let ca = match (is_signing_usable, is_next_usable) {
         (false, false) => CaStep::Bootstrap,
+        // Nothing else can sign, so the next CA does not wait for the overlap period.
         (false, true) => CaStep::PromoteNext,
         (true, true) if context.next_is_trusted => CaStep::PromoteNext,
         (true, false) if is_due(contents.signing.as_ref(), rules, now) => CaStep::CreateNext,
         _ => CaStep::Keep,
     };
+
     let server = match ca {
         CaStep::Bootstrap | CaStep::PromoteNext => Some("its CA is new"),
         CaStep::Keep | CaStep::CreateNext => renewal_reason(contents, rules, now),
@@ -78,10 +81,15 @@ pub fn plan(
 /// Whether API servers accept certificates from `ca`. A user's own CA may have name constraints, so this function
 /// verifies a real certificate: the current one, or else a test certificate.
 fn may_sign(ca: &Ca, contents: &Contents, rules: &CertificateRules, now: OffsetDateTime) -> bool {
-    let server = contents.server.as_ref();
-    ca.is_valid(now)
-        && (server.is_some_and(|server| server.is_usable(ca, rules, now))
-            || sign_server(ca, rules, now).is_ok())
+    if !ca.is_valid(now) {
+        return false;
+    }
+    if let Some(server) = &contents.server
+        && server.is_usable(ca, rules, now)
+    {
+        return true;
+    }
+    sign_server(ca, rules, now).is_ok()
 }
 
 fn expires_soon(until: OffsetDateTime, lifetime: time::Duration, now: OffsetDateTime) -> bool {
@@ -92,11 +100,14 @@ fn lasts_too_long(until: OffsetDateTime, lifetime: time::Duration, now: OffsetDa
     until - now > CertificateRules::max_remaining(lifetime)
 }
 
+/// Whether the CA needs a successor.
 fn is_due(ca: Option<&Ca>, rules: &CertificateRules, now: OffsetDateTime) -> bool {
-    ca.is_some_and(|ca| {
-        let (until, lifetime) = (ca.certificate.validity.until, rules.ca_lifetime());
-        expires_soon(until, lifetime, now) || lasts_too_long(until, lifetime, now)
-    })
+    let Some(ca) = ca else {
+        return false;
+    };
+    let until = ca.certificate.validity.until;
+    let lifetime = rules.ca_lifetime();
+    expires_soon(until, lifetime, now) || lasts_too_long(until, lifetime, now)
 }
 
 fn renewal_reason(
@@ -111,15 +122,21 @@ fn renewal_reason(
     if !server.is_usable(ca, rules, now) {
         return Some("it is not valid now, or has the wrong CA or names");
     }
-    let (until, lifetime) = (server.leaf.validity.until, rules.lifetime());
+
+    let until = server.leaf.validity.until;
+    let lifetime = rules.lifetime();
     if lasts_too_long(until, lifetime, now) {
         return Some("its lifetime is too long");
     }
+
     // A certificate can't outlive its CA. To avoid a renewal loop, renew only if the new certificate expires
     // substantially later.
     let longest = server_validity(ca, rules, now).until;
-    let gains = longest - until > lifetime / 6;
-    (expires_soon(until, lifetime, now) && gains).then_some("it expires soon")
+    let is_worthwhile = longest - until > lifetime / 6;
+    if expires_soon(until, lifetime, now) && is_worthwhile {
+        return Some("it expires soon");
+    }
+    None
 }
 
 fn server_validity(ca: &Ca, rules: &CertificateRules, now: OffsetDateTime) -> Validity {
@@ -151,15 +168,17 @@ pub fn apply(
 ) -> Result<Contents, IssueError> {
     let now = context.now;
     let mut after = contents.clone();
-    after.next = after
+    after
         .next
-        .filter(|next| may_sign(next, contents, rules, now));
+        .take_if(|next| !may_sign(next, contents, rules, now));
+
     match plan.ca {
         CaStep::Keep => {}
         CaStep::Bootstrap => {
             let ca = make_ca(rules, now)?;
             after.bundle.insert(0, ca.certificate.clone());
-            (after.signing, after.next) = (Some(ca), None);
+            after.signing = Some(ca);
+            after.next = None;
             after.add_cas(context.last_good.bundle());
         }
         CaStep::CreateNext => {
@@ -168,18 +187,20 @@ pub fn apply(
             after.next = Some(ca);
         }
         CaStep::PromoteNext => {
+            // After a full overlap period, only the outgoing and the incoming CA are needed. A promotion without one
+            // removes no CA, because replicas may still serve certificates from any of them.
             if context.next_is_trusted {
                 let is_ca = |ca: &Option<Ca>, certificate: &Certificate| {
                     ca.as_ref().is_some_and(|ca| ca.certificate == *certificate)
                 };
-                let (before, next) = (&contents.signing, &after.next);
                 after
                     .bundle
-                    .retain(|ca| is_ca(before, ca) || is_ca(next, ca));
+                    .retain(|ca| is_ca(&contents.signing, ca) || is_ca(&after.next, ca));
             }
             after.signing = after.next.take();
         }
     }
+
     let mut after = context.last_good.added_to(&after, now);
     prune_bundle(&mut after, now);
     if plan.server.is_some() {
@@ -211,11 +232,14 @@ fn sign_server(
 
 /// Removes duplicates, expired CAs and CAs beyond [`MAX_OTHER_CAS`]. The signing and the next CA always stay.
 fn prune_bundle(contents: &mut Contents, now: OffsetDateTime) {
-    let (mut kept, mut others) = (Vec::new(), 0);
+    let mut kept = Vec::new();
+    let mut others = 0;
     for certificate in std::mem::take(&mut contents.bundle) {
-        let own = contents.is_own(&certificate);
-        others += usize::from(!own);
-        let stays = own || (!certificate.is_expired(now) && others <= MAX_OTHER_CAS);
+        let is_own = contents.is_own(&certificate);
+        if !is_own {
+            others += 1;
+        }
+        let stays = is_own || (!certificate.is_expired(now) && others <= MAX_OTHER_CAS);
         if stays && !kept.contains(&certificate) {
             kept.push(certificate);
         }

@@ -43,7 +43,9 @@ impl SecretName {
     ) -> Result<(), ApiError> {
         let encode = |(key, value): (&String, &Vec<u8>)| (key.clone(), ByteString(value.clone()));
         secret.data = Some(data.iter().map(encode).collect());
-        let (secrets, parameters) = (self.api(client), PostParams::default());
+
+        let secrets = self.api(client);
+        let parameters = PostParams::default();
         if secret.metadata.resource_version.is_none() {
             return call(secrets.create(&parameters, &secret)).await.map(drop);
         }

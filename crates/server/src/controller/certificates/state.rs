@@ -83,14 +83,18 @@ pub(crate) struct TrustTimes(Vec<(Vec<u8>, Instant)>);
 impl TrustTimes {
     /// Records that exactly these public keys were in every bundle at the time `at`.
     pub(crate) fn record<'k>(&mut self, trusted: impl IntoIterator<Item = &'k [u8]>, at: Instant) {
-        let since = |key: &[u8]| self.0.iter().find(|(known, _)| known == key);
-        let noted = trusted.into_iter().map(|key| {
-            let since = since(key).map_or(at, |(_, since)| *since);
-            (key.to_vec(), since)
-        });
-        self.0 = noted.collect();
+        let mut times = Vec::new();
+        for key in trusted {
+            let since = match self.0.iter().find(|(known, _)| known == key) {
+                Some((_, since)) => *since,
+                None => at,
+            };
+            times.push((key.to_vec(), since));
+        }
+        self.0 = times;
     }
 
+    /// Whether the CA with this public key has been trusted for at least `time`, as of `at`.
     pub(crate) fn trusted_for(&self, key: &[u8], time: Duration, at: Instant) -> bool {
         let mut known = self.0.iter();
         known.any(|(known, since)| known == key && at.duration_since(*since) >= time)
@@ -120,10 +124,11 @@ impl LastGoodBundle {
             return;
         };
         let is_needed = self.signing.as_ref().is_some_and(is_trusted);
-        if !(is_needed && self.is_missing_in(&contents.bundle, now)) {
-            self.signing = Some(signing.certificate.clone());
-            self.bundle.clone_from(&contents.bundle);
+        if is_needed && self.is_missing_in(&contents.bundle, now) {
+            return;
         }
+        self.signing = Some(signing.certificate.clone());
+        self.bundle.clone_from(&contents.bundle);
     }
 
     /// Whether `bundle` lacks the last signing CA, unless that CA expired. Rotation does not cause this: replicas see
@@ -163,8 +168,12 @@ pub(crate) struct BundleWrites(BTreeMap<String, (DesiredBundle, RevertBackoff)>)
 
 impl BundleWrites {
     pub(crate) fn record(&mut self, name: &str, desired: DesiredBundle, now: Instant) {
-        let before = self.0.get(name).filter(|(before, _)| *before == desired);
-        let write = RevertBackoff::after(before.map(|(_, write)| write), now);
+        // Another bundle starts without backoff.
+        let previous = match self.0.get(name) {
+            Some((bundle, write)) if *bundle == desired => Some(write),
+            _ => None,
+        };
+        let write = RevertBackoff::after(previous, now);
         self.0.insert(name.to_owned(), (desired, write));
     }
 
@@ -176,7 +185,11 @@ impl BundleWrites {
         now: Instant,
     ) -> Option<&mut RevertBackoff> {
         let (before, write) = self.0.get_mut(name)?;
-        (before == desired && write.is_recent(now)).then_some(write)
+        if before == desired && write.is_recent(now) {
+            Some(write)
+        } else {
+            None
+        }
     }
 
     /// True unless this replica recently wrote the configuration's bundle.
@@ -228,7 +241,8 @@ mod tests {
     #[tokio::test]
     async fn a_reverted_bundle_is_rewritten_with_backoff_until_it_stays() {
         let mut writes = BundleWrites::default();
-        let (mut now, desired) = (Instant::now(), bundle("u", b"a"));
+        let mut now = Instant::now();
+        let desired = bundle("u", b"a");
         let mut waited = Vec::new();
         for _ in 0..9 {
             let at = due(&mut writes, &desired, now);

@@ -66,7 +66,8 @@ fn replica() -> CertificateReplica {
 }
 
 fn rules() -> CertificateRules {
-    let (hour, day) = (Duration::from_hours(1), Duration::from_hours(24));
+    let hour = Duration::from_hours(1);
+    let day = Duration::from_hours(24);
     CertificateRules::new(vec![NAME.to_owned()], hour, day).unwrap()
 }
 
@@ -140,7 +141,8 @@ const HOUR: u64 = 3600;
 
 #[tokio::test]
 async fn the_serving_certificate_stays_until_the_new_one_is_trusted_everywhere() {
-    let (own, mut other) = (issue(), issue());
+    let own = issue();
+    let mut other = issue();
     let mut replica = replica();
     replica.see(&own, Ok(trusting(&[&own])), 0);
     assert!(replica.serves(&own));
@@ -161,7 +163,8 @@ async fn the_serving_certificate_stays_until_the_new_one_is_trusted_everywhere()
 
 #[tokio::test]
 async fn switching_to_an_older_certificate_remembers_the_newer_ca() {
-    let (older, mut newer) = (issue(), issue());
+    let older = issue();
+    let mut newer = issue();
     let mut replica = replica();
     newer.add_cas(&older.bundle);
     replica.see(&newer, Ok(trusting(&[&newer])), 0);
@@ -182,7 +185,8 @@ async fn switching_to_an_older_certificate_remembers_the_newer_ca() {
 
 #[tokio::test]
 async fn a_distrusted_certificate_is_replaced_at_once() {
-    let (own, other) = (issue(), issue());
+    let own = issue();
+    let other = issue();
     let mut replica = replica();
     replica.see(&own, Ok(trusting(&[&own])), 0);
     replica.see(&other, Ok(trusting(&[&other])), 5);
@@ -191,7 +195,8 @@ async fn a_distrusted_certificate_is_replaced_at_once() {
 
 #[tokio::test]
 async fn an_expiring_certificate_is_replaced_even_if_trust_is_unknown() {
-    let (own, other) = (issue(), issue());
+    let own = issue();
+    let other = issue();
     let mut replica = replica();
     replica.see(&own, Ok(trusting(&[&own])), 2 * HOUR / 3);
     let renewed = Contents {
@@ -261,7 +266,8 @@ fn a_failed_secret_write_names_the_matching_remedy() {
 
 #[tokio::test]
 async fn a_secret_that_no_deployment_can_own_is_written_once() {
-    let (contents, mut replica) = (issue(), replica());
+    let contents = issue();
+    let mut replica = replica();
     // The fake API server sends empty responses, so this Deployment can't be read.
     replica.controller.deps.owner = Some(OwnerDeployment {
         namespace: "zonewise".to_owned(),

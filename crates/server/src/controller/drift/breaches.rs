@@ -68,8 +68,10 @@ impl Breaches {
 
     pub(super) fn update_metrics(&mut self, now: Instant) {
         self.count_seconds(now);
-        let oldest = self.open.values().min();
-        let longest = oldest.map_or(0.0, |since| (now - *since).as_secs_f64());
+        let longest = match self.open.values().min() {
+            Some(since) => (now - *since).as_secs_f64(),
+            None => 0.0,
+        };
         self.metrics.longest_breach.set(longest);
     }
 
@@ -87,9 +89,15 @@ impl Breaches {
 
     /// The time of the next check or update of the metrics.
     pub(super) fn wakes_at(&self) -> Option<Instant> {
-        let check = (!self.unchecked.is_empty()).then_some(self.next_check);
-        let count = (!self.open.is_empty()).then(|| self.counted_until + COUNT_PERIOD);
-        check.into_iter().chain(count).min()
+        let next_count = self.counted_until + COUNT_PERIOD;
+        let has_unchecked = !self.unchecked.is_empty();
+        let has_open = !self.open.is_empty();
+        match (has_unchecked, has_open) {
+            (true, true) => Some(self.next_check.min(next_count)),
+            (true, false) => Some(self.next_check),
+            (false, true) => Some(next_count),
+            (false, false) => None,
+        }
     }
 }
 
@@ -104,6 +112,7 @@ impl DriftController {
         if self.term.number.is_none() {
             return;
         }
+
         let breaches = &mut self.term.breaches;
         breaches.unchecked.extend(changed);
         if has_new_capacity {
@@ -112,8 +121,11 @@ impl DriftController {
         if breaches.unchecked.is_empty() || now < breaches.next_check {
             return;
         }
-        let (began, mut yielder) = (Instant::now(), Yielder::new());
+
+        let began = Instant::now();
+        let mut yielder = Yielder::new();
         for name in std::mem::take(&mut breaches.unchecked) {
+            // The evaluation that follows in this step finds a breach by itself.
             if self.term.queue.is_due(&name, now) {
                 continue;
             }
@@ -124,15 +136,20 @@ impl DriftController {
             }
             yielder.yield_if_due().await;
         }
+
         self.term.breaches.next_check = Instant::now() + began.elapsed() * PAUSE_FACTOR;
     }
 
     /// Whether the webhook's selectors include any slice of the Service.
     fn is_in_scope(&self, name: &str) -> bool {
         let cluster = &self.deps.cluster;
-        cluster.service(name).is_some_and(|state| {
-            let excluded = scope::excluded(self.term.scopes(), cluster, name, &state.slices);
-            state.slices.iter().any(|it| !excluded.contains(&*it.name))
-        })
+        let Some(state) = cluster.service(name) else {
+            return false;
+        };
+        let excluded = scope::excluded(self.term.scopes(), cluster, name, &state.slices);
+        state
+            .slices
+            .iter()
+            .any(|slice| !excluded.contains(&*slice.name))
     }
 }

@@ -48,21 +48,24 @@ impl DriftController {
         let known = self.decisions.keys().chain(self.uids.keys()).cloned();
         let names = known.chain(self.deps.cluster.service_names());
         self.term.queue.resync(names, now);
+        // A follower posts nothing, so its pending Events would pile up.
         if self.term.number.is_none() {
             self.deps.events.forget_old();
         }
     }
 
     pub(super) async fn evaluate_due(&mut self, now: Instant) {
-        let (mut yielder, mut took) = (Yielder::new(), Duration::ZERO);
+        let mut yielder = Yielder::new();
+        let mut took = Duration::ZERO;
         while let Some((name, written)) = self.term.queue.next_due(now) {
             let began = Instant::now();
             let mut evaluation = self.evaluate(&name).await;
-            if evaluation
-                .as_ref()
-                .is_ok_and(|e| self.loses_opt_in(&name, e))
-            {
-                evaluation = self.evaluate(&name).await;
+            if let Ok(first) = &evaluation {
+                let has_lost_opt_in = self.track_opt_in(&name, first);
+                // Only an evaluation that knows the leftover hints plans their removal.
+                if has_lost_opt_in {
+                    evaluation = self.evaluate(&name).await;
+                }
             }
             took += began.elapsed();
             match evaluation {
@@ -71,6 +74,7 @@ impl DriftController {
             }
             yielder.yield_if_due().await;
         }
+
         if !took.is_zero() {
             self.deps.metrics.replanning.observe(took.as_secs_f64());
         }
@@ -90,10 +94,12 @@ impl DriftController {
         name: &Arc<str>,
         work: impl FnOnce(&Cluster, &Settings, &str) -> T + Send + 'static,
     ) -> T {
-        let (cluster, decisions) = (self.deps.cluster.clone(), self.deps.decisions.clone());
+        let cluster = self.deps.cluster.clone();
+        let decisions = self.deps.decisions.clone();
         let state = cluster.service(name);
         let slices = state.iter().flat_map(|state| state.slices.iter());
-        if slices.map(|slice| slice.endpoints.len()).sum::<usize>() <= MAX_INLINE_ENDPOINTS {
+        let endpoints: usize = slices.map(|slice| slice.endpoints.len()).sum();
+        if endpoints <= MAX_INLINE_ENDPOINTS {
             return work(&cluster, &decisions, name);
         }
         let name = name.clone();
@@ -102,28 +108,31 @@ impl DriftController {
             .unwrap_or_else(|error| resume_unwind(error.into_panic()))
     }
 
-    /// Whether the Service lost its opt-in since the last evaluation. If so, marks its hints for removal.
+    /// Records whether the Service is opted in. If it lost its opt-in since the last evaluation, marks its hints for
+    /// removal and returns true.
     ///
     /// An opt-in can come from a Namespace or a zonewise flag. The EndpointSlice controller watches neither, so it
     /// would leave the hints in place.
-    fn loses_opt_in(&mut self, name: &Arc<str>, evaluation: &ServiceEvaluation) -> bool {
+    fn track_opt_in(&mut self, name: &Arc<str>, evaluation: &ServiceEvaluation) -> bool {
         let state = evaluation.opt_in();
         if state == OptInState::Active {
             self.opted_in.insert(name.clone());
             return false;
         }
-        if state == OptInState::Unknown
-            || !self.opted_in.remove(name)
-            || state == OptInState::Replaced
-        {
+        if state == OptInState::Unknown {
             return false;
         }
+        let was_opted_in = self.opted_in.remove(name);
+        if !was_opted_in || state == OptInState::Replaced {
+            return false;
+        }
+
         let names = evaluation.slices().map(|slice| slice.name.clone());
-        let names = names.collect();
-        self.leftovers.insert(name.clone(), names);
+        self.leftovers.insert(name.clone(), names.collect());
         true
     }
 
+    /// Acts on an evaluation. `written` names the slices that had foreign writes since the one before.
     fn on_evaluation(
         &mut self,
         name: &Arc<str>,
@@ -136,6 +145,8 @@ impl DriftController {
             self.observe_nodes();
             self.observe(name, &evaluation);
         }
+
+        // A leftover slice that needs no write is done with. Hints that someone adds later stay.
         if let Some(slices) = self.leftovers.get_mut(name) {
             slices.retain(|slice| {
                 evaluation
@@ -147,35 +158,49 @@ impl DriftController {
                 self.leftovers.remove(name);
             }
         }
+
         self.store_learned(name, &mut evaluation);
         let settles_at = self.settle(name, &mut evaluation, now);
         self.retain_in_scope(name, &mut evaluation);
+
         // Until the leader has read the webhook's selectors, the Service may be out of scope.
         let may_repair = self.term.number.is_some() && self.term.configuration.is_some();
         if may_repair && evaluation.is_active() {
             let drifted = evaluation.drifted.iter();
-            let bypassed = drifted.filter(|s| s.was_bypassed && written.contains(&s.name));
+            let bypassed =
+                drifted.filter(|slice| slice.was_bypassed && written.contains(&slice.name));
             self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
         }
-        let breach = evaluation.breach.take();
-        let breach = breach.filter(|_| may_repair && !evaluation.drifted.is_empty());
+
+        // A breach counts only if this replica has a write that can repair it.
+        let mut breach = evaluation.breach.take();
+        if !may_repair || evaluation.drifted.is_empty() {
+            breach = None;
+        }
         self.term.breaches.record(name, breach.as_ref(), now);
         let priority = match breach {
             Some(Breach::EntersIsolatedZone { .. }) => Priority::Isolation,
             Some(_) => Priority::Breach,
             None => Priority::Drift,
         };
-        let (is_active, was_written) = (evaluation.is_active(), !written.is_empty());
-        evaluation.drifted.retain(|slice| {
-            let is_withheld = slice.write.is_withheld(is_frozen, was_written);
-            is_active && (priority != Priority::Drift || !is_withheld)
-        });
+
+        if !evaluation.is_active() {
+            evaluation.drifted.clear();
+        } else if priority == Priority::Drift {
+            // A freeze withholds some writes, but never the repair of a breach.
+            let was_written = !written.is_empty();
+            evaluation
+                .drifted
+                .retain(|slice| !slice.write.is_withheld(is_frozen, was_written));
+        }
+
         let drifted = evaluation.drifted.iter().map(|slice| slice.name.clone());
         let drifted: Vec<_> = drifted.collect();
         self.term.queue.record_drift(name, &drifted, priority, now);
         if let Some(at) = settles_at {
             self.term.queue.schedule_by(name, at);
         }
+
         let decided = evaluation.address_types.drain(..).map(|decided| {
             [
                 ("decision", decided.decision.verdict().as_str()),
@@ -193,16 +218,17 @@ impl DriftController {
     fn on_panic(&mut self, name: &Arc<str>, panicked: &DecisionPanic, now: Instant) {
         self.deps.metrics.panicked.inc();
         let labels = [("decision", Verdict::Kept.as_str()), ("reason", "Panic")];
-        if !self
+        let has_panicked_before = self
             .decisions
             .get(name)
-            .is_some_and(|before| before.contains(&labels))
-        {
+            .is_some_and(|before| before.contains(&labels));
+        if !has_panicked_before {
             log::warn!(
                 service = &**name,
                 "deciding panicked, which is a bug; the hints of this Service stay unchanged"
             );
         }
+
         self.term.breaches.record(name, None, now);
         self.term
             .queue
@@ -210,6 +236,7 @@ impl DriftController {
         self.count(name, vec![labels; panicked.address_types.len()].into());
     }
 
+    /// Moves the Service to the series of `zonewise_services` for `decisions`, which has labels for each address type.
     fn count(&mut self, name: &Arc<str>, mut decisions: Arc<[Labels<2>]>) {
         self.labels.share(&mut decisions);
         let before = self.decisions.remove(name).unwrap_or_default();

@@ -14,7 +14,12 @@ impl DriftController {
         let Some((namespace, name)) = service.split_once('/') else {
             return;
         };
-        let uid = evaluation.service.as_ref().and_then(|it| it.uid.clone());
+
+        // A new uid, or none, means that the Service was deleted, and perhaps created again.
+        let uid = evaluation
+            .service
+            .as_ref()
+            .and_then(|state| state.uid.clone());
         let before = match &uid {
             Some(uid) => self.uids.insert(service.clone(), uid.clone()),
             None => self.uids.remove(service),
@@ -24,11 +29,14 @@ impl DriftController {
         {
             events.forget_service(namespace, name, &before);
         }
+
         let states = evaluation.address_types.iter().map(|decided| {
             let decision = &decided.decision;
             EventState::of(decision.verdict(), decision.reason.as_ref())
         });
         let states: Vec<_> = states.collect();
+
+        // A Service from before the startup stays initial until each of its address types has a state.
         let is_initial = self.initial.contains(service);
         if uid.is_none() || states.iter().all(Option::is_some) {
             self.initial.remove(service);
@@ -43,6 +51,7 @@ impl DriftController {
             if state == EventState::Enabled && is_pending && !was_on() {
                 continue;
             }
+
             let subject = Subject::Service {
                 namespace: namespace.into(),
                 name: name.into(),
@@ -50,7 +59,8 @@ impl DriftController {
                 address_type: decided.address_type,
             };
             let message = || {
-                let (cluster, settings) = (&self.deps.cluster, &self.deps.decisions);
+                let cluster = &self.deps.cluster;
+                let settings = &self.deps.decisions;
                 let message = match &decision.reason {
                     Some(reason) => reason.message(),
                     None => summary(cluster, settings, service, decided),

@@ -15,6 +15,7 @@ impl DriftController {
         let before = std::mem::replace(&mut self.isolation, capacity.isolation.clone());
         self.term.queue.forget_failures();
         self.term.breaches.end_pause(now);
+
         let Some(namespace) = self.deps.decisions.own_namespace() else {
             return;
         };

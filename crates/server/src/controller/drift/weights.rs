@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use super::DriftController;
 use crate::controller::evaluation::ServiceEvaluation;
 use crate::controller::events::EventState;
+use crate::controller::load::proposals::Proposal;
 use crate::log;
 use zonewise_core::decide::policy::PlanParams;
 use zonewise_core::load::Hold;
@@ -17,30 +18,49 @@ impl DriftController {
     pub(super) fn store_learned(&self, name: &str, evaluation: &mut ServiceEvaluation) {
         self.deps.proposals.review(name, |proposal| {
             let state = evaluation.service.as_ref();
-            let stored = state.and_then(|it| it.stored_weights());
-            let uid = state.and_then(|it| it.uid.as_ref());
-            if let Some(uid) = uid.filter(|_| stored.as_ref() == Some(&proposal.weights)) {
-                let message = proposal.message.clone();
-                log::info!(service = name, "{message}");
-                if proposal.needs_event {
-                    let state = EventState::WeightsChanged(proposal.weights.as_str().into());
-                    self.deps.events.announce(name, uid, state, message);
-                }
-                self.deps.metrics.learned.inc();
+            let stored = state.and_then(|state| state.stored_weights());
+            if let Some(state) = state
+                && let Some(uid) = &state.uid
+                && stored.as_ref() == Some(&proposal.weights)
+            {
+                self.report_stored(name, uid, proposal);
             }
-            let decided = evaluation.address_types.iter();
-            let mut params = decided.filter_map(|it| it.decision.params.as_ref());
-            let is_due = self.term.number.is_some()
-                && evaluation.is_active()
-                && params.any(PlanParams::learns)
-                && !(proposal.is_learned
-                    && Hold::of_cluster(&self.deps.cluster.capacity()).is_some())
-                && stored.as_ref() < Some(&proposal.weights);
+
+            // Stored weights sort by their time, so this also drops a proposal that newer weights have overtaken.
+            let is_newer = stored.as_ref() < Some(&proposal.weights);
+            let is_due = is_newer && self.may_store(proposal, evaluation);
             if is_due {
                 evaluation.store_weights(&proposal.weights);
             }
             is_due
         });
+    }
+
+    fn may_store(&self, proposal: &Proposal, evaluation: &ServiceEvaluation) -> bool {
+        if self.term.number.is_none() || !evaluation.is_active() {
+            return false;
+        }
+        let learns = evaluation
+            .address_types
+            .iter()
+            .filter_map(|decided| decided.decision.params.as_ref())
+            .any(PlanParams::learns);
+        if !learns {
+            return false;
+        }
+        // A hold may have begun since the proposal. It still allows a return to the starting weights.
+        !proposal.is_learned || Hold::of_cluster(&self.deps.cluster.capacity()).is_none()
+    }
+
+    /// Logs and counts a proposal that a slice has stored, and queues its Event.
+    fn report_stored(&self, name: &str, uid: &str, proposal: &Proposal) {
+        let message = proposal.message.clone();
+        log::info!(service = name, "{message}");
+        if proposal.needs_event {
+            let state = EventState::WeightsChanged(proposal.weights.as_str().into());
+            self.deps.events.announce(name, uid, state, message);
+        }
+        self.deps.metrics.learned.inc();
     }
 
     /// Adds writes of new weights to `evaluation` once the counts have settled. Returns when to check again.
@@ -51,16 +71,22 @@ impl DriftController {
         now: Instant,
     ) -> Option<Instant> {
         let may_store = self.term.number.is_some() && evaluation.is_active();
-        let Some(counts) = evaluation.callers.take().filter(|_| may_store) else {
-            self.term.settling.remove(name);
-            return None;
+        let counts = match evaluation.callers.take() {
+            Some(counts) if may_store => counts,
+            _ => {
+                self.term.settling.remove(name);
+                return None;
+            }
         };
+
         let (began, began_at) = self.term.began;
         let time = began_at + (now - began);
         let settling = self.term.settling.entry(name.clone()).or_default();
         if let Some(weights) = settling.observe(&counts, self.deps.settings.callers_settle, time) {
             evaluation.store_weights(&weights);
         }
-        Some(now + settling.wakes_at()?.duration_since(time).unsigned_abs())
+
+        let wait = settling.wakes_at()?.duration_since(time);
+        Some(now + wait.unsigned_abs())
     }
 }

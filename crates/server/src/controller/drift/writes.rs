@@ -18,6 +18,7 @@ use zonewise_core::decide::drift::SliceWrite;
 
 impl DriftController {
     fn may_write(&self) -> bool {
+        // The term can end during a step, so the Lease is asked again.
         self.term.configuration.is_some()
             && self.term.tasks.len() < MAX_TASKS
             && self.deps.leadership.term() == self.term.number
@@ -29,11 +30,13 @@ impl DriftController {
             let Some(slice) = self.term.queue.next_slice() else {
                 return;
             };
+
             let now = Instant::now();
             let Some((write, version)) = self.planned_write(&slice) else {
                 self.term.queue.cancel_write(&slice, now);
                 continue;
             };
+
             self.term.last_write = Some(now);
             let client = self.deps.client.clone();
             self.term.tasks.spawn(async move {
@@ -62,18 +65,21 @@ impl DriftController {
 
     /// When the rate limit allows the next queued write; `None` if there is none, or this replica may not write.
     pub(super) fn next_write(&self) -> Option<Instant> {
-        let priority = self
-            .term
-            .queue
-            .next_priority()
-            .filter(|_| self.may_write())?;
+        let priority = self.term.queue.next_priority()?;
+        if !self.may_write() {
+            return None;
+        }
+        let Some(last_write) = self.term.last_write else {
+            // The first write of a term is due at once.
+            return Some(self.term.began.0);
+        };
+
         let qps = writes_per_second(
             self.deps.settings.qps,
             &self.deps.cluster.capacity(),
             priority,
         );
-        let after = |last| last + Duration::from_secs_f64(1.0 / qps);
-        Some(self.term.last_write.map_or(self.term.began.0, after))
+        Some(last_write + Duration::from_secs_f64(1.0 / qps))
     }
 
     pub(super) fn on_task(&mut self, done: Result<TaskResult, JoinError>) {
@@ -102,15 +108,21 @@ impl DriftController {
         let outcome = outcome.unwrap_or(WriteOutcome::Failed);
         self.deps.metrics.count_patch(outcome);
         self.term.queue.record_outcome(slice, outcome, now);
+
         let is_removed = matches!(write, SliceWrite::Remove(_))
             && !matches!(outcome, WriteOutcome::Conflict | WriteOutcome::Failed);
         if is_removed && let Some(slices) = self.leftovers.get_mut(&slice.service) {
             slices.remove(&slice.slice);
         }
+
         if let Some(why) = failed {
             let problem = format!("fails, retrying: {why}");
             self.log.report(SUBJECT, Some(problem));
-        } else if self.term.queue.waiting_and_parked().0 == 0 {
+            return;
+        }
+        // One success is no recovery while other slices still wait for a retry.
+        let (waiting, _) = self.term.queue.waiting_and_parked();
+        if waiting == 0 {
             self.log.report(SUBJECT, None);
         }
     }
@@ -118,10 +130,13 @@ impl DriftController {
     // === The webhook configuration ===
 
     pub(super) fn read_configuration(&mut self, now: Instant) {
-        let name = self.deps.settings.webhook_configuration.clone();
-        let Some(name) = name.filter(|_| now >= self.term.next_configuration) else {
+        let Some(name) = self.deps.settings.webhook_configuration.clone() else {
             return;
         };
+        if now < self.term.next_configuration {
+            return;
+        }
+
         self.term.next_configuration = now + CONFIGURATION_PERIOD;
         let client = self.deps.client.clone();
         let read = async move { TaskResult::Scopes(calls::configuration(&client, &name).await) };
@@ -136,18 +151,22 @@ impl DriftController {
         };
         let subject = "the configuration named by --webhook-configuration";
         self.log.report(subject, read.as_ref().err().map(unread));
+
         let Ok(read) = read else {
+            // Writes wait for the first read. If it fails, they go on as if every slice were in scope.
             if self.term.configuration.is_none() {
                 self.term.configuration = Some(WebhookScopes::default());
                 self.evaluate_drifted(now);
             }
             return;
         };
+
         self.deps.state.set_scopes(read.scopes.clone());
         let before = self.term.configuration.replace(read);
         if before == self.term.configuration {
             return;
         }
+
         let scopes = self.term.scopes();
         if !scopes.is_empty() && !scopes.iter().any(|scope| scope.covers("UPDATE")) {
             log::warn!(
@@ -155,6 +174,8 @@ impl DriftController {
                  slices are not resubmitted"
             );
         }
+
+        // Evaluations before the first read assumed that every slice is in scope. Only narrow selectors make that wrong.
         if before.is_some() || scope::are_narrow(self.term.scopes()) {
             log::info!("the webhook configuration changed: all Services are evaluated");
             self.resync(now);

@@ -28,14 +28,14 @@ enum SubjectKey {
     Service(NameHash, AddressType),
     /// Includes the state, so that a hold does not replace the pending Event of a change.
     Weights(NameHash),
-    /// Includes the state too.
-    Isolation(NameHash),
+    /// An Event about a zone. It includes the state, so that Events about different zones do not replace each other.
+    Zone(NameHash),
 }
 
 impl SubjectKey {
     fn of(subject: &Subject, state: &EventState) -> Self {
         match subject {
-            Subject::Namespace(_) => Self::Isolation(NameHash::of(&format!("{state:?}"))),
+            Subject::Namespace(_) => Self::Zone(NameHash::of(&format!("{state:?}"))),
             Subject::Node(name) => Self::Node(name.clone()),
             Subject::Service {
                 namespace,
@@ -74,6 +74,8 @@ impl Journal {
         if *self.states.get(&key).unwrap_or(&EventState::Silent) == state {
             return;
         }
+
+        // A change that is not posted yet is out of date.
         self.pending.remove(&key);
         if state == EventState::Silent {
             self.states.remove(&key);
@@ -106,7 +108,10 @@ impl Journal {
 
     /// Forgets each Node for which `keep` returns false.
     pub(super) fn retain_nodes(&mut self, keep: impl Fn(&str) -> bool) {
-        let keep = |key: &SubjectKey| !matches!(key, SubjectKey::Node(name) if !keep(name));
+        let keep = |key: &SubjectKey| match key {
+            SubjectKey::Node(name) => keep(name),
+            _ => true,
+        };
         self.states.retain(|key, _| keep(key));
         self.pending.retain(|key, _| keep(key));
     }
@@ -123,23 +128,27 @@ impl Journal {
         self.pending.retain(|_, transition| transition.at >= moment);
     }
 
-    /// The next change to post: fewest failures first, then isolations and Nodes, then the oldest. It stays pending until
+    /// The next change to post: fewest failures first, then zones and Nodes, then the oldest. It stays pending until
     /// [`Self::record_attempt`].
     pub(super) fn next(&self) -> Option<Transition> {
-        let is_first =
-            |t: &Transition| matches!(t.subject, Subject::Namespace(_) | Subject::Node(_));
-        let order = |t: &&Transition| (t.failures, !is_first(t), t.at);
-        self.pending.values().min_by_key(order).cloned()
+        let next = self.pending.values().min_by_key(|transition| {
+            let goes_first = matches!(transition.subject, Subject::Namespace(_) | Subject::Node(_));
+            (transition.failures, !goes_first, transition.at)
+        });
+        next.cloned()
     }
 
     /// Removes a finished change, or counts a failure. Does nothing if the object changed again while the Event was
     /// being posted.
     pub(super) fn record_attempt(&mut self, posted: &Transition, is_done: bool) {
         let key = SubjectKey::of(&posted.subject, &posted.state);
-        let pending = self.pending.get_mut(&key);
-        let Some(pending) = pending.filter(|pending| pending.at == posted.at) else {
+        let Some(pending) = self.pending.get_mut(&key) else {
             return;
         };
+        if pending.at != posted.at {
+            return;
+        }
+
         if is_done {
             self.pending.remove(&key);
         } else {

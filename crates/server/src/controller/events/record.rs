@@ -128,6 +128,7 @@ fn name(transition: &Transition) -> String {
     // Replicas of different builds need the same hash.
     let hash = certs::hash(text.as_bytes());
     let prefix = &object[..object.floor_char_boundary(MAX_PREFIX_BYTES)];
+    // In a DNS subdomain, the part before a dot must end in a letter or a digit.
     format!("{}.{hash}", prefix.trim_end_matches(['.', '-']))
 }
 

@@ -142,7 +142,7 @@ impl TestQueue {
         assert!(queue.services.is_empty(), "{queue:#?}");
         assert!(queue.schedule.is_empty(), "{queue:#?}");
         assert!(queue.ready.is_empty(), "{queue:#?}");
-        assert_eq!(queue.resync_at, None);
+        assert!(queue.resync.is_none());
     }
 }
 
@@ -521,7 +521,8 @@ fn a_slice_fixed_by_a_siblings_write_leaves_the_queue() {
 
 #[test]
 fn a_resync_holds_one_entry_at_a_time() {
-    let (mut queue, now) = (WorkQueue::new(DELAYS), Instant::now());
+    let mut queue = WorkQueue::new(DELAYS);
+    let now = Instant::now();
     let names = ["shop/api", "shop/web"].map(name);
     queue.resync(names.clone(), now);
     for name in names {
