@@ -53,6 +53,7 @@ async fn serve_metrics(State(registry): State<Arc<Registry>>) -> Response {
 
 /// Registers the watch metrics, and collectors that read the cache and the process at scrape time.
 pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &WatchMetrics) {
+    // Each series starts at 0, so that `increase` in Prometheus sees the first count.
     for resource in Resource::ALL {
         let labels = [("resource", resource.as_str())];
         drop(watch.errors.get_or_create(&labels));
@@ -135,12 +136,12 @@ fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> f
         name: "zonewise_cache_synced",
         help: "1 if the initial list is cached",
     };
-    let has_synced = Resource::ALL.map(|r| (r.as_str(), f64::from(cluster.has_synced(r))));
+    let has_synced =
+        Resource::ALL.map(|resource| (resource.as_str(), f64::from(cluster.has_synced(resource))));
     gauges(encoder, synced, "resource", has_synced)?;
-    let (name, help) = (
-        "zonewise_unreadable_objects",
-        "Objects with a field of an unexpected type",
-    );
+
+    let name = "zonewise_unreadable_objects";
+    let help = "Objects with a field of an unexpected type";
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
     for resource in Resource::ALL {
         ConstCounter::new(cluster.unreadable_objects(resource))
@@ -185,7 +186,10 @@ fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> fmt
          (has an excluded label), NotSelected, NotReady or Windows",
     };
     let ignored = |because: Exclusion| {
-        let nodes = capacity.ignored.iter().filter(|(_, b)| *b == because);
+        let nodes = capacity
+            .ignored
+            .iter()
+            .filter(|(_, reason)| *reason == because);
         (because.as_str(), number(nodes.count() as u64))
     };
     let counted = [
@@ -204,7 +208,8 @@ impl Collector for ProcessCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let process = metrics_process::collector::collect();
         if let Some(seconds) = process.cpu_seconds_total {
-            let (name, help) = ("process_cpu_seconds", "CPU time used");
+            let name = "process_cpu_seconds";
+            let help = "CPU time used";
             let metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
             ConstCounter::new(seconds).encode(metric)?;
         }

@@ -39,9 +39,11 @@ pub struct Config {
 
 /// Binds the ports and starts all tasks. [`Source::Cluster`] needs a `LocalSet`.
 pub fn build(config: Config) -> Result<Running, StartError> {
-    let (mut registry, mut tasks) = (Registry::default(), Tasks::default());
+    let mut registry = Registry::default();
+    let mut tasks = Tasks::default();
     let (control, drain) = drain::channel();
     let metrics = Metrics::register(&mut registry);
+
     let (cluster, upkeep) = config.source.start(&mut registry, &mut tasks)?;
     let app = App {
         cluster,
@@ -50,14 +52,16 @@ pub fn build(config: Config) -> Result<Running, StartError> {
         readiness: Readiness::default(),
         bodies: config.bodies,
     };
+
     let ports = [
         config.servers.webhook_address,
         config.servers.metrics_address,
     ]
-    .map(|it| it.port());
+    .map(|address| address.port());
     let (status, status_address) = config
         .status
         .start(&app, ports, &mut registry, &mut tasks)?;
+
     let controller = match upkeep {
         Upkeep::Controller(config) => config.start(&status, &drain, &mut registry, &mut tasks),
         Upkeep::Files(files) => {

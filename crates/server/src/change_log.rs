@@ -11,12 +11,14 @@ pub(crate) struct ChangeLog(BTreeMap<String, String>);
 impl ChangeLog {
     /// Logs `{subject} {problem}` as a warning, or `{subject} recovered`, if the problem has changed.
     pub(crate) fn report(&mut self, subject: &str, problem: Option<String>) {
-        match problem {
-            Some(problem) if self.is_new(subject, Some(&problem)) => {
-                log::warn!("{subject} {problem}");
-            }
-            None if self.is_new(subject, None) => log::info!("{subject} recovered"),
-            _ => {}
+        let has_changed = self.is_new(subject, problem.as_deref());
+        if !has_changed {
+            return;
+        }
+        if let Some(problem) = problem {
+            log::warn!("{subject} {problem}");
+        } else {
+            log::info!("{subject} recovered");
         }
     }
 

@@ -29,7 +29,9 @@ impl FileSync {
     pub(crate) fn read(paths: Vec<PathBuf>, mut rules: StoreRules) -> Result<Self, FileError> {
         // An edit to a file is deliberate. If it removes a node's zone, region or CPU, forget the old value at once.
         rules.nodes.loss_grace = Duration::ZERO;
-        let (mut writer, stamps) = (Writer::new(rules), FileStamps::of(&paths));
+        let mut writer = Writer::new(rules);
+        // The stamps come first, so that an edit during the read counts as a change.
+        let stamps = FileStamps::of(&paths);
         let mut objects = LeanObjects::read(&paths)?;
         let sampling = objects.take_sampling();
         objects.apply(&mut writer, Timestamp::now());
@@ -53,6 +55,7 @@ impl FileSync {
             mut writer,
             sampling,
         } = self;
+
         measure(&status, sampling.as_ref());
         drop(sampling);
         let mut watch = FileWatch::new(&paths);
@@ -61,11 +64,13 @@ impl FileSync {
             log: ChangeLog::default(),
             status,
         };
+
         loop {
             let now = Timestamp::now();
             let due = writer
                 .update_capacity(now)
                 .and_then(|at| Duration::try_from(at.duration_since(now)).ok());
+
             // Large files and pipes can block, which must not delay requests.
             let from = paths.clone();
             let task = tokio::task::spawn_blocking(move || {
@@ -76,6 +81,7 @@ impl FileSync {
                 Ok(back) => (last, writer) = back,
                 Err(error) => return log::error!(%error, "reading the files failed"),
             }
+
             tokio::select! {
                 () = watch.changed() => {}
                 () = tokio::time::sleep(due.unwrap_or(Duration::from_hours(1))) => {}
@@ -113,6 +119,7 @@ impl LastRead {
             self.log.is_new("files", None);
             return;
         }
+
         match read(paths) {
             Ok(mut objects) => {
                 let sampling = objects.take_sampling();
@@ -126,7 +133,8 @@ impl LastRead {
                     log::warn!(%error, "the files can't be read; keeping the previous state");
                 }
                 // An I/O error can clear without a change to the files. Keep the old stamps to force a retry.
-                if matches!(error, FileError::Read { source, .. } if source.kind() != ErrorKind::InvalidData)
+                if let FileError::Read { source, .. } = &error
+                    && source.kind() != ErrorKind::InvalidData
                 {
                     return;
                 }

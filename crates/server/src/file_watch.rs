@@ -21,6 +21,18 @@ fn is_only_read(kind: EventKind) -> bool {
     kind.is_access() && kind != WRITTEN
 }
 
+/// The directory `path`, or the directory that contains the file `path`.
+fn folder_to_watch(path: &Path) -> &Path {
+    if path.is_dir() {
+        return path;
+    }
+    match path.parent() {
+        // The parent of a bare file name is empty.
+        Some(parent) if parent != Path::new("") => parent,
+        _ => Path::new("."),
+    }
+}
+
 /// Signals when files may have changed.
 ///
 /// It watches directories, not files. A watch on a file misses the swap of the `..data` symlink in a Secret or
@@ -44,17 +56,14 @@ impl FileWatch {
             }
         };
         let mut watcher = notify::recommended_watcher(wake).ok();
+
         for path in paths {
-            let parent = path.parent().filter(|parent| *parent != Path::new(""));
-            let folder = if path.is_dir() {
-                path
-            } else {
-                parent.unwrap_or(Path::new("."))
+            let folder = folder_to_watch(path);
+            let is_watched = match &mut watcher {
+                Some(watcher) => watcher.watch(folder, RecursiveMode::NonRecursive).is_ok(),
+                None => false,
             };
-            let watching = watcher
-                .as_mut()
-                .is_some_and(|w| w.watch(folder, RecursiveMode::NonRecursive).is_ok());
-            if !watching {
+            if !is_watched {
                 log::warn!(folder = %folder.display(), "can't be watched; polling every 5 s instead");
             }
         }

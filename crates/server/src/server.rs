@@ -22,13 +22,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use futures::FutureExt as _;
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
-use self::clients::ClientCa;
+use self::clients::{ClientAuth, ClientCa};
 use self::connection::Timeouts;
 use self::drain::{Drain, Phase};
 use self::pool::{Peer, Pool};
@@ -48,15 +47,15 @@ pub struct Limits {
 /// # Errors
 /// If the address can't be bound. The message includes the address.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
-    let all_ipv4 = SocketAddr::from((Ipv4Addr::UNSPECIFIED, address.port()));
-    let listener = try_bind(address).or_else(|error| {
-        let may_lack_ipv6 = error.kind() != io::ErrorKind::AddrInUse;
-        if address.ip() == Ipv6Addr::UNSPECIFIED && may_lack_ipv6 {
-            try_bind(all_ipv4)
-        } else {
-            Err(error)
-        }
-    });
+    let mut listener = try_bind(address);
+    // Hosts without IPv6 fail in several ways, so any error but a port in use is a reason to try IPv4.
+    if let Err(error) = &listener
+        && error.kind() != io::ErrorKind::AddrInUse
+        && address.ip() == Ipv6Addr::UNSPECIFIED
+    {
+        listener = try_bind(SocketAddr::from((Ipv4Addr::UNSPECIFIED, address.port())));
+    }
+
     listener.map_err(|error| {
         io::Error::new(error.kind(), format!("can't listen on {address}: {error}"))
     })
@@ -102,19 +101,22 @@ impl Server {
         let pool = Pool::new(LIMIT, self.limits.connections);
         let acceptor = self.tls.clone().map(TlsAcceptor::from);
         let mut connections = JoinSet::new();
-        let mut accepts = true;
+        let mut is_failing = false;
         let mut drain = self.drain.clone();
         loop {
             let accepted = tokio::select! {
                 accepted = self.listener.accept() => accepted,
                 () = drain.reaches(Phase::Closing) => break,
             };
+            // The set keeps each finished task until it is joined.
             while connections.try_join_next().is_some() {}
+
             let (stream, peer) = match accepted {
                 Ok((stream, from)) => (stream, Arc::new(Peer::new(from.ip()))),
                 Err(error) if is_connection_error(&error) => continue,
                 Err(error) => {
-                    if std::mem::take(&mut accepts) {
+                    if !is_failing {
+                        is_failing = true;
                         log::warn!(server = self.name, %error, "can't accept connections, retrying");
                     }
                     // The likely cause is a lack of file descriptors, so an immediate retry would spin.
@@ -122,14 +124,17 @@ impl Server {
                     continue;
                 }
             };
-            accepts = true;
+
+            is_failing = false;
             let mut claim = pool.claim(&peer);
             if claim.resize(1).is_err() {
                 self.metrics.count_rejected_connection(self.name, LIMIT);
                 continue;
             }
+
             let connection = self.connection(stream, peer.clone(), acceptor.clone());
-            let (name, metrics) = (self.name, self.metrics.clone());
+            let name = self.name;
+            let metrics = self.metrics.clone();
             connections.spawn(async move {
                 tokio::select! {
                     biased;
@@ -151,12 +156,12 @@ impl Server {
     ) -> impl Future<Output = ()> + use<> {
         let mut timeouts = self.limits.timeouts;
         timeouts.age = jitter(timeouts.age);
-        let (router, drain, metrics) = (
-            self.router.clone(),
-            self.drain.clone(),
-            self.metrics.clone(),
-        );
-        let (name, clients) = (self.name, self.clients.clone());
+        let router = self.router.clone();
+        let drain = self.drain.clone();
+        let metrics = self.metrics.clone();
+        let name = self.name;
+        let clients = self.clients.clone();
+
         async move {
             // Responses are small and latency matters.
             let _ = stream.set_nodelay(true);
@@ -166,17 +171,23 @@ impl Server {
                 return connection::serve(stream, peer, router, timeouts, drain, None, on_timeout)
                     .await;
             };
+
+            // At shutdown, a handshake in progress gets one more second.
             let mut closing = drain.clone();
+            let shutdown = async move {
+                closing.reaches(Phase::Closing).await;
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            };
             let handshake = tokio::select! {
                 handshake = tokio::time::timeout(timeouts.first_request, acceptor.accept(stream)) => handshake,
-                // At shutdown, a handshake in progress gets one more second.
-                () = closing.reaches(Phase::Closing).then(|()| tokio::time::sleep(Duration::from_secs(1))) => return,
+                () = shutdown => return,
             };
             match handshake {
                 Ok(Ok(stream)) => {
                     let chain = stream.get_ref().1.peer_certificates();
                     let client = clients.map(|clients| clients.authenticate(chain));
-                    peer.record_handshake(client.as_ref().is_some_and(|it| it.0.is_ok()));
+                    let is_authenticated = matches!(client, Some(ClientAuth(Ok(()))));
+                    peer.record_handshake(is_authenticated);
                     connection::serve(stream, peer, router, timeouts, drain, client, on_timeout)
                         .await;
                 }

@@ -98,13 +98,14 @@ impl<W: fmt::Write> fmt::Write for OneLine<W> {
         let needs_escape = |c: char| {
             c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
         };
-        text.chars().try_for_each(|c| {
+        for c in text.chars() {
             if needs_escape(c) {
-                write!(self.0, "{}", c.escape_default())
+                write!(self.0, "{}", c.escape_default())?;
             } else {
-                self.0.write_char(c)
+                self.0.write_char(c)?;
             }
-        })
+        }
+        Ok(())
     }
 }
 

@@ -11,7 +11,12 @@ pub(crate) async fn on_thread(name: &str, work: impl FnOnce() -> io::Result<()> 
     let (sender, ended) = oneshot::channel();
     let thread = std::thread::Builder::new().name(name.to_owned());
     let spawned = thread.spawn(move || sender.send(work()));
-    if let (Err(error), _) | (_, Ok(Err(error))) = (spawned, ended.await) {
+    let result = match spawned {
+        // A thread that panics sends no result, and the panic hook has logged it.
+        Ok(_) => ended.await.unwrap_or(Ok(())),
+        Err(error) => Err(error),
+    };
+    if let Err(error) = result {
         log::error!(name, %error, "a thread failed");
     }
 }

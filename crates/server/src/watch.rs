@@ -72,7 +72,7 @@ struct Watches {
 #[derive(Default)]
 struct Failures {
     backoff: Backoff,
-    /// Those that the position may have caused.
+    /// How many of them [the position may have caused](may_be_caused_by_position).
     suspicious: u32,
 }
 
@@ -107,8 +107,12 @@ where
             match self.list_page(&mut pager).await {
                 Ok(Some(version)) => return Some(version),
                 Ok(None) => failures = Failures::default(),
-                Err(error) if self.may_repeat("list", &error, &mut failures).await => {}
-                Err(_) => return None,
+                Err(error) => {
+                    let may_repeat = self.back_off("list", &error, &mut failures).await;
+                    if !may_repeat {
+                        return None;
+                    }
+                }
             }
         }
     }
@@ -117,7 +121,8 @@ where
     async fn follow(&self, mut version: String) {
         let mut failures = Failures::default();
         loop {
-            let (before, started) = (version.clone(), Instant::now());
+            let before = version.clone();
+            let started = Instant::now();
             let result = self.watch(&mut version).await;
             let advanced = version != before;
             if advanced {
@@ -128,19 +133,29 @@ where
                     failures = Failures::default();
                 }
                 Ok(()) => failures.backoff.wait().await,
-                Err(error) if self.may_repeat("watch", &error, &mut failures).await => {}
-                Err(_) => return,
+                Err(error) => {
+                    let may_repeat = self.back_off("watch", &error, &mut failures).await;
+                    if !may_repeat {
+                        return;
+                    }
+                }
             }
         }
     }
 
-    /// Reports a failure. If the request is worth repeating, waits until it is due.
-    async fn may_repeat(&self, call: &str, error: &ApiError, failures: &mut Failures) -> bool {
+    /// Reports a failure, and waits until the request is due again. Returns false at once if a new list is needed instead.
+    async fn back_off(&self, call: &str, error: &ApiError, failures: &mut Failures) -> bool {
         self.report_failure(call, error);
-        failures.suspicious += u32::from(may_be_caused_by_position(error));
+        if may_be_caused_by_position(error) {
+            failures.suspicious += 1;
+        }
+        // Status 410 means that the resourceVersion or the continue token has expired.
+        let has_expired = matches!(error, ApiError::Status(GONE, _));
+        if has_expired || failures.suspicious >= MAX_FAILURES_AT_POSITION {
+            return false;
+        }
+
         let retry_after = match error {
-            ApiError::Status(GONE, _) => return false,
-            _ if failures.suspicious >= MAX_FAILURES_AT_POSITION => return false,
             ApiError::Busy { retry_after, .. } => retry_after.unwrap_or_default(),
             _ => Duration::ZERO,
         };
@@ -150,7 +165,8 @@ where
 
     /// Applies one page. After the last page, returns the list's resourceVersion.
     async fn list_page(&self, pager: &mut Pager) -> Result<Option<String>, ApiError> {
-        let (page, resource) = (pager.next(&self.api).await?, self.resource);
+        let resource = self.resource;
+        let page = pager.next(&self.api).await?;
         if page.is_first {
             self.send(move |writer, _| writer.begin(resource)).await;
         }
@@ -160,6 +176,7 @@ where
         if !page.is_last {
             return Ok(None);
         }
+
         self.send(move |writer, now| {
             writer.finish(resource, now);
             log::info!(resource = resource.as_str(), "list synced");
@@ -178,13 +195,13 @@ where
         let parameters = WatchParams::default().timeout(self.watches.timeout_seconds);
         let watch = call_within(PAGE_TIMEOUT, self.api.watch(&parameters, version)).await?;
         let mut events = std::pin::pin!(watch);
+        let silence = max_silence(self.watches.timeout_seconds);
         loop {
-            let silence = max_silence(self.watches.timeout_seconds);
-            let event = timeout(silence, events.next()).await;
-            let Some(event) = event.map_err(|_| ApiError::timeout(silence))? else {
-                return Ok(());
+            let event = match timeout(silence, events.next()).await {
+                Ok(Some(event)) => event?,
+                Ok(None) => return Ok(()),
+                Err(_) => return Err(ApiError::timeout(silence)),
             };
-            let event = event?;
             match event {
                 WatchEvent::Added(object) | WatchEvent::Modified(object) => {
                     advance(version, object.metadata.resource_version);
@@ -192,7 +209,8 @@ where
                 }
                 WatchEvent::Deleted(object) => {
                     advance(version, object.metadata.resource_version);
-                    let (remove, name) = (self.remove, object.wire.full_name());
+                    let remove = self.remove;
+                    let name = object.wire.full_name();
                     self.send(move |writer, _| remove(writer, &name)).await;
                 }
                 WatchEvent::Bookmark(bookmark) => {
@@ -230,7 +248,8 @@ where
     }
 
     fn report_failure(&self, call: &str, error: &ApiError) {
-        let (resource, errors) = (self.resource.as_str(), &self.watches.metrics.errors);
+        let resource = self.resource.as_str();
+        let errors = &self.watches.metrics.errors;
         errors.get_or_create(&[("resource", resource)]).inc();
         let error = format!("can't {call}: {error}");
         log::warn!(
@@ -262,7 +281,9 @@ fn may_be_caused_by_position(error: &ApiError) -> bool {
 }
 
 fn advance(version: &mut String, next: Option<String>) {
-    if let Some(next) = next.filter(|next| !next.is_empty()) {
+    if let Some(next) = next
+        && !next.is_empty()
+    {
         *version = next;
     }
 }
@@ -322,6 +343,7 @@ impl Watches {
     }
 }
 
+/// Applies the reflectors' changes to the store. It also wakes when the capacity must be measured again without a change.
 async fn write(mut writer: Writer, mut changes: mpsc::Receiver<StoreUpdate>) {
     loop {
         let now = Timestamp::now();

@@ -52,7 +52,9 @@ impl CertificateSource {
             } => {
                 let current = CurrentCertificate::new(&certificate, metrics);
                 tasks.spawn(TASK, tls::reload(files, contents, current.clone()));
-                if let Some(controller) = controller.filter(|it| !it.configurations.is_empty()) {
+                if let Some(controller) = controller
+                    && !controller.configurations.is_empty()
+                {
                     let monitor = TrustMonitor {
                         client: controller.client,
                         configurations: controller.configurations,
@@ -65,13 +67,13 @@ impl CertificateSource {
             }
             Self::Secret { name, rules } => {
                 let controller = controller.ok_or(StartError::NoController)?;
-                let (current, namespace) = (
-                    CurrentCertificate::none(metrics.clone()),
-                    controller.namespace,
-                );
+                let current = CurrentCertificate::none(metrics.clone());
                 let deps = CertificateDeps {
                     client: controller.client,
-                    secret: SecretName { namespace, name },
+                    secret: SecretName {
+                        namespace: controller.namespace,
+                        name,
+                    },
                     rules,
                     configurations: controller.configurations,
                     owner: controller.owner,

@@ -64,6 +64,7 @@ impl ControllerConfig {
             }
             return None;
         }
+
         let replica = &status.settings.replica;
         let lease = LeaseSettings {
             owner: self.owner.clone(),
@@ -75,6 +76,7 @@ impl ControllerConfig {
             .controller
             .leadership
             .get_or_init(|| leadership.clone());
+
         let events = Events::new(client.clone(), replica, events::POST_INTERVAL, registry);
         let drift = DriftDeps {
             cluster: status.cluster.clone(),
@@ -87,6 +89,7 @@ impl ControllerConfig {
             events: Arc::new(events),
             proposals: Arc::default(),
         };
+
         measure_load(self.load_source, self.load, &drift, registry, tasks);
         tasks.spawn(
             ELECTION,

@@ -52,6 +52,7 @@ impl Running {
             () = signal() => {}
             ended = tasks.next_ended() => return Err(RunError::Task(ended)),
         }
+
         log::info!(
             delay = %HumanDuration(delay),
             "shutting down: /readyz now fails, draining for {}; a second signal ends the process at once",
@@ -59,8 +60,10 @@ impl Running {
         );
         readiness.shut_down();
         control.enter(Phase::Draining);
+
         let mut closing = std::pin::pin!(tokio::time::sleep(delay));
         let mut is_closing = false;
+        // The election ends once it has released the Lease, and the webhook server once its connections have closed.
         while tasks.any_running(&[WEBHOOK_SERVER, ELECTION]) {
             tokio::select! {
                 () = &mut closing, if !is_closing => {

@@ -37,6 +37,7 @@ impl ServerConfig {
         let tls = tls::server_config(certificate, self.clients.clone())?;
         let (webhook_listener, webhook_address) = listen(self.webhook_address)?;
         let (metrics_listener, metrics_address) = listen(self.metrics_address)?;
+
         let server = |name, listener, router| Server {
             name,
             listener,
@@ -54,6 +55,7 @@ impl ServerConfig {
         };
         let admin = admin::routes(app.clone(), Arc::new(registry));
         let admin = server("metrics", metrics_listener, admin);
+
         tasks.spawn(METRICS_SERVER, admin.run());
         tasks.spawn(WEBHOOK_SERVER, webhook.run());
         if let Some(clients) = self.clients {

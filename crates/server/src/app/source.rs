@@ -51,7 +51,8 @@ impl Source {
                 watch_seconds,
                 controller,
             } => {
-                let (writer, client) = (Writer::new(rules), controller.connection.client.clone());
+                let writer = Writer::new(rules);
+                let client = controller.connection.client.clone();
                 let cluster = writer.cluster();
                 let watch = watch::run(client, writer, watches.clone(), watch_seconds);
                 // malloc has an arena for each thread. If the task moved between threads, the cache would leave holes in each.

@@ -48,12 +48,16 @@ impl StatusConfig {
             tasks.spawn("the reader of bytes", refresher.start(state.clone()));
         }
         tasks.spawn("the status indexer", status::run_indexer(state.clone()));
+
         let is_taken = other_ports.contains(&DEFAULT_ADDRESS.port());
         let listener = match self.api {
             StatusApi::Off => return Ok((state, None)),
-            StatusApi::OnLoopback => status::bind_loopback(is_taken.then_some(0)),
+            // Port 0 lets the system choose a free one.
+            StatusApi::OnLoopback if is_taken => status::bind_loopback(Some(0)),
+            StatusApi::OnLoopback => status::bind_loopback(None),
             StatusApi::At(address) => bind(address),
         };
+
         let listener = listener.map_err(StartError::StatusAddress)?;
         let address = listener.local_addr()?;
         if self.api == StatusApi::OnLoopback && address != DEFAULT_ADDRESS {

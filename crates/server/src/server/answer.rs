@@ -96,6 +96,7 @@ fn review(
         return Err(RequestError::Overdue);
     }
     let answer = answer_or_allow(app, webhook, &body)?;
+    // The request is freed first, because the response takes over its reservation.
     drop(body);
     memory.resize(answer.body.len())?;
     Ok(ReviewOutput {
@@ -135,11 +136,16 @@ fn answer_or_allow(app: &App, webhook: WebhookKind, body: &[u8]) -> Result<Answe
     if let Ok(answer) = answer {
         return Ok(answer?);
     }
+
+    // The fallback parses the request again to find its uid, so it can panic too.
     let allowed = std::panic::catch_unwind(|| match webhook {
         WebhookKind::Mutate => mutate::allow_untouched(body),
         WebhookKind::Validate => validate::allow_unvalidated(body),
     });
-    allowed.ok().flatten().ok_or(RequestError::Panicked)
+    match allowed {
+        Ok(Some(answer)) => Ok(answer),
+        Ok(None) | Err(_) => Err(RequestError::Panicked),
+    }
 }
 
 #[cfg(test)]
@@ -153,11 +159,13 @@ mod tests {
     use futures::FutureExt as _;
     use jiff::Timestamp;
     use prometheus_client::registry::Registry;
+
     use serde_json::json;
 
     use super::*;
     use crate::builders::{Build as _, endpoint, node, service, slice};
     use crate::server::request::BodyLimits;
+
     use crate::telemetry::{Metrics, Readiness};
     use zonewise_core::cluster::files::Objects;
     use zonewise_core::cluster::store::StoreRules;
@@ -220,7 +228,7 @@ mod tests {
         assert_eq!(app.bodies.permits.available_permits(), permits);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_large_body_waits_no_longer_than_its_client() {
         let app = app(64 << 20);
         let all = u32::try_from(app.bodies.permits.available_permits()).unwrap();

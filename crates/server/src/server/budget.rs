@@ -34,9 +34,14 @@ impl MemoryBudget {
 
     /// Returns an empty reservation for a body of `length` bytes and its response.
     pub(super) fn reserve(&self, peer: &Arc<Peer>, length: usize) -> Reservation {
+        let large = if length > LARGE {
+            Some(self.large.claim(peer))
+        } else {
+            None
+        };
         Reservation {
             all: self.all.claim(peer),
-            large: (length > LARGE).then(|| self.large.claim(peer)),
+            large,
         }
     }
 }

@@ -57,8 +57,10 @@ pub(crate) struct ClientAuth(pub(super) Result<(), ClientError>);
 
 /// Fails if the client failed authentication. Always succeeds if authentication is off.
 pub(super) fn admit(extensions: &Extensions) -> Result<(), ClientError> {
-    let client = extensions.get::<ClientAuth>();
-    client.map_or(Ok(()), |ClientAuth(admitted)| admitted.clone())
+    match extensions.get::<ClientAuth>() {
+        Some(ClientAuth(admitted)) => admitted.clone(),
+        None => Ok(()),
+    }
 }
 
 /// The CA and the subject names that client certificates must match.
@@ -95,15 +97,19 @@ impl ClientCa {
     fn check(&self, chain: &[CertificateDer<'static>]) -> Result<(), ClientError> {
         let (leaf, rest) = chain.split_first().ok_or(ClientError::NoCertificate)?;
         let verifier = self.verifier.load();
-        let result = verifier.verify_client_cert(leaf, rest, UnixTime::now());
-        let read = result.map_err(CertificateError::Tls);
-        let leaf = read
-            .and_then(|_| Certificate::read(leaf))
-            .map_err(|error| ClientError::Untrusted(error.into()))?;
+        let untrusted = |error: CertificateError| ClientError::Untrusted(error.into());
+        verifier
+            .verify_client_cert(leaf, rest, UnixTime::now())
+            .map_err(|error| untrusted(CertificateError::Tls(error)))?;
+        let leaf = Certificate::read(leaf).map_err(untrusted)?;
+
         let is_named = |name: &String| self.names.contains(name);
         // DNS names are case-insensitive.
-        let is_named_as_dns =
-            |name: &String| self.names.iter().any(|n| n.eq_ignore_ascii_case(name));
+        let is_named_as_dns = |name: &String| {
+            self.names
+                .iter()
+                .any(|allowed| allowed.eq_ignore_ascii_case(name))
+        };
         if self.names.is_empty()
             || leaf.common_name.as_ref().is_some_and(is_named)
             || leaf.names.iter().any(is_named_as_dns)
@@ -156,6 +162,7 @@ impl ClientCertVerifier for ClientCa {
         &[]
     }
 
+    /// Accepts any certificate. [`ClientCa::authenticate`] verifies it after the handshake.
     fn verify_client_cert(
         &self,
         _: &CertificateDer<'_>,

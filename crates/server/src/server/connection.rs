@@ -106,7 +106,11 @@ impl Progress {
             Stage::Busy | Stage::Answered => (self.timeouts.request, "request-time"),
             Stage::Idle => (self.timeouts.idle, "idle-time"),
         };
-        (since.elapsed() > max).then_some(limit)
+        if since.elapsed() > max {
+            Some(limit)
+        } else {
+            None
+        }
     }
 }
 
@@ -181,13 +185,15 @@ pub(super) async fn serve<S>(
 {
     let progress = Arc::new(Progress::new(timeouts, peer));
     let mut tick = tokio::time::interval(TICK);
-    let (mut phase, mut closing) = (drain.clone(), false);
+    let mut phase = drain.clone();
+    let mut closing = false;
     let stream = TrackedStream {
         stream,
         progress: progress.clone(),
     };
     let connection = connection(stream, router, progress.clone(), drain, client);
     let mut connection = std::pin::pin!(connection);
+
     loop {
         tokio::select! {
             result = connection.as_mut() => {
@@ -203,6 +209,7 @@ pub(super) async fn serve<S>(
             }
             () = phase.reaches(Phase::Closing), if !closing => closing = true,
         }
+
         if closing && !progress.is_new() {
             // hyper finishes the request in progress, then closes the connection.
             connection.as_mut().graceful_shutdown();
@@ -258,6 +265,7 @@ async fn answer(
     let request = request.map(SharedBody::new);
     let body = request.body().clone();
     let mut response = router.oneshot(request.map(Body::new)).await?;
+
     let reusable = body.discard().await;
     if !reusable || drain.is_draining() || progress.is_old() {
         response

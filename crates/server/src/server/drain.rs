@@ -39,6 +39,7 @@ impl Drain {
 
     /// Completes when `phase` is reached. Safe to cancel.
     pub(crate) async fn reaches(&mut self, phase: Phase) {
+        // Without a sender, the phase never changes. The status server relies on that.
         if self.0.wait_for(|now| *now >= phase).await.is_err() {
             std::future::pending::<()>().await;
         }

@@ -117,22 +117,43 @@ impl Holders {
         let mut in_handshake = 0;
         for (peer, amount) in self.claims.values() {
             *by_address.entry(peer.address).or_default() += amount;
-            in_handshake += peer.authenticated.get().map_or(*amount, |_| 0);
+            if peer.authenticated.get().is_none() {
+                in_handshake += amount;
+            }
         }
+
         let ranked = self.claims.iter().map(|(id, (peer, _))| {
-            let rank = (
-                // Another pool may have evicted it already.
-                peer.evicted.initialized(),
-                peer.authenticated.get() != Some(&true),
-                by_address[&peer.address] > capacity / 2,
-                peer.authenticated.get().is_none() && in_handshake > capacity / 2,
-                Reverse(peer.progressed.load(Ordering::Relaxed)),
-            );
+            let rank = EvictionRank {
+                is_evicted: peer.evicted.initialized(),
+                is_anonymous: peer.authenticated.get() != Some(&true),
+                address_has_most: by_address[&peer.address] > capacity / 2,
+                handshakes_have_most: peer.authenticated.get().is_none()
+                    && in_handshake > capacity / 2,
+                waited: Reverse(peer.progressed.load(Ordering::Relaxed)),
+            };
             (rank, *id)
         });
         let mut ranked: BinaryHeap<_> = ranked.collect();
         std::iter::from_fn(move || Some(ranked.pop()?.1))
     }
+}
+
+/// The claim with the highest rank is evicted first. Earlier fields outweigh later ones.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent sort keys"
+)]
+struct EvictionRank {
+    /// Another pool has evicted the connection, so it is closing anyway.
+    is_evicted: bool,
+    is_anonymous: bool,
+    /// Its address holds more than half of the pool.
+    address_has_most: bool,
+    /// It has not finished a TLS handshake, and such connections hold more than half of the pool.
+    handshakes_have_most: bool,
+    /// Higher for a connection whose last progress is older.
+    waited: Reverse<u64>,
 }
 
 /// One connection's part of a pool, released on drop.
@@ -152,16 +173,23 @@ impl PoolClaim {
         if amount > capacity || self.peer.evicted.initialized() {
             return Err(PoolFull);
         }
+
         holders.claims.insert(self.id, (self.peer.clone(), amount));
         holders.used += amount;
         if holders.used <= capacity {
             return Ok(());
         }
+        // The new claim is ranked with the others. If its turn comes, it is refused.
         let mut order = holders.eviction_order(capacity);
         while holders.used > capacity {
             let id = order.next().unwrap_or(self.id);
-            let other = holders.remove(id).filter(|_| id != self.id);
-            let _ = other.ok_or(PoolFull)?.evicted.set(self.pool.limit);
+            match holders.remove(id) {
+                Some(other) if id != self.id => {
+                    // This fails only if another pool has evicted the connection already.
+                    let _ = other.evicted.set(self.pool.limit);
+                }
+                _ => return Err(PoolFull),
+            }
         }
         Ok(())
     }

@@ -40,6 +40,7 @@ impl BodyLimits {
 
     /// Returns the deadline of a request that starts now.
     pub(crate) fn deadline(&self, client_timeout: Duration) -> Instant {
+        // Adding a huge timeout to an `Instant` would overflow.
         const MAX_TIMEOUT: Duration = Duration::from_hours(24);
         Instant::now() + client_timeout.min(self.timeout).min(MAX_TIMEOUT)
     }
@@ -57,11 +58,14 @@ impl BodyLimits {
                 max: self.max,
             });
         }
+
         let peer = request.extensions().get::<Arc<Peer>>().cloned();
         let mut memory = self.budget.reserve(&peer.unwrap_or_default(), length);
         let body = collect(request.into_body(), length, &mut memory);
-        let body = tokio::time::timeout_at(deadline, body).await;
-        Ok((body.map_err(|_| RequestError::TooSlow)??, memory))
+        match tokio::time::timeout_at(deadline, body).await {
+            Ok(body) => Ok((body?, memory)),
+            Err(_) => Err(RequestError::TooSlow),
+        }
     }
 }
 
@@ -70,11 +74,8 @@ fn content_length(request: &Request) -> Result<usize, RequestError> {
         .headers()
         .get(header::CONTENT_LENGTH)
         .ok_or(RequestError::NoLength)?;
-    header
-        .to_str()
-        .ok()
-        .and_then(|text| text.parse().ok())
-        .ok_or(RequestError::NoLength)
+    let text = header.to_str().map_err(|_| RequestError::NoLength)?;
+    text.parse().map_err(|_| RequestError::NoLength)
 }
 
 async fn collect(
@@ -86,6 +87,7 @@ async fn collect(
     let mut bytes = Vec::new();
     while let Some(chunk) = stream.next().await {
         let chunk = chunk.map_err(RequestError::Broken)?;
+        // A body that arrives in one piece needs no copy.
         if chunk.len() == length {
             memory.resize(length)?;
             return Ok(chunk);
@@ -109,6 +111,8 @@ fn grow(
     if needed <= bytes.capacity() {
         return Ok(());
     }
+
+    // Example: for a body of 5 MiB, a first chunk of 16 KiB reserves 64 KiB. Above 1 MiB, the capacity doubles.
     let ahead = (4 * needed).min(FAST_GROWTH).max(2 * bytes.capacity());
     let capacity = ahead.min(length).max(needed);
     memory.resize(capacity)?;

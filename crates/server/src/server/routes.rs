@@ -45,14 +45,15 @@ pub(crate) async fn readyz(State(app): State<App>, RawQuery(query): RawQuery) ->
     if query.as_deref() == Some("exclude=terminating") && is_terminating(&app) {
         return "terminating\n".into_response();
     }
+    if app.readiness.is_shutting_down() {
+        return (StatusCode::SERVICE_UNAVAILABLE, "shutting down\n").into_response();
+    }
+
     let waiting: Vec<&str> = Resource::ALL
         .into_iter()
         .filter(|resource| !app.cluster.has_synced(*resource))
         .map(Resource::as_str)
         .collect();
-    if app.readiness.is_shutting_down() {
-        return (StatusCode::SERVICE_UNAVAILABLE, "shutting down\n").into_response();
-    }
     let mut text = String::new();
     if !waiting.is_empty() {
         let _ = writeln!(text, "waiting for the first list of {}", waiting.join(", "));
@@ -73,8 +74,11 @@ fn is_terminating(app: &App) -> bool {
         return false;
     };
     let pod = PodId::of(&app.settings.replica);
-    let mut endpoints = service.slices.iter().flat_map(|it| it.endpoints.iter());
-    endpoints.any(|it| it.pod == Some(pod) && it.terminating)
+    let mut endpoints = service
+        .slices
+        .iter()
+        .flat_map(|slice| slice.endpoints.iter());
+    endpoints.any(|endpoint| endpoint.pod == Some(pod) && endpoint.terminating)
 }
 
 async fn not_found() -> (StatusCode, &'static str) {
@@ -93,14 +97,13 @@ struct Parameters {
 impl Parameters {
     /// How long the API server waits: the value of `?timeout=`, or its default of 10 s.
     fn client_timeout(&self) -> Duration {
-        let text = self.timeout.as_deref().unwrap_or("10s");
-        let parsed = text
-            .parse::<jiff::SignedDuration>()
-            .ok()
-            .and_then(|duration| Duration::try_from(duration).ok());
-        parsed
-            .filter(|client_timeout| !client_timeout.is_zero())
-            .unwrap_or(Duration::from_secs(10))
+        if let Some(text) = &self.timeout
+            && let Ok(signed) = text.parse::<jiff::SignedDuration>()
+            && signed.is_positive()
+        {
+            return signed.unsigned_abs();
+        }
+        Duration::from_secs(10)
     }
 }
 

@@ -29,7 +29,8 @@ pub fn protect(router: Router) -> Router {
 }
 
 async fn guard(request: Request, next: Next) -> Response {
-    let mut response = if !request.headers().get(header::HOST).is_some_and(is_allowed) {
+    let is_host_allowed = request.headers().get(header::HOST).is_some_and(is_allowed);
+    let mut response = if !is_host_allowed {
         let message = "the Host header must be localhost or an IP address";
         HttpError(StatusCode::FORBIDDEN, message.into()).into_response()
     } else if matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -41,6 +42,7 @@ async fn guard(request: Request, next: Next) -> Response {
         );
         ([(header::ALLOW, "GET, HEAD")], error).into_response()
     };
+
     for (name, value) in HEADERS {
         let entry = response.headers_mut().entry(name);
         entry.or_insert(HeaderValue::from_static(value));

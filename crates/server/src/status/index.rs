@@ -46,15 +46,23 @@ impl ServiceIndex {
                     .iter()
                     .map(|row| (row, service.kubernetes_in_zone))
             })),
-            opted_in: services.iter().filter(|it| it.is_opted_in).count(),
-            pending_gains: services.iter().filter(|it| it.lacks_gain()).count(),
-            rewrites: services.iter().map(|it| it.rewrites).collect(),
+            opted_in: services
+                .iter()
+                .filter(|service| service.is_opted_in)
+                .count(),
+            pending_gains: services
+                .iter()
+                .filter(|service| service.lacks_gain())
+                .count(),
+            rewrites: services.iter().map(|service| service.rewrites).collect(),
             services,
         }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&Arc<IndexedService>> {
-        let position = self.services.binary_search_by_key(&name, |it| &it.name);
+        let position = self
+            .services
+            .binary_search_by_key(&name, |service| &service.name);
         Some(&self.services[position.ok()?])
     }
 
@@ -96,42 +104,59 @@ impl IndexedService {
         depth: Depth,
         shared: &mut SharedValues,
     ) -> Option<Self> {
-        let (mut rows, now) = (inputs.rows(name, depth), Timestamp::now());
+        let mut rows = inputs.rows(name, depth);
+        if rows.is_empty() {
+            return None;
+        }
+        let now = Timestamp::now();
         for row in &mut rows {
             shared.namespaces.share(&mut row.namespace);
             shared.details.share(&mut row.details);
         }
+
         let is_opted_in = Reporter::new(inputs.cluster, inputs.settings, depth).is_opted_in(name);
-        let is_without = is_opted_in
+        let mut without_hints_since = None;
+        if is_opted_in
             && rows
                 .iter()
-                .any(|row| lacks_hints(inputs.cluster, name, row));
-        let changed = rows
-            .iter()
-            .filter(|row| !self.rows.iter().any(|old| is_same_decision(old, row)));
-        let history = changed
-            .map(|row| PastDecision::new(row, now, shared))
-            .chain(self.history.iter().cloned());
-        let history: Vec<_> = history.take(MAX_HISTORY).collect();
+                .any(|row| lacks_hints(inputs.cluster, name, row))
+        {
+            without_hints_since = Some(self.without_hints_since.unwrap_or(now));
+        }
+
+        let mut history = Vec::new();
+        for row in &rows {
+            if !self.rows.iter().any(|old| is_same_decision(old, row)) {
+                history.push(PastDecision::new(row, now, shared));
+            }
+        }
+        history.extend_from_slice(&self.history);
+        history.truncate(MAX_HISTORY);
+
         let baseline = || kubernetes_in_zone(inputs.cluster, inputs.settings, name);
         // Copy the vectors: shrinking them in place would fragment the heap.
-        (!rows.is_empty()).then(|| Self {
+        Some(Self {
             name: name.clone(),
             rows: rows.as_slice().into(),
             is_opted_in,
             is_unprotected: is_unprotected(inputs, name),
             rewrites: inputs.cluster.rewrites(name),
             kubernetes_in_zone: catch_unwind(AssertUnwindSafe(baseline)).unwrap_or_default(),
-            without_hints_since: is_without.then(|| self.without_hints_since.unwrap_or(now)),
+            without_hints_since,
             history: history.as_slice().into(),
         })
     }
 
     /// The measured bytes a second, if hints can change their cost. Otherwise 0.
     pub(super) fn priced_bytes(&self) -> f64 {
-        let traffic = self.rows.iter().filter_map(|row| row.traffic.as_deref());
-        let mut priced = traffic.filter(|it| it.monthly_cost.now.is_some());
-        priced.next().map_or(0.0, |it| it.bytes_per_second)
+        for row in &self.rows {
+            if let Some(traffic) = &row.traffic
+                && traffic.monthly_cost.now.is_some()
+            {
+                return traffic.bytes_per_second;
+            }
+        }
+        0.0
     }
 
     pub(super) fn lacks_gain(&self) -> bool {
@@ -159,17 +184,23 @@ fn is_unprotected(inputs: &ReportInputs<'_>, service: &str) -> bool {
     };
     let capacity = inputs.cluster.capacity();
     capacity.isolation.zones().any(|(zone, _)| {
-        let all = catch_unwind(AssertUnwindSafe(|| reporter.exposures(service, zone)));
-        all.map_or(true, |all| all.iter().any(|it| it.obstacle.is_some()))
+        match catch_unwind(AssertUnwindSafe(|| reporter.exposures(service, zone))) {
+            Ok(exposures) => exposures.iter().any(|exposure| exposure.obstacle.is_some()),
+            // After a panic, nothing shows that the Service is protected.
+            Err(_) => true,
+        }
     })
 }
 
 fn is_same_decision(a: &ServiceRow, b: &ServiceRow) -> bool {
-    (&a.address_type, a.decision, &a.reason, &a.heuristic)
-        == (&b.address_type, b.decision, &b.reason, &b.heuristic)
+    a.address_type == b.address_type
+        && a.decision == b.decision
+        && a.reason == b.reason
+        && a.heuristic == b.heuristic
 }
 
-/// The figures are inline, because they rarely repeat. So a full history has a fixed size.
+/// An entry of a Service's history. Outcomes repeat, so entries share them. The figures rarely repeat, so they are inline.
+/// A full history therefore has a fixed size.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct PastDecision {

@@ -74,6 +74,7 @@ impl Indexer {
         self.update_traffic();
         self.update_rows();
         let has_loads = self.update_loads();
+        // The first index must have a row for every Service. Later ones may be published halfway.
         if self.outdated.is_empty() || self.state.index.load().is_synced() {
             self.update_gains();
             self.publish();
@@ -81,36 +82,42 @@ impl Indexer {
         has_loads || !self.outdated.is_empty() || !self.gains.is_empty()
     }
 
-    /// New bytes need no planning, so all rows get them in one step, and the totals never mix two reads. Only
-    /// the advice that depends on them is computed again: on the zones of clients, or on bytes that lift a doubt.
+    /// Puts newly read bytes on the rows.
+    ///
+    /// That needs no planning, so all rows get them in one step, and the totals never mix two reads. Advice is computed
+    /// again only where it depends on the bytes: if they show the zones of clients, or if they decide whether the
+    /// Service's traffic may bypass hints.
     fn update_traffic(&mut self) {
         let traffic = self.state.traffic_table();
         if traffic.as_ref().map(Arc::as_ptr) == self.traffic.as_ref().map(Arc::as_ptr) {
             return;
         }
+
+        // Such bytes are counted for the Service itself, not for its pods.
         let is_by_service = |rows: &[ServiceRow]| {
-            let mut all = rows.iter().flat_map(|row| &row.traffic);
-            all.any(|it| it.pods.is_none())
+            let mut reports = rows.iter().flat_map(|row| &row.traffic);
+            reports.any(|report| report.pods.is_none())
         };
         let has_zones = |rows: &[ServiceRow]| {
-            rows.iter()
-                .flat_map(|row| &row.traffic)
-                .any(|it| it.has_client_zones)
+            let mut reports = rows.iter().flat_map(|row| &row.traffic);
+            reports.any(|report| report.has_client_zones)
         };
         let queued: HashSet<Arc<str>> = self.gains.iter().cloned().collect();
         for (name, service) in &mut self.services {
-            let (was_own, was_zoned) = (is_by_service(&service.rows), has_zones(&service.rows));
+            let was_by_service = is_by_service(&service.rows);
+            let was_zoned = has_zones(&service.rows);
             let rows = service.rows.iter();
             let rows = rows
                 .map(|row| row.with_traffic(traffic.as_deref()))
                 .collect();
             Arc::make_mut(service).rows = rows;
+
+            let is_advice_outdated = was_zoned || was_by_service != is_by_service(&service.rows);
             if !was_zoned && has_zones(&service.rows) {
-                // Its command may overload a pod, so its gain becomes pending.
+                // Under the clients' zones, the advised command may overload a pod. So the gain is withdrawn until it
+                // is computed again.
                 self.outdated.push(name.clone());
-            } else if (was_zoned || was_own != is_by_service(&service.rows))
-                && !queued.contains(name)
-            {
+            } else if is_advice_outdated && !queued.contains(name) {
                 self.gains.push_back(name.clone());
             }
         }
@@ -129,6 +136,7 @@ impl Indexer {
         }
     }
 
+    /// Updates the rows of a Service without their gain, which is costly, and queues the gain.
     fn decide(&mut self, name: Arc<str>) {
         let is_queued = self.lacks_gain(&name);
         self.update(&name, Depth::Decisions);
@@ -149,7 +157,7 @@ impl Indexer {
             };
             match self.state.inputs().remeasured(&service.rows) {
                 Some(rows) => Arc::make_mut(service).rows = rows,
-                // Without a pending gain in between, the totals stay known.
+                // The gain is computed at once. If it were pending in between, the totals would lack it.
                 None => self.update(&name, Depth::Remedies),
             }
         }
@@ -171,10 +179,12 @@ impl Indexer {
         self.outdated = names
             .map(|name| self.state.cluster.shared_name(name))
             .collect();
-        let before = self
-            .scopes
-            .replace(self.state.controller.scopes.load_full());
-        if changes.capacity || before != self.scopes {
+
+        // The capacity and the selectors affect every Service.
+        let scopes = Some(self.state.controller.scopes.load_full());
+        let has_new_scopes = scopes != self.scopes;
+        self.scopes = scopes;
+        if changes.capacity || has_new_scopes {
             self.outdated.extend(self.state.cluster.service_names());
             self.outdated.sort_unstable();
             self.outdated.dedup();
@@ -182,7 +192,9 @@ impl Indexer {
     }
 
     fn lacks_gain(&self, name: &str) -> bool {
-        self.services.get(name).is_some_and(|it| it.lacks_gain())
+        self.services
+            .get(name)
+            .is_some_and(|service| service.lacks_gain())
     }
 
     fn update(&mut self, name: &Arc<str>, depth: Depth) {

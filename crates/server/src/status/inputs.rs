@@ -44,7 +44,9 @@ impl ReportInputs<'_> {
 
     /// `None` after a panic.
     pub(super) fn records(&self, service: &str) -> Option<Vec<ServiceReport>> {
-        let lasts = self.loads.is_some_and(|it| it.overload_lasts(service));
+        let lasts = self
+            .loads
+            .is_some_and(|loads| loads.overload_lasts(service));
         let mut records = self.report(service, Depth::TradeOffs, |reporter| {
             if lasts {
                 reporter.records_of_lasting_overload(service)
@@ -52,18 +54,23 @@ impl ReportInputs<'_> {
                 reporter.records(service)
             }
         })?;
-        self.complete(records.iter_mut().map(|it| &mut it.row));
+        self.complete(records.iter_mut().map(|record| &mut record.row));
         Some(records)
     }
 
     /// `None` after a panic.
     pub(super) fn patches(&self, service: &str) -> Option<Vec<ServicePatch>> {
-        self.report(service, Depth::Remedies, |it| it.patches(service))
+        self.report(service, Depth::Remedies, |reporter| {
+            reporter.patches(service)
+        })
     }
 
+    /// Adds what only the load loop knows: why the weights stay.
     fn complete<'r>(&self, rows: impl IntoIterator<Item = &'r mut ServiceRow>) {
         if let Some(loads) = self.loads {
-            rows.into_iter().for_each(|row| loads.complete(row));
+            for row in rows {
+                loads.complete(row);
+            }
         }
     }
 
@@ -76,6 +83,7 @@ impl ReportInputs<'_> {
         let Some(state) = self.cluster.service(service) else {
             return Some(Vec::new());
         };
+
         let excluded = scope::excluded(&self.scopes, self.cluster, service, &state.slices);
         let report = || {
             self.settings.inject_panic(service);

@@ -40,18 +40,28 @@ impl ListQuery {
     }
 
     pub(super) fn respond(&self, state: &StatusState) -> JsonResult {
-        let (filter, limit, index) = (self.filter()?, self.limit()?, state.synced_index()?);
+        let filter = self.filter()?;
+        let limit = self.limit()?;
+        let index = state.synced_index()?;
+
         let selected = index
             .services
             .iter()
-            .filter(|it| filter.selects(&state.cluster, &it.name));
+            .filter(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.flat_map(|service| &service.rows);
         let mut rows: Vec<&ServiceRow> = rows.filter(|row| filter.keeps(row)).collect();
         rows.sort_by(|a, b| self.sort.compare(a, b));
         if self.reverse {
             rows.reverse();
         }
-        let is_all = rows.len() == index.services.iter().map(|it| it.rows.len()).sum::<usize>();
+
+        // The index has the totals of all rows, so only a subset needs its own.
+        let all_rows: usize = index
+            .services
+            .iter()
+            .map(|service| service.rows.len())
+            .sum();
+        let is_all = rows.len() == all_rows;
         let mut page = ServicePage {
             generation: index.generation,
             pending_gains: index.pending_gains,
@@ -64,9 +74,10 @@ impl ListQuery {
             next: None,
             services: Vec::new(),
         };
-        let (began, mut bytes) = (Instant::now(), 0);
-        let mut rest = rows.iter().skip(self.start(&rows)?);
-        while let Some(row) = rest.next() {
+
+        let began = Instant::now();
+        let mut bytes = 0;
+        for (number, row) in rows.iter().enumerate().skip(self.start(&rows)?) {
             if let Some(entry) = self.entry(state, row)? {
                 bytes += entry.get().len();
                 page.services.push(entry);
@@ -74,7 +85,9 @@ impl ListQuery {
             let is_spent =
                 self.is_costly() && (bytes > MAX_PAGE_BYTES || began.elapsed() > MAX_PAGE_TIME);
             if is_spent || page.services.len() == limit {
-                page.next = rest.next().map(|_| position(row).join("/"));
+                if number + 1 < rows.len() {
+                    page.next = Some(position(row).join("/"));
+                }
                 break;
             }
         }
@@ -83,17 +96,21 @@ impl ListQuery {
 
     /// An empty parameter filters nothing.
     fn filter(&self) -> Result<Filter, HttpError> {
-        let given = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-        let selector = given(&self.label_selector)
-            .as_deref()
-            .map(Selector::parse)
-            .transpose();
+        let given = |text: &str| match text {
+            "" => None,
+            text => Some(text.to_owned()),
+        };
+        let mut selector = None;
+        if !self.label_selector.is_empty() {
+            let parsed = Selector::parse(&self.label_selector)
+                .map_err(|error| HttpError::bad_request(format!("labelSelector: {error}")))?;
+            selector = Some(parsed);
+        }
         Ok(Filter {
             namespace: given(&self.namespace),
             names: self.names.split(',').filter_map(given).collect(),
             text: given(&self.search),
-            selector: selector
-                .map_err(|error| HttpError::bad_request(format!("labelSelector: {error}")))?,
+            selector,
             problems: self.problems,
             gains: self.gains,
         })
@@ -118,6 +135,7 @@ impl ListQuery {
                 "after needs sort=name, without reverse and offset",
             ));
         }
+        // The parts are compared one by one, because as whole strings, `a-b/web` would sort before `a/web`.
         Ok(rows.partition_point(|row| position(row).into_iter().le(self.after.split('/'))))
     }
 

@@ -107,6 +107,7 @@ impl Collector for OutcomeCollector {
                 values,
             )?;
         }
+
         encode_without_hints(&mut encoder, &index)?;
         encode_placement(&mut encoder, &index)?;
         let rewrites = Descriptor {
@@ -114,6 +115,7 @@ impl Collector for OutcomeCollector {
             help: "Slices that the EndpointSlice controller of Kubernetes would rewrite after a restart",
         };
         gauge(&mut encoder, rewrites, number(index.rewrites.slices.into()))?;
+
         let traffic = self.state.traffic.load_full();
         if let Some(traffic) = &traffic {
             money::encode_source(&mut encoder, traffic)?;
@@ -124,12 +126,15 @@ impl Collector for OutcomeCollector {
         if self.max_services == 0 {
             return Ok(());
         }
+
+        // If the limit cuts the list, opted-in Services stay, and among them those with the most bytes.
         let mut services: Vec<_> = index.services.iter().collect();
         services.sort_by(|one, other| {
             let by_bytes = other.priced_bytes().total_cmp(&one.priced_bytes());
             other.is_opted_in.cmp(&one.is_opted_in).then(by_bytes)
         });
         services.truncate(self.max_services);
+
         for metric in &METRICS {
             metric.encode_services(&mut encoder, &services)?;
         }
@@ -137,6 +142,7 @@ impl Collector for OutcomeCollector {
         if traffic.is_some() {
             money::encode_services(&mut encoder, &services)?;
         }
+
         let omitted = Descriptor {
             name: "zonewise_service_metrics_omitted",
             help: "Services beyond the limit of --service-metrics",
@@ -158,20 +164,17 @@ fn encode_placement(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -
         help: "Services that would gain from moving pods to other zones",
     };
     gauge(encoder, count, number(totals.misplaced as u64))?;
-    let shares = totals
-        .possible
-        .in_zone_share
-        .zip(totals.with_overlap.in_zone_share);
-    shares.map_or(Ok(()), |(placed, start)| {
-        gauge(
-            encoder,
-            Descriptor {
-                name: "zonewise_placement_gain_ratio",
-                help: PLACEMENT_HELP,
-            },
-            placed - start,
-        )
-    })
+
+    if let Some(placed) = totals.possible.in_zone_share
+        && let Some(start) = totals.with_overlap.in_zone_share
+    {
+        let gain = Descriptor {
+            name: "zonewise_placement_gain_ratio",
+            help: PLACEMENT_HELP,
+        };
+        gauge(encoder, gain, placed - start)?;
+    }
+    Ok(())
 }
 
 /// Only misplaced Services have a series.
@@ -197,12 +200,13 @@ fn encode_without_hints(encoder: &mut DescriptorEncoder<'_>, index: &ServiceInde
     let times = index
         .services
         .iter()
-        .filter_map(|it| it.without_hints_since);
+        .filter_map(|service| service.without_hints_since);
     let count = Descriptor {
         name: "zonewise_services_without_hints",
         help: "Opted-in Services in mode Active with ready endpoints but no hints, except those with one pod or all pods in one zone",
     };
     gauge(encoder, count, number(times.clone().count() as u64))?;
+
     let longest = Descriptor {
         name: "zonewise_longest_without_hints_seconds",
         help: "The longest time that an opted-in Service has had no hints",

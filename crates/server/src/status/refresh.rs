@@ -50,16 +50,20 @@ impl Refresher {
 
     async fn run(&self, status: &StatusState, mut traffic: Traffic) {
         wait_for_sync(&status.cluster).await;
-        let (mut log, mut failures) = (ChangeLog::default(), 0);
+        let mut log = ChangeLog::default();
+        let mut failures = 0;
         loop {
             let (price, price_source) = price_for(self.price, &status.cluster);
             let read = self.read(&status.cluster, price).await;
-            let cause = read.as_ref().err().map(|it| it.cause);
+            let cause = read.as_ref().err().map(|error| error.cause);
             let pause = pause(self.interval, cause, failures);
-            failures = cause.map_or(0, |_| failures.saturating_add(1));
             if read.is_ok() {
+                failures = 0;
                 traffic.price_source = Some(price_source);
+            } else {
+                failures = failures.saturating_add(1);
             }
+
             traffic.record(read, Timestamp::now());
             report(&mut log, &traffic);
             status.set_traffic(traffic.clone());
@@ -93,17 +97,22 @@ impl Traffic {
     fn record(&mut self, read: Read, now: Timestamp) {
         match read {
             Ok((table, warnings)) => {
-                (self.table, self.read_at) = (Some(Arc::new(table)), Some(now));
-                self.problem = warnings.into_iter().min_by_key(|it| it.cause);
+                self.table = Some(Arc::new(table));
+                self.read_at = Some(now);
+                // Causes sort by severity, the worst first.
+                self.problem = warnings.into_iter().min_by_key(|warning| warning.cause);
                 self.state = match self.problem {
                     None => TrafficState::Ok,
                     Some(_) => TrafficState::Partial,
                 };
             }
             Err(error) => {
-                (self.state, self.problem) = (TrafficState::Failing, Some(error));
+                self.state = TrafficState::Failing;
+                self.problem = Some(error);
                 let age = self.read_at.map(|at| now.duration_since(at).unsigned_abs());
-                self.table.take_if(|_| age >= self.max_age);
+                if age >= self.max_age {
+                    self.table = None;
+                }
             }
         }
     }
@@ -112,7 +121,7 @@ impl Traffic {
 /// Logs each cause once. A message may have counts that change with every read, but its remedy does not.
 fn report(log: &mut ChangeLog, traffic: &Traffic) {
     let problem = traffic.problem.as_ref();
-    let cause = problem.map(|it| format!("{:?} {}", it.cause, it.remedy));
+    let cause = problem.map(|error| format!("{:?} {}", error.cause, error.remedy));
     if !log.is_new("bytes", cause.as_deref()) {
         return;
     }

@@ -41,6 +41,7 @@ async fn summary(State(state): SharedStatus) -> Response {
 }
 
 async fn nodes(State(state): SharedStatus) -> JsonResult {
+    // Until the first index exists, the answer is an error.
     state.synced_index()?;
     Ok(json(CapacityReport::of(&state.cluster)))
 }
@@ -76,7 +77,8 @@ struct ServiceDetail<'a> {
 }
 
 fn describe(state: &StatusState, name: &str) -> JsonResult {
-    let (index, services) = (state.synced_index()?, state.records(name)?);
+    let index = state.synced_index()?;
+    let services = state.records(name)?;
     if services.is_empty() {
         return Err(HttpError(
             StatusCode::NOT_FOUND,
@@ -88,7 +90,7 @@ fn describe(state: &StatusState, name: &str) -> JsonResult {
     Ok(json(ServiceDetail {
         generation: index.generation,
         services,
-        failing_slices: failing.get(name).map_or(&[], Vec::as_slice),
+        failing_slices: failing.get(name).map(Vec::as_slice).unwrap_or_default(),
         without_hints_since: indexed.without_hints_since.map(Time),
         history: &indexed.history,
     }))

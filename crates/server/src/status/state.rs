@@ -74,8 +74,13 @@ impl StatusState {
     }
 
     pub(super) fn synced_index(&self) -> Result<Arc<ServiceIndex>, HttpError> {
-        let index = Some(self.index.load_full()).filter(|index| index.is_synced());
-        index.ok_or_else(|| HttpError::unavailable("the replica is still reading the cluster"))
+        let index = self.index.load_full();
+        if !index.is_synced() {
+            return Err(HttpError::unavailable(
+                "the replica is still reading the cluster",
+            ));
+        }
+        Ok(index)
     }
 
     pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
@@ -93,9 +98,12 @@ impl StatusState {
         self: Arc<Self>,
         work: impl FnOnce(&Self) -> JsonResult + Send + 'static,
     ) -> JsonResult {
-        let lock = tokio::time::timeout(MAX_QUEUE_TIME, self.computing.clone().lock_owned()).await;
-        let lock =
-            lock.map_err(|_| HttpError::unavailable("the replica is busy with other requests"))?;
+        let turn = self.computing.clone().lock_owned();
+        let Ok(lock) = tokio::time::timeout(MAX_QUEUE_TIME, turn).await else {
+            return Err(HttpError::unavailable(
+                "the replica is busy with other requests",
+            ));
+        };
         let task = tokio::task::spawn_blocking(move || {
             // The work continues if the client disconnects, so it must own the lock.
             let _lock = lock;

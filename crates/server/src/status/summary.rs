@@ -12,17 +12,29 @@ use zonewise_core::settings::Settings;
 
 const MAX_NAMES: usize = 100;
 
-fn unprotected(index: &ServiceIndex) -> Unprotected {
-    let all = index.services.iter().filter(|it| it.is_unprotected);
-    Unprotected {
-        total: all.clone().count(),
-        services: all.take(MAX_NAMES).map(|it| it.name.clone()).collect(),
+/// The Services that an isolation can't help. `None` if no zone is isolated.
+fn unprotected(state: &StatusState, index: &ServiceIndex) -> Option<Unprotected> {
+    if state.cluster.capacity().isolation.is_empty() {
+        return None;
     }
+    let all = index
+        .services
+        .iter()
+        .filter(|service| service.is_unprotected);
+    Some(Unprotected {
+        total: all.clone().count(),
+        services: all
+            .take(MAX_NAMES)
+            .map(|service| service.name.clone())
+            .collect(),
+    })
 }
 
 pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
-    let (index, controller) = (state.index.load(), &state.controller);
-    let (leadership, failing) = (controller.leadership.get(), controller.failing.load());
+    let index = state.index.load();
+    let controller = &state.controller;
+    let leadership = controller.leadership.get();
+    let failing = controller.failing.load();
     ReplicaSummary {
         generation: index.generation,
         replica: ReplicaIdentity {
@@ -42,14 +54,14 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         totals: index.totals.clone(),
         pending_gains: index.pending_gains,
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
-        unprotected: (!state.cluster.capacity().isolation.is_empty()).then(|| unprotected(&index)),
+        unprotected: unprotected(state, &index),
         rewrites: Some(index.rewrites),
         load: controller.loads.summary(leadership),
         traffic: state
             .traffic
             .load()
             .as_ref()
-            .map(|it| it.summary(index.savings)),
+            .map(|traffic| traffic.summary(index.savings)),
     }
 }
 

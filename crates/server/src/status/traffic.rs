@@ -18,19 +18,25 @@ pub(super) struct Traffic {
     pub price_source: Option<String>,
     /// The end of the last read that gave bytes.
     pub read_at: Option<Timestamp>,
-    /// A failed read drops an older table.
+    /// A failed read drops the table once it is this old.
     pub max_age: Option<Duration>,
     pub problem: Option<SourceError>,
 }
 
 impl Traffic {
     pub(super) fn summary(&self, savings: Savings) -> TrafficSummary {
-        let read_at = self.read_at.filter(|_| self.table.is_some());
+        let mut age_seconds = None;
+        if self.table.is_some()
+            && let Some(read_at) = self.read_at
+        {
+            // The wall clock can go back.
+            age_seconds = Some(Timestamp::now().duration_since(read_at).as_secs().max(0));
+        }
         TrafficSummary {
             state: self.state,
             problem: self.problem.clone(),
-            age_seconds: read_at.map(|at| Timestamp::now().duration_since(at).as_secs().max(0)),
-            max_age_seconds: self.max_age.map(|it| it.as_secs()),
+            age_seconds,
+            max_age_seconds: self.max_age.map(|age| age.as_secs()),
             price_source: self.price_source.clone(),
             savings,
         }

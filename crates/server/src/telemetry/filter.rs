@@ -38,11 +38,13 @@ pub(super) fn parse(level: &str) -> Result<Filter<'_>, FilterError> {
     let (ignored, words): (Vec<_>, Vec<_>) = words
         .filter(|word| !word.is_empty())
         .partition(|word| names_span_or_value(word));
+
     // `Targets` treats an unknown word as a module name, so a mistyped level would silence all logs.
     let is_unknown = |word: &&&str| !word.contains('=') && word.parse::<LevelFilter>().is_err();
     if let Some(word) = words.iter().find(is_unknown) {
         return Err(FilterError::NotALevel((*word).to_owned()));
     }
+
     // Later words override these defaults. kube logs each failed call with the full response body, but zonewise logs
     // these failures itself.
     let words = [&["info", "kube_client::client=off"], &words[..]].concat();
@@ -51,27 +53,38 @@ pub(super) fn parse(level: &str) -> Result<Filter<'_>, FilterError> {
     Ok(Filter { targets, ignored })
 }
 
-/// Whether a word has brackets with more than the name of a field. `[{service}]=debug` has only that.
+/// Whether a word selects by a span or by a field's value, as `zonewise[review]=debug` and `[{service=web}]=debug` do.
+/// `Targets` can only select by the name of a field, as in `[{service}]=debug`.
 fn names_span_or_value(word: &str) -> bool {
-    let brackets = word.split_once('[');
-    let brackets = brackets.and_then(|(_, rest)| rest.rsplit_once(']'));
-    brackets.is_some_and(|(inside, level)| {
-        !inside.starts_with('{') || inside.contains('=') || level.is_empty()
-    })
+    let Some((_, rest)) = word.split_once('[') else {
+        return false;
+    };
+    let Some((inside, level)) = rest.rsplit_once(']') else {
+        return false;
+    };
+    !inside.starts_with('{') || inside.contains('=') || level.is_empty()
 }
 
 /// Applies the level of a former path to the moved module, unless the filter also names its current path.
 fn with_moved_modules(targets: Targets) -> Targets {
+    // The level of the most specific target that covers `path` but not `other`. A target that covers both, such as
+    // `zonewise`, says nothing about the move.
     let level_of = |path: &str, other: &str| {
-        let own = targets.iter();
-        let own = own.filter(|(target, _)| path.starts_with(target) && !other.starts_with(target));
-        Some(own.max_by_key(|(target, _)| target.len())?.1)
+        targets
+            .iter()
+            .filter(|(target, _)| path.starts_with(target) && !other.starts_with(target))
+            .max_by_key(|(target, _)| target.len())
+            .map(|(_, level)| level)
     };
-    let moved: Vec<_> = MOVED_MODULES
-        .into_iter()
-        .filter(|(former, current)| level_of(current, former).is_none())
-        .filter_map(|(former, current)| Some((current, level_of(former, current)?)))
-        .collect();
+
+    let mut moved = Vec::new();
+    for (former, current) in MOVED_MODULES {
+        if level_of(current, former).is_none()
+            && let Some(level) = level_of(former, current)
+        {
+            moved.push((current, level));
+        }
+    }
     targets.with_targets(moved)
 }
 

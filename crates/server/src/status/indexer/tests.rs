@@ -206,7 +206,8 @@ fn window(share: f64, overload: f64, reveals_demand: bool) -> ServiceLoad {
 fn noise_in_the_load_plans_no_advice_but_a_slow_drift_does() {
     let (_writer, mut indexer) = start();
     let mut needs_planning = |share: f64| {
-        let (state, overload) = (indexer.state.clone(), (2.0 * share - 1.0).abs());
+        let state = indexer.state.clone();
+        let overload = (2.0 * share - 1.0).abs();
         let before = indexer.settle();
         state
             .controller
@@ -238,10 +239,8 @@ async fn rows_records_and_totals_agree_after_each_measurement() {
     indexer.settle();
     let mut advice = HashSet::new();
     for step in 0..60 {
-        let (share, overload) = (
-            0.3 + f64::from(step * 7 % 11) / 20.0,
-            f64::from(step % 5) / 12.0,
-        );
+        let share = 0.3 + f64::from(step * 7 % 11) / 20.0;
+        let overload = f64::from(step % 5) / 12.0;
         let load = window(share, overload, step % 7 != 0);
         for name in ["shop/api", "shop/web"] {
             indexer

@@ -20,17 +20,20 @@ pub(super) fn encode_source(encoder: &mut DescriptorEncoder<'_>, traffic: &Traff
         name: "zonewise_traffic_source_failing",
         help: "1 if the last read of bytes from Prometheus had this problem",
     };
-    let present = traffic.problem.as_ref().map(|it| it.cause);
-    let causes = Cause::VARIANTS.iter();
-    let causes = causes.map(|it| (it.into(), f64::from(present == Some(*it))));
+    let present = traffic.problem.as_ref().map(|problem| problem.cause);
+    let causes = Cause::VARIANTS
+        .iter()
+        .map(|cause| (cause.into(), f64::from(present == Some(*cause))));
     gauges(encoder, failing, "cause", causes)?;
+
     let success = Descriptor {
         name: "zonewise_traffic_last_success_timestamp_seconds",
         help: "Unix time at which Prometheus last gave bytes",
     };
-    traffic.read_at.map_or(Ok(()), |at| {
-        gauge(encoder, success, at.as_duration().as_secs_f64())
-    })
+    if let Some(at) = traffic.read_at {
+        gauge(encoder, success, at.as_duration().as_secs_f64())?;
+    }
+    Ok(())
 }
 
 pub(super) fn encode_totals(
@@ -43,35 +46,42 @@ pub(super) fn encode_totals(
         help: "Measured traffic of all eligible Services, with each pod counted once",
     };
     gauge(encoder, bytes, totals.bytes_per_second)?;
+
     let bound = Descriptor {
         name: "zonewise_traffic_upper_bound",
         help: "1 if the bytes come from pod counters. They are then an upper bound, and the dollars are an estimate",
     };
     gauge(encoder, bound, f64::from(totals.upper_bound))?;
+
     let share = Descriptor {
         name: "zonewise_traffic_in_zone_ratio",
         help: "Planned share of the measured bytes that stays in its zone, at each stage of zonewise_monthly_cost_dollars",
     };
     gauges(encoder, share, "stage", stages(&totals.in_zone_share))?;
+
     let cost = Descriptor {
         name: "zonewise_monthly_cost_dollars",
         help: "Bytes, each counted once, times the planned cross-zone share and the price: withoutHints, now (stored hints), after (as \
          decided), withOverlap (with all gains from Overlap) and possible (also with moved pods)",
     };
     gauges(encoder, cost, "stage", stages(&totals.monthly_cost))?;
+
     let doubted = Descriptor {
         name: "zonewise_monthly_doubted_saving_dollars",
         help: "Gains of Services whose traffic may bypass hints, if it followed them. zonewise_monthly_cost_dollars leaves them out",
     };
-    savings
-        .doubted_saving
-        .map_or(Ok(()), |it| gauge(encoder, doubted, it))?;
+    if let Some(dollars) = savings.doubted_saving {
+        gauge(encoder, doubted, dollars)?;
+    }
+
     let saved = Descriptor {
         name: "zonewise_monthly_saved_dollars",
         help: "What the Services that zonewise hints save against the hints that Kubernetes would set for them",
     };
-    let by_zonewise = savings.monthly_saved_by_zonewise;
-    by_zonewise.map_or(Ok(()), |it| gauge(encoder, saved, it))
+    if let Some(dollars) = savings.monthly_saved_by_zonewise {
+        gauge(encoder, saved, dollars)?;
+    }
+    Ok(())
 }
 
 /// The known figures, by their keys in JSON.
@@ -83,7 +93,8 @@ fn stages(stages: &Stages) -> impl Iterator<Item = (&'static str, f64)> {
         ("withOverlap", stages.with_overlap),
         ("possible", stages.possible),
     ];
-    all.into_iter().filter_map(|(name, it)| Some((name, it?)))
+    all.into_iter()
+        .filter_map(|(name, figure)| Some((name, figure?)))
 }
 
 type Figure = fn(&TrafficReport) -> Option<f64>;
