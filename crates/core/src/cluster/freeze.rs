@@ -29,6 +29,17 @@ impl Freeze {
             until: Some(self.until.unwrap_or(now)),
         }
     }
+
+    /// Whether a NotReady node is treated as if it were still Ready.
+    pub(super) fn holds(self, record: &NodeRecord) -> bool {
+        if self.until.is_some() {
+            return false;
+        }
+        let Some(ready_until) = record.ready_until else {
+            return false;
+        };
+        self.since.duration_since(ready_until) <= WINDOW
+    }
 }
 
 /// The result of [`measure`].
@@ -57,16 +68,9 @@ pub fn measure<'a>(
         None => before.map(|freeze| freeze.ended(now)),
     };
 
-    // A NotReady node is held if it was still Ready at this time.
-    let held_since = match freeze {
-        Some(Freeze { since, until: None }) => since.checked_sub(WINDOW).ok(),
-        _ => None,
+    let is_held = |record: &NodeRecord| {
+        record.node.excluded.is_none() && freeze.is_some_and(|freeze| freeze.holds(record))
     };
-    let is_held = |record: &NodeRecord| match (held_since, record.ready_until) {
-        (Some(since), Some(ready_until)) => record.node.excluded.is_none() && ready_until >= since,
-        _ => false,
-    };
-
     let frozen = nodes.clone().any(is_held);
     let capacity = if frozen {
         let counting = nodes.map(|record| (&record.node, record.node.ready || is_held(record)));

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use super::MeasuredCapacity;
+use crate::cluster::freeze::Freeze;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::node::NodeRecord;
 use crate::planner::capacity::{Capacity, CapacityNode, Cpu, Exclusion, Measure};
@@ -33,6 +34,7 @@ impl NodeFacts {
     pub(in crate::cluster::store) fn of<'a>(
         nodes: impl Iterator<Item = &'a NodeRecord>,
         measured: &MeasuredCapacity,
+        freeze: Option<Freeze>,
     ) -> Self {
         let rules = measured.capacity.rules;
         let mut facts = Self::default();
@@ -53,8 +55,7 @@ impl NodeFacts {
                 facts.excluded.insert(NameHash::of(&node.name), cause);
             }
 
-            // During a freeze, a node that was once Ready is treated as if it still were.
-            let is_held = measured.frozen && record.ready_until.is_some();
+            let is_held = measured.frozen && freeze.is_some_and(|freeze| freeze.holds(record));
             if !node.ready && !is_held {
                 continue;
             }

@@ -121,7 +121,7 @@ impl Writer {
 
         let mut next = MeasuredCapacity::new(result.capacity, result.frozen);
         next.isolation = isolation;
-        next.facts = NodeFacts::of(nodes.clone(), &next);
+        next.facts = NodeFacts::of(nodes.clone(), &next, self.freeze);
         next.index_regions(nodes.map(|record| &record.node));
 
         let current = self.cluster.capacity.load_full();

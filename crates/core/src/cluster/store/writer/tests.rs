@@ -145,6 +145,23 @@ fn nodes_that_failed_long_before_the_freeze_are_not_held() {
     assert!(result.capacity.sufficient_nodes() < before.capacity.sufficient_nodes());
 }
 
+#[test]
+fn a_node_that_failed_long_before_the_freeze_does_not_hide_a_cordoned_zone() {
+    let mut writer = three_zones();
+    set(&mut writer, &["c"], 0..1, "False", now());
+    for i in 1..10 {
+        let mut cordoned = builders::node(format!("c{i}"), "c", 4);
+        cordoned["spec"]["unschedulable"] = true.into();
+        writer.apply_node(&wire(cordoned), now());
+    }
+    let an_hour_later = now() + SignedDuration::from_hours(1);
+    set(&mut writer, &["a", "b"], 0..9, "False", an_hour_later);
+
+    let capacity = writer.cluster().capacity();
+    assert!(capacity.frozen);
+    assert_eq!(capacity.facts.cordoned_zones, [2]);
+}
+
 /// Zones a, b and c with ten nodes each, all Ready: `a0` to `c9`.
 fn three_zones() -> Writer {
     let mut writer = listed();
