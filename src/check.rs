@@ -41,7 +41,7 @@ use zonewise_client::api::{ApiError, call};
 use zonewise_client::connect::{ApiConnection, VersionError};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{Kind, WebhookConfiguration};
-use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::cluster::store::ClusterOptions;
 use zonewise_core::settings::Settings;
 use zonewise_core::words;
 
@@ -69,7 +69,7 @@ pub(crate) struct Options {
 /// How to decide for the Services if no replica answers.
 pub(crate) struct Rules {
     pub settings: Settings,
-    pub store: StoreRules,
+    pub options: ClusterOptions,
     /// The webhook's selectors; empty if they are unknown.
     pub scopes: Vec<Scope>,
     /// Where the settings come from, such as "this command's flags".

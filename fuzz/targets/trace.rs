@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::cluster::store::{ClusterOptions, StoreRules};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::Settings;
 use zonewise_fuzz::choices::Choices;
@@ -38,10 +38,10 @@ fn check(data: &[u8]) {
         slice_size,
         settings: Settings::default(),
         // A freeze plans for nodes that send no traffic, which the simulation counts as a violation.
-        store: StoreRules {
+        options: ClusterOptions::new(StoreRules {
             freeze_not_ready: 1.0,
             ..StoreRules::default()
-        },
+        }),
         callers_settle: Duration::from_secs(15),
         ignore_callers: false,
     };

@@ -82,7 +82,7 @@ impl ClusterState {
 
     /// Lists nodes, namespaces, Services and slices. A failed list does not stop the others.
     pub(super) async fn read(client: &Client, rules: Rules) -> Self {
-        let mut writer = Writer::new(rules.store);
+        let mut writer = Writer::with_options(rules.options);
         let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));
         let nodes = loader::load(client, &mut writer, Resource::Nodes, None, add).await;

@@ -146,7 +146,7 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     Rules {
         settings: decisions.settings(),
         is_installed: discovery.installed().is_some(),
-        store: decisions.store_rules_in(namespace),
+        options: decisions.cluster_options_in(namespace),
         scopes,
         origin,
     }

@@ -6,7 +6,7 @@ use super::traffic_distribution::TrafficDistribution;
 use super::values;
 use zonewise_core::cluster::node::{CONTROL_PLANE_LABELS, NodeRules};
 use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::cluster::store::ClusterOptions;
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::capacity::{CapacityRules, Measure};
 use zonewise_core::planner::keep::KeepRules;
@@ -106,11 +106,10 @@ impl PlanArgs {
         }
     }
 
-    pub(super) fn store_rules(&self) -> StoreRules {
-        StoreRules {
-            freeze_not_ready: self.freeze_not_ready,
-            ..StoreRules::default()
-        }
+    pub(super) fn cluster_options(&self) -> ClusterOptions {
+        let mut options = ClusterOptions::default();
+        options.store.freeze_not_ready = self.freeze_not_ready;
+        options
     }
 }
 
@@ -150,30 +149,29 @@ impl DecisionArgs {
     }
 
     /// For a command that knows the namespace of the installation. `--own-service` takes precedence.
-    pub(super) fn store_rules_in(&self, namespace: &str) -> StoreRules {
-        let mut rules = self.store_rules();
-        if rules.own_namespace.is_none() {
-            rules.own_namespace = Some(namespace.to_owned());
+    pub(super) fn cluster_options_in(&self, namespace: &str) -> ClusterOptions {
+        let mut options = self.cluster_options();
+        if options.store.own_namespace.is_none() {
+            options.store.own_namespace = Some(namespace.to_owned());
         }
-        rules
+        options
     }
 
-    pub(super) fn store_rules(&self) -> StoreRules {
-        StoreRules {
-            own_namespace: self.settings().own_namespace().map(str::to_owned),
-            nodes: NodeRules {
-                excluded_labels: without_empty(&self.excluded_node_labels),
-                selector: self.capacity_node_selector.clone(),
-                region_label: self.region_label.clone(),
-                capacity: CapacityRules {
-                    measure: self.capacity,
-                    tolerance: self.node_info_tolerance,
-                },
-                grace: self.node_grace,
-                loss_grace: self.node_grace,
+    pub(super) fn cluster_options(&self) -> ClusterOptions {
+        let mut options = self.plans.cluster_options();
+        options.store.own_namespace = self.settings().own_namespace().map(str::to_owned);
+        options.store.nodes = NodeRules {
+            excluded_labels: without_empty(&self.excluded_node_labels),
+            selector: self.capacity_node_selector.clone(),
+            region_label: self.region_label.clone(),
+            capacity: CapacityRules {
+                measure: self.capacity,
+                tolerance: self.node_info_tolerance,
             },
-            ..self.plans.store_rules()
-        }
+            grace: self.node_grace,
+            loss_grace: self.node_grace,
+        };
+        options
     }
 }
 

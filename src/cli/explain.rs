@@ -135,14 +135,20 @@ pub(super) fn run(mut args: ExplainArgs) -> Result<(), Failure> {
 async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     let sources = bytes::sources_for_files(&args.prometheus, &args.cluster).await?;
     let input = args.files.read(args.services.namespace())?;
-    let rules = args
+    let options = args
         .decisions
-        .store_rules_in(&args.replicas.zonewise_namespace);
+        .cluster_options_in(&args.replicas.zonewise_namespace);
+    let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
+    let mut writer = Writer::with_options(options);
+    input.objects.apply(&mut writer, Timestamp::now());
+    // The writer's own tables are large, and nothing changes the cluster from here on.
+    let cluster = writer.cluster();
+    drop(writer);
     let slices = input.objects.slices.iter();
     let view = View {
         origin: Origin::Files(&input),
-        own_namespace: rules.own_namespace.clone().unwrap_or_default(),
-        cluster: input.objects.load(rules, Timestamp::now()).cluster(),
+        own_namespace,
+        cluster,
         objects: &input.objects,
         proxied: &input.proxied,
         steady: slices.filter_map(SteadySlice::read).collect(),
@@ -158,8 +164,9 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let search = args.replicas.search(args.decisions.own_service());
     let discovery = Discovery::run(&connection.client, &search).await;
     let decisions = discovery.args_or(&args.decisions);
-    let rules = decisions.store_rules_in(discovery.namespace_or(&args.replicas.zonewise_namespace));
-    let own_namespace = rules.own_namespace.clone().unwrap_or_default();
+    let options =
+        decisions.cluster_options_in(discovery.namespace_or(&args.replicas.zonewise_namespace));
+    let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
     // Only full records need whole slices, so a list keeps none in memory. If the filter is invalid, `explain` reports that.
     let shown = |cluster: &Cluster| {
         let namespace = connection.namespace.clone();
@@ -169,7 +176,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
             _ => None,
         }
     };
-    let mut writer = Writer::new(rules);
+    let mut writer = Writer::with_options(options);
     let mut listing = Listing::read(&connection, &mut writer, shown).await?;
     let namespace = args.services.namespace().unwrap_or(&connection.namespace);
     routes::read(&connection.client, namespace, &mut listing.proxied).await;

@@ -286,7 +286,7 @@ impl ServeArgs {
 
     async fn source(&self, prometheus: Option<&Sources>) -> Result<Source, Failure> {
         let paths = self.source.from_files.clone();
-        let rules = self.decisions.store_rules();
+        let options = self.decisions.cluster_options();
         let is_standard_input = |path: &PathBuf| path.as_os_str() == files::STANDARD_INPUT;
         if paths.iter().any(is_standard_input) {
             return Err(Failure::usage(
@@ -294,12 +294,12 @@ impl ServeArgs {
             ));
         }
         if !paths.is_empty() {
-            return Ok(Source::Files { paths, rules });
+            return Ok(Source::Files { paths, options });
         }
 
         let connection = self.source.cluster.connect().await?;
         Ok(Source::Cluster {
-            rules,
+            options,
             watch_seconds: self.source.watch_life_seconds,
             controller: Box::new(self.controller.config(connection, prometheus)),
         })

@@ -105,7 +105,7 @@ impl SimulateArgs {
         ReplayConfig {
             slice_size: self.slice_size,
             settings: self.plans.settings(),
-            store: self.plans.store_rules(),
+            options: self.plans.cluster_options(),
             callers_settle: self.settling.callers_settle,
             ignore_callers: self.ignore_callers,
         }

@@ -17,7 +17,7 @@ use zonewise_client::pace::writes_per_second;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::files::Input;
 use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::store::{Cluster, Resource, StoreRules, Writer};
+use zonewise_core::cluster::store::{Cluster, ClusterOptions, Resource, Writer};
 use zonewise_core::report::{
     CapacityReport, Depth, Exposure, Reporter, Reservation, SourceObjects,
 };
@@ -26,7 +26,7 @@ use zonewise_core::settings::Settings;
 /// How the installation decides and writes.
 pub(crate) struct Rules {
     pub settings: Settings,
-    pub store: StoreRules,
+    pub options: ClusterOptions,
     /// The value of `--drift-qps`.
     pub qps: Option<f64>,
 }
@@ -88,7 +88,7 @@ impl<'a> ClusterCopy<'a> {
 
     fn empty(rules: Rules) -> Self {
         Self {
-            writer: Writer::new(rules.store),
+            writer: Writer::with_options(rules.options),
             settings: rules.settings,
             qps: rules.qps,
             scopes: Vec::new(),

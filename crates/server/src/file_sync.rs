@@ -13,7 +13,7 @@ use crate::log;
 use crate::status::StatusState;
 use zonewise_core::cluster::files::{FileError, LeanObjects, reachable};
 use zonewise_core::cluster::sampling::Sampling;
-use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
+use zonewise_core::cluster::store::{Cluster, ClusterOptions, Writer};
 use zonewise_core::report::measure_once;
 
 /// Files whose objects are in the store.
@@ -26,10 +26,13 @@ pub(crate) struct FileSync {
 
 impl FileSync {
     /// Reads the files into a new store.
-    pub(crate) fn read(paths: Vec<PathBuf>, mut rules: StoreRules) -> Result<Self, FileError> {
+    pub(crate) fn read(
+        paths: Vec<PathBuf>,
+        mut options: ClusterOptions,
+    ) -> Result<Self, FileError> {
         // An edit to a file is deliberate. If it removes a node's zone, region or CPU, forget the old value at once.
-        rules.nodes.loss_grace = Duration::ZERO;
-        let mut writer = Writer::new(rules);
+        options.store.nodes.loss_grace = Duration::ZERO;
+        let mut writer = Writer::with_options(options);
         // The stamps come first, so that an edit during the read counts as a change.
         let stamps = FileStamps::of(&paths);
         let mut objects = LeanObjects::read(&paths)?;
@@ -182,7 +185,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let paths = [folder.path().join("cluster.yaml")];
         std::fs::write(&paths[0], "kind: Service\nmetadata: {name: web}\n").unwrap();
-        let mut writer = Writer::new(StoreRules::default());
+        let mut writer = Writer::default();
         let mut last = LastRead {
             stamps: FileStamps(Vec::new()),
             log: ChangeLog::default(),

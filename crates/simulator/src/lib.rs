@@ -34,7 +34,7 @@ use std::time::Duration;
 use self::measurements::{MeasuredState, Measurements};
 use self::simulator::Simulator;
 use self::trace::Trace;
-use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::cluster::store::ClusterOptions;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::Settings;
 
@@ -43,7 +43,7 @@ pub struct ReplayConfig {
     /// Maximum number of endpoints per slice.
     pub slice_size: usize,
     pub settings: Settings,
-    pub store: StoreRules,
+    pub options: ClusterOptions,
     pub callers_settle: Duration,
     /// Omits `zonewise.dev/callers` from the Service even if the trace has callers.
     pub ignore_callers: bool,
@@ -55,7 +55,7 @@ impl ReplayConfig {
         Self {
             slice_size,
             settings: Settings::default(),
-            store: StoreRules::default(),
+            options: ClusterOptions::default(),
             callers_settle: Duration::from_mins(1),
             ignore_callers: false,
         }

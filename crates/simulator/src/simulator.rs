@@ -62,7 +62,7 @@ pub(crate) enum WriteKind {
 impl Simulator {
     pub(crate) fn new(trace: &Trace, heuristic: Heuristic, config: ReplayConfig) -> Self {
         let now = Timestamp::UNIX_EPOCH;
-        let mut writer = Writer::new(config.store.clone());
+        let mut writer = Writer::with_options(config.options.clone());
         // Empty lists mark the cache as synced.
         for resource in Resource::ALL {
             writer.begin(resource);

@@ -27,7 +27,7 @@ impl InstalledArgs {
     pub(super) fn rules(&self, namespace: &str) -> Rules {
         Rules {
             settings: self.decisions.settings(),
-            store: self.decisions.store_rules_in(namespace),
+            options: self.decisions.cluster_options_in(namespace),
             qps: self.drift_qps,
         }
     }

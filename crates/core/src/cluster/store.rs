@@ -2,6 +2,7 @@
 
 mod bypass;
 mod capacity;
+mod options;
 mod service_state;
 mod update;
 mod writer;
@@ -15,9 +16,10 @@ use strum::IntoStaticStr;
 
 pub(crate) use self::bypass::Bypass;
 pub use self::capacity::MeasuredCapacity;
+pub use self::options::{ClusterOptions, StoreRules};
 pub use self::service_state::ServiceState;
 pub(crate) use self::update::{ServiceUpdate, SliceUpdate};
-pub use self::writer::{StoreRules, Writer};
+pub use self::writer::Writer;
 use super::annotations::InvalidValue;
 use super::changes::Changes;
 use super::name_hash::NameHash;
@@ -74,6 +76,7 @@ impl Resource {
 /// The read side of the store.
 #[derive(Debug, Default)]
 pub struct Cluster {
+    options: ClusterOptions,
     capacity: ArcSwap<MeasuredCapacity>,
     kubernetes_capacity: ArcSwap<KubernetesCapacity>,
     invalid_isolation: ArcSwapOption<InvalidValue>,
@@ -95,6 +98,11 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// The settings that the cluster was created with.
+    pub fn options(&self) -> &ClusterOptions {
+        &self.options
+    }
+
     fn note_zone(&self, node: &CapacityNode) {
         let zones = self.zones_of_nodes.pin();
         match &node.zone {

@@ -11,12 +11,12 @@ use super::tasks::Tasks;
 use crate::admin;
 use crate::file_sync::FileSync;
 use crate::watch::{self, WatchMetrics};
-use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
+use zonewise_core::cluster::store::{Cluster, ClusterOptions, Writer};
 
 pub enum Source {
     /// Watches the cluster that the controller is connected to.
     Cluster {
-        rules: StoreRules,
+        options: ClusterOptions,
         /// The timeout of each watch.
         watch_seconds: u32,
         controller: Box<ControllerConfig>,
@@ -24,7 +24,7 @@ pub enum Source {
     /// Reads files, and reloads them when they change.
     Files {
         paths: Vec<PathBuf>,
-        rules: StoreRules,
+        options: ClusterOptions,
     },
     /// The caller keeps this cache current.
     Cache(Arc<Cluster>),
@@ -47,11 +47,11 @@ impl Source {
         let watches = Arc::new(WatchMetrics::default());
         let (cluster, upkeep) = match self {
             Self::Cluster {
-                rules,
+                options,
                 watch_seconds,
                 controller,
             } => {
-                let writer = Writer::new(rules);
+                let writer = Writer::with_options(options);
                 let client = controller.connection.client.clone();
                 let cluster = writer.cluster();
                 let watch = watch::run(client, writer, watches.clone(), watch_seconds);
@@ -59,8 +59,8 @@ impl Source {
                 tasks.spawn_local("the cluster watch", watch);
                 (cluster, Upkeep::Controller(controller))
             }
-            Self::Files { paths, rules } => {
-                let files = FileSync::read(paths, rules)?;
+            Self::Files { paths, options } => {
+                let files = FileSync::read(paths, options)?;
                 (files.cluster(), Upkeep::Files(files.into()))
             }
             Self::Cache(cluster) => (cluster, Upkeep::Nothing),

@@ -14,35 +14,13 @@ use std::sync::atomic::Ordering;
 use jiff::Timestamp;
 
 use self::epoch_map::EpochMap;
-use super::{Cluster, Dependency, Resource};
+use super::{Cluster, ClusterOptions, Dependency, Resource, StoreRules};
 use crate::cluster::freeze::Freeze;
 use crate::cluster::interner::Interner;
 use crate::cluster::isolation::Isolation;
-use crate::cluster::node::{NodeRecord, NodeRules};
+use crate::cluster::node::NodeRecord;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::PortKey;
-
-/// Settings for computing capacity.
-#[derive(Debug, Clone)]
-pub struct StoreRules {
-    /// Which nodes count.
-    pub nodes: NodeRules,
-    /// Capacity freezes while more than this fraction of the nodes is NotReady. During a freeze, recently failed nodes
-    /// keep counting.
-    pub freeze_not_ready: f64,
-    /// zonewise's own Namespace, the only one whose annotation can isolate a zone.
-    pub own_namespace: Option<String>,
-}
-
-impl Default for StoreRules {
-    fn default() -> Self {
-        Self {
-            nodes: NodeRules::default(),
-            freeze_not_ready: 0.55,
-            own_namespace: None,
-        }
-    }
-}
 
 /// The only writer of a [`Cluster`].
 ///
@@ -50,7 +28,6 @@ impl Default for StoreRules {
 #[derive(Debug, Default)]
 pub struct Writer {
     cluster: Arc<Cluster>,
-    rules: StoreRules,
     /// Boxed, because up to half of a hash table is empty.
     nodes: EpochMap<Box<NodeRecord>>,
     namespaces: EpochMap<()>,
@@ -74,10 +51,19 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// The writer of a new, empty cluster.
+    /// The writer of a new, empty cluster. All options but `rules` have their defaults.
     pub fn new(rules: StoreRules) -> Self {
+        Self::with_options(ClusterOptions::new(rules))
+    }
+
+    /// The writer of a new, empty cluster.
+    pub fn with_options(options: ClusterOptions) -> Self {
+        let cluster = Cluster {
+            options,
+            ..Cluster::default()
+        };
         Self {
-            rules,
+            cluster: Arc::new(cluster),
             ..Self::default()
         }
     }

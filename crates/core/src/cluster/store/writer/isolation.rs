@@ -16,7 +16,7 @@ impl Writer {
     }
 
     pub(super) fn is_own_namespace(&self, name: &str) -> bool {
-        self.rules.own_namespace.as_deref() == Some(name)
+        self.cluster.options.store.own_namespace.as_deref() == Some(name)
     }
 
     /// Takes effect in [`Self::update_capacity`], which knows the time. An invalid value isolates nothing.

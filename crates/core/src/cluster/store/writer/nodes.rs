@@ -27,7 +27,7 @@ impl Writer {
     }
 
     fn store_node(&mut self, wire: &Node<Box<str>>, provider: Option<Provider>, now: Timestamp) {
-        let mut record = NodeRecord::read(wire, &self.rules.nodes, now);
+        let mut record = NodeRecord::read(wire, &self.cluster.options.store.nodes, now);
         record.provider = provider;
         let name = record.node.name.clone();
         self.report_malformed(Resource::Nodes, &name, wire.malformed_field());
@@ -36,7 +36,7 @@ impl Writer {
         }
 
         let known = self.nodes.get(&name).map(|known| &**known);
-        record.carry_over(known, &self.rules.nodes, now);
+        record.carry_over(known, &self.cluster.options.store.nodes, now);
         // Most updates of a Node are heartbeats, which leave its record as it is.
         if known != Some(&record) {
             self.capacity_is_stale = true;
@@ -102,8 +102,8 @@ impl Writer {
         let nodes = self.nodes.values().map(|record| &**record);
         let mut result = freeze::measure(
             nodes.clone(),
-            self.rules.nodes.capacity,
-            self.rules.freeze_not_ready,
+            self.cluster.options.store.nodes.capacity,
+            self.cluster.options.store.freeze_not_ready,
             self.freeze,
             now,
         );

@@ -1,0 +1,43 @@
+//! The settings that a cache is created with.
+
+use crate::cluster::node::NodeRules;
+
+/// The settings of a [`Cluster`](super::Cluster). Every decision and report has the cluster at hand, and can read them.
+///
+/// New settings go here. Programs build [`StoreRules`] and [`Settings`](crate::settings::Settings) field by field, so a
+/// new field in those would break them.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct ClusterOptions {
+    /// How capacity is computed.
+    pub store: StoreRules,
+}
+
+impl ClusterOptions {
+    /// All options but `store` have their defaults.
+    pub fn new(store: StoreRules) -> Self {
+        Self { store }
+    }
+}
+
+/// Settings for computing capacity.
+#[derive(Debug, Clone)]
+pub struct StoreRules {
+    /// Which nodes count.
+    pub nodes: NodeRules,
+    /// Capacity freezes while more than this fraction of the nodes is NotReady. During a freeze, recently failed nodes
+    /// keep counting.
+    pub freeze_not_ready: f64,
+    /// zonewise's own Namespace, the only one whose annotation can isolate a zone.
+    pub own_namespace: Option<String>,
+}
+
+impl Default for StoreRules {
+    fn default() -> Self {
+        Self {
+            nodes: NodeRules::default(),
+            freeze_not_ready: 0.55,
+            own_namespace: None,
+        }
+    }
+}
