@@ -1,8 +1,6 @@
-//! Describes decisions, and finds changes that would improve them. No decision depends on this module.
+//! Released paths of modules that are in [`report`](crate::report).
 
-pub(crate) mod opt_in;
-pub(crate) mod placement;
-pub mod remedy;
-pub(crate) mod replay;
-pub mod summary;
-pub mod trial;
+#[doc(hidden)]
+pub use crate::report::advice::remedy;
+#[doc(hidden)]
+pub use crate::report::{summary, trial};

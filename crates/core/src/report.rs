@@ -3,7 +3,7 @@
 //! A [`Reporter`] reads the cache. For each Service and address type, it builds a small [`ServiceRow`] or a full
 //! [`ServiceReport`]. The JSON keys are stable: keys may be added, but not renamed.
 
-mod advice;
+pub mod advice;
 mod capacity;
 mod command;
 mod cost;
@@ -17,15 +17,19 @@ mod measured;
 mod node_notes;
 mod notes;
 mod one_sample;
+mod opt_in;
 mod outage;
 mod patch;
 mod regions;
+mod replay;
 mod routing;
 mod row;
 mod service;
 mod slices;
 mod source;
+pub mod summary;
 mod traffic;
+pub mod trial;
 pub mod weights;
 
 use std::borrow::Cow;
@@ -62,10 +66,10 @@ use self::service::ServiceAnalysis;
 pub use self::service::ServiceReport;
 pub use self::slices::{EndpointReport, SliceReport, slice_name};
 pub use self::source::SourceObjects;
+pub use self::summary::port_list;
 pub use self::traffic::{
     PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
 };
-pub use crate::advice::summary::port_list;
 use crate::cluster::files::{Objects, Problem};
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::split;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::Reporter;
-use crate::advice::replay::{Replay, Step};
-use crate::advice::trial::Trial;
+use super::replay::{Replay, Step};
+use super::trial::Trial;
 use crate::cluster::files::Problem;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Keyword;
 use super::dry_run::DryRun;
 use super::regions::RegionalReport;
-use crate::advice::summary;
+use super::summary;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
 use crate::decide::endpoint_set::{EndpointSet, EndpointZone};

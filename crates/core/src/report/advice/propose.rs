@@ -2,17 +2,17 @@
 
 use super::demand::{Demand, is_stateful};
 use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, is_overload, judge};
+use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
+use super::remedy::{self, Remedy};
 use super::suggestion::{Change, Kind, Pods, Suggestion};
-use crate::advice::opt_in::OptInChange;
-use crate::advice::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
-use crate::advice::remedy::{self, Remedy};
-use crate::advice::trial::{Settled, Trial};
 use crate::cluster::slice::{Manager, SliceRecord};
 use crate::planner::counts::ROUNDING;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::report::dry_run::DryRun;
+use crate::report::opt_in::OptInChange;
+use crate::report::trial::{Settled, Trial};
 
 pub(super) fn may_have_remedy(reason: &Reason) -> bool {
     matches!(

@@ -8,9 +8,9 @@ use jiff::Timestamp;
 
 use super::demand::Demand;
 use super::judge::is_overload;
+use super::placement::more_for_own_zones;
 use super::propose::Proposer;
 use super::suggestion::{Change, Weights, in_zones};
-use crate::advice::placement::more_for_own_zones;
 use crate::cluster::annotations::{Annotations, CALLERS};
 use crate::cluster::weights::StoredWeights;
 use crate::decide::policy::PlanParams;

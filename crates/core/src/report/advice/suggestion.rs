@@ -7,14 +7,14 @@ use strum::IntoStaticStr;
 
 use super::demand::is_stateful;
 use super::judge::{Results, Verdict};
-use crate::advice::opt_in::{AnnotationChange, OptInChange};
-use crate::advice::trial::{Settled, Trial};
 use crate::cluster::annotations::{OVERLOAD_THRESHOLD, WEIGHTS_FROM, ZONE_WEIGHTS};
 use crate::planner::allocation::Threshold;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
 use crate::report::command::{annotate, quoted};
 use crate::report::dry_run::DryRun;
+use crate::report::opt_in::{AnnotationChange, OptInChange};
+use crate::report::trial::{Settled, Trial};
 use crate::settings::WeightsFrom;
 use crate::words::{self, busiest, share};
 

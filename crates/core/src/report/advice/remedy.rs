@@ -4,13 +4,13 @@
 mod trade_offs;
 
 pub use self::trade_offs::{TradeOff, trade_offs};
-use super::trial::Trial;
 use crate::planner::allocation::{
     Threshold, extra_needed, least_threshold, neediest_zone, neediest_zones,
 };
 use crate::planner::counts::{ROUNDING, ratio};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
+use crate::report::trial::Trial;
 
 /// A change that would give a Service hints, or better hints. A [`Quality`] is the expected result on the worst port.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::PERCENT;
-use crate::advice::trial::Trial;
 use crate::planner::allocation::Threshold;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
+use crate::report::trial::Trial;
 
 /// The result of planning at one threshold.
 #[derive(Debug, Clone, Copy, PartialEq)]
