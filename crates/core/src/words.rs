@@ -24,12 +24,17 @@ pub fn share(fraction: Option<f64>) -> String {
     }
 }
 
+/// Whether a load above the average is so small that it prints as even.
+pub(crate) fn looks_even(overload: f64) -> bool {
+    in_percent(overload) <= 0.5
+}
+
 /// Formats a load above the average as in `+8%` or `even`, or `-` if it is unknown.
 pub fn busiest(overload: Option<f64>) -> String {
-    match overload.map(in_percent) {
+    match overload {
         None => "-".into(),
-        Some(..=0.5) => "even".into(),
-        Some(percent) => format!("+{percent:.0}%"),
+        Some(overload) if looks_even(overload) => "even".into(),
+        Some(overload) => format!("+{:.0}%", in_percent(overload)),
     }
 }
 

@@ -29,6 +29,7 @@ use self::judge::{Source, Verdict, is_overload};
 use self::overload::{Overload, overloaded_region};
 use self::propose::{Proposer, may_have_remedy};
 use self::remedy::TradeOff;
+pub use self::steps::LOOP_VALUES;
 use self::steps::Step;
 use self::suggestion::{Kind, Suggestion};
 use super::Depth;

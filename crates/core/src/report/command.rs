@@ -2,6 +2,7 @@
 
 use super::split;
 use crate::cluster::selector::is_name;
+use crate::planner::counts::gcd;
 use crate::words::printable;
 
 /// The command that changes annotations of the Service `namespace/name`.
@@ -19,7 +20,26 @@ pub(super) fn quoted(word: &str) -> String {
     format!("'{}'", printable(word).replace('\'', r"'\''"))
 }
 
+/// Formats weights as a value of `zonewise.dev/zone-weights`, in the smallest integers: 8000 and 4000 give `a=2,b=1`.
+pub(super) fn weights_value(zones: &[(&str, u64)]) -> String {
+    // The annotation accepts no larger weight.
+    const MAX_WEIGHT: u64 = 1_000_000;
+
+    let weights = zones.iter().map(|(_, weight)| *weight);
+    let common_divisor = weights.clone().fold(0, gcd).max(1);
+    let largest = weights.max().unwrap_or(0);
+    let unit = common_divisor.max(largest.div_ceil(MAX_WEIGHT));
+
+    let mut entries = Vec::new();
+    for (name, weight) in zones {
+        entries.push(format!("{name}={}", (weight / unit).max(1)));
+    }
+    entries.join(",")
+}
+
 /// The annotations that a command of [`annotate`] sets. It removes those without a value.
+///
+/// Only the released `ServiceRow::gain_annotations` reads a command: a row has nothing else, and can't get a new field.
 pub(super) fn annotations(command: &str) -> Vec<(String, Option<String>)> {
     let words = shlex::split(command).unwrap_or_default().into_iter();
     let changes = words.skip_while(|word| !word.starts_with("svc/")).skip(1);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 pub use self::credit::kubernetes_in_zone;
 pub use self::totals::{Savings, TrafficTotals};
+use super::advice::output::DoubtReport;
 use super::row::{Category, ServiceRow};
 use super::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};
 
@@ -108,7 +109,7 @@ impl ServiceRow {
     /// The estimated monthly cost if the traffic followed the hints. `None` unless the row has a cost, and
     /// [may bypass hints](Self::may_bypass_hints). A Service with only metrics ports has none: its pods' bytes do not pass it.
     pub fn cost_if_followed(&self) -> Option<Stages> {
-        let is_for_metrics = self.doubts.iter().any(|it| it.kind == "MetricsPorts");
+        let is_for_metrics = self.doubts.iter().any(DoubtReport::is_about_metrics_ports);
         let may_follow = self.may_bypass_hints() && !is_for_metrics;
         let traffic = self.traffic.as_ref().filter(|_| may_follow)?;
         let crossing = Stages::crossing(self)?;

@@ -134,6 +134,12 @@ impl<'a> DryRun<'a> {
         self.snapshot.service()?.service.as_deref()
     }
 
+    /// A copy of the Service and its stored slices, to try changes on. `None` if the Service does not exist.
+    pub fn trial(&self) -> Option<Trial<'a>> {
+        let slices: Vec<&SliceRecord> = self.before.iter().map(|slice| &**slice).collect();
+        Trial::new(self.snapshot, self.service, &slices, self.settings)
+    }
+
     /// Whether only an opt-in is missing.
     pub fn may_opt_in(&self) -> bool {
         matches!(

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::command::{annotate, quoted};
+use super::command::{annotate, quoted, weights_value};
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::row::Category;
@@ -17,7 +17,7 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{Location, SliceRecord};
 use crate::decide::endpoint_set::{EndpointSet, Member};
 use crate::decide::traffic::PortTraffic;
-use crate::planner::counts::{gcd, ratio};
+use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::planner::reason::Reason;
 use crate::settings::Mode;
@@ -97,46 +97,48 @@ pub struct Reservation {
 
 impl Reservation {
     fn of(run: &DryRun<'_>, zone: &str) -> Option<Self> {
-        const MAX_WEIGHT: u64 = 1_000_000;
-        run.overall
-            .params
-            .as_ref()
-            .filter(|_| run.overall.mode == Mode::Active)?;
+        if run.overall.params.is_none() || run.overall.mode != Mode::Active {
+            return None;
+        }
+
         let hash = NameHash::of(zone);
         let (ready_endpoints, ready_inside) = count_ready(run, hash);
         let slices: Vec<&SliceRecord> = run.after.iter().map(|slice| &**slice).collect();
         let set = EndpointSet::gather_stored(&slices, run.snapshot);
-        let members = set.members().iter();
-        let reserved_endpoints = members
-            .filter(|it| it.record.hints.zones() == [hash])
-            .count();
-        let zones = run.snapshot.capacity().capacity.zones.iter();
-        let others = zones.zip(run.weights());
-        let others: Vec<_> = others
-            .filter(|(it, weight)| *it.name != *zone && *weight > 0)
-            .collect();
-        let weights = || others.iter().map(|(_, weight)| *weight);
-        let unit = weights()
-            .fold(0, gcd)
-            .max(weights().max()?.div_ceil(MAX_WEIGHT));
-        let entries = others
-            .iter()
-            .map(|(it, weight)| format!("{}={}", it.name, (weight / unit).max(1)));
-        let zone_weights = entries.collect::<Vec<_>>().join(",");
+        let is_reserved = |member: &&Member<'_>| member.record.hints.zones() == [hash];
+        let reserved_endpoints = set.members().iter().filter(is_reserved).count();
+        if ready_inside > 0 || reserved_endpoints == 0 {
+            return None;
+        }
+
+        let zones = &run.snapshot.capacity().capacity.zones;
+        let mut other_weights = Vec::new();
+        for (other, weight) in zones.iter().zip(run.weights()) {
+            if *other.name != *zone && weight > 0 {
+                other_weights.push((&*other.name, weight));
+            }
+        }
+        if other_weights.is_empty() {
+            return None;
+        }
+        let zone_weights = weights_value(&other_weights);
+
         let set_to =
             |weights: &str| annotate(run.service, &quoted(&format!("{ZONE_WEIGHTS}={weights}")));
-        let service = run.snapshot.service().and_then(|it| it.service.as_deref());
-        let former = service.and_then(|it| it.annotations.zone_weights.as_ref()?.as_ref().ok());
-        (ready_inside == 0 && reserved_endpoints > 0).then(|| Self {
+        let undo_command = if let Some(service) = run.record()
+            && let Some(Ok(own)) = &service.annotations.zone_weights
+        {
+            set_to(&own.to_string())
+        } else {
+            annotate(run.service, &format!("{ZONE_WEIGHTS}-"))
+        };
+        Some(Self {
             service: run.service.to_owned(),
             address_type: run.address_type.as_str().into(),
             ready_endpoints,
             reserved_endpoints,
             command: set_to(&zone_weights),
-            undo_command: former.map_or_else(
-                || annotate(run.service, &format!("{ZONE_WEIGHTS}-")),
-                |weights| set_to(&weights.to_string()),
-            ),
+            undo_command,
             zone_weights,
         })
     }

@@ -1,12 +1,12 @@
 //! Sentences about nodes whose traffic may not match their capacity.
 
-use super::command::quoted;
+use super::command::{quoted, weights_value};
 use super::figures::shares_differ;
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::decide::Snapshot;
 use crate::planner::capacity::{Exclusion, Measure, ZONE_LABEL};
-use crate::planner::counts::{gcd, ratio};
+use crate::planner::counts::ratio;
 use crate::words::{share, short_list};
 
 /// Why no node counts, if counting the other nodes would not help either.
@@ -118,7 +118,7 @@ fn cordoned_nodes(cluster: &Cluster, capacity: &MeasuredCapacity) -> Option<Stri
         format!(
             "{counted} To reserve no endpoints for {}, annotate Services with {ZONE_WEIGHTS}: \"{}\".",
             zone_names(capacity, zones),
-            weights(capacity, zones)
+            capacity_as_weights(capacity, zones)
         )
     } else {
         format!(
@@ -166,19 +166,13 @@ pub(super) fn zone_names(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
     short_list(&zones.iter().map(name).collect::<Vec<_>>())
 }
 
-/// Formats the capacity of all zones but the `omitted` as a `zone-weights` value, reduced to the smallest integers.
-pub(super) fn weights(capacity: &MeasuredCapacity, omitted: &[u16]) -> String {
-    const MAX_WEIGHT: u64 = 1_000_000;
-    let zones = (0..=u16::MAX).zip(capacity.capacity.zones.iter().zip(&capacity.weights));
-    let zones = zones.filter(|(number, _)| !omitted.contains(number));
-    let zones: Vec<_> = zones
-        .map(|(_, (zone, weight))| (&zone.name, *weight))
-        .collect();
-    let all = || zones.iter().map(|(_, weight)| *weight);
-    let unit = all().fold(0, gcd).max(1);
-    let unit = unit.max(all().max().unwrap_or(0).div_ceil(MAX_WEIGHT));
-    let entries = zones
-        .iter()
-        .map(|(name, weight)| format!("{name}={}", (weight / unit).max(1)));
-    entries.collect::<Vec<_>>().join(",")
+/// Formats the capacity of all zones but the `omitted` as a `zone-weights` value.
+pub(super) fn capacity_as_weights(capacity: &MeasuredCapacity, omitted: &[u16]) -> String {
+    let mut weights = Vec::new();
+    for (number, zone) in (0..=u16::MAX).zip(&capacity.capacity.zones) {
+        if !omitted.contains(&number) {
+            weights.push((&*zone.name, capacity.weights[usize::from(number)]));
+        }
+    }
+    weights_value(&weights)
 }

@@ -29,18 +29,35 @@ enum ModeChange {
 }
 
 impl OptInChange {
-    /// The best change, and the one to use if the best gives no hints. With `Auto`, hints must name every zone, which is
-    /// not always possible.
-    pub fn options(service: &ServiceRecord, heuristic: Heuristic) -> (Self, Option<Self>) {
-        let change = |mode| Self { heuristic, mode };
-        let without_auto = change(match service.annotations.topology_mode {
+    /// Tries the recommended change on `service`, and returns what `try_change` made of it.
+    ///
+    /// With `Auto`, hints must name every zone, which is not always possible. So if only the change without `Auto` gives
+    /// hints, that one wins. `gives_hints` is called only if there is a choice, because it can cost a plan.
+    pub fn choose<T>(
+        service: &ServiceRecord,
+        heuristic: Heuristic,
+        try_change: impl Fn(Self) -> T,
+        gives_hints: impl Fn(&T) -> bool,
+    ) -> T {
+        let try_mode = |mode| try_change(Self { heuristic, mode });
+        let mode_without_auto = match service.annotations.topology_mode {
             Some((_, TopologyMode::Disabled)) => ModeChange::Remove,
             _ => ModeChange::Keep,
-        });
+        };
         if service.annotations.says_auto() || service.traffic_distribution.is_some() {
-            return (without_auto, None);
+            return try_mode(mode_without_auto);
         }
-        (change(ModeChange::SetAuto), Some(without_auto))
+
+        let with_auto = try_mode(ModeChange::SetAuto);
+        if gives_hints(&with_auto) {
+            return with_auto;
+        }
+        let without_auto = try_mode(mode_without_auto);
+        if gives_hints(&without_auto) {
+            without_auto
+        } else {
+            with_auto
+        }
     }
 
     pub fn apply(self, annotations: &mut Annotations) {

@@ -19,7 +19,7 @@ use super::routing::{PortGroupReport, port_groups};
 use super::row::{Category, ServiceRow};
 use super::slices::SliceReport;
 use super::summary;
-use super::trial::Trial;
+
 use super::weights::WeightsReport;
 use super::{Depth, gaps, node_notes};
 use crate::load::Fit;
@@ -224,9 +224,9 @@ impl<'a> ServiceAnalysis<'a> {
     }
 }
 
+/// This does not ask the advice, which tries Overlap only from [`Depth::Remedies`] on, and not during an isolation.
 fn overlap_gives_hints(run: &DryRun<'_>) -> bool {
-    let slices: Vec<_> = run.before.iter().map(|slice| &**slice).collect();
-    let Some(trial) = Trial::new(run.snapshot, run.service, &slices, run.settings) else {
+    let Some(trial) = run.trial() else {
         return false;
     };
     trial.with_heuristic(Heuristic::Overlap).quality().is_some()

@@ -157,11 +157,12 @@ impl<'a> Trial<'a> {
     /// Sets `zonewise.dev/heuristic`, and `topology-mode: Auto` where advice recommends it.
     #[must_use]
     pub fn with_heuristic(&self, heuristic: Heuristic) -> Self {
-        let (best, other) = OptInChange::options(&self.service, heuristic);
-        let with = |change: OptInChange| self.with_annotations(|it| change.apply(it));
-        let best = with(best);
-        let is_needed = |other: &Self| best.quality().is_none() && other.quality().is_some();
-        other.map(with).filter(is_needed).unwrap_or(best)
+        OptInChange::choose(
+            &self.service,
+            heuristic,
+            |change| self.with_annotations(|annotations| change.apply(annotations)),
+            |trial| trial.quality().is_some(),
+        )
     }
 
     pub(crate) fn with_annotations(&self, change: impl FnOnce(&mut Annotations)) -> Self {

@@ -4,7 +4,7 @@
 use super::Advice;
 use super::demand::{is_on_every_node, is_stateful, nodes_left_out, ready};
 use super::judge::{Source, Verdict, is_overload};
-use super::steps::LOOP_VALUES;
+use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
 use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
@@ -14,7 +14,7 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::report::command::quoted;
-use crate::report::node_notes::{self, isolation, tainted_share, weights, zone_names};
+use crate::report::node_notes::{self, capacity_as_weights, isolation, tainted_share, zone_names};
 use crate::report::{notes, split};
 use crate::settings::WeightsFrom;
 use crate::words::{busiest, count, share, short_list};
@@ -80,6 +80,7 @@ pub(super) fn severity(code: &str) -> Option<Severity> {
 }
 
 pub(super) const FAILING_ZONE: &str = "FailingZone";
+pub(super) const METRICS_PORTS: &str = "MetricsPorts";
 pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
 const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels";
@@ -149,7 +150,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Severity::Bypass, "InternalPolicyLocal", "internal traffic stays on its node", |it| bypasses(it, &Bypass::InternalLocal,
         "internalTrafficPolicy is Local, so traffic to the cluster IP stays on its node and gains nothing from hints. The \
          figures hold only for external traffic.")),
-    rule(Severity::Bypass, "MetricsPorts", "only metrics ports", |it| bypasses(it, &Bypass::MetricsPorts,
+    rule(Severity::Bypass, METRICS_PORTS, "only metrics ports", |it| bypasses(it, &Bypass::MetricsPorts,
         "Every port is for metrics. Prometheus scrapes them pod by pod, and ignores hints. The figures hold only for clients of \
          the cluster IP.")),
     rule(Severity::Bypass, "HeadlessTwin", "clients of a headless Service ignore hints", |it| match it.bypass.as_ref()? {
@@ -169,7 +170,7 @@ pub(super) static RULES: &[Rule] = {
              planned, and the true load can be much higher.".into()
         })
     }),
-    rule(Caveat, "LoopOff", "the load loop is off: set the chart values measureLoad=true,weightsFrom=auto", loop_off),
+    rule(Caveat, "LoopOff", LOOP_IS_OFF, loop_off),
     rule(Note, "Planned", "", |it| (it.measured().is_empty() && it.has_advice()).then(|| {
         "The figures of this advice are planned: no measurement shows which zones send the traffic.".into()
     })),
@@ -328,7 +329,7 @@ fn tainted_nodes(advice: &Advice<'_>) -> Option<String> {
         "{}{figures} If clients run only on the other nodes, select those with --capacity-node-selector, or set \
          {ZONE_WEIGHTS}: \"{}\". Otherwise set these weights from measured load, or list {CALLERS}.",
         tainted_share(capacity),
-        weights(capacity.facts.without_tainted.as_ref()?, &[])
+        capacity_as_weights(capacity.facts.without_tainted.as_ref()?, &[])
     ))
 }
 
@@ -349,7 +350,7 @@ fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
              {ZONE_WEIGHTS}: \"{}\".",
             zone_names(capacity, zones),
             under(advice, Source::Uncordoned, "Once its clients are gone").unwrap_or_default(),
-            weights(capacity, zones)
+            capacity_as_weights(capacity, zones)
         )
     })
 }

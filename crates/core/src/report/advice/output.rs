@@ -255,6 +255,10 @@ impl DoubtReport {
         self.kind == findings::FAILING_ZONE
     }
 
+    pub(in crate::report) fn is_about_metrics_ports(&self) -> bool {
+        self.kind == findings::METRICS_PORTS
+    }
+
     pub(in crate::report) fn is_about_bypass(&self) -> bool {
         findings::severity(&self.kind) == Some(Severity::Bypass)
     }
@@ -463,22 +467,23 @@ impl Advice<'_> {
     }
 }
 
+/// Sentences about the bytes that the figures of a demand leave out.
 fn left_out(clients: &Clients) -> String {
-    let (coverage, unknown_zones) = (clients.coverage, &clients.unknown_zones);
-    let covered = share(Some(coverage));
-    let partial = (covered != share(Some(1.0)))
-        .then(|| format!("{covered} of the bytes come from a known zone."));
-    let too_little = (coverage < MIN_COVERAGE)
-        .then(|| format!("Advice on weights needs {}.", share(Some(MIN_COVERAGE))));
-    let unknown = (!unknown_zones.is_empty()).then(|| {
-        format!(
+    let mut sentences = Vec::new();
+    // From 99.5% on, the share prints as 100%.
+    if words::in_percent(clients.coverage) < 99.5 {
+        let covered = share(Some(clients.coverage));
+        sentences.push(format!("{covered} of the bytes come from a known zone."));
+    }
+    if clients.coverage < MIN_COVERAGE {
+        let needed = share(Some(MIN_COVERAGE));
+        sentences.push(format!("Advice on weights needs {needed}."));
+    }
+    if !clients.unknown_zones.is_empty() {
+        sentences.push(format!(
             "No counted node is in {}; the query's zones must be values of topology.kubernetes.io/zone.",
-            words::for_log(&words::short_list(unknown_zones))
-        )
-    });
-    let sentences: Vec<String> = [partial, too_little, unknown]
-        .into_iter()
-        .flatten()
-        .collect();
+            words::for_log(&words::short_list(&clients.unknown_zones))
+        ));
+    }
     sentences.join(" ")
 }

@@ -5,7 +5,7 @@ use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, is_overload, jud
 use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
 use super::remedy::{self, Remedy};
 use super::suggestion::{Change, Kind, Pods, Suggestion};
-use crate::cluster::slice::{Manager, SliceRecord};
+use crate::cluster::slice::Manager;
 use crate::planner::counts::ROUNDING;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -52,10 +52,10 @@ impl<'a> Proposer<'a> {
         if run.is_excluded || !run.snapshot.capacity().isolation.is_empty() {
             return None;
         }
-        let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+
         Some(Self {
             run,
-            trial: Trial::new(run.snapshot, run.service, &slices, run.settings)?,
+            trial: run.trial()?,
             now,
             decided,
             demands: demands.to_vec(),
@@ -145,20 +145,16 @@ impl<'a> Proposer<'a> {
         if self.uses_overlap() {
             return self.try_out(Kind::Overlap, change.clone());
         }
-        let (best, other) = OptInChange::options(self.run.record()?, Heuristic::Overlap);
-        let with = |opt_in| {
-            let mut change = change.clone();
-            change.opt_in = Some(opt_in);
-            self.try_out(Kind::Overlap, change)
-        };
-        let best = with(best);
-        if best.as_ref().is_some_and(|it| it.hints.has_hints) {
-            return best;
-        }
-        match other.and_then(with) {
-            Some(other) if other.hints.has_hints => Some(other),
-            _ => best,
-        }
+        OptInChange::choose(
+            self.run.record()?,
+            Heuristic::Overlap,
+            |opt_in| {
+                let mut change = change.clone();
+                change.opt_in = Some(opt_in);
+                self.try_out(Kind::Overlap, change)
+            },
+            |tried| tried.as_ref().is_some_and(|it| it.hints.has_hints),
+        )
     }
 
     /// The recommended opt-in, if it gives hints.

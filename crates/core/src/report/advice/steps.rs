@@ -19,8 +19,20 @@ use crate::planner::keep::Quality;
 use crate::report::command::quoted;
 use crate::settings::WeightsFrom;
 
-/// The chart values that turn the load loop on.
-pub(super) const LOOP_VALUES: &str = "measureLoad=true,weightsFrom=auto";
+// `concat!` takes only literals, so a constant can't be a part of another constant text.
+macro_rules! loop_values {
+    () => {
+        "measureLoad=true,weightsFrom=auto"
+    };
+}
+
+/// The chart values that turn the load loop on, as `helm --set` takes them.
+pub const LOOP_VALUES: &str = loop_values!();
+
+pub(super) const LOOP_IS_OFF: &str = concat!(
+    "the load loop is off: set the chart values ",
+    loop_values!()
+);
 
 /// The kinds of the steps that let the loop work. Their result holds only if the load follows the hints.
 pub(super) const LEARNING: &str = "Learning";

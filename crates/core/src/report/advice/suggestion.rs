@@ -16,7 +16,7 @@ use crate::report::dry_run::DryRun;
 use crate::report::opt_in::{AnnotationChange, OptInChange};
 use crate::report::trial::{Settled, Trial};
 use crate::settings::WeightsFrom;
-use crate::words::{self, busiest, share};
+use crate::words::{self, share};
 
 /// With more zones, a summary counts the moves instead of listing the pods of each zone.
 pub(super) const MAX_LISTED_ZONES: usize = 6;
@@ -222,10 +222,12 @@ impl Suggestion {
         if self.change.pods.is_some() {
             return summary;
         }
-        match busiest(Some(self.result().worst_overload)).strip_prefix('+') {
-            Some(excess) => format!("{summary} (busiest pod {excess} above average)"),
-            None => format!("{summary} (even load)"),
+        let overload = self.result().worst_overload;
+        if words::looks_even(overload) {
+            return format!("{summary} (even load)");
         }
+        let excess = share(Some(overload));
+        format!("{summary} (busiest pod {excess} above average)")
     }
 
     /// How to move the pods, as sentences.
