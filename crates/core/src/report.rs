@@ -167,10 +167,23 @@ impl<'a> Reporter<'a> {
         let service = row.key();
         let snapshot = Snapshot::take(self.cluster, Some(&service));
         let threshold = params_for(&snapshot, &service, self.settings)?.threshold;
-        let is_proxied = snapshot.service()?.service.as_ref()?.hints_unused.is_none();
-        let load = is_proxied.then(|| (self.loads)(&service))?;
+        let record = snapshot.service()?.service.as_ref()?;
+        if record.hints_unused.is_some() {
+            return None;
+        }
+
+        let load = (self.loads)(&service);
+        if load
+            .as_ref()
+            .is_some_and(|load| load.failing_zone().is_some())
+        {
+            return None;
+        }
         let measured = load.map(|load| MeasuredReport::new(&load, threshold));
-        row.holds_with(measured.as_ref()).then(|| ServiceRow {
+        if !row.has_same_inputs(measured.as_ref()) {
+            return None;
+        }
+        Some(ServiceRow {
             measured: measured.map(Arc::new),
             ..row.clone()
         })

@@ -24,6 +24,16 @@ pub struct ServiceLoad {
     pub is_one_sample: bool,
 }
 
+impl ServiceLoad {
+    /// The zone whose load fell in many Services.
+    pub(super) fn failing_zone(&self) -> Option<&Arc<str>> {
+        match &self.hold {
+            Some(Hold::ZoneCollapsed { zone, .. }) => Some(zone),
+            _ => None,
+        }
+    }
+}
+
 /// The measured load of a Service under its stored hints. All of its address types have the same figures.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -97,11 +107,8 @@ impl Measured {
         let Some(gap) = gap else {
             return Self {
                 report: MeasuredReport::new(&load, run.threshold()),
+                failing_zone: load.failing_zone().cloned(),
                 fit: load.measurement.ok(),
-                failing_zone: match load.hold {
-                    Some(Hold::ZoneCollapsed { zone, .. }) => Some(zone),
-                    _ => None,
-                },
             };
         };
         let reason: &str = ReasonName::IncompleteInput.into();

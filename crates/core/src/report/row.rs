@@ -16,7 +16,7 @@ use super::measured::MeasuredReport;
 use super::traffic::TrafficReport;
 use super::{Depth, Keyword, command, split};
 use crate::decide::{Decision, Verdict};
-use crate::planner::heuristic::Heuristic;
+
 use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::Mode;
 
@@ -333,34 +333,29 @@ impl ServiceRow {
         self.doubts.iter().any(DoubtReport::is_about_bypass)
     }
 
-    /// Whether the row stays as it is if `next` replaces its measurement.
-    ///
-    /// With Overlap, a demand that is no overload only rejects advice, and each rejection leaves a doubt. So such a row
-    /// without advice and doubts is the same under every demand.
-    pub(super) fn holds_with(&self, next: Option<&MeasuredReport>) -> bool {
-        let [old, new] = [self.measured.as_deref(), next];
-        let [before, after] = [old, new].map(|it| it?.weights.as_ref().map(|it| &*it.0));
-        let zones = |shares: Option<&[(Arc<str>, f64)]>| {
-            let names = shares.unwrap_or_default().iter().map(|it| it.0.clone());
-            names.collect::<Vec<_>>()
-        };
-        let is_plain = self.heuristic.as_deref() == Some(Heuristic::Overlap.as_str())
-            && self.why.is_empty()
-            && self.doubts.is_empty()
-            && !self.would_gain();
-        let is_overloaded = [old, new].iter().flatten().any(|it| it.overloaded);
-        let [was_weak, is_weak] = [old, new].map(|it| it.is_some_and(|it| it.one_sample));
-        // A measured load replaces the planned one as the sign of a problem.
-        let [was_measured, is_measured] =
-            [old, new].map(|it| it.is_some_and(|it| it.worst_overload.is_some()));
-        if was_measured != is_measured && self.category == Category::LeftToKubernetes {
+    /// Whether the advice of this row would read the same from `next` as from the row's own measurement. The rest of the
+    /// row then stays as it is. The caller checks that `next` comes with no failing zone.
+    pub(super) fn has_same_inputs(&self, next: Option<&MeasuredReport>) -> bool {
+        let unmeasured = MeasuredReport::default();
+        let old = self.measured.as_deref().unwrap_or(&unmeasured);
+        let new = next.unwrap_or(&unmeasured);
+
+        // In these states, advice reads figures that a row does not keep, such as the overload of each zone.
+        let had_failing_zone = self.doubts.iter().any(DoubtReport::is_about_failing_zone);
+        if old.overloaded || new.overloaded || had_failing_zone {
             return false;
         }
-        let is_same = before == after || (is_plain && zones(before) == zones(after));
-        let hold = new.and_then(|it| it.hold.as_ref());
-        let has_failing_zone = hold.is_some_and(|it| it.reason == "ZoneCollapsed")
-            || self.doubts.iter().any(DoubtReport::is_about_failing_zone);
-        !is_overloaded && !has_failing_zone && is_same && (before.is_none() || was_weak == is_weak)
+        // Under the hints of Kubernetes, a measured load replaces the planned one as the sign of a problem.
+        if self.category == Category::LeftToKubernetes
+            && old.worst_overload.is_some() != new.worst_overload.is_some()
+        {
+            return false;
+        }
+        // Advice trusts a demand less if it comes from one sample.
+        if old.weights.is_some() && old.one_sample != new.one_sample {
+            return false;
+        }
+        old.weights == new.weights
     }
 
     /// Whether the Service would gain from Overlap or from moving pods.
