@@ -38,6 +38,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::advice::LOOP_VALUES;
 use self::advice::Measurements;
 pub use self::advice::output::{
     AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, Gain, LoadRemedy,
@@ -189,7 +190,7 @@ impl<'a> Reporter<'a> {
         })
     }
 
-    /// Like [`Self::rows`], with full records. They take a measured load for one sample.
+    /// Like [`Self::rows`], with full records. Their advice assumes that a measured overload may not last.
     pub fn records(&self, service: &str) -> Vec<ServiceReport> {
         self.build_records(service, false)
     }
@@ -234,25 +235,35 @@ impl<'a> Reporter<'a> {
     /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.
     pub fn is_opted_in(&self, service: &str) -> bool {
         let snapshot = Snapshot::take(self.cluster, Some(service));
-        let record = snapshot
+        let Some(record) = snapshot
             .service()
-            .and_then(|state| state.service.as_deref());
-        let policy = record
-            .map(|record| Policy::resolve(service, record, snapshot.namespace(), self.settings));
-        policy.is_some_and(|policy| policy.source.is_some())
+            .and_then(|state| state.service.as_deref())
+        else {
+            return false;
+        };
+        let policy = Policy::resolve(service, record, snapshot.namespace(), self.settings);
+        policy.source.is_some()
     }
 
     fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
-        let gap = self.source.and_then(|source| source.gaps.find(run));
-        let gap = gap.filter(|gap| *gap != Problem::NoCallerSlices);
-        let bytes = self.traffic.and_then(|table| table.get(run.service));
-        let measurements = Measurements {
-            load: (self.loads)(run.service).map(|load| Measured::new(run, load, gap)),
-            clients: self.traffic.and_then(|table| table.clients(run.service)),
-            has_own_bytes: bytes.is_some_and(|it| it.pods.is_none()),
-            signs: self.source.map(|it| it.signs(run)).unwrap_or_default(),
-            lacks_slice: gap == Some(Problem::OtherVersion),
-        };
+        let mut measurements = Measurements::default();
+        let mut gap = None;
+        if let Some(source) = self.source {
+            // The load of a Service can be measured without the slices of its callers.
+            gap = source
+                .gaps
+                .find(run)
+                .filter(|gap| *gap != Problem::NoCallerSlices);
+            measurements.lacks_slice = gap == Some(Problem::OtherVersion);
+            measurements.signs = source.signs(run);
+        }
+        if let Some(table) = self.traffic {
+            let bytes = table.get(run.service);
+            measurements.has_own_bytes = bytes.is_some_and(|bytes| bytes.pods.is_none());
+            measurements.clients = table.clients(run.service);
+        }
+        measurements.load = (self.loads)(run.service).map(|load| Measured::new(run, load, gap));
+
         let mut analysis = ServiceAnalysis::new(run, measurements, depth);
         if self.traffic.is_some() {
             analysis.row = analysis.row.with_traffic(self.traffic);
@@ -268,6 +279,7 @@ impl<'a> Reporter<'a> {
         row: fn(&S) -> &ServiceRow,
     ) -> Report<S> {
         let names = self.cluster.service_names();
+        // The empty name stands for the slices without a Service.
         let all = names.iter().map(|name| &**name).chain([""]);
         let selected = all.filter(|name| filter.selects(self.cluster, name));
         let entries = selected.flat_map(|name| build(self, name));
@@ -275,6 +287,7 @@ impl<'a> Reporter<'a> {
             .filter(|service| filter.keeps(row(service)))
             .collect();
         services.sort_by(|a, b| sort.compare(row(a), row(b)));
+
         let mut capacity = CapacityReport::of(self.cluster);
         if let Some(source) = self.source {
             capacity
@@ -282,6 +295,7 @@ impl<'a> Reporter<'a> {
                 .extend(notes::empty_labels(&source.objects.nodes));
             source.gaps.correct(&mut capacity);
         }
+
         Report {
             schema_version: SCHEMA_VERSION,
             capacity,
@@ -299,6 +313,7 @@ impl<'a> Reporter<'a> {
             (None, Some(source)) if service.is_empty() => source.orphans(),
             (None, _) => Vec::new(),
         };
+
         let mut groups: BTreeMap<AddressType, Vec<_>> = BTreeMap::new();
         for slice in slices {
             groups.entry(slice.address_type).or_default().push(slice);
@@ -306,13 +321,15 @@ impl<'a> Reporter<'a> {
         if groups.is_empty() && snapshot.service().is_some() {
             groups.insert(AddressType::Ipv4, Vec::new());
         }
-        let run = |group| {
+
+        let mut results = Vec::new();
+        for group in groups {
             let mut run = DryRun::new(self, &snapshot, service, group);
             if let Some(source) = self.source {
                 source.gaps.withdraw_decision(&mut run);
             }
-            build(&run)
-        };
-        groups.into_iter().map(run).collect()
+            results.push(build(&run));
+        }
+        results
     }
 }

@@ -1,4 +1,6 @@
-//! Checks whether existing hints overload an endpoint.
+//! Checks whether existing hints load an endpoint above the ceiling.
+//!
+//! The check is exact, because it guards the guarantee. Reports call a pod overloaded only beyond a margin (`load::MARGIN`).
 
 use std::sync::Arc;
 
@@ -63,13 +65,20 @@ pub(super) fn followed_hints<'a>(
     port: &Port<'_>,
     preferred: Option<usize>,
 ) -> Option<Vec<&'a HintSet>> {
-    let hints = port.backends().map(|backend| {
-        let own = (merged.set.usable(backend)).find(|it| Some(it.slice) == preferred);
-        own.map_or_else(|| merged.stored(backend, None), |it| &it.record.hints)
-    });
-    let hints: Vec<&HintSet> = hints.collect();
-    let is_followed = follows_hints(hints.iter().map(|it| **it != HintSet::Empty));
-    (is_followed && !hints.is_empty()).then_some(hints)
+    let hint_of = |backend| {
+        let mut duplicates = merged.set.usable(backend);
+        match duplicates.find(|entry| Some(entry.slice) == preferred) {
+            Some(entry) => &entry.record.hints,
+            None => merged.stored(backend, None),
+        }
+    };
+    let hints: Vec<&HintSet> = port.backends().map(hint_of).collect();
+
+    let is_followed = follows_hints(hints.iter().map(|hint| **hint != HintSet::Empty));
+    if !is_followed || hints.is_empty() {
+        return None;
+    }
+    Some(hints)
 }
 
 /// Checks the [`followed_hints`] of `port`.
@@ -85,10 +94,13 @@ pub(super) fn find(
     if evaluation.meets(threshold) {
         return None;
     }
+
     // Skip zones without hinted endpoints: kube-proxy spreads their traffic over all endpoints.
-    let short = evaluation.below_minimum(threshold).find(|it| it.hinted > 0);
+    let mut short = evaluation.below_minimum(threshold).find(|it| it.hinted > 0);
     // A zone's minimum endpoint count assumes a single region.
-    let short = short.filter(|_| !evaluation.separates_regions());
+    if evaluation.separates_regions() {
+        short = None;
+    }
     Some(Overloaded {
         port: port.name().map(Into::into),
         worst_overload: Overload::of(evaluation.worst_overload()),

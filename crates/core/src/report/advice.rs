@@ -64,6 +64,7 @@ pub(super) struct Measurements<'a> {
 
 pub(super) struct Advice<'a> {
     run: &'a DryRun<'a>,
+    /// The number of ready endpoints.
     ready: usize,
     overload: Overload,
     overloaded_region: Option<RegionLoad>,
@@ -71,12 +72,14 @@ pub(super) struct Advice<'a> {
     failing_zone: Option<Arc<str>>,
     is_one_sample: bool,
     signs: ServiceSigns,
+    /// A sign that the traffic may not pass kube-proxy.
     bypass: Option<Bypass>,
     clients: Option<Clients>,
     /// The demand that the pods' load shows.
     load: Option<Demand>,
     /// The demands that can reject a suggestion: the measured ones, and then the guesses from the nodes.
     demands: Vec<Demand>,
+    /// `None` if no change is tried.
     proposer: Option<Proposer<'a>>,
     /// The recommended opt-in if it gives hints, whatever its verdict.
     overlap: Option<Suggestion>,
@@ -89,7 +92,7 @@ pub(super) struct Advice<'a> {
 }
 
 impl<'a> Advice<'a> {
-    /// The part that a row shows. [`Self::complete`] adds the rest of a full record.
+    /// Builds the part of the advice that a row shows. [`Self::complete`] adds the rest of a full record.
     pub fn new(
         run: &'a DryRun<'a>,
         (now, after): (&ServiceFigures, &ServiceFigures),
@@ -120,34 +123,49 @@ impl<'a> Advice<'a> {
         if run.gap.is_some() || measurements.lacks_slice || after.ready == 0 {
             return advice;
         }
+
         advice.overload = Overload::of(run, now, after, load);
         advice.overloaded_region = overloaded_region(run, after);
+        // Bytes that are measured for the Service itself did pass through it.
         if !measurements.has_own_bytes {
             let cached = run.cluster.bypass(run.service);
-            advice.bypass = cached.or(advice.signs.bypass.clone());
+            advice.bypass = cached.or_else(|| advice.signs.bypass.clone());
         }
-        let plans = depth >= Depth::Remedies;
-        if plans {
+
+        let tries_changes = depth >= Depth::Remedies;
+        if tries_changes {
             advice.collect_demands(load);
+            advice.collect_suggestions(now, after);
         }
-        if plans && let Some(decided) = after.quality() {
-            // Stored node hints have no figures.
-            let now = now.quality().unwrap_or(decided);
-            advice.proposer = Proposer::new(run, now, decided, &advice.demands);
-            advice.overlap = advice.proposer.as_ref().and_then(Proposer::overlap);
-            let tried = advice.propose().into_iter();
-            (advice.rejected, advice.suggestions) = tried.partition(Suggestion::is_rejected);
-        }
-        if run.overall.params.is_some()
-            || run.may_opt_in()
-            || run.overall.reason == Some(Reason::PreferSameNode)
-        {
-            // Whether a row is a problem, and how its bytes count, must not wait for its gain.
-            advice.find(|it| {
-                matches!(it, Severity::Futile | Severity::Bypass) || (plans && it != Severity::Note)
+
+        let is_opted_in = run.overall.params.is_some();
+        if is_opted_in || run.may_opt_in() || run.overall.reason == Some(Reason::PreferSameNode) {
+            advice.add_findings(|severity| match severity {
+                // These decide whether a row is a problem, and how its bytes count, so they can't wait for its gain.
+                Severity::Futile | Severity::Bypass => true,
+                Severity::Note => false,
+                _ => tries_changes,
             });
         }
         advice
+    }
+
+    fn collect_suggestions(&mut self, now: &ServiceFigures, after: &ServiceFigures) {
+        let Some(decided) = after.quality() else {
+            return;
+        };
+        // Stored node hints have no figures, so the decided hints stand in for them.
+        let now = now.quality().unwrap_or(decided);
+        self.proposer = Proposer::new(self.run, now, decided, &self.demands);
+        self.overlap = self.proposer.as_ref().and_then(Proposer::overlap);
+
+        for suggestion in self.propose() {
+            if suggestion.is_rejected() {
+                self.rejected.push(suggestion);
+            } else {
+                self.suggestions.push(suggestion);
+            }
+        }
     }
 
     fn collect_demands(&mut self, load: Option<&Measured>) {
@@ -158,11 +176,13 @@ impl<'a> Advice<'a> {
         }
         self.demands.extend(self.bytes().cloned());
         // A load that agrees with the plan is too noisy to speak against it.
-        if self.overload != Overload::Planned {
-            let differing = self.load.clone().filter(|it| it.differs);
-            self.demands.extend(differing);
+        if self.overload != Overload::Planned
+            && let Some(load) = &self.load
+            && load.differs
+        {
+            self.demands.push(load.clone());
         }
-        let guesses = Demand::of_nodes(self.run, self.is_weak());
+        let guesses = Demand::of_nodes(self.run, self.is_weakly_measured());
         self.demands.extend(guesses);
     }
 
@@ -176,7 +196,7 @@ impl<'a> Advice<'a> {
     }
 
     /// Whether the only measurement, if any, is one sample. Idle CPU, a CPU limit and a canary all distort that.
-    fn is_weak(&self) -> bool {
+    fn is_weakly_measured(&self) -> bool {
         self.bytes().is_none() && (self.load.is_none() || self.is_one_sample)
     }
 
@@ -197,10 +217,11 @@ impl<'a> Advice<'a> {
         let overlap = self.overlap.as_ref().filter(|it| self.has_use_for(it));
         let gain = overlap.filter(|it| it.verdict == Verdict::Gain);
 
-        // Keep the placements up to the best one that is not rejected. Without one, keep the first for its doubt.
+        // A rejected placement is kept only so that a finding can explain it: each that ranks above the best accepted
+        // one, or the first if all are rejected.
         let mut moves = proposer.moves(gain);
         let best = moves.iter().position(|it| !it.is_rejected());
-        moves.truncate(best.map_or(1, |index| index + 1));
+        moves.truncate(best.unwrap_or(0) + 1);
         let has_safe_move = best.is_some_and(|index| !moves[index].change.concentrates());
 
         // Other pods keep both locality and the ceiling, so they come before Overlap.
@@ -213,6 +234,7 @@ impl<'a> Advice<'a> {
         tried
     }
 
+    /// Whether the Service has a reason to switch to Overlap.
     fn has_use_for(&self, overlap: &Suggestion) -> bool {
         if overlap.planned.beats_decision() || self.needs_ceiling() {
             return true;
@@ -224,15 +246,17 @@ impl<'a> Advice<'a> {
         self.run.overall.reason.is_some()
     }
 
-    fn find(&mut self, is_wanted: impl Fn(Severity) -> bool) {
+    /// Applies the wanted rules in their order, and drops the suggestions that they withhold.
+    fn add_findings(&mut self, is_wanted: impl Fn(Severity) -> bool) {
         for rule in RULES.iter().filter(|it| is_wanted(it.severity)) {
             let Some(sentence) = (rule.find)(self) else {
                 continue;
             };
             self.suggestions.retain(|it| !(rule.withholds)(it));
-            let withholds_all = rule.severity == Severity::Blocks
-                || (rule.severity == Severity::Objects && !self.has_advice());
+            let withholds_all = rule.severity == Severity::Blocker
+                || (rule.severity == Severity::Objection && !self.has_advice());
             if withholds_all {
+                // A threshold that is not advised stays listed with a caveat, unless all advice is withheld.
                 self.suggestions.retain(|it| it.kind != Kind::Threshold);
             }
             self.findings.push(Finding {
@@ -246,23 +270,26 @@ impl<'a> Advice<'a> {
     /// Adds the steps and the notes that only a full record has. `lasts` if the leader has seen the overload last.
     pub fn complete(&mut self, lasts: bool) {
         if let Some(proposer) = &self.proposer {
-            let moved = self.of(Kind::Move);
-            let spread = moved.and_then(|it| proposer.spread(it, self.listed()));
-            self.suggestions.extend(spread);
+            if let Some(moved) = self.suggestion(Kind::Move) {
+                let spread = proposer.spread(moved, self.listed_gain());
+                self.suggestions.extend(spread);
+            }
+
             if !self.is_blocked() {
                 self.steps = self.steps_by_load(proposer, lasts);
                 // The steps by the load answer an overload that lasts, and the bytes may be older than it.
-                if !(lasts && self.overload == Overload::Unexplained) && proposer.takes_advice() {
+                let is_answered = lasts && self.overload == Overload::Unexplained;
+                if !is_answered && proposer.takes_advice() {
                     let more_pods = self.pods_by_bytes(proposer);
                     self.steps.extend(more_pods);
                     self.step_by_bytes = self.weights_by_bytes(proposer);
                 }
             }
         }
-        self.find(|it| it == Severity::Note);
+        self.add_findings(|severity| severity == Severity::Note);
     }
 
-    /// Any one of these steps is enough.
+    /// The steps that the pods' load calls for. Any one of them is enough.
     fn steps_by_load(&self, proposer: &Proposer<'_>, lasts: bool) -> Vec<Step> {
         match (self.overload, &self.load) {
             (Overload::None, _) => Vec::from_iter(proposer.start_learning()),
@@ -301,12 +328,13 @@ impl<'a> Advice<'a> {
             return None;
         }
         // Fixed weights would end learning. They are not worth it if plain Overlap gains under these bytes too.
-        if proposer.learns() || self.listed().is_some() {
+        if proposer.learns() || self.listed_gain().is_some() {
             return None;
         }
         proposer.fix_weights(bytes, &self.measured())
     }
 
+    /// The demands that the pods' load and the clients' bytes show.
     fn measured(&self) -> Vec<&Demand> {
         self.load.iter().chain(self.bytes()).collect()
     }
@@ -315,7 +343,7 @@ impl<'a> Advice<'a> {
         !findings::is_daemon_set(self)
     }
 
-    fn of(&self, kind: Kind) -> Option<&Suggestion> {
+    fn suggestion(&self, kind: Kind) -> Option<&Suggestion> {
         self.suggestions.iter().find(|it| it.kind == kind)
     }
 
@@ -329,7 +357,7 @@ impl<'a> Advice<'a> {
 
     /// A higher threshold allows more load than the plan knows of, so it needs more than a plan and more than one sample.
     fn is_advised(&self, suggestion: &Suggestion) -> bool {
-        suggestion.kind != Kind::Threshold || !self.is_weak()
+        suggestion.kind != Kind::Threshold || !self.is_weakly_measured()
     }
 
     fn has_advice(&self) -> bool {
@@ -346,15 +374,16 @@ impl<'a> Advice<'a> {
         all.filter(|it| !matches!(it.kind, Kind::Move | Kind::Spread))
     }
 
-    /// The command that a list of gains shows.
-    fn listed(&self) -> Option<&Suggestion> {
-        self.of(Kind::Overlap)
+    /// The switch to Overlap, if a list of gains shows it.
+    fn listed_gain(&self) -> Option<&Suggestion> {
+        self.suggestion(Kind::Overlap)
             .filter(|it| it.verdict == Verdict::Gain)
     }
 
     /// The placement, unless it costs availability.
     fn safe_move(&self) -> Option<&Suggestion> {
-        self.of(Kind::Move).filter(|it| !it.change.concentrates())
+        self.suggestion(Kind::Move)
+            .filter(|it| !it.change.concentrates())
     }
 
     /// The placement that a list of gains shows.
@@ -391,7 +420,7 @@ impl<'a> Advice<'a> {
 
     /// Whether hints can't help the Service, or a doubt speaks against all advice.
     pub fn is_blocked(&self) -> bool {
-        self.has(Severity::Blocks) || self.is_futile()
+        self.has(Severity::Blocker) || self.is_futile()
     }
 
     /// Whether hints can't help the Service.
@@ -401,14 +430,16 @@ impl<'a> Advice<'a> {
 
     /// Whether Overlap was tried, and is advised.
     pub fn offers_overlap(&self) -> bool {
-        self.of(Kind::Overlap).is_some()
+        self.suggestion(Kind::Overlap).is_some()
     }
 
     /// The most important finding in a few words.
     pub fn brief_finding(&self) -> Option<&'static str> {
         let findings = self.findings.iter();
-        let shown = findings.filter(|it| it.rule.severity != Severity::Caveat);
-        Some(shown.min_by_key(|it| !it.withholds_all)?.rule.summary)
+        let shown = findings.filter(|finding| finding.rule.severity != Severity::Caveat);
+        // This is the first finding that withholds all advice, or else the first of all.
+        let most_important = shown.min_by_key(|finding| !finding.withholds_all)?;
+        Some(most_important.rule.summary)
     }
 
     /// The advice in a few words. `needs_hints` if the Service is opted in and gets none.
@@ -417,8 +448,12 @@ impl<'a> Advice<'a> {
         if self.needs_ceiling() {
             let ways = self.safe_move().into_iter().chain(advised);
             let ways: Vec<String> = ways.map(Suggestion::with_share).collect();
-            return (!ways.is_empty()).then(|| format!("try {}", ways.join(", or ")));
+            if ways.is_empty() {
+                return None;
+            }
+            return Some(format!("try {}", ways.join(", or ")));
         }
+
         if !needs_hints {
             advised.retain(|it| it.planned.beats_decision());
         }
@@ -431,6 +466,7 @@ impl<'a> Advice<'a> {
         if !needs_hints {
             return Some(advised.last()?.summary());
         }
+
         // The share of more pods is left out, because the line is long enough.
         let need = |it: &Suggestion| match it.kind {
             Kind::Endpoints => it.name(),

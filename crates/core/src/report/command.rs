@@ -8,7 +8,8 @@ use crate::words::printable;
 /// The command that changes annotations of the Service `namespace/name`.
 pub(super) fn annotate(service: &str, arguments: &str) -> String {
     let (namespace, name) = split(service);
-    let (namespace, name) = (quoted(namespace), quoted(name));
+    let namespace = quoted(namespace);
+    let name = quoted(name);
     format!("kubectl annotate --overwrite -n {namespace} svc/{name} {arguments}")
 }
 

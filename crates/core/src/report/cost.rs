@@ -8,13 +8,15 @@ use std::sync::Arc;
 pub use self::credit::kubernetes_in_zone;
 pub use self::totals::{Savings, TrafficTotals};
 use super::advice::output::DoubtReport;
-use super::row::{Category, ServiceRow};
+use super::row::ServiceRow;
 use super::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};
 
 impl Stages {
     /// The share of a row's traffic that crosses zones. `None` if it has no cost to show.
     pub(super) fn crossing(row: &ServiceRow) -> Option<Self> {
-        row.now.in_zone_share.and(row.after.in_zone_share)?;
+        if !row.can_have_cost() {
+            return None;
+        }
         let in_zone = Self {
             without_hints: row.without_hints.in_zone_share,
             now: row.now.in_zone_share,
@@ -22,7 +24,7 @@ impl Stages {
             with_overlap: row.with_overlap().and_then(|it| it.in_zone_share),
             possible: row.possible().and_then(|it| it.in_zone_share),
         };
-        (row.category != Category::Ineligible).then(|| in_zone.map(rest))
+        Some(in_zone.map(complement))
     }
 
     /// The fall of this figure from now to the result of the first step of the gain of `row`.
@@ -61,8 +63,9 @@ impl Stages {
 }
 
 /// 1 minus `share`. It is exactly 0 for shares whose sum misses 1 by a rounding error.
-fn rest(share: f64) -> f64 {
-    Some(1.0 - share).filter(|it| *it > 1e-12).unwrap_or(0.0)
+fn complement(share: f64) -> f64 {
+    let rest = 1.0 - share;
+    if rest > 1e-12 { rest } else { 0.0 }
 }
 
 impl TrafficReport {
@@ -77,9 +80,10 @@ impl ServiceBytes {
     fn priced(&self, row: &ServiceRow) -> TrafficReport {
         let all = Price(self.report.price_per_gb).monthly(self.served);
         let mut crossing = Stages::crossing(row).unwrap_or_default();
-        // The row is newer than the table, but has its doubts only once its gain is computed.
+        // Either can know of a bypass: the row is newer than the table, but has its doubts only once its gain is computed.
         let bypasses = self.bypasses || (self.report.upper_bound && row.may_bypass_hints());
-        if let Some(without_hints) = crossing.without_hints.filter(|_| bypasses) {
+        if bypasses && let Some(without_hints) = crossing.without_hints {
+            // Traffic that ignores hints costs the same under all of them.
             crossing = crossing.map(|_| without_hints);
         }
         let monthly_cost = crossing.map(|share| all * share);
@@ -110,9 +114,14 @@ impl ServiceRow {
     /// [may bypass hints](Self::may_bypass_hints). A Service with only metrics ports has none: its pods' bytes do not pass it.
     pub fn cost_if_followed(&self) -> Option<Stages> {
         let is_for_metrics = self.doubts.iter().any(DoubtReport::is_about_metrics_ports);
-        let may_follow = self.may_bypass_hints() && !is_for_metrics;
-        let traffic = self.traffic.as_ref().filter(|_| may_follow)?;
+        if !self.may_bypass_hints() || is_for_metrics {
+            return None;
+        }
+
+        let traffic = self.traffic.as_ref()?;
         let crossing = Stages::crossing(self)?;
+        // This is the cost if all bytes crossed zones. If none of them count, as for a gateway, half of its pods' bytes
+        // stand in, because the counters have each byte at both ends.
         let all = match traffic.counted_cost() {
             Some(cost) => cost / crossing.without_hints?,
             None => Price(traffic.price_per_gb).monthly(traffic.bytes_per_second / 2.0),

@@ -74,8 +74,14 @@ impl<'a> DryRun<'a> {
             is_excluded: false,
             gap: None,
         };
-        let name = Some(service).filter(|service| !service.is_empty());
-        let (slices, settings) = (run.before.clone(), run.settings);
+
+        let name = if service.is_empty() {
+            None
+        } else {
+            Some(service)
+        };
+        let settings = run.settings;
+        let slices = run.before.clone();
         let replay = Replay::run(
             snapshot,
             name,
@@ -83,19 +89,28 @@ impl<'a> DryRun<'a> {
             settings,
             |current, index, slice, decision| run.write(reporter, current, index, slice, decision),
         );
-        (run.after, run.is_settled) = (replay.slices, replay.is_settled);
-        run.overall = replay.overall.unwrap_or_else(|| {
-            decide_stored(snapshot, name, &SliceRecord::empty(address_type), settings)
-        });
-        run.params = run.overall.params.clone().or_else(|| {
-            let trial = Trial::new(snapshot, service, &[], run.settings)?;
-            let trial = trial.with_heuristic(Heuristic::Overlap);
-            // An invalid threshold does not affect the weights.
-            trial
-                .params()
-                .or_else(|| trial.with_threshold(run.settings.threshold).params())
-        });
+        run.after = replay.slices;
+        run.is_settled = replay.is_settled;
+        run.overall = match replay.overall {
+            Some(decision) => decision,
+            None => decide_stored(snapshot, name, &SliceRecord::empty(address_type), settings),
+        };
+        run.params = match &run.overall.params {
+            Some(params) => Some(params.clone()),
+            None => run.params_after_opt_in(),
+        };
         run
+    }
+
+    /// The parameters that the Service would have with Overlap.
+    fn params_after_opt_in(&self) -> Option<PlanParams> {
+        let trial = Trial::new(self.snapshot, self.service, &[], self.settings)?;
+        let trial = trial.with_heuristic(Heuristic::Overlap);
+        if let Some(params) = trial.params() {
+            return Some(params);
+        }
+        // An invalid threshold does not affect the weights, so the default can stand in for it.
+        trial.with_threshold(self.settings.threshold).params()
     }
 
     /// What the webhook and the controller would do with the decision for the slice at `index`.
@@ -111,16 +126,19 @@ impl<'a> DryRun<'a> {
             self.is_excluded |= !is_ignored(slice, self.settings);
             return Step::Skip;
         }
+
         let write = SliceWrite::needed(current, decision, slice, false);
         self.needs_write |= write.is_some();
         if let Some(SliceWrite::Remove(_)) = write {
             self.applied[index] = None;
             return Step::Store(with_kubernetes_hints(slice));
         }
+
         let differs = decision.differs(slice);
-        if differs
-            || self.applied[index].as_ref().map(Decision::verdict) == Some(Verdict::Untouched)
-        {
+        // A later round that changes nothing must not replace the decision that made the change.
+        let was_untouched =
+            self.applied[index].as_ref().map(Decision::verdict) == Some(Verdict::Untouched);
+        if differs || was_untouched {
             self.applied[index] = Some(decision.clone());
         }
         if differs || decision.verdict() == Verdict::Kept {
@@ -182,7 +200,8 @@ mod tests {
 
     #[test]
     fn hints_that_do_not_settle_are_a_problem_with_a_note() {
-        let (cluster, settings) = (Cluster::default(), Settings::default());
+        let cluster = Cluster::default();
+        let settings = Settings::default();
         let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
         let snapshot = Snapshot::take(&cluster, None);
         for is_settled in [true, false] {

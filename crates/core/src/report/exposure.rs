@@ -160,30 +160,41 @@ impl Reporter<'_> {
 
     fn exposure(&self, run: &DryRun<'_>, zone: &str) -> Option<Exposure> {
         let stays_on_node = matches!(run.overall.reason, Some(Reason::InternalTrafficPolicyLocal));
-        run.record().filter(|_| !stays_on_node)?;
+        if run.record().is_none() || stays_on_node {
+            return None;
+        }
+
         let zone = NameHash::of(zone);
-        let is_written = run.overall.mode == Mode::Active && run.gap.is_none();
-        let pairs = run.before.iter().zip(&run.after);
-        let writes = pairs.filter(|(old, new)| is_written && old != new).count();
+        let mut writes = 0;
+        if run.overall.mode == Mode::Active && run.gap.is_none() {
+            let pairs = run.before.iter().zip(&run.after);
+            writes = pairs.filter(|(old, new)| old != new).count();
+        }
         let (ready_endpoints, ready_inside) = count_ready(run, zone);
         if ready_inside == 0 && writes == 0 {
             return None;
         }
+
         let number = run.snapshot.capacity().zone_number(zone).map(usize::from);
-        // All endpoints outside the zones with capacity have the same number.
+        // A zone without capacity has no number, and so matches the endpoints of all such zones. The count rules that
+        // out if the zone itself has none.
         let is_inside = |endpoint: &RoutedEndpoint| ready_inside > 0 && endpoint.zone == number;
         let now = Dependence::of(&ServiceFigures::now(run), number, is_inside);
         let after = match writes {
             0 => now.clone(),
             _ => Dependence::of(&ServiceFigures::after(run), number, is_inside),
         };
-        let obstacle = || self.obstacle(run, ready_inside == ready_endpoints);
+        let obstacle = if after.borrowers.is_empty() {
+            None
+        } else {
+            Some(self.obstacle(run, ready_inside == ready_endpoints))
+        };
         Some(Exposure {
             service: run.service.to_owned(),
             address_type: run.address_type.as_str().into(),
             ready_endpoints,
             ready_inside,
-            obstacle: (!after.borrowers.is_empty()).then(obstacle),
+            obstacle,
             now,
             after,
             writes,
@@ -238,7 +249,9 @@ impl Dependence {
         zone: Option<usize>,
         is_inside: impl Fn(&RoutedEndpoint) -> bool,
     ) -> Self {
-        let (mut result, total) = (Self::default(), figures.weights.iter().sum());
+        let mut result = Self::default();
+        let total = figures.weights.iter().sum();
+        // For each zone, the largest fraction of its connections that one port sends into `zone`.
         let mut shares = vec![0.0_f64; figures.weights.len()];
         for port in figures.ports.iter().filter(|it| !it.endpoints.is_empty()) {
             let mut loads = vec![0.0; port.endpoints.len()];
@@ -247,11 +260,14 @@ impl Dependence {
                 let inside = used.iter().filter(|it| is_inside(&port.endpoints[**it]));
                 let share = ratio(inside.count() as u64, used.len() as u64);
                 shares[from] = shares[from].max(share);
+
+                // The zone's share spreads evenly over the endpoints that it uses. A load of 1 is the average.
                 let load = ratio(*weight, total) * ratio(loads.len() as u64, used.len() as u64);
                 for index in used {
                     loads[index] += load;
                 }
             }
+
             for (endpoint, load) in port.endpoints.iter().zip(loads) {
                 let worst = if is_inside(endpoint) {
                     &mut result.overload_inside
@@ -261,6 +277,7 @@ impl Dependence {
                 *worst = Some(worst.unwrap_or(f64::MIN).max(load - 1.0));
             }
         }
+
         let all = figures.capacity.capacity.zones.iter().zip(shares);
         for (number, (from, share)) in all.enumerate() {
             if share > 0.0 && Some(number) != zone {

@@ -156,35 +156,49 @@ impl ServiceFigures {
 
     /// The overload and in-zone share on the worst port.
     pub fn quality(&self) -> Option<Quality> {
-        traffic::quality(&self.ports).filter(|_| self.proxied)
+        if !self.proxied {
+            return None;
+        }
+        traffic::quality(&self.ports)
     }
 
     /// Reports `quality`, which is that of these endpoints.
     pub fn report(&self, quality: Option<Quality>) -> QualityReport {
-        QualityReport {
-            in_zone_share: quality.map(|it| it.in_zone).filter(|_| self.has_zones),
-            ..quality.into()
+        let mut report = QualityReport::from(quality);
+        if !self.has_zones {
+            report.in_zone_share = None;
         }
+        report
     }
 
     /// The result if every zone used all endpoints.
     pub fn without_hints(&self) -> Option<Quality> {
+        if !self.proxied {
+            return None;
+        }
+
+        // A zone keeps as much of its traffic as it has of the endpoints.
         let total = self.weights.iter().sum();
         let in_zone = |port: &PortTraffic| {
-            let zones = port.endpoints.iter().filter_map(|endpoint| endpoint.zone);
-            let mut located = vec![0; self.weights.len()];
-            zones.for_each(|zone| located[zone] += 1);
-            let local = |(weight, count): (&u64, u64)| {
-                ratio(*weight, total) * ratio(count, port.endpoints.len() as u64)
+            let local = |(weight, count): (&u64, usize)| {
+                ratio(*weight, total) * ratio(count as u64, port.endpoints.len() as u64)
             };
-            self.weights.iter().zip(located).map(local).sum()
+            self.weights.iter().zip(self.located(port)).map(local).sum()
         };
         let used = self.ports.iter().filter(|port| !port.endpoints.is_empty());
-        let in_zone = used.map(in_zone).reduce(f64::min);
-        in_zone.filter(|_| self.proxied).map(|in_zone| Quality {
+        Some(Quality {
             worst_overload: 0.0,
-            in_zone,
+            in_zone: used.map(in_zone).reduce(f64::min)?,
         })
+    }
+
+    /// The number of endpoints in each zone.
+    fn located(&self, port: &PortTraffic) -> Vec<usize> {
+        let mut located = vec![0; self.weights.len()];
+        for zone in port.endpoints.iter().filter_map(|endpoint| endpoint.zone) {
+            located[zone] += 1;
+        }
+        located
     }
 
     pub fn least_threshold(&self) -> Option<f64> {
@@ -193,51 +207,58 @@ impl ServiceFigures {
     }
 
     fn least_threshold_for(&self, endpoints: usize) -> Option<f64> {
-        let least = allocation::least_threshold(&self.weights, count(endpoints));
-        let least = least.filter(|_| self.capacity.regions().is_none());
-        least.map(Threshold::as_fraction)
+        // The formula assumes a single region.
+        if self.capacity.regions().is_some() {
+            return None;
+        }
+        allocation::least_threshold(&self.weights, count(endpoints)).map(Threshold::as_fraction)
     }
 
     /// The figures of each port group. Loads are omitted if kube-proxy never uses hints for the Service.
     pub fn ports(&self) -> Vec<PortsReport> {
-        let report = |port: &PortTraffic| PortsReport {
+        self.ports.iter().map(|port| self.port(port)).collect()
+    }
+
+    fn port(&self, port: &PortTraffic) -> PortsReport {
+        let mut report = PortsReport {
             ports: port.ports.clone(),
             ready_endpoints: port.endpoints.len(),
-            worst_overload: port.traffic.worst_overload.filter(|_| self.proxied),
-            in_zone_share: port
-                .traffic
-                .in_zone_share
-                .filter(|_| self.proxied && self.has_zones),
+            worst_overload: None,
+            in_zone_share: None,
             least_threshold: self.least_threshold_for(port.endpoints.len()),
-            regional: RegionalReport::of(&port.traffic).filter(|_| self.proxied),
+            regional: None,
             zones: self.zones(port),
         };
-        self.ports.iter().map(report).collect()
+        if self.proxied {
+            report.worst_overload = port.traffic.worst_overload;
+            report.regional = RegionalReport::of(&port.traffic);
+            if self.has_zones {
+                report.in_zone_share = port.traffic.in_zone_share;
+            }
+        }
+        report
     }
 
     fn zones(&self, port: &PortTraffic) -> Vec<ZoneReport> {
         let total: u64 = self.weights.iter().sum();
-        let (mut located, mut hinted) = (vec![0; self.weights.len()], vec![0; self.weights.len()]);
+        let located = self.located(port);
+        let mut hinted = vec![0; self.weights.len()];
         for endpoint in &port.endpoints {
-            if let Some(zone) = endpoint.zone {
-                located[zone] += 1;
+            for zone in endpoint.distinct_hints() {
+                hinted[zone] += 1;
             }
-            endpoint.distinct_hints().for_each(|zone| hinted[zone] += 1);
         }
+
         let zone = |(i, zone): (usize, &Zone)| {
-            let region = self
-                .capacity
-                .regions()
-                .map(|regions| usize::from(regions.by_zone[i]));
-            let (weight, endpoints, threshold) =
-                match region.map(|region| &port.traffic.regions[region]) {
-                    Some(region) => (
-                        region.weight,
-                        region.endpoints,
-                        region.local_threshold(self.threshold),
-                    ),
-                    None => (total, count(port.endpoints.len()), self.threshold),
-                };
+            // With several regions, a zone shares only the endpoints of its own.
+            let (weight, endpoints, threshold) = match self.capacity.regions() {
+                Some(regions) => {
+                    let region = &port.traffic.regions[usize::from(regions.by_zone[i])];
+                    let threshold = region.local_threshold(self.threshold);
+                    (region.weight, region.endpoints, threshold)
+                }
+                None => (total, count(port.endpoints.len()), self.threshold),
+            };
             ZoneReport {
                 name: zone.name.clone(),
                 share: ratio(self.weights[i], total),
@@ -261,17 +282,23 @@ impl ServiceFigures {
     }
 }
 
-/// Whether a zone's share of the `other` weights is over a tenth, and over one percentage point, above its `planned` one. The
-/// load of an endpoint rises at most as much as the share of a zone that it serves.
+/// Whether a zone's share of the `other` weights is over a tenth, and over one percentage point, above its `planned` one:
+/// from 30%, it must exceed 33%. Only a rise counts, because the load of an endpoint rises at most as much as the share of a
+/// zone that it serves.
 pub(super) fn shares_differ(
-    planned: (&MeasuredCapacity, &[u64]),
-    other: (&MeasuredCapacity, &[u64]),
+    (planned_zones, planned): (&MeasuredCapacity, &[u64]),
+    (other_zones, other): (&MeasuredCapacity, &[u64]),
 ) -> bool {
-    let totals = [planned.1, other.1].map(|weights| weights.iter().sum::<u64>());
-    (0..=u16::MAX).zip(other.1).any(|(zone, weight)| {
-        let number = planned.0.zone_number(other.0.zone_hash(zone));
-        let before = number.map_or(0.0, |it| ratio(planned.1[usize::from(it)], totals[0]));
-        ratio(*weight, totals[1]) - before > (before / 10.0).max(0.01)
+    let planned_total = planned.iter().sum();
+    let other_total = other.iter().sum();
+    (0..=u16::MAX).zip(other).any(|(zone, weight)| {
+        // The two capacities can have different zones, and so number them differently.
+        let planned_share = match planned_zones.zone_number(other_zones.zone_hash(zone)) {
+            Some(number) => ratio(planned[usize::from(number)], planned_total),
+            None => 0.0,
+        };
+        let rise = ratio(*weight, other_total) - planned_share;
+        rise > (planned_share / 10.0).max(0.01)
     })
 }
 

@@ -32,20 +32,27 @@ impl<'a> Gaps<'a> {
                 warnings.entry(service).or_default().push(warning);
             }
         }
-        let name = |service: &Value| {
+        let name_if_selecting = |service: &Value| {
+            if service["spec"]["selector"].as_object()?.is_empty() {
+                return None;
+            }
             let text = |field| service["metadata"][field].as_str();
-            let selector = service["spec"]["selector"].as_object();
-            selector.filter(|selector| !selector.is_empty())?;
             Some(format!("{}/{}", text("namespace")?, text("name")?))
         };
         Self {
             no_nodes: input.objects.nodes.is_empty(),
             no_slices: input.objects.slices.is_empty(),
-            need_slices: input.objects.services.iter().filter_map(name).collect(),
+            need_slices: input
+                .objects
+                .services
+                .iter()
+                .filter_map(name_if_selecting)
+                .collect(),
             warnings,
         }
     }
 
+    /// Replaces the reason of a capacity that is unusable only because the files have no Nodes.
     pub fn correct(&self, capacity: &mut CapacityReport) {
         if self.no_nodes {
             capacity.reason = Some(ReasonName::IncompleteInput.as_str().into());
@@ -65,9 +72,11 @@ impl<'a> Gaps<'a> {
         run.overall.action = Action::Leave;
         run.applied.fill(Some(run.overall.clone()));
         run.after.clone_from(&run.before);
-        (run.needs_write, run.is_settled) = (false, true);
+        run.needs_write = false;
+        run.is_settled = true;
     }
 
+    /// What the files lack about this Service, the most basic gap first.
     pub fn find(&self, run: &DryRun<'_>) -> Option<Problem> {
         let expects_slices = self.no_slices || self.need_slices.contains(run.service);
         if self.no_nodes {
@@ -76,29 +85,34 @@ impl<'a> Gaps<'a> {
             Some(Problem::OtherVersion)
         } else if run.before.is_empty() && expects_slices {
             Some(Problem::NoSlices)
+        } else if self.lacks_caller(run) {
+            Some(Problem::NoCallerSlices)
         } else {
-            self.lacks_caller(run).then_some(Problem::NoCallerSlices)
+            None
         }
     }
 
     /// Whether the weights would be counted from slices that the files lack. Stored weights need no counts.
     fn lacks_caller(&self, run: &DryRun<'_>) -> bool {
-        let lacks_slices = |caller: &str| {
-            let has_none = || {
-                run.cluster
-                    .service(caller)
-                    .is_none_or(|it| it.slices.iter().next().is_none())
-            };
+        let Some(callers) = run.overall.callers() else {
+            return false;
+        };
+        if run
+            .snapshot
+            .service()
+            .is_some_and(|state| state.stored_weights().is_some())
+        {
+            return false;
+        }
+
+        let has_slices = |caller: &str| {
+            let state = run.cluster.service(caller);
+            state.is_some_and(|state| state.slices.iter().next().is_some())
+        };
+        callers.names().any(|caller| {
             self.has(caller, Problem::OtherVersion)
-                || (self.need_slices.contains(caller) && has_none())
-        };
-        let has_stored = || {
-            run.snapshot
-                .service()
-                .is_some_and(|it| it.stored_weights().is_some())
-        };
-        let callers = run.overall.callers();
-        callers.is_some_and(|callers| !has_stored() && callers.names().any(lacks_slices))
+                || (self.need_slices.contains(caller) && !has_slices(caller))
+        })
     }
 
     pub fn has(&self, service: &str, problem: Problem) -> bool {

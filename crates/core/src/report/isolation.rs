@@ -33,18 +33,17 @@ impl IsolatedZoneReport {
 
 /// Why the annotation, or an entry of it, has no effect, as a sentence without its full stop.
 pub(super) fn invalid(cluster: &Cluster) -> Option<String> {
-    let Some(invalid) = cluster.invalid_isolation() else {
-        let capacity = cluster.capacity();
-        let (zone, _) = capacity
-            .isolation
-            .zones()
-            .find(|it| !cluster.has_zone(it.0))?;
+    if let Some(invalid) = cluster.invalid_isolation() {
         return Some(format!(
-            "{ISOLATE} names {zone}, but no node is in that zone"
+            "{} is invalid, so no zone is isolated: {}",
+            invalid.key, invalid.problem
         ));
-    };
-    let (key, problem) = (invalid.key, &invalid.problem);
+    }
+
+    let capacity = cluster.capacity();
+    let mut isolated = capacity.isolation.zones();
+    let (zone, _) = isolated.find(|(zone, _)| !cluster.has_zone(zone))?;
     Some(format!(
-        "{key} is invalid, so no zone is isolated: {problem}"
+        "{ISOLATE} names {zone}, but no node is in that zone"
     ))
 }

@@ -81,10 +81,11 @@ impl Sort {
     /// A total order.
     pub fn compare(self, a: &ServiceRow, b: &ServiceRow) -> Ordering {
         let ascending = |figure: fn(&ServiceRow) -> Option<f64>| {
-            // Adding zero turns -0 into 0.
+            // Adding zero turns -0 into 0. `in_percent` rounds off the tiny errors of figures that were read from JSON.
             let key = |row| figure(row).map_or(f64::INFINITY, in_percent) + 0.0;
             key(a).total_cmp(&key(b))
         };
+        // Negating a figure sorts it in descending order, with the unknown ones still last.
         let order = match self {
             Self::Problems => {
                 // A Service that hints can't help comes after those that have them.
@@ -95,8 +96,11 @@ impl Sort {
                         row.category,
                     )
                 };
-                ascending(|row| Some(-row.measured_overload().filter(|_| row.is_overloaded())?))
-                    .then(rank(a).cmp(&rank(b)))
+                let by_overload = ascending(|row| match row.measured_overload() {
+                    Some(overload) if row.is_overloaded() => Some(-overload),
+                    _ => None,
+                });
+                by_overload.then(rank(a).cmp(&rank(b)))
             }
             Self::Name => Ordering::Equal,
             Self::InZone => ascending(|row| row.now.in_zone_share),
@@ -187,14 +191,12 @@ impl Totals {
         let mut named: Vec<_> = rows.clone().filter(|row| !row.name.is_empty()).collect();
         named.sort_by_key(|row| (&row.namespace, &row.name));
         let services = named.chunk_by(|a, b| (&a.namespace, &a.name) == (&b.namespace, &b.name));
+
         // All figures cover the same rows, so that they are comparable.
         let known = rows.filter(|row| {
             row.category != Category::Ineligible
-                && row
-                    .now
-                    .worst_overload
-                    .and(row.after.worst_overload)
-                    .is_some()
+                && row.now.worst_overload.is_some()
+                && row.after.worst_overload.is_some()
         });
         let sum = |quality: fn(&ServiceRow) -> Option<QualityReport>| {
             combined(known.clone(), quality).unwrap_or_default()
@@ -209,51 +211,66 @@ impl Totals {
             ..Self::default()
         };
         for rows in services {
-            let category = rows
-                .iter()
-                .fold(rows[0].category, |min, row| min.min(row.category));
-            *totals.categories.entry(category).or_default() += 1;
-            if rows
-                .iter()
-                .any(|row| row.category == category && row.is_preview())
-            {
-                *totals.previews.entry(category).or_default() += 1;
-            }
-            totals.services += 1;
-            totals.gains += usize::from(rows.iter().any(|row| row.would_gain()));
-            totals.misplaced += usize::from(rows.iter().any(|row| row.placement.is_some()));
-            totals.problems += usize::from(rows.iter().any(|row| row.problem));
-            totals.withheld +=
-                usize::from(rows.iter().any(|row| row.doubt_against_opt_in().is_some()));
-            totals.drifted += usize::from(rows.iter().any(|row| row.drifted));
-            if let Some((report, overload)) =
-                rows[0].measured.as_ref().zip(rows[0].measured_overload())
-            {
-                let measured = totals.measured.get_or_insert_default();
-                measured.services += 1;
-                measured.overloaded += usize::from(report.overloaded);
-                measured.worst_overload = measured.worst_overload.max(overload);
-                measured.one_sample |= report.one_sample;
-            }
+            totals.count_service(rows);
         }
         totals
     }
+
+    /// `rows` are those of one Service, one for each address type.
+    fn count_service(&mut self, rows: &[&ServiceRow]) {
+        let categories = rows.iter().map(|row| row.category);
+        let category = categories.fold(rows[0].category, Category::min);
+        *self.categories.entry(category).or_default() += 1;
+        if rows
+            .iter()
+            .any(|row| row.category == category && row.is_preview())
+        {
+            *self.previews.entry(category).or_default() += 1;
+        }
+
+        let one_if_any =
+            |test: fn(&ServiceRow) -> bool| usize::from(rows.iter().any(|row| test(row)));
+        self.services += 1;
+        self.gains += one_if_any(ServiceRow::would_gain);
+        self.misplaced += one_if_any(|row| row.placement.is_some());
+        self.problems += one_if_any(|row| row.problem);
+        self.withheld += one_if_any(|row| row.doubt_against_opt_in().is_some());
+        self.drifted += one_if_any(|row| row.drifted);
+
+        // All rows of a Service have the same measured load.
+        if let Some(report) = &rows[0].measured
+            && let Some(overload) = report.worst_overload
+        {
+            let measured = self.measured.get_or_insert_default();
+            measured.services += 1;
+            measured.overloaded += usize::from(report.overloaded);
+            measured.worst_overload = measured.worst_overload.max(overload);
+            measured.one_sample |= report.one_sample;
+        }
+    }
 }
 
+/// The worst overload of the rows, and their in-zone share weighted by ready endpoints. `None` if a row lacks the figure.
 fn combined<'a>(
     rows: impl Iterator<Item = &'a ServiceRow>,
     quality: impl Fn(&ServiceRow) -> Option<QualityReport>,
 ) -> Option<QualityReport> {
-    let (mut endpoints, mut in_zone, mut worst) = (0.0, 0.0, 0.0_f64);
+    let mut endpoints = 0.0;
+    let mut in_zone = 0.0;
+    let mut worst = 0.0_f64;
     for row in rows {
-        let (quality, weight) = (quality(row)?, ratio(row.ready_endpoints as u64, 1));
+        let quality = quality(row)?;
         worst = worst.max(quality.worst_overload?);
-        if row.now.in_zone_share.and(row.after.in_zone_share).is_some() {
+        if row.has_in_zone_shares() {
+            let weight = ratio(row.ready_endpoints as u64, 1);
             endpoints += weight;
             in_zone += weight * quality.in_zone_share?;
         }
     }
-    (endpoints > 0.0).then(|| QualityReport {
+    if endpoints == 0.0 {
+        return None;
+    }
+    Some(QualityReport {
         worst_overload: Some(worst),
         in_zone_share: Some(in_zone / endpoints),
     })

@@ -133,6 +133,7 @@ impl MeasuredDetails {
         if is_doubtful {
             message += " One sample can't tell uneven clients from failing pods, one busy connection or idle CPU.";
         }
+
         let ports = now.ports().into_iter().find(|it| it.ready_endpoints > 0);
         let planned = ports.map(|ports| ports.zones).unwrap_or_default();
         let zones = fit.zones.iter().enumerate().map(|(index, zone)| {
@@ -141,7 +142,11 @@ impl MeasuredDetails {
             MeasuredZone {
                 name: zone.name.clone(),
                 planned_share: planned.map(|it| it.share),
-                share: fit.reveals_demand.then_some(zone.share),
+                share: if fit.reveals_demand {
+                    Some(zone.share)
+                } else {
+                    None
+                },
                 planned_overload: planned.and_then(|it| it.overload),
                 overload: zone.overload,
             }
@@ -209,6 +214,7 @@ impl MeasuredReport {
             hold: hold.map(Box::new),
             ..Self::default()
         };
+
         let fit = match &load.measurement {
             Ok(fit) => fit,
             Err(silence) => {

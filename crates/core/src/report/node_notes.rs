@@ -1,5 +1,7 @@
 //! Sentences about nodes whose traffic may not match their capacity.
 
+use std::collections::BTreeSet;
+
 use super::command::{quoted, weights_value};
 use super::figures::shares_differ;
 use crate::cluster::annotations::ZONE_WEIGHTS;
@@ -15,7 +17,9 @@ pub(super) fn without_zones(cluster: &Cluster, capacity: &MeasuredCapacity) -> O
     if !nodes.zones.is_empty() || !nodes.insufficient.is_empty() {
         return None;
     }
-    let cause = match (nodes.ignored.len(), cluster.node_zones().len()) {
+    let node_count = nodes.ignored.len();
+    let zone_count = cluster.node_zones().len();
+    let cause = match (node_count, zone_count) {
         (0, _) | (_, 2..) => return None,
         (1, 0) => format!("The only node has no label {ZONE_LABEL}"),
         (_, 0) => format!("No node has the label {ZONE_LABEL}"),
@@ -26,7 +30,7 @@ pub(super) fn without_zones(cluster: &Cluster, capacity: &MeasuredCapacity) -> O
     ))
 }
 
-/// Weights that omit a zone would lend its pods to the other zones.
+/// Advises to isolate `zones`, which still have pods. Weights that omit them would lend those pods to the other zones.
 pub(super) fn isolation(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
     let zone = match zones {
         [only] => quoted(&capacity.capacity.zones[usize::from(*only)].name),
@@ -57,7 +61,11 @@ pub(super) fn about_windows(capacity: &MeasuredCapacity) -> Option<String> {
 
 fn windows_share(capacity: &MeasuredCapacity) -> Option<String> {
     let weight = capacity.facts.windows_weight;
-    (weight > 0).then(|| share(Some(ratio(weight, weight.saturating_add(total(capacity))))))
+    if weight == 0 {
+        return None;
+    }
+    let all = weight.saturating_add(total(capacity));
+    Some(share(Some(ratio(weight, all))))
 }
 
 fn windows_nodes(capacity: &MeasuredCapacity) -> Option<String> {
@@ -78,16 +86,16 @@ fn windows_nodes(capacity: &MeasuredCapacity) -> Option<String> {
 
 fn tainted_nodes(capacity: &MeasuredCapacity) -> Option<String> {
     let untainted = capacity.facts.without_tainted.as_ref()?;
-    shares_differ(
+    if !shares_differ(
         (capacity, &capacity.weights),
         (untainted, &untainted.weights),
-    )
-    .then(|| {
-        format!(
-            "{} If no clients run there, leave these nodes out with --capacity-node-selector.",
-            tainted_share(capacity)
-        )
-    })
+    ) {
+        return None;
+    }
+    Some(format!(
+        "{} If no clients run there, leave these nodes out with --capacity-node-selector.",
+        tainted_share(capacity)
+    ))
 }
 
 pub(super) fn tainted_share(capacity: &MeasuredCapacity) -> String {
@@ -102,7 +110,8 @@ pub(super) fn tainted_share(capacity: &MeasuredCapacity) -> String {
 }
 
 fn cordoned_nodes(cluster: &Cluster, capacity: &MeasuredCapacity) -> Option<String> {
-    let (nodes, zones) = (&capacity.facts.cordoned, &capacity.facts.cordoned_zones);
+    let nodes = &capacity.facts.cordoned;
+    let zones = &capacity.facts.cordoned_zones;
     if nodes.is_empty() {
         return None;
     }
@@ -132,29 +141,28 @@ fn cordoned_nodes(cluster: &Cluster, capacity: &MeasuredCapacity) -> Option<Stri
 /// Those of `zones` that have a ready endpoint of a Service that hints can affect.
 fn zones_with_pods(cluster: &Cluster, capacity: &MeasuredCapacity, zones: &[u16]) -> Vec<u16> {
     let snapshot = Snapshot::take(cluster, None);
-    let mut found = std::collections::BTreeSet::new();
-    for state in cluster
-        .service_names()
-        .iter()
-        .filter_map(|name| cluster.service(name))
-    {
-        if state
-            .service
-            .as_ref()
-            .is_some_and(|it| it.hints_unused.is_none())
-        {
-            let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
-            let numbers = endpoints
-                .filter(|it| it.ready)
-                .filter_map(|it| snapshot.zone_of(it).counted());
-            // The snapshot can be newer than `capacity`, and number the zones differently.
-            found.extend(numbers.map(|zone| snapshot.capacity().zone_hash(zone)));
+    let mut found = BTreeSet::new();
+    for name in cluster.service_names() {
+        let Some(state) = cluster.service(&name) else {
+            continue;
+        };
+        let service = state.service.as_ref();
+        if service.is_none_or(|service| service.hints_unused.is_some()) {
+            continue;
+        }
+        for endpoint in state.slices.iter().flat_map(|slice| &slice.endpoints) {
+            if endpoint.ready
+                && let Some(zone) = snapshot.zone_of(endpoint).counted()
+            {
+                // The snapshot can be newer than `capacity`, and number the zones differently.
+                found.insert(snapshot.capacity().zone_hash(zone));
+            }
         }
     }
-    let zones = zones.iter().copied();
+
+    let mut zones = zones.to_vec();
+    zones.retain(|zone| found.contains(&capacity.zone_hash(*zone)));
     zones
-        .filter(|zone| found.contains(&capacity.zone_hash(*zone)))
-        .collect()
 }
 
 fn total(capacity: &MeasuredCapacity) -> u64 {

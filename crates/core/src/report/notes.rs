@@ -38,28 +38,32 @@ fn zone_label(node: &Value) -> Option<&str> {
 }
 
 fn mixed_regions(capacity: &MeasuredCapacity) -> Option<String> {
-    let (zones, regions) = (&capacity.capacity.zones, capacity.regions()?);
+    let regions = capacity.regions()?;
+    if regions.mixed_zones.is_empty() {
+        return None;
+    }
+
+    let zones = &capacity.capacity.zones;
     let describe = |&zone: &usize| format!("{} ({})", zones[zone].name, regions.name_of_zone(zone));
     let mixed: Vec<String> = regions.mixed_zones.iter().map(describe).collect();
-    (!mixed.is_empty()).then(|| {
-        format!(
-            "Nodes of one zone have different region labels, so the zone counts for the region with most of its CPU: {}. \
-             Correct the labels, or give each region its own zone names.",
-            words::short_list(&mixed)
-        )
-    })
+    Some(format!(
+        "Nodes of one zone have different region labels, so the zone counts for the region with most of its CPU: {}. \
+         Correct the labels, or give each region its own zone names.",
+        words::short_list(&mixed)
+    ))
 }
 
 pub(super) fn empty_labels(nodes: &[Value]) -> Option<String> {
     let empty = nodes.iter().filter(|node| zone_label(node) == Some(""));
     let names: Vec<&str> = empty.map(name).collect();
+    if names.is_empty() {
+        return None;
+    }
     let plural = if names.len() == 1 { "" } else { "s" };
-    (!names.is_empty()).then(|| {
-        format!(
-            "The label {ZONE_LABEL} is empty on node{plural} {}, which counts as no label.",
-            words::short_list(&names)
-        )
-    })
+    Some(format!(
+        "The label {ZONE_LABEL} is empty on node{plural} {}, which counts as no label.",
+        words::short_list(&names)
+    ))
 }
 
 /// Reports zones whose names differ only in case or punctuation.
@@ -85,24 +89,27 @@ fn normalize(zone: &str) -> String {
 }
 
 pub(super) fn unsettled(run: &DryRun<'_>) -> Option<String> {
-    (!run.is_settled).then(|| {
-        format!(
-            "The figures show one of several states, because {Unsettled}. Report this as a bug."
-        )
-    })
+    if run.is_settled {
+        return None;
+    }
+    Some(format!(
+        "The figures show one of several states, because {Unsettled}. Report this as a bug."
+    ))
 }
 
 /// Reports a threshold that may be a percentage without its sign.
 pub(super) fn high_threshold(threshold: Threshold) -> Option<String> {
     const DOUBTFUL: Threshold = Threshold::from_millionths(2_000_000);
-    (threshold >= DOUBTFUL).then(|| {
-        let number = threshold.as_fraction();
-        let meant = Threshold::from_millionths(threshold.millionths() / 100).as_fraction();
-        format!(
-            "The overload threshold {number} allows {} above the average load. If you mean {number}%, write {meant} or {number}%.",
-            percent(threshold)
-        )
-    })
+    if threshold < DOUBTFUL {
+        return None;
+    }
+
+    let number = threshold.as_fraction();
+    let meant = Threshold::from_millionths(threshold.millionths() / 100).as_fraction();
+    Some(format!(
+        "The overload threshold {number} allows {} above the average load. If you mean {number}%, write {meant} or {number}%.",
+        percent(threshold)
+    ))
 }
 
 /// Reports endpoints whose zone is probably wrong.
@@ -119,6 +126,7 @@ fn ready(slice: &EndpointSlice<Box<str>>) -> impl Iterator<Item = &Endpoint<Box<
     endpoints.filter(|endpoint| endpoint.is_ready())
 }
 
+/// Reports that the figures leave out some slices. If all are ignored, the figures include them.
 pub(super) fn ignored(
     slices: &[std::sync::Arc<SliceRecord>],
     settings: &Settings,
@@ -130,16 +138,15 @@ pub(super) fn ignored(
     if ignored.is_empty() || ignored.len() == slices.len() {
         return None;
     }
+
     let mut managers: Vec<&str> = ignored
         .iter()
         .filter_map(|slice| slice.manager.as_str())
         .collect();
     managers.sort_unstable();
     managers.dedup();
-    let (count, them) = (
-        words::count(ignored.len(), "slice"),
-        if ignored.len() == 1 { "it" } else { "them" },
-    );
+    let count = words::count(ignored.len(), "slice");
+    let them = if ignored.len() == 1 { "it" } else { "them" };
     Some(format!(
         "These figures are for data planes that do not read the {count} of {}; kube-proxy reads {them}.",
         words::short_list(&managers)
@@ -147,7 +154,9 @@ pub(super) fn ignored(
 }
 
 fn zone_mismatch(cluster: &Cluster, endpoints: &[&Endpoint<Box<str>>]) -> Option<String> {
-    let differing = endpoints.iter().filter(|e| zones_differ(cluster, e));
+    let differing = endpoints
+        .iter()
+        .filter(|endpoint| zones_differ(cluster, endpoint));
     let differing: Vec<_> = differing.collect();
     let first = differing.first()?;
     Some(format!(
@@ -184,9 +193,11 @@ fn misspelt_zone(cluster: &Cluster, endpoints: &[&Endpoint<Box<str>>]) -> Option
         }
         normalized.get(&normalize(zone)).copied()
     };
+
+    // `zone_mismatch` reports the endpoints whose Node is in another zone.
     let misspelt = endpoints
         .iter()
-        .filter(|e| intended(e).is_some() && !zones_differ(cluster, e));
+        .filter(|endpoint| intended(endpoint).is_some() && !zones_differ(cluster, endpoint));
     let misspelt: Vec<_> = misspelt.collect();
     let first = misspelt.first()?;
     Some(format!(
@@ -208,13 +219,16 @@ fn first_of(endpoints: &[&&Endpoint<Box<str>>]) -> String {
 }
 
 pub(super) fn cilium(run: &DryRun<'_>) -> Option<String> {
+    if run.overall.verdict() != Verdict::Hints {
+        return None;
+    }
+
     let included = run
         .before
         .iter()
         .filter(|slice| !is_ignored(slice, run.settings));
     let mut endpoints = included.flat_map(|slice| &slice.endpoints);
-    let first = endpoints.find(|endpoint| endpoint.ready && endpoint.zone.is_none());
-    let first = first.filter(|_| run.overall.verdict() == Verdict::Hints)?;
+    let first = endpoints.find(|endpoint| endpoint.ready && endpoint.zone.is_none())?;
     Some(format!(
         "Cilium ignores all hints of this Service because the ready endpoint {} has no zone field.",
         first.address

@@ -20,10 +20,13 @@ pub fn measure_once(
     settings: &Settings,
     sampling: Option<&Sampling>,
 ) -> ServiceLoads {
-    let (mut loads, no_samples) = (ServiceLoads::new(), Samples::default());
+    let mut loads = ServiceLoads::new();
     let Some(sampling) = sampling else {
         return loads;
     };
+
+    let no_samples = Samples::default();
+    // The names are sorted, so each chunk has the Services of one namespace.
     let names = cluster.service_names();
     for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
         let samples = sampling.samples.get(split(&services[0]).0);

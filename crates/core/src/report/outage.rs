@@ -36,14 +36,13 @@ impl OutageReport {
                 Manager::EndpointSliceMirroringController | Manager::Other(_)
             )
         };
+        let is_unaffected = run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept;
+        let has_other_manager = !run.before.is_empty() && run.before.iter().all(is_foreign);
+
         let mut worst_overload = None;
         let (fallback, effect) = match service.traffic_distribution {
-            _ if run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept => {
-                ("Unaffected", "nothing changes")
-            }
-            _ if !run.before.is_empty() && run.before.iter().all(is_foreign) => {
-                ("OtherManager", "hints stay until their slice is rewritten")
-            }
+            _ if is_unaffected => ("Unaffected", "nothing changes"),
+            _ if has_other_manager => ("OtherManager", "hints stay until their slice is rewritten"),
             _ if service.annotations.says_auto() => (
                 "KubernetesAuto",
                 "Kubernetes' Auto takes over, and often sets no hints",
@@ -57,6 +56,7 @@ impl OutageReport {
             }
             None => ("NoHints", "Kubernetes removes the hints at its next sync"),
         };
+
         let figure = worst_overload.map(|it| format!(" (busiest {})", busiest(Some(it))));
         Some(Self {
             fallback: fallback.into(),

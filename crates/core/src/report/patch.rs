@@ -34,7 +34,9 @@ pub(super) fn own_opt_in(annotations: &Annotations) -> AnnotationValues {
     } else if !matches!(mode, Some((_, TopologyMode::Heuristic(_)))) {
         return AnnotationValues::new();
     }
-    // No patch sets the deprecated key. If that is there, the API server rejects another value for this one.
+
+    // A patch never sets the deprecated key. If the Service uses that one, the patch omits `topology-mode` too, because
+    // the API server rejects different values of the two.
     if let Some((AnnotationKey::TopologyMode, mode)) = mode {
         let value = match mode {
             TopologyMode::Heuristic(Heuristic::Auto) => "Auto".to_owned(),

@@ -45,25 +45,29 @@ impl Replay {
         };
         let mut current = snapshot.clone();
         let mut rounds = Rounds::default();
+        // An error means that the rounds are used up, and the slices have not settled.
         while let Ok(needs_another) = rounds.needs_another() {
             if !needs_another {
                 replay.is_settled = true;
                 break;
             }
+
             replay.overall = None;
-            let cached = current
-                .service()
-                .into_iter()
-                .flat_map(|it| it.slices.iter());
+            // `decide_all` answers in the order of the cache.
+            let state = current.service().into_iter();
+            let cached = state.flat_map(|state| state.slices.iter());
             let names = cached.map(|slice| &*slice.name);
             let mut decisions: BTreeMap<_, _> =
                 names.zip(decide_all(&current, service, settings)).collect();
+
             let mut has_changed = false;
             for index in 0..replay.slices.len() {
                 let slice = &*replay.slices[index];
-                // Slices without a Service are not cached.
-                let decision = (decisions.remove(&*slice.name))
-                    .unwrap_or_else(|| decide_stored(&current, service, slice, settings));
+                let decision = match decisions.remove(&*slice.name) {
+                    Some(decision) => decision,
+                    // Slices without a Service are not cached.
+                    None => decide_stored(&current, service, slice, settings),
+                };
                 match write(&current, index, slice, &decision) {
                     Step::Stop => return replay,
                     Step::Store(written) if written != *slice => {
@@ -77,6 +81,7 @@ impl Replay {
                     replay.overall = Some(decision);
                 }
             }
+
             if has_changed {
                 current = with_address_type(snapshot, &replay.slices);
                 rounds.note_change();

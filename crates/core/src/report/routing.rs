@@ -85,7 +85,10 @@ pub(super) fn port_groups(now: &ServiceFigures, after: &ServiceFigures) -> Vec<P
 }
 
 fn routing(figures: &ServiceFigures, port: &PortTraffic) -> Option<RoutingReport> {
-    let quality = quality(std::slice::from_ref(port)).filter(|_| figures.proxied)?;
+    if !figures.proxied {
+        return None;
+    }
+    let quality = quality(std::slice::from_ref(port))?;
     let zones = figures.weights.len();
     let rows = if zones <= MAX_MATRIX_ZONES { zones } else { 0 };
     Some(RoutingReport {
@@ -103,6 +106,7 @@ fn flow(figures: &ServiceFigures, port: &PortTraffic, from: usize) -> ZoneFlow {
     let is_used =
         |endpoint: &&RoutedEndpoint| !follows_hints(port, from) || endpoint.hints.contains(&from);
     let zones = figures.weights.len();
+    // The last entry counts the endpoints whose zone is unknown or has no capacity.
     let mut used = vec![0; zones + 1];
     for endpoint in port.endpoints.iter().filter(is_used) {
         used[endpoint.zone.unwrap_or(zones)] += 1;
@@ -128,20 +132,30 @@ fn loads(figures: &ServiceFigures, port: &PortTraffic) -> Vec<EndpointLoad> {
     let name = |zone: usize| figures.capacity.capacity.zones[zone].name.clone();
     let mut groups = BTreeMap::new();
     for endpoint in &port.endpoints {
-        let region = endpoint.region.filter(|_| evaluation.separates_regions());
+        let region = if evaluation.separates_regions() {
+            endpoint.region
+        } else {
+            None
+        };
         *groups
             .entry((endpoint.zone, &endpoint.hints, region))
             .or_insert(0) += 1;
     }
+
     let loads = groups.into_iter().map(|((zone, hints, region), count)| {
         let followed = hints.iter().filter(|zone| follows_hints(port, **zone));
         let followed = followed.filter_map(|zone| u16::try_from(*zone).ok());
-        let load = evaluation.load(&followed.collect());
-        let region = region.map(|region| &port.traffic.regions[usize::from(region)]);
+        let mut load = evaluation.load(&followed.collect());
+        // If hints keep regions apart, each has its own average.
+        if let Some(region) = region
+            && let Some(relative) = port.traffic.regions[usize::from(region)].relative(load)
+        {
+            load = relative;
+        }
         EndpointLoad {
             zone: zone.map(name),
             hints: hints.iter().copied().map(name).collect(),
-            load: region.and_then(|it| it.relative(load)).unwrap_or(load),
+            load,
             count,
         }
     });

@@ -116,6 +116,7 @@ impl RowDetails {
 
 impl Hash for RowDetails {
     fn hash<H: Hasher>(&self, state: &mut H) {
+        // Equal rows must have equal hashes, so a part of the fields is enough.
         let command = self.gain.as_ref().map(|gain| &gain.command);
         (
             self.ready_endpoints,
@@ -151,9 +152,13 @@ pub enum Category {
 
 impl Category {
     fn of(run: &DryRun<'_>, ready: usize) -> Self {
+        if run.gap.is_some() {
+            return Self::Kept;
+        }
+        if run.is_excluded && run.overall.params.is_some() {
+            return Self::Excluded;
+        }
         match (run.overall.verdict(), &run.overall.reason) {
-            _ if run.gap.is_some() => Self::Kept,
-            _ if run.is_excluded && run.overall.params.is_some() => Self::Excluded,
             (_, Some(Reason::NotOptedIn | Reason::OptedOut | Reason::OtherHeuristic { .. })) => {
                 Self::NotOptedIn
             }
@@ -209,10 +214,21 @@ impl ServiceRow {
             Some(Reason::OptedOut) => Some("Disabled"),
             _ => heuristic,
         };
+
         let category = Category::of(run, after.ready);
         let drifted = run.needs_write && *mode == Mode::Active;
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
         let is_harmless = category == Category::Stripped && advice.is_futile();
+        // The categories are ordered by urgency, so these are `Stripped`, `Kept` and `Excluded`.
+        let lacks_hints = category < Category::Hinted && !is_harmless;
+        let problem =
+            drifted || is_overloaded || advice.needs_ceiling() || !run.is_settled || lacks_hints;
+        let gain = if depth >= Depth::Remedies {
+            Some(advice.gain())
+        } else {
+            None
+        };
+
         let mut details = RowDetails {
             address_type: run.address_type.as_str().into(),
             opt_in: params.as_ref().map(|params| params.source.as_str().into()),
@@ -228,22 +244,22 @@ impl ServiceRow {
             after: after.report(after.quality()),
             changes: run.before != run.after,
             drifted,
-            problem: drifted
-                || is_overloaded
-                || advice.needs_ceiling()
-                || !run.is_settled
-                || (category < Category::Hinted && !is_harmless),
+            problem,
             why: String::new(),
-            gain: (depth >= Depth::Remedies).then(|| advice.gain()),
+            gain,
             placement: advice.placement().map(Box::new),
             doubts: advice.doubts(),
         };
         details.why = why(run, &details, advice, is_overloaded);
+
+        // The decision and its figures would rest on what the files lack.
         if let Some(gap) = run.gap {
             details.decision = Verdict::Kept;
             details.reason = Some(ReasonName::IncompleteInput.as_str().into());
             details.why = gaps::brief(gap).into();
-            (details.without_hints, details.now, details.after) = Default::default();
+            details.without_hints = QualityReport::default();
+            details.now = QualityReport::default();
+            details.after = QualityReport::default();
         }
         Self {
             measured: measured.map(Arc::new),
@@ -310,7 +326,10 @@ impl ServiceRow {
 
     /// The command that opts the Service in, if it would gain from that.
     pub fn opt_in_command(&self) -> Option<&str> {
-        self.overlap_command().filter(|_| self.opt_in.is_none())
+        if self.opt_in.is_some() {
+            return None;
+        }
+        self.overlap_command()
     }
 
     /// The command that selects Overlap, if the Service would gain from that. It may be opted in already.
@@ -358,6 +377,16 @@ impl ServiceRow {
         old.weights == new.weights
     }
 
+    /// Whether the in-zone share is known both with the stored and with the decided hints.
+    pub(super) fn has_in_zone_shares(&self) -> bool {
+        self.now.in_zone_share.is_some() && self.after.in_zone_share.is_some()
+    }
+
+    /// Whether the row has a share of traffic across zones that a price can apply to.
+    pub(super) fn can_have_cost(&self) -> bool {
+        self.category != Category::Ineligible && self.has_in_zone_shares()
+    }
+
     /// Whether the Service would gain from Overlap or from moving pods.
     pub fn would_gain(&self) -> bool {
         self.overlap_command().is_some() || self.placement.is_some()
@@ -366,7 +395,10 @@ impl ServiceRow {
     /// The result of [`Self::overlap_command`], or else of the decision. `None` until the gain is computed.
     pub fn with_overlap(&self) -> Option<QualityReport> {
         let gain = self.gain.as_ref()?;
-        Some(gain.command.as_ref().map_or(self.after, |_| gain.overlap))
+        match gain.command {
+            Some(_) => Some(gain.overlap),
+            None => Some(self.after),
+        }
     }
 
     /// The result of the first step of the gain: its command, or else moving pods. `None` without a gain.
@@ -379,13 +411,17 @@ impl ServiceRow {
 
     /// The result with every gain. `None` until the gain is computed.
     pub fn possible(&self) -> Option<QualityReport> {
-        let placed = self.placement.as_ref().map(|placement| placement.result);
-        placed.or_else(|| self.with_overlap())
+        match &self.placement {
+            Some(placement) => Some(placement.result),
+            None => self.with_overlap(),
+        }
     }
 
     /// The sum of the scores of Overlap and of moving pods. `None` until the gain is computed.
     pub fn score(&self) -> Option<f64> {
-        Some(self.gain.as_ref()?.score + self.placement.as_ref().map_or(0.0, |it| it.score))
+        let by_overlap = self.gain.as_ref()?.score;
+        let by_placement = self.placement.as_ref().map_or(0.0, |it| it.score);
+        Some(by_overlap + by_placement)
     }
 
     /// Whether the category says what zonewise would do, because the mode keeps it from writing.
@@ -395,27 +431,36 @@ impl ServiceRow {
 
     /// The doubt that keeps advice from recommending an opt-in.
     pub fn doubt_against_opt_in(&self) -> Option<&DoubtReport> {
-        let doubt = self.doubts.iter().find(|doubt| doubt.withholds_advice);
-        doubt.filter(|_| self.opt_in.is_none() && self.opt_in_command().is_none())
+        if self.opt_in.is_some() || self.opt_in_command().is_some() {
+            return None;
+        }
+        self.doubts.iter().find(|doubt| doubt.withholds_advice)
     }
 }
 
 /// The state, the problem and the advice, each in a few words.
 fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: bool) -> String {
-    let pending = match run.overall.mode {
-        _ if !run.is_settled => "hints do not settle",
-        _ if !run.needs_write => "",
-        Mode::Active => "drifted",
-        Mode::Observe | Mode::Off => "mode Observe",
-    };
+    let mut parts = Vec::new();
+    if !run.is_settled {
+        parts.push("hints do not settle");
+    } else if run.needs_write {
+        parts.push(match run.overall.mode {
+            Mode::Active => "drifted",
+            Mode::Observe | Mode::Off => "mode Observe",
+        });
+    }
+
     let brief = advice.brief(row.category == Category::Stripped);
-    let cause = match row.category {
-        Category::LeftToKubernetes | Category::Idle | Category::Excluded => row.category.label(),
-        Category::Stripped if advice.is_futile() => "",
-        _ if brief.is_some() => "",
-        _ => run.overall.reason.as_ref().map_or("", brief_reason),
-    };
-    let mut parts = vec![pending, cause];
+    match row.category {
+        Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
+            parts.push(row.category.label());
+        }
+        // The finding or the advice below takes the place of the reason.
+        Category::Stripped if advice.is_futile() => {}
+        _ if brief.is_some() => {}
+        _ => parts.extend(run.overall.reason.as_ref().map(brief_reason)),
+    }
+
     if row.loses_by_decision() {
         parts.push("less stays in zone");
     }
@@ -426,9 +471,9 @@ fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: b
     } else if advice.needs_ceiling() {
         parts.push("planned overload");
     }
+
     parts.extend(advice.brief_finding());
     parts.extend(brief.as_deref());
-    parts.retain(|part| !part.is_empty());
     parts.join("; ")
 }
 

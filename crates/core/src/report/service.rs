@@ -16,7 +16,7 @@ use super::outage::OutageReport;
 use super::patch::{ServicePatch, own_opt_in};
 use super::regions::RegionalReport;
 use super::routing::{PortGroupReport, port_groups};
-use super::row::{Category, ServiceRow};
+use super::row::ServiceRow;
 use super::slices::SliceReport;
 use super::summary;
 
@@ -102,20 +102,25 @@ pub(super) struct ServiceAnalysis<'a> {
 
 impl<'a> ServiceAnalysis<'a> {
     pub fn new(run: &'a DryRun<'a>, measurements: Measurements<'_>, depth: Depth) -> Self {
-        let (now, after) = (ServiceFigures::now(run), ServiceFigures::after(run));
+        let now = ServiceFigures::now(run);
+        let after = ServiceFigures::after(run);
         let advice = Advice::new(run, (&now, &after), &measurements, depth);
-        let (measured, fit) = measurements.load.map(|it| (it.report, it.fit)).unzip();
+        let (measured, fit) = match measurements.load {
+            Some(load) => (Some(load.report), load.fit),
+            None => (None, None),
+        };
         Self {
             row: ServiceRow::new(run, (&now, &after), &advice, measured, depth),
             now,
             after,
             advice,
-            fit: fit.flatten(),
+            fit,
             depth,
         }
     }
 
     pub fn into_patch(mut self, run: &DryRun<'_>) -> ServicePatch {
+        // Only the steps answer a measured overload, and a row does not have them.
         if self.row.is_overloaded() {
             self.advice.complete(false);
         }
@@ -131,12 +136,16 @@ impl<'a> ServiceAnalysis<'a> {
     /// `lasts` if the leader has seen the overload last.
     pub fn into_report(mut self, run: &DryRun<'_>, lasts: bool) -> ServiceReport {
         self.advice.complete(lasts);
-        if let Some((measured, fit)) = self.row.measured.as_mut().zip(self.fit.as_ref()) {
+        if let Some(measured) = &mut self.row.measured
+            && let Some(fit) = &self.fit
+        {
             let is_doubtful = measured.overloaded && !lasts;
             let details = MeasuredDetails::new(fit, &self.now, is_doubtful);
             Arc::make_mut(measured).details = Some(details.into());
         }
+
         let after = &self.after;
+        // If all ports have the same endpoints, their figures are those of the Service.
         let (regional, zones, ports) = match <[_; 1]>::try_from(after.ports()) {
             Ok([all]) => (all.regional, all.zones, Vec::new()),
             Err(ports) => (None, Vec::new(), ports),
@@ -149,10 +158,18 @@ impl<'a> ServiceAnalysis<'a> {
             ),
             (None, Some(reason)) => self.describe(run, reason),
         };
-        let (advice, row) = (&self.advice, &self.row);
-        let has_cost = row.category != Category::Ineligible
-            && row.now.in_zone_share.and(row.after.in_zone_share).is_some();
-        let trade_offs = (self.depth == Depth::TradeOffs).then(|| advice.trade_offs());
+
+        let advice = &self.advice;
+        let demand = if self.row.can_have_cost() {
+            advice.demand()
+        } else {
+            None
+        };
+        let trade_offs = if self.depth == Depth::TradeOffs {
+            advice.trade_offs()
+        } else {
+            Vec::new()
+        };
         let slices = run
             .after
             .iter()
@@ -167,10 +184,10 @@ impl<'a> ServiceAnalysis<'a> {
             in_zone_share: self.row.after.in_zone_share,
             least_threshold: after.least_threshold(),
             load_remedies: advice.load_remedies(),
-            demand: advice.demand().filter(|_| has_cost),
+            demand,
             placement_steps: advice.placement_steps(),
             remedies: advice.remedies(),
-            trade_offs: trade_offs.unwrap_or_default(),
+            trade_offs,
             if_down: OutageReport::of(run),
             notes: advice.notes(),
             row: self.row,
@@ -184,8 +201,10 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
-    /// Returns the message and the cause. Some reasons advise Overlap or more pods. The message keeps that advice only if a trial bears
-    /// it out, and the cause only if no remedy repeats it.
+    /// Returns the message and the cause.
+    ///
+    /// The message of some reasons advises Overlap or more pods. It keeps that advice only if a trial bears it out. The
+    /// cause has the advice too, unless a remedy of the record repeats it.
     fn describe(&self, run: &DryRun<'_>, reason: &Reason) -> (String, String) {
         let mut message = reason.message();
         let mut cause = reason.cause();
@@ -217,6 +236,7 @@ impl<'a> ServiceAnalysis<'a> {
             }
             _ => cause.clone_from(&message),
         }
+
         match self.advice.about_region() {
             Some(region) => (format!("{region} {message}"), format!("{region} {cause}")),
             None => (message, cause),

@@ -67,22 +67,7 @@ impl SliceReport {
 
     /// Applies `decision` to `slice`, or else the hints that Kubernetes writes.
     pub(super) fn patched(slice: &mut Value, decision: Option<&Decision>) -> Self {
-        let patch = typed_slice(slice).and_then(|typed| match decision {
-            Some(decision) => {
-                serde_json::from_slice(&patch(decision, &typed, None, None).finish()?).ok()
-            }
-            None => serde_json::from_value(
-                typed
-                    .endpoints
-                    .items()
-                    .iter()
-                    .enumerate()
-                    .filter_map(|(index, endpoint)| hint_own_zone(index, endpoint.get()?))
-                    .collect(),
-            )
-            .ok(),
-        });
-        let patch: json_patch::Patch = patch.unwrap_or_default();
+        let patch = patch_for(slice, decision).unwrap_or_default();
         if let Err(error) = json_patch::patch(slice, &patch) {
             tracing::error!(slice = slice_name(slice), %error, "applying the patch failed");
         }
@@ -95,11 +80,37 @@ impl SliceReport {
     }
 }
 
+/// `None` if the slice is malformed, or the decision changes nothing.
+fn patch_for(slice: &Value, decision: Option<&Decision>) -> Option<json_patch::Patch> {
+    let typed = typed_slice(slice)?;
+    if let Some(decision) = decision {
+        let json = patch(decision, &typed, None, None).finish()?;
+        return serde_json::from_slice(&json).ok();
+    }
+
+    // A malformed endpoint is skipped, but keeps its index.
+    let mut operations = Vec::new();
+    for (index, endpoint) in typed.endpoints.items().iter().enumerate() {
+        if let Some(endpoint) = endpoint.get() {
+            operations.extend(hint_own_zone(index, endpoint));
+        }
+    }
+    serde_json::from_value(Value::Array(operations)).ok()
+}
+
 /// The patch operation, if one is needed. Unlike a [`Decision`], it can name a zone without capacity.
 fn hint_own_zone(index: usize, endpoint: &Endpoint<Box<str>>) -> Option<Value> {
+    let zone = if endpoint.is_ready() {
+        endpoint.zone.text()
+    } else {
+        None
+    };
+    if endpoint.zone_hints().eq(zone) && !endpoint.has_node_hints() {
+        return None;
+    }
+
     let path = format!("/endpoints/{index}/hints");
-    let zone = endpoint.zone.text().filter(|_| endpoint.is_ready());
-    (endpoint.zone_hints().ne(zone) || endpoint.has_node_hints()).then(|| match zone {
+    Some(match zone {
         Some(zone) => json!({"op": "add", "path": path, "value": {"forZones": [{"name": zone}]}}),
         None => json!({"op": "remove", "path": path}),
     })

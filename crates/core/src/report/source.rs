@@ -51,8 +51,11 @@ impl<'a> SourceObjects<'a> {
             .flat_map(Service::<Box<str>>::deserialize);
         let services = services.map(|service| misspelt(&service, misplaced_on_service));
         let namespaces = objects.namespaces.iter();
-        // The objects do not show which Namespace is zonewise's own.
-        let misplaced = |key: &str| misplaced_on_namespace(key).filter(|_| key != ISOLATE);
+        // An isolation belongs on zonewise's own Namespace, and the objects do not show which one that is.
+        let misplaced = |key: &str| match key {
+            ISOLATE => None,
+            _ => misplaced_on_namespace(key),
+        };
         let namespaces = namespaces.map(|namespace| misspelt(namespace, misplaced));
         Self {
             objects,
@@ -100,20 +103,26 @@ impl<'a> SourceObjects<'a> {
 
     /// The slices without a Service. Each is renamed to `namespace/name`, because their namespaces can differ.
     pub(super) fn orphans(&self) -> Vec<Arc<SliceRecord>> {
-        let orphans = self.slices.iter().filter_map(|((namespace, name), index)| {
-            let wire = typed_slice(&self.objects.slices[*index])?;
-            service_of(&wire).is_none().then(|| SliceRecord {
-                name: format!("{namespace}/{name}").into(),
-                ..SliceRecord::read(&wire)
-            })
-        });
-        orphans.map(Arc::new).collect()
+        let mut orphans = Vec::new();
+        for ((namespace, name), index) in &self.slices {
+            if let Some(wire) = typed_slice(&self.objects.slices[*index])
+                && service_of(&wire).is_none()
+            {
+                orphans.push(Arc::new(SliceRecord {
+                    name: format!("{namespace}/{name}").into(),
+                    ..SliceRecord::read(&wire)
+                }));
+            }
+        }
+        orphans
     }
 
+    /// Adds what the cache does not keep: the slices as they would be stored, their patches, and notes on the objects.
     pub(super) fn complete(&self, report: &mut ServiceReport, run: &DryRun<'_>, cluster: &Cluster) {
         let (namespace, _) = split(run.service);
         for (slice, decision) in report.slices.iter_mut().zip(&run.applied) {
             let key = match run.service {
+                // `orphans` has put the namespace into the name.
                 "" => split(&slice.name),
                 _ => (namespace, &*slice.name),
             };
@@ -130,20 +139,24 @@ impl<'a> SourceObjects<'a> {
         report
             .notes
             .extend(Warning::sentences(self.gaps.about(run.service)));
+
         // These figures would rest on what the files lack.
         if self.gaps.find(run).is_some() {
             report.zones.clear();
             report.ports.clear();
             report.port_groups.clear();
-            (report.regional, report.least_threshold) = (None, None);
+            report.regional = None;
+            report.least_threshold = None;
         }
+
         report
             .notes
             .extend(notes::for_slices(cluster, &report.stored));
-        let misspelt = [run.service, namespace].map(|name| self.misspelt.get(name));
-        report
-            .notes
-            .extend(misspelt.into_iter().flatten().flatten().cloned());
+        for object in [run.service, namespace] {
+            if let Some(notes) = self.misspelt.get(object) {
+                report.notes.extend_from_slice(notes);
+            }
+        }
     }
 }
 

@@ -46,6 +46,7 @@ pub(crate) fn summarize(
             ending(port)
         )
     };
+
     if let [all] = ports {
         return sentence(all);
     }
@@ -77,14 +78,14 @@ fn regions(regions: &[RegionLoad]) -> String {
 
 fn zones_served(port: &PortTraffic) -> String {
     let endpoints = port.endpoints.iter();
-    let several = endpoints.clone().filter(|e| e.hints.len() > 1).count();
-    let away = endpoints.filter(|e| e.zone.is_none_or(|zone| !e.hints.contains(&zone)));
-    match away.count() {
-        _ if several == 1 => "1 serves several zones".to_owned(),
-        _ if several > 1 => format!("{several} serve several zones"),
-        0 => "each serves its own zone".to_owned(),
-        1 => "1 serves another zone".to_owned(),
-        away => format!("{away} serve another zone"),
+    let several = endpoints.clone().filter(|it| it.hints.len() > 1).count();
+    let away = endpoints.filter(|it| it.zone.is_none_or(|zone| !it.hints.contains(&zone)));
+    match (several, away.count()) {
+        (0, 0) => "each serves its own zone".to_owned(),
+        (0, 1) => "1 serves another zone".to_owned(),
+        (0, away) => format!("{away} serve another zone"),
+        (1, _) => "1 serves several zones".to_owned(),
+        (several, _) => format!("{several} serve several zones"),
     }
 }
 

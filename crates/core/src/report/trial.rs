@@ -57,15 +57,18 @@ impl<'a> Trial<'a> {
             port_sets: Vec::new(),
             added: 0,
         };
-        let included = slices.iter().filter(|slice| !slice.ports.is_empty());
-        let mut numbers = HashMap::new();
-        for slice in included.filter(|slice| !is_ignored(slice, settings)) {
-            let next = numbers.len();
-            let number = *numbers
-                .entry((&slice.ports, &slice.port_numbers))
-                .or_insert(next);
-            trial.port_sets.resize_with(numbers.len(), Vec::new);
-            trial.port_sets[number].push(trial.slices.len());
+
+        let mut port_set_of = HashMap::new();
+        for slice in slices {
+            if slice.ports.is_empty() || is_ignored(slice, settings) {
+                continue;
+            }
+            let ports = (&slice.ports, &slice.port_numbers);
+            let port_set = *port_set_of.entry(ports).or_insert(trial.port_sets.len());
+            if port_set == trial.port_sets.len() {
+                trial.port_sets.push(Vec::new());
+            }
+            trial.port_sets[port_set].push(trial.slices.len());
             trial.slices.push(SliceRecord::clone(slice));
         }
         Some(trial)
@@ -137,10 +140,11 @@ impl<'a> Trial<'a> {
 
     /// Whether the Service is one of its own callers.
     pub fn calls_itself(&self) -> bool {
-        let callers = self.params().and_then(|params| params.callers);
-        let callers =
-            callers.map(|it| callers::resolve(self.snapshot, self.name, &it, self.settings));
-        callers.is_some_and(|callers| callers.names().any(|name| name == self.name))
+        let Some(listed) = self.params().and_then(|params| params.callers) else {
+            return false;
+        };
+        let callers = callers::resolve(self.snapshot, self.name, &listed, self.settings);
+        callers.names().any(|name| name == self.name)
     }
 
     /// Whether the cluster has two or more regions.
@@ -176,10 +180,10 @@ impl<'a> Trial<'a> {
     pub fn with_endpoints(&self, more: &[Vec<u32>]) -> Self {
         let mut changed = self.clone();
         for (slices, more) in self.port_sets.iter().zip(more) {
-            let zones = (0..).zip(more);
-            let new = zones.flat_map(|(zone, &count)| std::iter::repeat_n(zone, count as usize));
-            for zone in new {
-                changed.add(slices[0], zone);
+            for (zone, &count) in (0..).zip(more) {
+                for _ in 0..count {
+                    changed.add(slices[0], zone);
+                }
             }
         }
         changed
@@ -233,15 +237,16 @@ impl<'a> Trial<'a> {
 
     /// Whether slices with different ports have an address in common.
     pub fn shares_addresses(&self) -> bool {
-        let mut first_slice: HashMap<Address, usize> = HashMap::new();
-        let mut slices = self.slices.iter().enumerate();
-        slices.any(|(index, slice)| {
-            let mut endpoints = slice.endpoints.iter();
-            endpoints.any(|endpoint| {
-                let first = *first_slice.entry(endpoint.address).or_insert(index);
-                !ports::are_same(&self.slices[first], slice)
-            })
-        })
+        let mut first_slice: HashMap<Address, &SliceRecord> = HashMap::new();
+        for slice in &self.slices {
+            for endpoint in &slice.endpoints {
+                let first = *first_slice.entry(endpoint.address).or_insert(slice);
+                if !ports::are_same(first, slice) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     /// The number of ready endpoints; `None` unless the trial has exactly one slice.
@@ -268,7 +273,7 @@ impl<'a> Trial<'a> {
     /// The overload and in-zone share on the worst port, once the hints stop changing; `None` unless they do and every
     /// slice gets hints.
     pub fn quality(&self) -> Option<Quality> {
-        self.settle(false).map(|it| it.quality)
+        Some(self.settle(Stripping::Fails)?.quality)
     }
 
     /// The hints that Kubernetes writes for `PreferSameZone`.
@@ -277,25 +282,34 @@ impl<'a> Trial<'a> {
         self.settled(slices.collect(), weights, true)
     }
 
-    /// `None` unless the slices stop changing, and every slice gets hints or `may_strip`.
-    pub(crate) fn settle(&self, may_strip: bool) -> Option<Settled> {
+    /// Writes the slices until they stop changing. `None` if they do not, or if a slice neither gets hints nor may be
+    /// stripped.
+    pub(crate) fn settle(&self, stripping: Stripping) -> Option<Settled> {
         let snapshot = self.snapshot.with_service(self.service.clone());
         let slices: Vec<Arc<SliceRecord>> = self.slices.iter().cloned().map(Arc::new).collect();
         let mut has_hints = true;
         let write = |_: &Snapshot<'_>, _, slice: &SliceRecord, decision: &Decision| {
-            has_hints &= decision.reason.is_none();
-            if decision.reason.is_some() && !(may_strip && decision.verdict() == Verdict::Strip) {
-                Step::Stop
-            } else if decision.differs(slice) {
+            if decision.reason.is_some() {
+                has_hints = false;
+                if stripping == Stripping::Fails || decision.verdict() != Verdict::Strip {
+                    return Step::Stop;
+                }
+            }
+            if decision.differs(slice) {
                 Step::Store(decision.apply(slice))
             } else {
                 Step::Skip
             }
         };
+
         let start = snapshot.with_slices(slices.clone());
         let replay = Replay::run(&start, Some(self.name), slices, self.settings, write);
-        replay.overall.filter(|_| replay.is_settled)?;
-        self.settled(replay.slices, &self.weights(&self.params()?), has_hints)
+        if replay.overall.is_none() || !replay.is_settled {
+            return None;
+        }
+
+        let weights = self.weights(&self.params()?);
+        self.settled(replay.slices, &weights, has_hints)
     }
 
     fn settled(
@@ -311,6 +325,15 @@ impl<'a> Trial<'a> {
             has_hints,
         })
     }
+}
+
+/// What it means for a trial if a slice loses its hints.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stripping {
+    /// The trial has the result without hints.
+    Allowed,
+    /// The trial has no result.
+    Fails,
 }
 
 /// The slices of a trial once they stop changing, and their result under its weights.

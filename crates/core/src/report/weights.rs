@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::dry_run::DryRun;
-use crate::cluster::weights::StoredWeights;
+
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::PlanParams;
 use crate::planner::counts::ratio;
@@ -69,22 +69,29 @@ impl WeightsReport {
         let count = |callers| CallerCounts::take(run.snapshot, run.service, callers, run.settings);
         let counts = params.and_then(|it| it.callers.as_ref()).map(count);
         let learns = run.overall.params.as_ref().is_some_and(PlanParams::learns);
-        let is_used = params.is_some_and(PlanParams::stores_weights);
-        let stored = run
-            .snapshot
-            .service()
-            .filter(|_| is_used)
-            .and_then(|it| it.stored_weights());
-        let weights = params.and_then(|params| params.zone_weights.as_ref());
-        let applies =
-            |stored: &&StoredWeights| !learns || params.is_some_and(|it| it.has_learned(stored));
+
+        let mut stored = None;
+        if params.is_some_and(PlanParams::stores_weights)
+            && let Some(state) = run.snapshot.service()
+        {
+            stored = state.stored_weights();
+        }
+        // A Service that learns can still store the weights of its callers. Those are only its starting weights.
+        let uses_stored = stored.as_ref().is_some_and(|stored| {
+            !learns || params.is_some_and(|params| params.has_learned(stored))
+        });
+
+        let source = if params.is_none_or(|params| params.zone_weights.is_none()) {
+            WeightsSource::Capacity
+        } else if uses_stored {
+            WeightsSource::Stored
+        } else if counts.is_some() {
+            WeightsSource::Callers
+        } else {
+            WeightsSource::ZoneWeights
+        };
         Self {
-            source: match (weights, &counts, stored.as_ref().filter(applies)) {
-                (None, ..) => WeightsSource::Capacity,
-                (.., Some(_)) => WeightsSource::Stored,
-                (_, None, _) => WeightsSource::ZoneWeights,
-                _ => WeightsSource::Callers,
-            },
+            source,
             stored: stored.map(|stored| stored.as_str().to_owned()),
             callers: counts.iter().flat_map(CallerReport::all).collect(),
             learns,
@@ -107,7 +114,7 @@ impl WeightsReport {
                     "{start}: these starting weights apply until the measured load shows a lasting overload"
                 )
             }
-            _ if self.callers.is_empty() && !self.learns => return Vec::new(),
+            _ if self.callers.is_empty() => return Vec::new(),
             (WeightsSource::Capacity, None) => {
                 "capacity, because no caller has a ready endpoint in a zone with capacity".into()
             }
@@ -158,7 +165,8 @@ impl CallerReport {
         let parts: Vec<_> = parts
             .map(|(zone, ready)| format!("{ready} in {zone}"))
             .collect();
-        let (total, parts) = (words::count(total, "ready endpoint"), parts.join(", "));
+        let total = words::count(total, "ready endpoint");
+        let parts = parts.join(", ");
         format!("Caller {name} (factor {factor}) has {total}: {parts}.")
     }
 }

@@ -35,7 +35,7 @@ pub(super) struct Demand {
     /// The results of the stored and of the decided hints.
     pub now: Option<Quality>,
     pub decided: Option<Quality>,
-    /// Whether the Service's weights are clearly other.
+    /// Whether these shares clearly differ from the Service's weights.
     pub differs: bool,
 }
 
@@ -56,6 +56,7 @@ impl Demand {
         };
         let planned = (&**run.snapshot.capacity(), &*run.weights());
         demand.differs = shares_differ(planned, (capacity, &demand.millionths()));
+
         let mut decided = run.after.clone();
         decided.retain(|slice| !is_ignored(slice, run.settings));
         demand.now = demand.outcome(run, &run.before);
@@ -66,6 +67,7 @@ impl Demand {
     /// `None` if the load says nothing about the present zones.
     pub fn of_load(run: &DryRun<'_>, fit: &Fit) -> Option<Self> {
         let capacity = run.snapshot.capacity();
+        // A fit has weights only if it reveals the demand, and was made for the present zones.
         fit.weights(capacity)?;
         let shares = fit.zones.iter().map(|zone| zone.share);
         Some(Self::new(run, Source::Load, capacity, shares.collect()))
@@ -74,34 +76,42 @@ impl Demand {
     /// The demands if clients run on other nodes than the counted ones. Each differs from the weights.
     ///
     /// A strong measurement shows where the clients run now, but not what follows when they leave a cordoned zone.
-    pub fn of_nodes(run: &DryRun<'_>, is_weak: bool) -> Vec<Self> {
-        let (capacity, params) = (run.snapshot.capacity(), run.params.as_ref());
+    pub fn of_nodes(run: &DryRun<'_>, is_weakly_measured: bool) -> Vec<Self> {
+        let capacity = run.snapshot.capacity();
         let facts = &capacity.facts;
-        let by_capacity = params.is_none_or(|it| it.zone_weights.is_none());
-        let of = |source, other: Option<&Arc<MeasuredCapacity>>| {
-            let other = other.filter(|_| by_capacity && is_weak)?;
-            Some(Self::new(run, source, other, fractions(&other.weights)))
-        };
-        let with_control_plane = facts.with_control_plane.as_ref();
-        let has_pods_there = |_: &_| !nodes_left_out(run, Exclusion::ControlPlane).is_empty();
-        let uncordoned = (!facts.cordoned_zones.is_empty()).then(|| {
+        let mut demands = Vec::new();
+
+        let is_by_capacity = run
+            .params
+            .as_ref()
+            .is_none_or(|params| params.zone_weights.is_none());
+        if is_by_capacity && is_weakly_measured {
+            if let Some(all_nodes) = &facts.with_control_plane
+                && !nodes_left_out(run, Exclusion::ControlPlane).is_empty()
+            {
+                let shares = fractions(&all_nodes.weights);
+                demands.push(Self::new(run, Source::ControlPlane, all_nodes, shares));
+            }
+            if let Some(untainted) = &facts.without_tainted {
+                let shares = fractions(&untainted.weights);
+                demands.push(Self::new(run, Source::Untainted, untainted, shares));
+            }
+        }
+
+        if !facts.cordoned_zones.is_empty() {
             let mut weights = run.weights();
             for zone in &facts.cordoned_zones {
                 weights[usize::from(*zone)] = 0;
             }
-            Self::new(run, Source::Uncordoned, capacity, fractions(&weights))
-        });
-        let all = [
-            of(
-                Source::ControlPlane,
-                with_control_plane.filter(has_pods_there),
-            ),
-            of(Source::Untainted, facts.without_tainted.as_ref()),
-            uncordoned,
-        ];
-        all.into_iter().flatten().filter(|it| it.differs).collect()
+            let shares = fractions(&weights);
+            demands.push(Self::new(run, Source::Uncordoned, capacity, shares));
+        }
+
+        demands.retain(|demand| demand.differs);
+        demands
     }
 
+    /// The shares as the integer weights that the planner takes.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     pub fn millionths(&self) -> Vec<u64> {
         let shares = self.shares.iter();
@@ -123,7 +133,7 @@ impl Demand {
     pub fn results(&self, run: &DryRun<'_>, changed: &[Arc<SliceRecord>]) -> Option<Results> {
         let decided = self.decided?;
         Some(Results {
-            // Stored node hints have no figures.
+            // Stored node hints have no figures, so the decided hints stand in for them.
             now: self.now.unwrap_or(decided),
             decided,
             changed: self.outcome(run, changed)?,
@@ -171,17 +181,26 @@ pub(super) struct Clients {
 
 impl Clients {
     pub fn new(run: &DryRun<'_>, rate: &ServiceRate) -> Self {
-        let (capacity, mut unknown) = (run.snapshot.capacity(), rate.by_client_zone.clone());
-        let zones = capacity.capacity.zones.iter();
-        let bytes = zones.map(|zone| unknown.remove(&*zone.name).unwrap_or_default());
-        let bytes: Vec<f64> = bytes.collect();
+        let capacity = run.snapshot.capacity();
+        let mut unknown_zones = rate.by_client_zone.clone();
+        let mut bytes = Vec::new();
+        for zone in &capacity.capacity.zones {
+            bytes.push(unknown_zones.remove(&*zone.name).unwrap_or_default());
+        }
+
         let known: f64 = bytes.iter().sum();
-        let shares = bytes.iter().map(|bytes| bytes / known);
+        let mut demand = None;
+        if known > 0.0 {
+            let shares = bytes.iter().map(|bytes| bytes / known).collect();
+            demand = Some(Demand::new(run, Source::Bytes, capacity, shares));
+        }
+
+        // Taking the larger of the two sums keeps the coverage at most 1.
+        let total = rate.total.max(rate.by_client_zone.values().sum());
         Self {
-            demand: (known > 0.0)
-                .then(|| Demand::new(run, Source::Bytes, capacity, shares.collect())),
-            coverage: known / rate.total.max(rate.by_client_zone.values().sum()),
-            unknown_zones: unknown.into_keys().collect(),
+            demand,
+            coverage: known / total,
+            unknown_zones: unknown_zones.into_keys().collect(),
         }
     }
 }
@@ -200,7 +219,8 @@ pub(super) fn nodes_left_out(run: &DryRun<'_>, cause: Exclusion) -> Vec<NameHash
     nodes
 }
 
-/// Whether each counted node has one ready pod that is named as in a DaemonSet. With one node in each zone, any even spread looks so.
+/// Whether each counted node has one ready pod that is named as in a DaemonSet. False if each zone has only one node,
+/// because any even spread then looks like that.
 pub(super) fn is_on_every_node(run: &DryRun<'_>) -> bool {
     let zones = &run.snapshot.capacity().capacity.zones;
     let all_nodes: usize = zones.iter().map(|zone| zone.nodes as usize).sum();

@@ -53,7 +53,8 @@ impl Results {
         self.changed.in_zone < self.now.in_zone - ROUNDING
     }
 
-    /// A change that only prevents a loss by the decision counts too. It saves nothing.
+    /// Whether the change beats the decided hints, and keeps at least as much in zone as the stored ones. So a change
+    /// that only prevents a loss by the decision counts too, although it saves nothing.
     fn is_gain(self) -> bool {
         self.beats_decision() && !self.loses_locality()
     }
@@ -76,7 +77,7 @@ pub(super) enum Verdict {
     Rejected(Source, Quality),
 }
 
-/// `threshold` is that of the changed Service.
+/// Judges the change that `table` describes. `threshold` is that of the changed Service.
 pub(super) fn judge(table: &Table, threshold: Threshold) -> Verdict {
     let is_gain = table.planned.is_gain();
     for (source, results) in &table.others {
@@ -95,7 +96,10 @@ pub(super) fn judge(table: &Table, threshold: Threshold) -> Verdict {
     }
 }
 
-/// Whether a pod that is this far above the average is overloaded.
+/// Whether a pod that is this far above the average is overloaded enough to report: with a threshold of 20%, above 25%.
+///
+/// This is the limit of a measured overload ([`Fit::exceeds`](crate::load::Fit::exceeds)), with a tolerance for the rounding
+/// of planned figures. The guarantee is stricter: `decide::overloaded` checks the ceiling itself, without a margin.
 pub(super) fn is_overload(above_average: f64, threshold: Threshold) -> bool {
     above_average > threshold.as_fraction() + MARGIN + ROUNDING
 }

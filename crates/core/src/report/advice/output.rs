@@ -271,7 +271,7 @@ impl DoubtReport {
 
 impl Advice<'_> {
     pub fn gain(&self) -> Gain {
-        let Some(listed) = self.listed() else {
+        let Some(listed) = self.listed_gain() else {
             return Gain {
                 overlap: self.with_overlap().into(),
                 ..Gain::default()
@@ -300,8 +300,8 @@ impl Advice<'_> {
 
     /// The gain. Without one, and if the Service `has_problem`, the change of annotations that answers it.
     pub fn patch_step(&self, has_problem: bool) -> Option<PatchStep> {
-        let (change, result) = match self.of(Kind::Overlap) {
-            Some(overlap) if has_problem || self.listed().is_some() => {
+        let (change, result) = match self.suggestion(Kind::Overlap) {
+            Some(overlap) if has_problem || self.listed_gain().is_some() => {
                 (&overlap.change, Some(overlap.result()))
             }
             _ => {
@@ -309,12 +309,18 @@ impl Advice<'_> {
                 (&step.change, None)
             }
         };
-        let annotations = change.annotations(self.run).into_iter();
-        let step = PatchStep {
-            annotations: annotations.map(|(key, it)| (key.to_owned(), it)).collect(),
+
+        let mut annotations = AnnotationValues::new();
+        for (key, value) in change.annotations(self.run) {
+            annotations.insert(key.to_owned(), value);
+        }
+        if annotations.is_empty() {
+            return None;
+        }
+        Some(PatchStep {
+            annotations,
             result: result.into(),
-        };
-        (!step.annotations.is_empty()).then_some(step)
+        })
     }
 
     pub fn placement(&self) -> Option<Placement> {
@@ -322,18 +328,26 @@ impl Advice<'_> {
         let Some(Pods::Move { from, to }) = &moved.change.pods else {
             return None;
         };
-        let zones = self.run.snapshot.capacity().capacity.zones.iter();
-        let zones = zones.zip(from.iter().zip(to));
-        let zones = zones.map(|(zone, (&pods, &target))| ZonePods {
-            name: zone.name.clone(),
-            pods,
-            target,
-        });
-        // A summary such as 0/0/2 needs every zone.
-        let is_shown = |it: &ZonePods| from.len() <= MAX_LISTED_ZONES || it.pods + it.target > 0;
-        let start = self.listed().map_or(moved.planned.now, Suggestion::result);
+        let mut zones = Vec::new();
+        let all_zones = &self.run.snapshot.capacity().capacity.zones;
+        for (zone, (&pods, &target)) in all_zones.iter().zip(from.iter().zip(to)) {
+            // A summary such as 0/0/2 needs every zone.
+            if from.len() <= MAX_LISTED_ZONES || pods + target > 0 {
+                zones.push(ZonePods {
+                    name: zone.name.clone(),
+                    pods,
+                    target,
+                });
+            }
+        }
+
+        // The scores of a row add up, so this one counts from where the gain ends.
+        let start = match self.listed_gain() {
+            Some(gain) => gain.result(),
+            None => moved.planned.now,
+        };
         Some(Placement {
-            zones: zones.filter(is_shown).collect(),
+            zones: zones.into(),
             result: Some(moved.result()).into(),
             needs_overlap: moved.change.opt_in.is_some(),
             score: self.score(start, moved.result()),
@@ -357,28 +371,34 @@ impl Advice<'_> {
     }
 
     pub fn remedies(&self) -> Vec<RemedyReport> {
-        let remedy = |it: &Suggestion| {
-            let in_zone_share = it.result().in_zone;
-            let worst_overload = it.result().worst_overload;
-            let command = it.change.command(self.run);
-            Some(match (&it.change.pods, it.change.threshold) {
-                (Some(Pods::Add(more)), _) => self.endpoints(more, it),
-                (_, Some(threshold)) => RemedyReport::Threshold {
-                    threshold: threshold.as_fraction(),
-                    in_zone_share,
-                    worst_overload,
-                    command: command?,
-                },
-                _ => RemedyReport::Overlap {
-                    in_zone_share,
-                    worst_overload,
-                    command: command?,
-                },
-            })
-        };
-        self.for_hints().filter_map(remedy).collect()
+        self.for_hints().filter_map(|it| self.remedy(it)).collect()
     }
 
+    fn remedy(&self, suggestion: &Suggestion) -> Option<RemedyReport> {
+        let change = &suggestion.change;
+        if let Some(Pods::Add(more)) = &change.pods {
+            return Some(self.endpoints(more, suggestion));
+        }
+
+        let in_zone_share = suggestion.result().in_zone;
+        let worst_overload = suggestion.result().worst_overload;
+        let command = change.command(self.run)?;
+        Some(match change.threshold {
+            Some(threshold) => RemedyReport::Threshold {
+                threshold: threshold.as_fraction(),
+                in_zone_share,
+                worst_overload,
+                command,
+            },
+            None => RemedyReport::Overlap {
+                in_zone_share,
+                worst_overload,
+                command,
+            },
+        })
+    }
+
+    /// `more` has the pods to add in each zone, for each port set.
     fn endpoints(&self, more: &[Vec<u32>], suggestion: &Suggestion) -> RemedyReport {
         let all_zones = &self.run.snapshot.capacity().capacity.zones;
         let in_zones = |sets: &[Vec<u32>]| -> BTreeMap<Arc<str>, u32> {
@@ -387,17 +407,30 @@ impl Advice<'_> {
             let sums = zones.map(|(index, zone)| (zone.name.clone(), sum(index)));
             sums.filter(|(_, more)| *more > 0).collect()
         };
-        let port_sets = self.proposer.iter().flat_map(|it| it.trial.port_sets());
-        let behind = port_sets.zip(more.chunks(1)).filter(|_| more.len() > 1);
-        let behind = behind.map(|(slice, more)| EndpointsBehind {
-            ports: slice.ports.iter().map(label).collect(),
-            zones: in_zones(more),
-        });
+
+        let mut behind = Vec::new();
+        if more.len() > 1
+            && let Some(proposer) = &self.proposer
+        {
+            for (slice, more) in proposer.trial.port_sets().zip(more.chunks(1)) {
+                let zones = in_zones(more);
+                if !zones.is_empty() {
+                    let ports = slice.ports.iter().map(label).collect();
+                    behind.push(EndpointsBehind { ports, zones });
+                }
+            }
+        }
+
+        let result = if more.len() == 1 {
+            Some(suggestion.result())
+        } else {
+            None
+        };
         RemedyReport::Endpoints {
-            result: (more.len() == 1).then_some(suggestion.result()).into(),
+            result: result.into(),
             endpoints: more.iter().flatten().sum(),
             zones: in_zones(more),
-            behind: behind.filter(|it| !it.zones.is_empty()).collect(),
+            behind,
         }
     }
 
@@ -416,14 +449,18 @@ impl Advice<'_> {
     }
 
     pub fn placement_steps(&self) -> Vec<PlacementStep> {
-        let steps = self.of(Kind::Move).into_iter().chain(self.of(Kind::Spread));
-        let steps = steps.map(|it| PlacementStep {
-            kind: <&str>::from(it.kind).into(),
-            message: it.instructions(self.run),
-            snippet: (it.kind == Kind::Spread).then(|| CONSTRAINT.to_owned()),
-            result: Some(it.result()).into(),
-        });
-        steps.collect()
+        let mut steps = Vec::new();
+        for (kind, snippet) in [(Kind::Move, None), (Kind::Spread, Some(CONSTRAINT))] {
+            if let Some(suggestion) = self.suggestion(kind) {
+                steps.push(PlacementStep {
+                    kind: <&str>::from(kind).into(),
+                    message: suggestion.instructions(self.run),
+                    snippet: snippet.map(str::to_owned),
+                    result: Some(suggestion.result()).into(),
+                });
+            }
+        }
+        steps
     }
 
     pub fn load_remedies(&self) -> Vec<LoadRemedy> {
@@ -443,27 +480,38 @@ impl Advice<'_> {
 
     /// `None` without client zones.
     pub fn demand(&self) -> Option<DemandReport> {
-        let (run, clients) = (self.run, self.clients.as_ref()?);
-        let (weights, demand) = (run.weights(), clients.demand.as_ref());
+        let run = self.run;
+        let clients = self.clients.as_ref()?;
+        let demand = clients.demand.as_ref();
+
+        let weights = run.weights();
         let zones = run.snapshot.capacity().capacity.zones.iter().enumerate();
         let zones = zones.map(|(index, zone)| DemandZone {
             name: zone.name.clone(),
-            share: demand.map(|it| it.shares[index]),
+            share: demand.map(|demand| demand.shares[index]),
             planned_share: ratio(weights[index], weights.iter().sum()),
         });
-        let under = |slices| demand.and_then(|it| it.outcome(run, slices));
-        let overlap = self.overlap.as_ref();
-        let overlap = overlap.filter(|it| it.planned.beats_decision());
-        Some(DemandReport {
+        let mut report = DemandReport {
             zones: zones.collect(),
             coverage: clients.coverage,
             unknown_zones: clients.unknown_zones.clone(),
-            now: demand.and_then(|it| it.now).into(),
-            after: under(&run.after).into(),
-            with_overlap: overlap.and_then(|it| under(&it.hints.slices)).into(),
+            now: QualityReport::default(),
+            after: QualityReport::default(),
+            with_overlap: QualityReport::default(),
             message: left_out(clients),
             remedy: self.step_by_bytes.as_ref().map(|it| self.load_remedy(it)),
-        })
+        };
+
+        if let Some(demand) = demand {
+            report.now = demand.now.into();
+            report.after = demand.outcome(run, &run.after).into();
+            if let Some(overlap) = &self.overlap
+                && overlap.planned.beats_decision()
+            {
+                report.with_overlap = demand.outcome(run, &overlap.hints.slices).into();
+            }
+        }
+        Some(report)
     }
 }
 

@@ -35,16 +35,15 @@ impl Overload {
             }
             return Self::Unexplained;
         }
-        // zonewise's own hints keep the ceiling.
-        match after.quality() {
-            Some(planned)
-                if run.is_left_to_kubernetes()
-                    && is_overload(planned.worst_overload, run.threshold()) =>
-            {
-                Self::Planned
-            }
-            _ => Self::None,
+
+        // Without a measurement, only the hints of Kubernetes can overload a pod. zonewise's own keep the ceiling.
+        if run.is_left_to_kubernetes()
+            && let Some(planned) = after.quality()
+            && is_overload(planned.worst_overload, run.threshold())
+        {
+            return Self::Planned;
         }
+        Self::None
     }
 }
 
@@ -55,12 +54,18 @@ fn is_explained(run: &DryRun<'_>, fit: &Fit, now: &ServiceFigures) -> bool {
     if fit.zones.len() != now.weights.len() {
         return false;
     }
-    let is_planned = |zone: usize| {
-        let mut planned = now.ports.iter().filter_map(|it| it.traffic.overload[zone]);
-        planned.any(|it| is_overload(it, run.threshold()))
-    };
-    let mut zones = fit.zones.iter().enumerate();
-    zones.all(|(zone, it)| !is_overload(it.overload, run.threshold()) || is_planned(zone))
+    for (index, zone) in fit.zones.iter().enumerate() {
+        let mut planned = now
+            .ports
+            .iter()
+            .filter_map(|port| port.traffic.overload[index]);
+        if is_overload(zone.overload, run.threshold())
+            && !planned.any(|overload| is_overload(overload, run.threshold()))
+        {
+            return false;
+        }
+    }
+    true
 }
 
 /// The region that the hints of Kubernetes load beyond `--region-overload`. Its pods can still look even, because each

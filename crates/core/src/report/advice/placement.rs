@@ -26,10 +26,18 @@ fn closest(weights: &[u64], pods: &[u32]) -> Option<Vec<u32>> {
     let count: u32 = pods.iter().sum();
     let total: u128 = weights.iter().copied().map(u128::from).sum();
     let scaled = |zone: usize| u128::from(weights[zone]) * u128::from(count);
+
+    let mut placed = Vec::new();
+    for zone in 0..weights.len() {
+        let rounded_down = scaled(zone).checked_div(total)?;
+        placed.push(u32::try_from(rounded_down).ok()?);
+    }
+
     let mut zones: Vec<usize> = (0..weights.len()).collect();
-    let floor = |zone: &usize| u32::try_from(scaled(*zone).checked_div(total)?).ok();
-    let mut placed: Vec<u32> = zones.iter().map(floor).collect::<Option<_>>()?;
-    zones.sort_by_key(|&zone| (Reverse(scaled(zone) % total), pods[zone] <= placed[zone]));
+    zones.sort_by_key(|&zone| {
+        let needs_move = pods[zone] <= placed[zone];
+        (Reverse(scaled(zone) % total), needs_move)
+    });
     let rest = count - placed.iter().sum::<u32>();
     for zone in zones.into_iter().take(rest as usize) {
         placed[zone] += 1;
@@ -40,7 +48,11 @@ fn closest(weights: &[u64], pods: &[u32]) -> Option<Vec<u32>> {
 /// Minimizes the highest load if each zone uses only its own pods. `None` if there are fewer pods than sending zones.
 fn least_loaded(weights: &[u64], pods: &[u32]) -> Option<Vec<u32>> {
     let mut placed: Vec<u32> = weights.iter().map(|it| u32::from(*it > 0)).collect();
-    let senders = Some(placed.iter().sum()).filter(|senders| *senders > 0)?;
+    let senders: u32 = placed.iter().sum();
+    if senders == 0 {
+        return None;
+    }
+
     let rest = pods.iter().sum::<u32>().checked_sub(senders)?;
     // Counted from zero, the zones rank by their load before the next pod arrives.
     for zone in neediest_zones(weights, &vec![0; weights.len()]).take(rest as usize) {
@@ -53,21 +65,26 @@ fn least_loaded(weights: &[u64], pods: &[u32]) -> Option<Vec<u32>> {
 /// `None` if there are too many.
 pub(crate) fn even_spreads(zones: usize, pods: u32) -> Option<Vec<Vec<u32>>> {
     let count = u32::try_from(zones).ok()?;
-    let (each, rest) = (pods.checked_div(count)?, (pods % count) as usize);
+    let each = pods.checked_div(count)?;
+    let extra = (pods % count) as usize;
+
     // Each entry has the pods of the first zones, and the number of extra pods that are left.
-    let mut spreads = vec![(Vec::new(), rest)];
+    let mut spreads = vec![(Vec::new(), extra)];
     for later_zones in (0..zones).rev() {
-        let continued = |(start, rest): (Vec<u32>, usize)| {
-            [false, true].into_iter().filter_map(move |has_extra| {
-                let rest = rest.checked_sub(has_extra.into())?;
-                let next = [&start[..], &[each + u32::from(has_extra)]].concat();
-                (rest <= later_zones).then_some((next, rest))
-            })
-        };
-        spreads = spreads.into_iter().flat_map(continued).collect();
-        if spreads.len() > MAX_SPREADS {
+        let mut longer = Vec::new();
+        for (start, left) in spreads {
+            // This zone can go without an extra pod only if the later zones can take the rest, one each.
+            if left <= later_zones {
+                longer.push(([&start[..], &[each]].concat(), left));
+            }
+            if left > 0 {
+                longer.push(([&start[..], &[each + 1]].concat(), left - 1));
+            }
+        }
+        if longer.len() > MAX_SPREADS {
             return None;
         }
+        spreads = longer;
     }
     Some(spreads.into_iter().map(|(spread, _)| spread).collect())
 }
@@ -80,25 +97,37 @@ pub(crate) fn more_for_own_zones(
     regions: Option<&Regions>,
     threshold: Threshold,
 ) -> Option<Vec<u32>> {
-    let region = |zone: usize| regions.map_or(0, |it| usize::from(it.by_zone[zone]));
-    let mut totals = vec![(0, 0); regions.map_or(1, |it| it.names.len())];
+    let region_of = |zone: usize| match regions {
+        Some(regions) => usize::from(regions.by_zone[zone]),
+        None => 0,
+    };
+    let region_count = regions.map_or(1, |regions| regions.names.len());
+    let mut region_weights = vec![0; region_count];
+    let mut region_pods = vec![0; region_count];
     for zone in 0..pods.len() {
-        totals[region(zone)].0 += weights[zone];
-        totals[region(zone)].1 += pods[zone];
+        region_weights[region_of(zone)] += weights[zone];
+        region_pods[region_of(zone)] += pods[zone];
     }
+
+    // Each new pod goes to the busiest zone. It also lowers the average of its region, so the loads are computed anew.
     let mut more = vec![0; pods.len()];
     for added in 0..=MAX_ADDED.max(pods.iter().sum()) {
-        let load = |zone: usize| match (pods[zone] + more[zone], totals[region(zone)]) {
-            (0, _) => f64::INFINITY,
-            (own, (weight, all)) => ratio(weights[zone], weight) * f64::from(all) / f64::from(own),
+        let load = |zone: usize| {
+            let own_pods = pods[zone] + more[zone];
+            if own_pods == 0 {
+                return f64::INFINITY;
+            }
+            let region = region_of(zone);
+            let share = ratio(weights[zone], region_weights[region]);
+            share * f64::from(region_pods[region]) / f64::from(own_pods)
         };
         let senders = (0..pods.len()).filter(|zone| weights[*zone] > 0);
         let busiest = senders.max_by(|a, b| load(*a).total_cmp(&load(*b)))?;
         if load(busiest) <= 1.0 + threshold.as_fraction() + ROUNDING {
-            return (added > 0).then_some(more);
+            return if added > 0 { Some(more) } else { None };
         }
         more[busiest] += 1;
-        totals[region(busiest)].1 += 1;
+        region_pods[region_of(busiest)] += 1;
     }
     None
 }
@@ -113,11 +142,14 @@ pub(crate) fn more_for_regions(
     let mut grown = pods.to_vec();
     for _ in 0..=MAX_ADDED {
         let zones = regions.by_zone.iter().zip(&grown);
-        let of_pods = zones.flat_map(|(region, pods)| std::iter::repeat_n(*region, *pods as usize));
-        let loads = regions.loads(weights, of_pods);
+        let pod_regions =
+            zones.flat_map(|(region, pods)| std::iter::repeat_n(*region, *pods as usize));
+        let loads = regions.loads(weights, pod_regions);
         let Some(overloaded) = loads.iter().position(|it| it.exceeds(limit)) else {
             return Some(grown);
         };
+
+        // Without the weights of the other regions, the neediest zone is in the overloaded one.
         let mut own_weights = weights.to_vec();
         for (weight, region) in own_weights.iter_mut().zip(&regions.by_zone) {
             if usize::from(*region) != overloaded {

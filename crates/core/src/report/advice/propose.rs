@@ -12,8 +12,14 @@ use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::report::dry_run::DryRun;
 use crate::report::opt_in::OptInChange;
-use crate::report::trial::{Settled, Trial};
+use crate::report::trial::{Settled, Stripping, Trial};
 
+const PERFECT: Quality = Quality {
+    worst_overload: 0.0,
+    in_zone: 1.0,
+};
+
+/// Whether more pods or a higher threshold could give hints to a Service that has none for this `reason`.
 pub(super) fn may_have_remedy(reason: &Reason) -> bool {
     matches!(
         reason,
@@ -62,7 +68,7 @@ impl<'a> Proposer<'a> {
         })
     }
 
-    /// `None` if the changed Service has no plan.
+    /// Plans the Service with `change`, and judges the result. `None` if the changed Service has no plan.
     pub fn try_out(&self, kind: Kind, change: Change) -> Option<Suggestion> {
         let hints = self.settle(&change.apply(&self.trial))?;
         let planned = Results {
@@ -70,10 +76,12 @@ impl<'a> Proposer<'a> {
             decided: self.decided,
             changed: hints.quality,
         };
+
         let mut others = Vec::new();
         for demand in &self.demands {
             others.push((demand.source, demand.results(self.run, &hints.slices)?));
         }
+
         let verdict = if self.needs_cordoned_zone(&change) {
             Verdict::Rejected(Source::Uncordoned, hints.quality)
         } else {
@@ -89,13 +97,15 @@ impl<'a> Proposer<'a> {
         })
     }
 
+    /// The hints that `trial` ends up with. They are those of Kubernetes if the Service has these and does not opt in.
     pub fn settle(&self, trial: &Trial<'_>) -> Option<Settled> {
         if self.run.is_left_to_kubernetes() && trial.params().is_none() {
             return trial.in_own_zones(&self.run.weights());
         }
-        trial.settle(true)
+        trial.settle(Stripping::Allowed)
     }
 
+    /// Whether `change` puts more pods into a zone in which none can start.
     pub fn needs_cordoned_zone(&self, change: &Change) -> bool {
         let adds_to = |zone: usize| match &change.pods {
             Some(Pods::Add(more)) => more.iter().any(|more| more[zone] > 0),
@@ -175,8 +185,10 @@ impl<'a> Proposer<'a> {
         if !self.trial.port_sets().all(|it| is_own(&it.manager)) || self.trial.calls_itself() {
             return None;
         }
+
         let trial = self.trial.joined();
         let pods = trial.ready_in_zones(trial.port_sets().next()?);
+        // The counts miss pods if one is in no zone with capacity, or if the Service has several port sets.
         if pods.iter().sum::<u32>() != trial.ready()? {
             return None;
         }
@@ -188,6 +200,8 @@ impl<'a> Proposer<'a> {
         let pods = self.pods()?;
         let weights = self.run.weights();
         let regions = self.run.snapshot.capacity().regions();
+
+        // First give each region enough pods, and then each zone within its region.
         let mut grown = pods.clone();
         if let Some(regions) = regions {
             grown = more_for_regions(&weights, &pods, regions, self.run.settings.region_overload)?;
@@ -195,8 +209,12 @@ impl<'a> Proposer<'a> {
         let extra = more_for_own_zones(&weights, &grown, regions, self.run.threshold());
         let extra = extra.unwrap_or_else(|| vec![0; pods.len()]);
         let more = (0..pods.len()).map(|zone| grown[zone] + extra[zone] - pods[zone]);
+
         let found = self.try_out(Kind::Endpoints, Change::more_pods(vec![more.collect()]))?;
-        self.keeps_ceiling(found.result()).then_some(found)
+        if !self.keeps_ceiling(found.result()) {
+            return None;
+        }
+        Some(found)
     }
 
     /// The hints of Kubernetes have no ceiling, so a trial with them can exceed it.
@@ -214,19 +232,25 @@ impl<'a> Proposer<'a> {
         rise >= self.run.settings.keep.in_zone + MIN_CHANGE
     }
 
+    /// The result that moving pods must improve on.
+    fn before_moves(&self, gain: Option<&Suggestion>) -> Quality {
+        match gain {
+            Some(gain) => gain.result(),
+            None => self.decided,
+        }
+    }
+
     /// The placements by the weights that are worth it, the best first. Each is tried alone, and with the listed `gain`.
     pub fn moves(&self, gain: Option<&Suggestion>) -> Vec<Suggestion> {
-        let start = gain.map_or(self.decided, Suggestion::result);
-        let best = Quality {
-            worst_overload: 0.0,
-            in_zone: 1.0,
-        };
-        if !self.is_worth_pods(start, best) {
+        let start = self.before_moves(gain);
+        // If even a perfect result is not worth it, no placement needs a plan.
+        if !self.is_worth_pods(start, PERFECT) {
             return Vec::new();
         }
         let Some(pods) = self.pods() else {
             return Vec::new();
         };
+
         let mut targets = by_weights(&self.run.weights(), &pods);
         targets.retain(|target| *target != pods);
         let mut changes = vec![Change::default()];
@@ -237,6 +261,9 @@ impl<'a> Proposer<'a> {
                 moves.extend(self.moved(change, &pods, target, start));
             }
         }
+
+        // Placements that concentrate pods come last. Rounding makes equal shares tie, so that the stable sort prefers
+        // the placement that needs no opt-in.
         let rank = |it: &Suggestion| {
             let in_zone = (it.result().in_zone / ROUNDING).round();
             (it.change.concentrates(), -in_zone)
@@ -245,6 +272,7 @@ impl<'a> Proposer<'a> {
         moves
     }
 
+    /// Tries `change` together with moving the pods. `None` unless the result keeps the ceiling and is worth it.
     fn moved(
         &self,
         change: &Change,
@@ -260,6 +288,7 @@ impl<'a> Proposer<'a> {
         if self.needs_cordoned_zone(&change) {
             return None;
         }
+
         let found = self.try_out(Kind::Move, change)?;
         let result = found.result();
         if !found.hints.has_hints || !self.keeps_ceiling(result) {
@@ -269,21 +298,22 @@ impl<'a> Proposer<'a> {
         if found.change.concentrates() && found.is_rejected() {
             return None;
         }
-        self.is_worth_pods(start, result).then_some(found)
+        if !self.is_worth_pods(start, result) {
+            return None;
+        }
+        Some(found)
     }
 
     /// An even spread in place of `moved`, with its worst result, if every result is worth it. The scheduler knows no
     /// weights.
     pub fn spread(&self, moved: &Suggestion, gain: Option<&Suggestion>) -> Option<Suggestion> {
+        // Volumes can tie the pods of a StatefulSet to their zones, and no pod can start in a cordoned zone.
         if is_stateful(self.run) || !self.run.snapshot.capacity().facts.cordoned_zones.is_empty() {
             return None;
         }
-        let start = gain.map_or(self.decided, Suggestion::result);
+        let start = self.before_moves(gain);
         let pods = self.pods()?;
-        let mut worst = Quality {
-            worst_overload: 0.0,
-            in_zone: 1.0,
-        };
+        let mut worst = PERFECT;
         for target in even_spreads(pods.len(), pods.iter().sum())? {
             let found = self.moved(&moved.change, &pods, &target, start)?;
             if found.is_rejected() {
@@ -292,6 +322,7 @@ impl<'a> Proposer<'a> {
             worst.worst_overload = worst.worst_overload.max(found.result().worst_overload);
             worst.in_zone = worst.in_zone.min(found.result().in_zone);
         }
+
         let mut spread = moved.clone();
         spread.kind = Kind::Spread;
         spread.planned.changed = worst;

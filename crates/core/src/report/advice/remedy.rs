@@ -42,6 +42,7 @@ const MAX_INCREASE: u32 = 100_000;
 /// A higher threshold is suggested only if the in-zone share rises by at least this much.
 const MIN_GAIN: f64 = 0.1;
 
+/// One percentage point of a threshold, in millionths.
 const PERCENT: u32 = 10_000;
 
 /// For an opted-in Service without hints, finds the smallest change of each kind that would give it hints.
@@ -51,16 +52,11 @@ pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
     let Some(mut found) = pods_or_threshold(trial) else {
         return Vec::new();
     };
-    if trial
-        .params()
-        .is_some_and(|it| it.heuristic != Heuristic::Overlap)
+    if let Some(params) = trial.params()
+        && params.heuristic != Heuristic::Overlap
+        && let Some(quality) = trial.with_heuristic(Heuristic::Overlap).quality()
     {
-        found.extend(
-            trial
-                .with_heuristic(Heuristic::Overlap)
-                .quality()
-                .map(Remedy::Overlap),
-        );
+        found.push(Remedy::Overlap(quality));
     }
     found
 }
@@ -68,7 +64,11 @@ pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
 /// The [`remedies`] that keep the heuristic. `None` if no change is needed.
 pub(crate) fn pods_or_threshold(trial: &Trial<'_>) -> Option<Vec<Remedy>> {
     let joined = trial.joined();
-    let params = trial.params().filter(|_| joined.quality().is_none())?;
+    let params = trial.params()?;
+    if joined.quality().is_some() {
+        return None;
+    }
+
     let search = RemedySearch {
         trial: &joined,
         heuristic: params.heuristic,
@@ -102,23 +102,34 @@ impl Remedy {
 /// Finds the lowest threshold that adds 10 percentage points to `in_zone`. If the threshold is 20%, tries 21% to 30%.
 pub fn higher_threshold(trial: &Trial<'_>, in_zone: f64) -> Option<Remedy> {
     let joined = trial.joined();
-    let threshold = trial.params()?.threshold;
-    let highest = threshold.millionths().saturating_add(MAX_INCREASE);
-    let enough = |percent: u32| {
+    let current = trial.params()?.threshold.millionths();
+    let highest = current
+        .saturating_add(MAX_INCREASE)
+        .min(Threshold::MAX.millionths());
+    let is_enough = |quality: Quality| quality.in_zone >= in_zone + MIN_GAIN;
+
+    let threshold = bisect(current / PERCENT..highest / PERCENT, |percent| {
         let threshold = Threshold::from_millionths(percent * PERCENT);
         let quality = joined.with_threshold(threshold).quality()?;
-        (quality.in_zone >= in_zone + MIN_GAIN).then_some(Remedy::Threshold(threshold, quality))
-    };
-    let range =
-        threshold.millionths() / PERCENT..highest.min(Threshold::MAX.millionths()) / PERCENT;
-    let found = bisect(range, enough)?.verify(trial)?;
-    matches!(&found, Remedy::Threshold(_, quality) if quality.in_zone >= in_zone + MIN_GAIN)
-        .then_some(found)
+        if is_enough(quality) {
+            Some(threshold)
+        } else {
+            None
+        }
+    })?;
+
+    // The search used merged slices, and the real ones can give another result.
+    let quality = trial.with_threshold(threshold).quality()?;
+    if !is_enough(quality) {
+        return None;
+    }
+    Some(Remedy::Threshold(threshold, quality))
 }
 
 /// Bisects `range.start + 1..=range.end` for the lowest number at which `found` succeeds. `found` must be monotonic.
 fn bisect<T>(range: std::ops::Range<u32>, found: impl Fn(u32) -> Option<T>) -> Option<T> {
-    let (mut too_low, mut enough) = (range.start, range.end);
+    let mut too_low = range.start;
+    let mut enough = range.end;
     if enough <= too_low {
         return None;
     }
@@ -126,7 +137,10 @@ fn bisect<T>(range: std::ops::Range<u32>, found: impl Fn(u32) -> Option<T>) -> O
     while enough - too_low > 1 {
         let between = too_low.midpoint(enough);
         match found(between) {
-            Some(better) => (enough, best) = (between, better),
+            Some(better) => {
+                enough = between;
+                best = better;
+            }
             None => too_low = between,
         }
     }
@@ -151,21 +165,25 @@ impl RemedySearch<'_> {
         if self.trial.shares_addresses() || self.trial.calls_itself() {
             return None;
         }
-        let ports = 0..self.trial.port_sets().len();
-        let more = ports.map(|ports| {
-            let trial = self.trial.only(ports);
-            match trial.quality() {
-                Some(_) => Some(vec![0; self.weights.len()]),
-                None => Some(self.in_best_zones(&trial, self.more_for_port_set(&trial)?)),
+
+        let mut more = Vec::new();
+        for port_set in 0..self.trial.port_sets().len() {
+            let trial = self.trial.only(port_set);
+            if trial.quality().is_some() {
+                more.push(vec![0; self.weights.len()]);
+            } else {
+                let enough = self.more_for_port_set(&trial)?;
+                more.push(self.in_best_zones(&trial, enough));
             }
-        });
-        more.collect::<Option<_>>().map(Remedy::Endpoints)
+        }
+        Some(Remedy::Endpoints(more))
     }
 
     /// Finds the endpoints to add to a trial with one port set. First tries a single endpoint, in one zone after
     /// another. Then tries several endpoints, spread over all zones or only over zones that already have endpoints.
     fn more_for_port_set(&self, trial: &Trial<'_>) -> Option<Vec<u32>> {
         let own = trial.ready_in_zones(trial.port_sets().next()?);
+        // Only for Auto in one region can the number be calculated.
         let fewest = match self.heuristic {
             Heuristic::Auto if !trial.has_regions() => {
                 extra_needed(&self.weights, trial.ready()?, self.threshold)?
@@ -177,14 +195,17 @@ impl RemedySearch<'_> {
         {
             return Some(one);
         }
+
         let max = match self.heuristic {
             Heuristic::Overlap => MAX_ADDED_OVERLAP,
             Heuristic::Auto | Heuristic::PreferZone => MAX_ADDED,
         };
         let anywhere = several_more(trial, &self.weights, &own, fewest..=max);
-        let fewer = anywhere
-            .as_ref()
-            .map_or(max, |more| more.iter().sum::<u32>() - 1);
+        let fewer = match &anywhere {
+            Some(more) => more.iter().sum::<u32>() - 1,
+            None => max,
+        };
+
         // Also try leaving empty zones empty. Their traffic is spread over all endpoints, but a first endpoint there
         // would receive all of it.
         let occupied = self.weights.iter().zip(&own);
@@ -200,28 +221,45 @@ impl RemedySearch<'_> {
         let own = trial.port_sets().next().map(|it| trial.ready_in_zones(it));
         let own = own.unwrap_or_default();
         let in_zone = |more: &[u32]| quality_with(trial, more).map_or(0.0, |it| it.in_zone);
-        let (mut best, mut budget) = (in_zone(&more), 0..MAX_MOVES_TRIED);
-        while best < 1.0 - ROUNDING {
-            let load =
-                |zone: usize| ratio(self.weights[zone], 1) / f64::from(own[zone] + more[zone]);
-            let is_open = |zone: &usize| self.weights[*zone] > 0 && !trial.is_cordoned(*zone);
-            let mut targets: Vec<usize> = (0..more.len()).filter(is_open).collect();
-            targets.sort_by(|a, b| load(*b).total_cmp(&load(*a)));
-            let sources = || (0..more.len()).filter(|zone| more[*zone] > 0);
-            let moves = targets
-                .iter()
-                .flat_map(|&to| sources().map(move |from| (from, to)));
-            let moves = moves.filter(|(from, to)| from != to);
-            let better = moves.zip(&mut budget).find_map(|((from, to), _)| {
-                let mut next = more.clone();
-                next[from] -= 1;
-                next[to] += 1;
-                Some((in_zone(&next), next)).filter(|(share, _)| *share > best + ROUNDING)
-            });
-            let Some(better) = better else { break };
-            (best, more) = better;
+
+        let mut best = in_zone(&more);
+        let mut untried = self.possible_moves(trial, &own, &more).into_iter();
+        for _ in 0..MAX_MOVES_TRIED {
+            if best >= 1.0 - ROUNDING {
+                break;
+            }
+            let Some((from, to)) = untried.next() else {
+                break;
+            };
+            let mut next = more.clone();
+            next[from] -= 1;
+            next[to] += 1;
+            let share = in_zone(&next);
+            if share > best + ROUNDING {
+                best = share;
+                more = next;
+                untried = self.possible_moves(trial, &own, &more).into_iter();
+            }
         }
         more
+    }
+
+    /// The first moves `(from, to)` of one added endpoint that are worth a plan. Those to the busiest zone come first.
+    fn possible_moves(&self, trial: &Trial<'_>, own: &[u32], more: &[u32]) -> Vec<(usize, usize)> {
+        let load = |zone: usize| ratio(self.weights[zone], 1) / f64::from(own[zone] + more[zone]);
+        let takes_pods = |zone: &usize| self.weights[*zone] > 0 && !trial.is_cordoned(*zone);
+        let mut targets: Vec<usize> = (0..more.len()).filter(takes_pods).collect();
+        targets.sort_by(|a, b| load(*b).total_cmp(&load(*a)));
+
+        let mut moves = Vec::new();
+        for to in targets {
+            let sources = (0..more.len()).filter(|&from| from != to && more[from] > 0);
+            moves.extend(sources.map(|from| (from, to)));
+            if moves.len() >= MAX_MOVES_TRIED {
+                break;
+            }
+        }
+        moves
     }
 
     /// Finds a zone in which one more endpoint is enough. Zones with the fewest endpoints for their share come first.
@@ -230,6 +268,7 @@ impl RemedySearch<'_> {
         let candidates = weights.iter().filter(|weight| **weight > 0).count();
         for _ in 0..candidates.min(MAX_ZONES_TRIED) {
             let zone = neediest_zone(&weights, own);
+            // Without its weight, this zone is not picked again.
             weights[zone] = 0;
             let mut more = vec![0; own.len()];
             more[zone] = 1;
@@ -247,29 +286,38 @@ impl RemedySearch<'_> {
             Heuristic::Overlap => Vec::new(),
             Heuristic::PreferZone => self.same_zone_thresholds(),
         };
-        let exact = exact
-            .into_iter()
-            .filter(|threshold| *threshold > self.threshold);
-        exact
-            .take(2)
-            .find_map(|threshold| self.at(threshold))
-            .or_else(|| self.by_percent())
+        for threshold in exact {
+            if threshold > self.threshold
+                && let Some(remedy) = self.at(threshold)
+            {
+                return Some(remedy);
+            }
+        }
+        self.by_percent()
     }
 
     fn at(&self, threshold: Threshold) -> Option<Remedy> {
-        let within = (threshold <= Threshold::MAX).then_some(threshold)?;
-        let quality = self.trial.with_threshold(within).quality()?;
-        Some(Remedy::Threshold(within, quality))
+        if threshold > Threshold::MAX {
+            return None;
+        }
+        let quality = self.trial.with_threshold(threshold).quality()?;
+        Some(Remedy::Threshold(threshold, quality))
     }
 
     fn auto_threshold(&self) -> Option<Threshold> {
-        least_threshold(&self.weights, self.trial.ready()?).filter(|_| !self.trial.has_regions())
+        // The formula assumes a single region.
+        if self.trial.has_regions() {
+            return None;
+        }
+        least_threshold(&self.weights, self.trial.ready()?)
     }
 
     /// The threshold that same-zone hints need. Returns two candidates to allow for rounding errors.
     fn same_zone_thresholds(&self) -> Vec<Threshold> {
-        let own_zones = self.trial.with_threshold(Threshold::MAX).quality();
-        let overload = own_zones.map_or(f64::INFINITY, |quality| quality.worst_overload);
+        let Some(own_zones) = self.trial.with_threshold(Threshold::MAX).quality() else {
+            return Vec::new();
+        };
+        let overload = own_zones.worst_overload;
         let near = [overload - ROUNDING, overload + ROUNDING].into_iter();
         near.filter_map(Threshold::at_least).collect()
     }
@@ -294,12 +342,13 @@ fn several_more(
         return None;
     }
     let mut more = vec![0; own.len()];
-    (1..=*counts.end())
-        .zip(neediest_zones(weights, own))
-        .find_map(|(count, zone)| {
-            more[zone] += 1;
-            (counts.contains(&count) && gets_hints_with(trial, &more)).then(|| more.clone())
-        })
+    for (count, zone) in (1..=*counts.end()).zip(neediest_zones(weights, own)) {
+        more[zone] += 1;
+        if counts.contains(&count) && gets_hints_with(trial, &more) {
+            return Some(more);
+        }
+    }
+    None
 }
 
 fn gets_hints_with(trial: &Trial<'_>, more: &[u32]) -> bool {

@@ -115,15 +115,18 @@ impl Proposer<'_> {
                 ..Step::new(LEARNING, format!("{message} {CONDITION}"))
             });
         }
+
         let asks_for_load = self.asks_for_load();
-        let chooses = |it: &Annotations| it.zone_weights.is_some() || it.weights_from.is_some();
-        if !asks_for_load && self.namespace_annotations().is_some_and(chooses) {
+        let chooses_weights =
+            |it: &Annotations| it.zone_weights.is_some() || it.weights_from.is_some();
+        if !asks_for_load && self.namespace_annotations().is_some_and(chooses_weights) {
             return None;
         }
         let found = self.with_overlap(&Change::weights(Weights::FromLoad))?;
         if !found.hints.has_hints {
             return None;
         }
+
         let start = match found.change.opt_in {
             Some(_) => "Use Overlap, and let",
             None => "Let",
@@ -161,6 +164,7 @@ impl Proposer<'_> {
     /// The result once the loop has learned `load`, if that is the true demand. `None` if the loop may not act.
     fn learned_result(&self, change: &Change, load: &Demand) -> Option<Quality> {
         let trial = change.apply(&self.trial);
+        // The loop keeps the starting weights if they overload no pod.
         let at_first = load.outcome(self.run, &self.settle(&trial)?.slices)?;
         if !is_overload(at_first.worst_overload, self.run.threshold()) {
             return Some(at_first);
@@ -169,7 +173,9 @@ impl Proposer<'_> {
         if !is_overload(at_first.worst_overload - TOLERANCE, self.run.threshold()) {
             return None;
         }
-        // Fixed weights would plan without the floor, and promise too much traffic in zone.
+
+        // The trial stores the weights as learned ones. Fixed weights would plan without the floor, and promise too
+        // much traffic in zone.
         let learned = StoredWeights::learned(None, Timestamp::UNIX_EPOCH, &load.weights());
         let snapshot = self.run.snapshot.with_stored(learned);
         let hints = self.settle(&trial.in_snapshot(&snapshot))?;
@@ -198,7 +204,9 @@ impl Proposer<'_> {
     pub fn add_pods(&self, demand: &Demand) -> Option<Step> {
         let pods = self.pods()?;
         let capacity = self.run.snapshot.capacity();
-        // Kubernetes' hints keep even a tiny share in its zone if that has a pod. A tiny zone without pods needs none.
+
+        // A zone whose share rounds to no weight needs no first pod. But if it has a pod, the hints of Kubernetes keep
+        // even its tiny share there, so that share counts.
         let rounded = demand.weights();
         let mut weights = demand.millionths();
         for (number, zone) in capacity.capacity.zones.iter().enumerate() {
@@ -212,6 +220,7 @@ impl Proposer<'_> {
         if self.needs_cordoned_zone(&change) {
             return None;
         }
+
         let hints = self.settle(&change.apply(&self.trial))?;
         let result = demand.outcome(self.run, &hints.slices)?;
         let stays_in_zone = result.in_zone >= 1.0 - self.run.settings.keep.in_zone;
@@ -239,10 +248,12 @@ impl Proposer<'_> {
                 return None;
             }
         }
+
         let results = demand.results(self.run, slices)?;
         if !results.beats_decision() && !is_overload(results.decided.worst_overload, threshold) {
             return None;
         }
+
         let mut message = match found.change.opt_in {
             Some(_) => "Use Overlap, and set the measured weights.".to_owned(),
             None => "Set the measured weights.".to_owned(),

@@ -161,7 +161,8 @@ impl Change {
         Some(annotate(run.service, &arguments.join(" ")))
     }
 
-    /// Whether the loss of one zone would take more pods than it does now: most of them, or with a zone left empty.
+    /// Whether the move costs availability: the largest zone grows, and either holds most pods or another zone loses its
+    /// last. From 2/2/2, that is true of 4/1/1 and 3/3/0, but not of 3/2/1.
     pub fn concentrates(&self) -> bool {
         let Some(Pods::Move { from, to }) = &self.pods else {
             return false;
@@ -201,8 +202,11 @@ impl Suggestion {
                 words::count(more.iter().flatten().sum::<u32>() as usize, "more pod")
             }
             (Some(Pods::Move { from, to }), _) => {
-                let heuristic = self.change.opt_in.map_or("", |_| " with Overlap");
-                counts(from, to) + heuristic
+                let mut name = counts(from, to);
+                if self.change.opt_in.is_some() {
+                    name += " with Overlap";
+                }
+                name
             }
             (None, Some(it)) => format!("threshold {}%", words::in_percent(it.as_fraction())),
             (None, None) => "Overlap".to_owned(),
@@ -257,11 +261,15 @@ impl Suggestion {
             excess(from, to),
             excess(to, from)
         );
+
+        // The loss of a zone is worth a warning only if the largest zone gets more pods than any has now.
         let zones = run.snapshot.capacity().capacity.zones.iter().zip(to);
-        let largest = zones.max_by_key(|(_, pods)| **pods);
-        let Some((zone, pods)) = largest.filter(|(_, pods)| Some(*pods) > from.iter().max()) else {
+        let Some((zone, pods)) = zones.max_by_key(|(_, pods)| **pods) else {
             return steps;
         };
+        if Some(pods) <= from.iter().max() {
+            return steps;
+        }
         let all: u32 = to.iter().sum();
         let loss = format!(
             "the loss of {} would leave {} of {all} pods",
@@ -271,7 +279,11 @@ impl Suggestion {
         if !self.change.concentrates() {
             return format!("{steps} Then {loss}.");
         }
-        let overlap = self.change.opt_in.map_or("", |_| " It also needs Overlap.");
+        let overlap = if self.change.opt_in.is_some() {
+            " It also needs Overlap."
+        } else {
+            ""
+        };
         format!("Moving pods costs availability here: {loss}.{overlap} {steps}")
     }
 }
@@ -285,12 +297,16 @@ fn counts(from: &[u32], to: &[u32]) -> String {
             words::count(moved.sum::<u32>() as usize, "pod")
         );
     }
-    let [from, to] =
-        [from, to].map(|it| it.iter().map(u32::to_string).collect::<Vec<_>>().join("/"));
+    let with_slashes = |pods: &[u32]| {
+        let counts: Vec<String> = pods.iter().map(u32::to_string).collect();
+        counts.join("/")
+    };
+    let from = with_slashes(from);
+    let to = with_slashes(to);
     format!("moving pods from {from} to {to} per zone")
 }
 
-/// `2 pods in zone-a, 1 pod in zone-c`. A step that leaves zones out could not be followed.
+/// As in `2 pods in zone-a, 1 pod in zone-c`. The list is never shortened, because the reader must follow all of it.
 pub(super) fn in_zones(run: &DryRun<'_>, counts: impl Iterator<Item = u32>) -> String {
     let zones = run.snapshot.capacity().capacity.zones.iter().zip(counts);
     let zones = zones.filter(|(_, count)| *count > 0);

@@ -1,6 +1,6 @@
 //! What zonewise's hints save against those that Kubernetes would set for the same Service.
 
-use super::rest;
+use super::complement;
 use crate::cluster::rewrites::auto_in_zone;
 use crate::cluster::slice::{Manager, SliceRecord};
 use crate::cluster::store::Cluster;
@@ -14,23 +14,28 @@ use crate::settings::Settings;
 /// if Kubernetes would set no hints. All address types have the same pods, so it reads only one.
 pub fn kubernetes_in_zone(cluster: &Cluster, settings: &Settings, service: &str) -> Option<f64> {
     let snapshot = Snapshot::take(cluster, Some(service));
-    let (state, capacity) = (snapshot.service()?, snapshot.capacity());
+    let state = snapshot.service()?;
+    let capacity = snapshot.capacity();
     let record = state.service.as_deref()?;
     let says_auto = record.annotations.says_auto();
     if !says_auto && record.traffic_distribution.is_none() {
         return None;
     }
+
     let params = params_for(&snapshot, service, settings)?;
     let weights = params.zones(capacity).weights;
     if weights.iter().all(|it| *it == 0) || capacity.capacity.has_too_many_zones() {
         return None;
     }
+
+    // Kubernetes sets hints only on the slices of its own controller.
     let slices = state.slices.iter().map(|it| &**it);
     let mut slices: Vec<&SliceRecord> = slices
         .filter(|it| it.manager == Manager::EndpointSliceController)
         .collect();
     let address_type = slices.iter().map(|it| it.address_type).min()?;
     slices.retain(|it| it.address_type == address_type);
+
     if says_auto {
         let clients = (0..=u16::MAX).map(|zone| capacity.zone_hash(zone));
         let clients = weights.iter().copied().zip(clients);
@@ -49,8 +54,11 @@ pub(super) fn of(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f6
         return None;
     }
     let cost = row.traffic.as_ref()?.monthly_cost;
-    let crossing = rest(row.without_hints.in_zone_share?);
-    let relative = kubernetes_in_zone.filter(|_| crossing > 0.0);
-    let relative = relative.map_or(1.0, |in_zone| rest(in_zone) / crossing);
-    Some(cost.without_hints? * relative - cost.now?)
+    let crossing = complement(row.without_hints.in_zone_share?);
+    // The cost is proportional to the share that crosses zones. Without hints of Kubernetes, it is that without any.
+    let relative_cost = match kubernetes_in_zone {
+        Some(in_zone) if crossing > 0.0 => complement(in_zone) / crossing,
+        _ => 1.0,
+    };
+    Some(cost.without_hints? * relative_cost - cost.now?)
 }

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{credit, rest};
+use super::{complement, credit};
 use crate::planner::counts::ratio;
 use crate::report::row::ServiceRow;
 use crate::report::traffic::{Stages, TrafficReport, cost_keys};
@@ -58,35 +58,56 @@ pub struct Savings {
 impl Savings {
     /// Each row comes with the [`kubernetes_in_zone`](super::kubernetes_in_zone) of its Service.
     pub fn of<'a>(rows: impl Iterator<Item = (&'a ServiceRow, Option<f64>)>) -> Self {
-        let mut rows: Vec<_> = rows.filter(|(row, _)| row.traffic.is_some()).collect();
-        rows.retain(|(row, _)| Stages::crossing(row).is_some());
+        let mut rows: Vec<_> = rows
+            .filter(|(row, _)| row.traffic.is_some() && row.can_have_cost())
+            .collect();
+        if rows.is_empty() {
+            return Self::default();
+        }
         rows.sort_by_key(|(row, _)| (&row.namespace, &row.name));
-        let (mut saved, mut doubted) = (0.0, Vec::new());
-        let mut has_pending_doubt = false;
-        for rows in
-            rows.chunk_by(|(a, _), (b, _)| (&a.namespace, &a.name) == (&b.namespace, &b.name))
-        {
-            let (part, mut gain) = (ratio(1, rows.len() as u64), 0.0);
+
+        let mut saved = 0.0;
+        let mut doubted_gains = Vec::new();
+        let mut has_pending_gain = false;
+        for rows in rows.chunk_by(|(a, _), (b, _)| a.namespace == b.namespace && a.name == b.name) {
+            // Each row of a dual-stack Service shows its whole cost, so they count as their mean.
+            let part = ratio(1, rows.len() as u64);
+            let mut gain = 0.0;
             for (row, kubernetes) in rows {
-                let saving = row.cost_if_followed().map(Stages::saving);
-                has_pending_doubt |= matches!(saving, Some(None));
-                if row.would_gain() {
-                    gain += part * saving.flatten().unwrap_or(0.0);
+                if let Some(cost) = row.cost_if_followed() {
+                    match cost.saving() {
+                        Some(saving) if row.would_gain() => gain += part * saving,
+                        Some(_) => {}
+                        None => has_pending_gain = true,
+                    }
                 }
                 saved += part * credit::of(row, *kubernetes).unwrap_or(0.0);
             }
-            let traffic = rows[0].0.traffic.as_deref().filter(|_| gain > 0.0);
-            doubted.extend(traffic.map(|it| (it, gain)));
+            let (first_row, _) = rows[0];
+            if gain > 0.0
+                && let Some(traffic) = first_row.traffic.as_deref()
+            {
+                doubted_gains.push((traffic, gain));
+            }
         }
-        let owners = owners(doubted.iter().map(|it| it.0));
-        let doubted = doubted.iter().fold(0.0, |sum, (traffic, gain)| {
-            // A cost that counts is already the Service's own part.
-            let own = own_bytes(traffic, &owners) / traffic.bytes_per_second;
-            sum + gain * traffic.counted_cost().map_or(own, |_| 1.0)
-        });
+
+        let owners = owners(doubted_gains.iter().map(|(traffic, _)| *traffic));
+        let mut doubted = 0.0;
+        for (traffic, gain) in doubted_gains {
+            // A cost that counts is already the Service's own part. Any other is that of all its pods' bytes.
+            let own_part = match traffic.counted_cost() {
+                Some(_) => 1.0,
+                None => own_bytes(traffic, &owners) / traffic.bytes_per_second,
+            };
+            doubted += gain * own_part;
+        }
         Self {
-            monthly_saved_by_zonewise: (!rows.is_empty()).then_some(saved),
-            doubted_saving: (!rows.is_empty() && !has_pending_doubt).then_some(doubted),
+            monthly_saved_by_zonewise: Some(saved),
+            doubted_saving: if has_pending_gain {
+                None
+            } else {
+                Some(doubted)
+            },
         }
     }
 }
@@ -96,7 +117,8 @@ impl TrafficTotals {
     pub(in crate::report) fn of<'a>(
         services: impl Iterator<Item = &'a [&'a ServiceRow]>,
     ) -> Option<Self> {
-        let (mut priced, mut without_bytes) = (Vec::new(), 0);
+        let mut priced = Vec::new();
+        let mut without_bytes = 0;
         for rows in services {
             let traffic = rows.iter().find_map(|row| row.traffic.as_deref());
             match (traffic, mean(rows, Stages::crossing)) {
@@ -105,17 +127,23 @@ impl TrafficTotals {
                 (_, None) => {}
             }
         }
-        let cost =
-            |row: &ServiceRow| Stages::crossing(row).and(Some(row.traffic.as_ref()?.monthly_cost));
-        let costs = priced.iter().filter_map(|(rows, ..)| mean(rows, cost));
+
+        let cost_of = |row: &ServiceRow| match &row.traffic {
+            Some(traffic) if row.can_have_cost() => Some(traffic.monthly_cost),
+            _ => None,
+        };
+        let costs = priced.iter().filter_map(|(rows, ..)| mean(rows, cost_of));
         let cost = costs.reduce(sum)?;
+
+        // The planned shares say nothing about traffic that may bypass hints.
+        let mut following = Vec::new();
+        for (rows, traffic, crossing) in &priced {
+            if !rows[0].may_bypass_hints() {
+                following.push((*traffic, *crossing));
+            }
+        }
+
         let reports = || priced.iter().map(|(_, traffic, _)| *traffic);
-        let following = priced
-            .iter()
-            .filter(|(rows, ..)| !rows[0].may_bypass_hints());
-        let following: Vec<_> = following
-            .map(|(_, traffic, crossing)| (*traffic, *crossing))
-            .collect();
         let all = owners(reports());
         Some(Self {
             services: priced.len(),
@@ -144,16 +172,23 @@ fn mean(rows: &[&ServiceRow], figures: fn(&ServiceRow) -> Option<Stages>) -> Opt
     Some(known.reduce(sum)?.map(|figure| figure * part))
 }
 
-/// Weights the shares that cross zones by bytes. `None` if no byte flows.
+/// The in-zone shares of all bytes. Each Service comes with its shares that cross zones. `None` if no byte flows.
 fn in_zone(services: &[(&TrafficReport, Stages)]) -> Option<Stages> {
-    let (owners, mut bytes) = (owners(services.iter().map(|it| it.0)), 0.0);
-    let crossing = services.iter().map(|(traffic, crossing)| {
+    let owners = owners(services.iter().map(|(traffic, _)| *traffic));
+    let mut all_bytes = 0.0;
+    let mut crossing_bytes = Vec::new();
+    for (traffic, crossing) in services {
         let own = own_bytes(traffic, &owners);
-        bytes += own;
-        crossing.map(|share| share * own)
-    });
-    let crossing = crossing.reduce(sum)?;
-    (bytes > 0.0).then(|| crossing.map(|crossing| rest(crossing / bytes)))
+        all_bytes += own;
+        crossing_bytes.push(crossing.map(|share| share * own));
+    }
+
+    let crossing_bytes = crossing_bytes.into_iter().reduce(sum)?;
+    if all_bytes > 0.0 {
+        Some(crossing_bytes.map(|bytes| complement(bytes / all_bytes)))
+    } else {
+        None
+    }
 }
 
 /// How many of `reports` have each set of shared pods.
@@ -168,6 +203,6 @@ fn owners<'a>(reports: impl Iterator<Item = &'a TrafficReport>) -> HashMap<&'a s
 /// A Service's bytes without the parts of the other `owners` of its pods.
 fn own_bytes(traffic: &TrafficReport, owners: &HashMap<&str, u64>) -> f64 {
     let shared = traffic.shared_pods.iter();
-    let others = shared.map(|pods| pods.bytes_per_second * rest(ratio(1, owners[&*pods.id])));
+    let others = shared.map(|pods| pods.bytes_per_second * complement(ratio(1, owners[&*pods.id])));
     traffic.bytes_per_second - others.sum::<f64>()
 }

@@ -3,6 +3,7 @@
 use crate::cluster::provider::Provider;
 use crate::cluster::store::Cluster;
 
+/// An average month has 365 × 24 / 12 = 730 hours.
 const SECONDS_PER_MONTH: f64 = 730.0 * 3600.0;
 const BYTES_PER_GB: f64 = 1e9;
 
@@ -28,10 +29,11 @@ impl Price {
 
     /// `None` unless `per_gb` is between 0 and [`Self::MAX`].
     pub fn new(per_gb: f64) -> Option<Self> {
+        if !(0.0..=Self::MAX).contains(&per_gb) {
+            return None;
+        }
         // Adding zero turns -0 into 0.
-        (0.0..=Self::MAX)
-            .contains(&per_gb)
-            .then_some(Self(per_gb + 0.0))
+        Some(Self(per_gb + 0.0))
     }
 
     /// The list price of the cloud that runs the most nodes of `cluster`, and its name. `None` if that cloud is unknown.

@@ -12,7 +12,7 @@
 
 use crate::cluster::byte_rates::Flow;
 
-/// The sums of some pods.
+/// The bytes of some pods: the sum of those that only read, and the sum of the others.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Pods {
     readers: Flow,
@@ -31,18 +31,22 @@ impl Pods {
 
 /// The bytes a second that each of `services` serves. `serving` has the pods of all Services, and `rest` the other pods.
 pub(super) fn estimate(services: &[Pods], serving: Pods, rest: Flow) -> Vec<f64> {
+    // First estimate without the readers.
     let mut all = serving.others;
     all += rest;
     let others: Vec<Flow> = services.iter().map(|it| it.others).collect();
     let mut served = capped_halves(&others, all);
+
     let mut readers = Flow::default();
     for service in services {
         readers += service.readers;
     }
     if readers.both() > 0.0 {
+        // The readers can have received only what no other pod did.
         let surplus = (all.sent - all.received).max(0.0) + readers.sent;
         all += readers;
         let left = all.received.min(all.sent) - served.iter().sum::<f64>();
+        // `left` is what the cap still allows. Like all pods, readers count at most half of their bytes.
         let part = (surplus.min(left) / readers.both()).clamp(0.0, 0.5);
         for (served, service) in served.iter_mut().zip(services) {
             *served += part * service.readers.both();
@@ -51,10 +55,14 @@ pub(super) fn estimate(services: &[Pods], serving: Pods, rest: Flow) -> Vec<f64>
     served
 }
 
+/// Half of the bytes of each Service, cut so that the sum is at most what `all` pods send, and at most what they receive.
 /// `all` includes `services`.
 fn capped_halves(services: &[Flow], all: Flow) -> Vec<f64> {
     let mut served: Vec<f64> = services.iter().map(|it| it.both() / 2.0).collect();
     let mut excess = served.iter().sum::<f64>() - all.received.min(all.sent);
+
+    // `one_sided` is positive for a Service that leans the same way as the whole cluster. That much of its half may
+    // have come from outside, or gone there.
     let side = (all.received - all.sent).signum();
     let one_sided = |index: usize| side * (services[index].received - services[index].sent) / 2.0;
     let mut order: Vec<usize> = (0..services.len()).collect();

@@ -42,6 +42,7 @@ impl TrafficTable {
     pub fn new(cluster: &Cluster, rates: &ByteRates, price: Price) -> Self {
         match rates {
             ByteRates::Pods(namespaces) => {
+                // These rates have no direction, so half counts as received and half as sent.
                 let halve = |(pod, rate): (&PodId, &f64)| (*pod, Flow::new(*rate, *rate) * 0.5);
                 let serving = namespaces
                     .iter()
@@ -64,26 +65,30 @@ impl TrafficTable {
 
     /// Like [`Self::new`], for the bytes of pods with their directions.
     pub fn of_pods(cluster: &Cluster, flows: &PodFlows, price: Price) -> Self {
-        let (names, mut services) = (cluster.service_names(), Vec::new());
+        // The names are sorted, so each chunk has the Services of one namespace.
+        let names = cluster.service_names();
+        let mut measured = Vec::new();
         for names in names.chunk_by(|a, b| split(a).0 == split(b).0) {
-            if let Some(pods) = flows.serving.get(split(&names[0]).0) {
-                services.extend(of_namespace(cluster, names, pods, price));
+            let (namespace, _) = split(&names[0]);
+            if let Some(pods) = flows.serving.get(namespace) {
+                measured.extend(of_namespace(cluster, names, pods, price));
             }
         }
+
         let mut all = Pods::default();
-        let pods = flows.serving.values().flat_map(BTreeMap::values);
-        pods.filter(|it| is_plausible(it.both()))
-            .for_each(|it| all.add(*it));
-        let own: Vec<Pods> = services.iter().map(|(.., own)| *own).collect();
-        let services = services
-            .into_iter()
-            .zip(served::estimate(&own, all, flows.rest));
-        let services =
-            services.map(|((key, bytes, _), served)| (key, ServiceBytes { served, ..bytes }));
-        Self {
-            services: services.collect(),
-            clients: HashMap::new(),
+        for flow in flows.serving.values().flat_map(BTreeMap::values) {
+            if is_plausible(flow.both()) {
+                all.add(*flow);
+            }
         }
+        let own: Vec<Pods> = measured.iter().map(|(.., own)| *own).collect();
+        let estimates = served::estimate(&own, all, flows.rest);
+
+        let mut table = Self::default();
+        for ((key, bytes, _), served) in measured.into_iter().zip(estimates) {
+            table.services.insert(key, ServiceBytes { served, ..bytes });
+        }
+        table
     }
 
     /// The number of Services with bytes.
@@ -112,7 +117,9 @@ impl TrafficTable {
         if cluster.service(name).is_none() || !is_plausible(rate.total) {
             return;
         }
-        let (name, mut rate) = (cluster.shared_name(name), rate.clone());
+
+        let name = cluster.shared_name(name);
+        let mut rate = rate.clone();
         rate.by_client_zone
             .retain(|_, bytes| *bytes > 0.0 && is_plausible(*bytes));
         let report = TrafficReport {
@@ -149,10 +156,12 @@ fn of_namespace(
             owners.entry(*pod).or_default().add(service, &name);
         }
     }
+
     let measured = services.iter().filter(|it| !it.measured.is_empty());
     let entry = |service: &Backends| {
         let bytes = ServiceBytes {
             report: service.report(&owners, price),
+            // It depends on all namespaces, so the caller estimates it.
             served: 0.0,
             bypasses: service.bypass.is_some(),
         };
@@ -233,7 +242,8 @@ impl Backends {
         state: &ServiceState,
         rates: &BTreeMap<PodId, Flow>,
     ) -> Self {
-        let (mut pods, mut on_host) = (BTreeSet::new(), BTreeSet::new());
+        let mut pods = BTreeSet::new();
+        let mut on_host = BTreeSet::new();
         let mut unnamed: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for slice in state.slices.iter() {
             let endpoints = slice.endpoints.iter();
@@ -241,15 +251,17 @@ impl Backends {
                 if cluster.is_node_address(endpoint.address) {
                     on_host.extend(endpoint.pod);
                 }
-                match endpoint.pod {
-                    Some(pod) => pods.insert(pod),
-                    None => unnamed
-                        .entry(slice.address_type)
-                        .or_default()
-                        .insert(endpoint.address),
-                };
+                if let Some(pod) = endpoint.pod {
+                    pods.insert(pod);
+                } else {
+                    let addresses = unnamed.entry(slice.address_type).or_default();
+                    addresses.insert(endpoint.address);
+                }
             }
         }
+
+        // Nothing links the IPv4 and the IPv6 address of an endpoint without a pod, so the larger family counts.
+        let unnamed_count = unnamed.values().map(BTreeSet::len).max().unwrap_or(0);
         let rate = |pod: &PodId| Some((*pod, *rates.get(pod)?));
         // The counters of a pod on the host network are those of its node.
         let measured = pods.difference(&on_host).filter_map(rate);
@@ -258,7 +270,7 @@ impl Backends {
             key: key.clone(),
             is_proxied: service.is_some_and(|it| it.hints_unused.is_none()),
             bypass: cluster.bypass(key),
-            ready: pods.len() + unnamed.values().map(BTreeSet::len).max().unwrap_or(0),
+            ready: pods.len() + unnamed_count,
             measured: measured
                 .filter(|(_, rate)| is_plausible(rate.both()))
                 .collect(),
@@ -269,13 +281,13 @@ impl Backends {
     /// share them evenly. Those of a gateway or a worker mostly come from outside the cluster, and count for none.
     fn own_part(&self, owners: &HashMap<PodId, Owners>) -> Pods {
         let mut own = Pods::default();
-        if self.is_proxied && matches!(self.bypass, None | Some(Bypass::HeadlessTwin(_))) {
-            for (pod, flow) in self
-                .measured
-                .iter()
-                .filter(|(pod, _)| !owners[pod].is_gateway)
-            {
-                own.add(*flow * ratio(1, owners[pod].sharing));
+        if !self.is_proxied || !matches!(self.bypass, None | Some(Bypass::HeadlessTwin(_))) {
+            return own;
+        }
+        for (pod, flow) in &self.measured {
+            let owners = &owners[pod];
+            if !owners.is_gateway {
+                own.add(*flow * ratio(1, owners.sharing));
             }
         }
         own
@@ -284,14 +296,16 @@ impl Backends {
     fn report(&self, owners: &HashMap<PodId, Owners>, price: Price) -> TrafficReport {
         let mut shared: BTreeMap<u64, f64> = BTreeMap::new();
         let mut others: BTreeSet<&Arc<str>> = BTreeSet::new();
-        for (pod, rate) in self.measured.iter().filter(|_| self.is_proxied) {
+        for (pod, rate) in &self.measured {
             let owners = &owners[pod];
-            if owners.first.len() > 1 {
+            if self.is_proxied && owners.first.len() > 1 {
                 *shared.entry(owners.id).or_default() += rate.both();
                 others.extend(&owners.first);
             }
         }
-        let others = others.into_iter().filter(|it| ***it != *split(&self.key).1);
+
+        let (_, own_name) = split(&self.key);
+        let others = others.into_iter().filter(|name| ***name != *own_name);
         let shared = shared.into_iter().map(|(id, bytes_per_second)| SharedPods {
             id: format!("{id:016x}").into(),
             bytes_per_second,
@@ -333,7 +347,9 @@ impl Owners {
         if !service.is_proxied {
             return;
         }
-        self.sharing += u64::from(service.bypass != Some(Bypass::MetricsPorts));
+        if service.bypass != Some(Bypass::MetricsPorts) {
+            self.sharing += 1;
+        }
         self.id = foldhash::quality::FixedState::default().hash_one((self.id, &*service.key));
         if self.first.len() <= MAX_LISTED {
             self.first.push(name.clone());

@@ -29,11 +29,11 @@ impl TradeOff {
 
     /// Uses the actual overload, rounded up, as the threshold: 12.3% gives 13%. The result is at most `planned_at`.
     fn of(quality: Quality, planned_at: Threshold) -> Self {
-        let lowest = Threshold::at_least(quality.worst_overload - ROUNDING);
-        let threshold = lowest.map_or(planned_at, |lowest| {
+        let mut threshold = planned_at;
+        if let Some(lowest) = Threshold::at_least(quality.worst_overload - ROUNDING) {
             let percent = lowest.millionths().div_ceil(PERCENT);
-            Threshold::from_millionths(percent * PERCENT).min(planned_at)
-        });
+            threshold = Threshold::from_millionths(percent * PERCENT).min(planned_at);
+        }
         Self { threshold, quality }
     }
 
@@ -68,9 +68,14 @@ pub fn trade_offs(
     let start = threshold.millionths() / PERCENT;
     let distances = (0..10).map(|power| 1 << power).chain(1..=highest);
     let mut outward = distances.flat_map(|distance| {
-        let higher = Some(start + distance).filter(|percent| *percent <= highest);
-        [higher, start.checked_sub(distance)].into_iter().flatten()
+        let mut percents = Vec::new();
+        if start + distance <= highest {
+            percents.push(start + distance);
+        }
+        percents.extend(start.checked_sub(distance));
+        percents
     });
+
     let mut known = ShareCurve::default();
     known.insert(start, current);
     let mut points = Vec::new();
@@ -83,8 +88,14 @@ pub fn trade_offs(
         let quality = joined.with_threshold(threshold).quality();
         let point = quality.map(|quality| TradeOff::of(quality, threshold));
         known.insert(percent, point);
-        points.extend(point.filter(is_new).and_then(|point| point.verify(trial)));
+        if let Some(point) = point
+            && is_new(&point)
+        {
+            points.extend(point.verify(trial));
+        }
     }
+
+    // The real slices can give other results than the merged ones, so the points are compared again.
     points.retain(is_new);
     points.sort_by(|one, other| {
         let by_share = other.quality.in_zone.total_cmp(&one.quality.in_zone);
@@ -103,10 +114,14 @@ struct ShareCurve(BTreeMap<u32, f64>);
 
 impl ShareCurve {
     fn insert(&mut self, percent: u32, point: Option<TradeOff>) {
-        let in_zone = point.map_or(0.0, |point| point.quality.in_zone);
-        let lowest = point.map(|point| point.threshold.millionths() / PERCENT);
-        self.0
-            .extend([percent, lowest.unwrap_or(percent)].map(|percent| (percent, in_zone)));
+        let Some(point) = point else {
+            self.0.insert(percent, 0.0);
+            return;
+        };
+        // The same plan holds from the point's own threshold up to the one that was tried.
+        let lowest = point.threshold.millionths() / PERCENT;
+        self.0.insert(percent, point.quality.in_zone);
+        self.0.insert(lowest, point.quality.in_zone);
     }
 
     /// Whether this threshold might give a higher in-zone share than all lower thresholds.
@@ -114,6 +129,7 @@ impl ShareCurve {
         let lower = self.0.range(..=percent).next_back();
         let higher = self.0.range(percent..).next();
         let lower = lower.map_or(0.0, |(_, in_zone)| *in_zone);
-        higher.map_or(1.0, |(_, in_zone)| *in_zone) > lower + ROUNDING
+        let higher = higher.map_or(1.0, |(_, in_zone)| *in_zone);
+        higher > lower + ROUNDING
     }
 }

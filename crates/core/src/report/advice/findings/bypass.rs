@@ -1,0 +1,109 @@
+//! The findings about traffic that does not follow hints.
+
+use crate::cluster::split;
+use crate::cluster::store::Bypass;
+use crate::report::advice::Advice;
+
+pub(super) fn istio_mesh(advice: &Advice<'_>) -> Option<String> {
+    if !is_in_istio_mesh(advice) {
+        return None;
+    }
+    let sentence = "The pods are in an Istio mesh, whose proxies ignore hints, so the figures hold only for clients outside the mesh. \
+                    For clients in the mesh, use Istio's locality load balancing.";
+    Some(sentence.into())
+}
+
+/// By the pods' sidecars, or by the labels that enable injection or ambient mode. `istio-injection` overrides `istio.io/rev`.
+fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
+    const INJECTION: &str = "istio-injection";
+    if advice.signs.has_sidecars {
+        return true;
+    }
+    let run = advice.run;
+    let (namespace, _) = split(run.service);
+    let Some(labels) = run.cluster.namespace_labels(namespace) else {
+        return false;
+    };
+    let has_value = |key, value: &str| labels.has(key, Some(&[value.to_owned()]));
+    has_value(INJECTION, "enabled")
+        || has_value("istio.io/dataplane-mode", "ambient")
+        || (labels.has("istio.io/rev", None) && !labels.has(INJECTION, None))
+}
+
+pub(super) fn both_policies_local(advice: &Advice<'_>) -> Option<String> {
+    if !has_both_local(advice) {
+        return None;
+    }
+    let sentence = "externalTrafficPolicy and internalTrafficPolicy are both Local, so traffic through the load balancer, a node port or \
+                    the cluster IP stays on its node and gains nothing from hints. To use hints, set either policy to Cluster.";
+    Some(sentence.into())
+}
+
+fn has_both_local(advice: &Advice<'_>) -> bool {
+    let policies = advice.run.record().map(|it| it.policies);
+    policies.is_some_and(|it| it.internal_local && it.external_local)
+}
+
+pub(super) fn pod_targets(advice: &Advice<'_>) -> Option<String> {
+    if_sign(
+        advice,
+        &Bypass::PodTargets,
+        "A load balancer sends traffic straight to the pods, and ignores hints. The figures hold only for clients in the cluster.",
+    )
+}
+
+pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
+    let Some(Bypass::Route(kind)) = &advice.bypass else {
+        return None;
+    };
+    Some(format!(
+        "An {kind} sends to this Service, and most proxies pick its pods themselves. The figures hold only for clients of \
+         the cluster IP."
+    ))
+}
+
+pub(super) fn external_policy_local(advice: &Advice<'_>) -> Option<String> {
+    if_sign(
+        advice,
+        &Bypass::ExternalLocal,
+        "externalTrafficPolicy is Local, so traffic through the load balancer or a node port stays on its node and gains \
+         nothing from hints. The figures hold only for clients in the cluster.",
+    )
+}
+
+pub(super) fn internal_policy_local(advice: &Advice<'_>) -> Option<String> {
+    if_sign(
+        advice,
+        &Bypass::InternalLocal,
+        "internalTrafficPolicy is Local, so traffic to the cluster IP stays on its node and gains nothing from hints. The \
+         figures hold only for external traffic.",
+    )
+}
+
+pub(super) fn metrics_ports(advice: &Advice<'_>) -> Option<String> {
+    if_sign(
+        advice,
+        &Bypass::MetricsPorts,
+        "Every port is for metrics. Prometheus scrapes them pod by pod, and ignores hints. The figures hold only for clients of \
+         the cluster IP.",
+    )
+}
+
+pub(super) fn headless_twin(advice: &Advice<'_>) -> Option<String> {
+    let Some(Bypass::HeadlessTwin(twin)) = &advice.bypass else {
+        return None;
+    };
+    Some(format!(
+        "The headless Service {twin} has the same pods, and its clients ignore hints. The figures hold only for clients of \
+         this Service's cluster IP."
+    ))
+}
+
+/// `sentence`, if the Service shows this `sign`.
+fn if_sign(advice: &Advice<'_>, sign: &Bypass, sentence: &str) -> Option<String> {
+    // With both policies Local, the figures hold for no clients, and `both_policies_local` says so.
+    if advice.bypass.as_ref() != Some(sign) || has_both_local(advice) {
+        return None;
+    }
+    Some(sentence.into())
+}

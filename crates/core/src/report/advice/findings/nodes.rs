@@ -1,0 +1,155 @@
+//! The findings about nodes whose capacity may not match their traffic.
+
+use super::figures;
+use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
+use crate::cluster::name_hash::NameHash;
+use crate::planner::capacity::Exclusion;
+use crate::report::advice::Advice;
+use crate::report::advice::demand::{nodes_left_out, ready};
+use crate::report::advice::judge::{Source, Verdict, is_overload};
+use crate::report::node_notes::{self, capacity_as_weights, isolation, tainted_share, zone_names};
+use crate::words::short_list;
+
+pub(super) fn no_zones(advice: &Advice<'_>) -> Option<String> {
+    node_notes::without_zones(advice.run.cluster, advice.run.snapshot.capacity())
+}
+
+pub(super) fn pods_in_cordoned_zone(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let capacity = run.snapshot.capacity();
+    let mut zones = capacity.facts.cordoned_zones.clone();
+    zones.retain(|zone| ready(run).any(|pod| run.snapshot.zone_of(pod).counted() == Some(*zone)));
+    if zones.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Every node in {} is cordoned, but pods of this Service still run there. {}",
+        zone_names(capacity, &zones),
+        isolation(capacity, &zones)
+    ))
+}
+
+/// Applies if counting the control plane gives another demand, so that the sentence has figures.
+pub(super) fn control_plane_with_demand(advice: &Advice<'_>) -> Option<String> {
+    let figures = figures_under(advice, Source::ControlPlane, "With those nodes counted")?;
+    on_control_plane(advice, &figures)
+}
+
+pub(super) fn control_plane_without_demand(advice: &Advice<'_>) -> Option<String> {
+    if advice.demand_of(Source::ControlPlane).is_some() {
+        return None;
+    }
+    on_control_plane(advice, "")
+}
+
+fn on_control_plane(advice: &Advice<'_>, figures: &str) -> Option<String> {
+    // Counting these nodes would not give the cluster two zones.
+    if no_zones(advice).is_some() {
+        return None;
+    }
+    let nodes = node_names(advice, Exclusion::ControlPlane)?;
+    Some(format!(
+        "Pods of this Service run on nodes that are left out as control plane: {nodes}.{figures} If clients run there too, count \
+         these nodes with --excluded-node-labels ''."
+    ))
+}
+
+pub(super) fn pods_on_unselected_nodes(advice: &Advice<'_>) -> Option<String> {
+    let nodes = node_names(advice, Exclusion::NotSelected)?;
+    Some(format!(
+        "Pods of this Service run on nodes that --capacity-node-selector leaves out: {nodes}. If clients run there too, select these \
+         nodes as well."
+    ))
+}
+
+pub(super) fn tainted_nodes(advice: &Advice<'_>) -> Option<String> {
+    let figures = figures_under(advice, Source::Untainted, "Without those nodes")?;
+    let capacity = advice.run.snapshot.capacity();
+    let untainted = capacity.facts.without_tainted.as_ref()?;
+    Some(format!(
+        "{}{figures} If clients run only on the other nodes, select those with --capacity-node-selector, or set \
+         {ZONE_WEIGHTS}: \"{}\". Otherwise set these weights from measured load, or list {CALLERS}.",
+        tainted_share(capacity),
+        capacity_as_weights(untainted, &[])
+    ))
+}
+
+/// Applies if the decided hints or a suggestion count on a zone that takes no new pods.
+pub(super) fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
+    let mut rejected = advice.rejected.iter();
+    let rejects_suggestion =
+        rejected.any(|it| matches!(it.verdict, Verdict::Rejected(Source::Uncordoned, _)));
+    if !rejects_suggestion && !overloads_without_cordoned_zones(advice) {
+        return None;
+    }
+    // Weights that omit a zone with pods would lend them to the other zones. That finding advises an isolation instead.
+    if pods_in_cordoned_zone(advice).is_some() {
+        return None;
+    }
+
+    let capacity = advice.run.snapshot.capacity();
+    let zones = &capacity.facts.cordoned_zones;
+    let figures = figures_under(advice, Source::Uncordoned, "Once its clients are gone");
+    Some(format!(
+        "Every node in {} is cordoned, so no pod can start there.{} Uncordon the nodes, or once no client runs there, set \
+         {ZONE_WEIGHTS}: \"{}\".",
+        zone_names(capacity, zones),
+        figures.unwrap_or_default(),
+        capacity_as_weights(capacity, zones)
+    ))
+}
+
+/// Whether the decided hints overload a pod once the clients have left the cordoned zones.
+fn overloads_without_cordoned_zones(advice: &Advice<'_>) -> bool {
+    if advice.proposer.is_some()
+        && let Some(demand) = advice.demand_of(Source::Uncordoned)
+        && let Some(decided) = demand.decided
+    {
+        return is_overload(decided.worst_overload, advice.run.threshold());
+    }
+    false
+}
+
+pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let is_by_capacity = run.params.as_ref()?.zone_weights.is_none();
+    if advice.ready == 0 || !run.is_proxied() || !is_by_capacity {
+        return None;
+    }
+    node_notes::about_windows(run.snapshot.capacity())
+}
+
+/// A sentence with the results of the decided hints and of Overlap under a demand, after a space. It is empty if the
+/// decided hints have no result. `None` if there is no such demand.
+fn figures_under(advice: &Advice<'_>, source: Source, condition: &str) -> Option<String> {
+    let demand = advice.demand_of(source)?;
+    let Some(decided) = demand.decided else {
+        return Some(String::new());
+    };
+
+    let mut sentence = format!(" {condition}: {}", figures(decided));
+    if let Some(overlap) = &advice.overlap
+        && let Some(result) = demand.outcome(advice.run, &overlap.hints.slices)
+    {
+        sentence += "; Overlap, planned with the present settings, would give ";
+        sentence += &figures(result);
+    }
+    Some(sentence + ".")
+}
+
+/// The nodes of ready endpoints that are left out for this `cause`. `None` if there are none.
+fn node_names(advice: &Advice<'_>, cause: Exclusion) -> Option<String> {
+    let nodes = nodes_left_out(advice.run, cause);
+    if nodes.is_empty() {
+        return None;
+    }
+
+    // An endpoint has only the hash of its node's name.
+    let mut names = Vec::new();
+    for (name, _) in &advice.run.snapshot.capacity().capacity.ignored {
+        if nodes.binary_search(&NameHash::of(name)).is_ok() {
+            names.push(&**name);
+        }
+    }
+    Some(short_list(&names))
+}
