@@ -12,11 +12,11 @@ use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, Throughput};
 use jiff::Timestamp;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Snapshot, decide};
+use zonewise_core::files::Objects;
 use zonewise_core::patch::patch;
 use zonewise_core::settings::Settings;
 use zonewise_core::webhook::answer::Answer;

@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, SamplingMode};
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::Cluster;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Depth, Filter, Report, Reporter};
 use zonewise_core::settings::Settings;
 use zonewise_core::webhook::mutate::mutate;

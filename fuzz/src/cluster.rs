@@ -5,9 +5,9 @@ use std::sync::{Arc, LazyLock};
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::slice::Manager;
 use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
+use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::webhook::trigger_time::TRIGGER_TIME;
 

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{FileError, Objects};
+use zonewise_core::files::{FileError, Objects};
 use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects};
 use zonewise_core::settings::Settings;
 use zonewise_fuzz::choices::Choices;

@@ -423,8 +423,8 @@ mod tests {
     use super::*;
     use crate::builders::{self, Build as _, endpoint};
     use crate::check::report::Status;
-    use zonewise_core::cluster::files::Objects;
     use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::Objects;
 
     const ZONES: [&str; 2] = ["zone-a", "zone-b"];
 

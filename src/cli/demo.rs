@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use self::server::DemoServer;
 use super::files::{self, FileArgs};
 use super::{Failure, render};
-use zonewise_core::cluster::files::{Input, Objects, typed_slice};
 use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::decide::Verdict;
 use zonewise_core::decide::rounds::Rounds;
+use zonewise_core::files::{Input, Objects, typed_slice};
 use zonewise_core::report::{
     Depth, Filter, Report, Reporter, Savings, ServicePatch, ServiceRow, Sort, SourceObjects,
     TrafficTable, measure_once, slice_name,

@@ -32,10 +32,10 @@ use super::{Failure, values};
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
 use zonewise_client::webhook_configuration::scope::{self, Scope};
-use zonewise_core::cluster::files::{Input, Objects};
 use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
+use zonewise_core::files::{Input, Objects};
 use zonewise_core::report::{Depth, Reporter, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 
 use super::Failure;
-use zonewise_core::cluster::files::{FolderRules, Input, Warning};
+use zonewise_core::files::{FolderRules, Input, Warning};
 use zonewise_core::words::printable;
 
 /// Not derived, because the derive macro can't distinguish `-f a b` from `-f a -f b`. In the first form, `b` may be the

@@ -422,8 +422,8 @@ fn cores(milli: u64) -> String {
 #[cfg(test)]
 mod tests {
     use serde::de::DeserializeOwned;
-    use zonewise_core::cluster::files::{Objects, expand};
     use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::{Objects, expand};
     use zonewise_core::report::{Depth, Filter, Reporter, Sort};
     use zonewise_core::settings::Settings;
 

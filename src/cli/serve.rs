@@ -14,7 +14,7 @@ use super::price::PriceArgs;
 use super::prometheus::{PrometheusArgs, Sources};
 use super::values;
 use super::{Failure, Signals};
-use zonewise_core::cluster::files;
+use zonewise_core::files;
 use zonewise_core::settings::{Settings, Validation};
 use zonewise_server::app;
 use zonewise_server::config::{

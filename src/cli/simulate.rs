@@ -15,7 +15,7 @@ use super::controller::SettlingArgs;
 use super::decisions::PlanArgs;
 use super::render::{self, BOLD, Column, Output, Table};
 use super::{Failure, values};
-use zonewise_core::cluster::files::decode;
+use zonewise_core::files::decode;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::words;
 use zonewise_simulator as simulate;

@@ -9,10 +9,10 @@
 //!
 //! # Read a cluster
 //!
-//! [`Objects`](cluster::files::Objects) reads what `kubectl get` prints, and fills the cache.
+//! [`Objects`](files::Objects) reads what `kubectl get` prints, and fills the cache.
 //!
 //! ```
-//! use zonewise_core::cluster::{files::Objects, store::StoreRules};
+//! use zonewise_core::{cluster::store::StoreRules, files::Objects};
 //!
 //! let objects = Objects::read(&["src/example.yaml".into()])?;
 //! let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
@@ -25,7 +25,7 @@
 //! Only the [`Writer`](cluster::store::Writer) changes the cache. Readers take no lock.
 //!
 //! ```
-//! # use zonewise_core::cluster::{files::Objects, store::StoreRules};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! let mut writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
 //! let cluster = writer.cluster();
@@ -38,7 +38,7 @@
 //! [`CapacityReport`](report::CapacityReport) has each zone's share of the counted CPU.
 //!
 //! ```
-//! # use zonewise_core::{cluster::{files::Objects, store::StoreRules}, settings::Settings};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects, settings::Settings};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! # let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
 //! # let settings = Settings::default();
@@ -51,7 +51,7 @@
 //! [`decide_all`](decide::decide_all) plans a Service, and returns the decision for each of its slices.
 //!
 //! ```
-//! # use zonewise_core::{cluster::{files::Objects, store::StoreRules}, settings::Settings};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects, settings::Settings};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! # let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
 //! # let settings = Settings::default();
@@ -67,11 +67,11 @@
 //! [`decide`](decide::decide) takes a slice as it is being written. [`patch`](patch::patch) turns the decision into a JSON patch.
 //!
 //! ```
-//! # use zonewise_core::{cluster::{files::Objects, store::StoreRules}, settings::Settings};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects, settings::Settings};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! # let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
 //! # let settings = Settings::default();
-//! use zonewise_core::cluster::{files::typed_slice, slice::SliceRecord};
+//! use zonewise_core::{cluster::slice::SliceRecord, files::typed_slice};
 //! use zonewise_core::decide::{Snapshot, decide, stored::StoredHints};
 //!
 //! let slice = typed_slice(&objects.slices[0]).unwrap();
@@ -88,7 +88,7 @@
 //! [`mutate`](webhook::mutate::mutate) does all of that, from the API server's request to the response.
 //!
 //! ```
-//! # use zonewise_core::{cluster::{files::Objects, store::StoreRules}, settings::Settings};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects, settings::Settings};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! # let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
 //! # let settings = Settings::default();
@@ -106,7 +106,7 @@
 //! [`validate`](webhook::validate::validate) finds annotations that zonewise could not use.
 //!
 //! ```
-//! # use zonewise_core::{cluster::{files::Objects, store::StoreRules}, settings::Settings};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects, settings::Settings};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! # let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
 //! # let settings = Settings::default();
@@ -127,7 +127,7 @@
 //! A [`Breach`](decide::breach::Breach) is a set of stored hints that overloads a pod, or leaves a zone without one.
 //!
 //! ```
-//! # use zonewise_core::{cluster::{files::Objects, store::StoreRules}, settings::Settings};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects, settings::Settings};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! # let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
 //! # let settings = Settings::default();
@@ -146,7 +146,7 @@
 //! A [`Reporter`](report::Reporter) builds what `zonewise explain` shows: the figures of each Service, and advice.
 //!
 //! ```
-//! # use zonewise_core::{cluster::{files::Objects, store::StoreRules}, settings::Settings};
+//! # use zonewise_core::{cluster::store::StoreRules, files::Objects, settings::Settings};
 //! # let objects = Objects::read(&["src/example.yaml".into()]).unwrap();
 //! # let cluster = objects.load(StoreRules::default(), jiff::Timestamp::now()).cluster();
 //! # let settings = Settings::default();

@@ -71,12 +71,12 @@ pub use self::summary::port_list;
 pub use self::traffic::{
     PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
 };
-use crate::cluster::files::{Objects, Problem};
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::decide::policy::Policy;
 use crate::decide::{Snapshot, params_for};
+use crate::files::{Objects, Problem};
 use crate::settings::Settings;
 
 /// The version of the JSON schema.

@@ -11,9 +11,9 @@ use crate::change_log::ChangeLog;
 use crate::file_watch::FileWatch;
 use crate::log;
 use crate::status::StatusState;
-use zonewise_core::cluster::files::{FileError, LeanObjects, reachable};
 use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::store::{Cluster, ClusterOptions, Writer};
+use zonewise_core::files::{FileError, LeanObjects, reachable};
 use zonewise_core::report::measure_once;
 
 /// Files whose objects are in the store.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::event::Event;
 use super::topology::{FieldError, Topology, invalid};
-use zonewise_core::cluster::files::{decode, json_problem};
+use zonewise_core::files::{decode, json_problem};
 
 /// The only supported version of the format.
 pub(crate) const VERSION: u32 = 1;

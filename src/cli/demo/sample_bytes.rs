@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use zonewise_core::cluster::byte_rates::ByteRates;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Price, TrafficTable};
 
 /// MB a second of each pod, by the start of its name.

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use crate::cli::Failure;
-use zonewise_core::cluster::files::{Input, Problem, Warning};
 use zonewise_core::cluster::store::Cluster;
+use zonewise_core::files::{Input, Problem, Warning};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{Filter, ServiceRow};
 use zonewise_core::words;

@@ -9,12 +9,12 @@ use zonewise_core::cluster::annotations::{
     TOPOLOGY_MODE, TopologyMode, misplaced_on_namespace, misplaced_on_own_namespace,
     misplaced_on_service,
 };
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::isolation::Isolation;
 use zonewise_core::cluster::loose::{Field as _, Pairs};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::wire::{Metadata, Service, Wire as _};
+use zonewise_core::files::Objects;
 use zonewise_core::report::Filter;
 
 pub(super) struct Mistake {

@@ -7,12 +7,12 @@ use super::invalid;
 use crate::cli::Failure;
 use crate::cli::connect::{ApiConnection, list_failure};
 use zonewise_client::api::loader::{Listed, load};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
+use zonewise_core::files::Objects;
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::report::Filter;
 

@@ -164,8 +164,8 @@ fn report<S>(
 
 #[cfg(test)]
 mod tests {
-    use zonewise_core::cluster::files::Objects;
     use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::Objects;
     use zonewise_core::report::{Depth, Reporter};
     use zonewise_core::settings::Settings;
 

@@ -352,9 +352,9 @@ fn name(row: &ServiceRow) -> String {
 #[cfg(test)]
 mod tests {
     use zonewise_core::cluster::byte_rates::ByteRates;
-    use zonewise_core::cluster::files::Objects;
     use zonewise_core::cluster::pod_id::PodId;
     use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::Objects;
     use zonewise_core::report::{Depth, Price, Reporter, TrafficTable};
     use zonewise_core::settings::Settings;
 

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Snapshot, decide};
+use zonewise_core::files::{Objects, typed_slice};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::report::{Filter, Report, ServiceReport};
 use zonewise_core::settings::Settings;

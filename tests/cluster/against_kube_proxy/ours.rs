@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use serde_json::Value;
-use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::slice::{EndpointRecord, PortKey, SliceRecord};
 use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::decide::Snapshot;
 use zonewise_core::decide::endpoint_set::{Backend, EndpointSet};
 use zonewise_core::decide::ports::{self, PortGroup};
+use zonewise_core::files::{Objects, typed_slice};
 use zonewise_core::planner::kube_proxy::{self, HintMatch, ReadyEndpoint, TrafficMode};
 use zonewise_core::report::{Filter, Report, ServiceReport};
 use zonewise_core::settings::{self, Settings};

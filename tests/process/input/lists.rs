@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::binary::{run_with_input, stderr, stdout};
 use crate::builders::{self, Build as _};
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 
 const EXAMPLE: &str = "examples/cluster.yaml";
 

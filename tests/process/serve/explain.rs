@@ -4,8 +4,8 @@ use std::collections::HashSet;
 use std::process::Output;
 
 use serde_json::Value;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Depth, Reporter};
 use zonewise_core::settings::Settings;
 use zonewise_core::words::share;

@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use super::capacity::CapacityReport;
 use super::dry_run::DryRun;
-use crate::cluster::files::{Input, Problem, Warning};
 use crate::decide::{Action, Verdict};
+use crate::files::{Input, Problem, Warning};
 use crate::planner::reason::ReasonName;
 
 /// What files lack. The default is for a whole cluster.

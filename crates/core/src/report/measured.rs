@@ -8,7 +8,7 @@ use super::Keyword;
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::gaps;
-use crate::cluster::files::Problem;
+use crate::files::Problem;
 use crate::load::{Fit, Hold, Measurement, Silence};
 use crate::planner::allocation::Threshold;
 use crate::planner::reason::ReasonName;

@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, HashMap};
 use serde_json::Value;
 
 use super::dry_run::DryRun;
-use crate::cluster::files::typed_slice;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::cluster::wire::{Endpoint, EndpointSlice};
 use crate::decide::rounds::Unsettled;
 use crate::decide::{Verdict, is_ignored};
+use crate::files::typed_slice;
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::{ZONE_LABEL, Zone};
 use crate::planner::reason::percent;

@@ -15,12 +15,12 @@ use super::{notes, split};
 use crate::cluster::annotations::{
     ISOLATE, misplaced_on_namespace, misplaced_on_service, own_keys,
 };
-use crate::cluster::files::{Input, Objects, Problem, Warning, typed_slice, written_address};
 use crate::cluster::sampling::Sampling;
 use crate::cluster::signs::{PodSign, ProxiedServices};
 use crate::cluster::slice::{SliceRecord, service_of};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Service, Wire};
+use crate::files::{Input, Objects, Problem, Warning, typed_slice, written_address};
 
 /// The limit on misspelt annotations reported for one object.
 const MAX_MISSPELT: usize = 10;

@@ -12,8 +12,8 @@ mod totals;
 mod windows;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Depth, Filter, QualityReport, Report, Reporter, ServiceReport, Sort};
 use zonewise_core::settings::Settings;
 use zonewise_core::words::{busiest, share};

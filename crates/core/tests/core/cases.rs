@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use zonewise_core::advice::summary;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::node::NodeRules;
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Snapshot, decide};
+use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_core::report::summary;
 use zonewise_core::report::{Filter, PortsReport, RemedyReport, Report, ServiceReport};
 use zonewise_core::settings::Settings;
 

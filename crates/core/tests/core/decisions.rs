@@ -11,11 +11,11 @@ mod resting;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::slice::{SliceRecord, service_of};
 use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Decision, Snapshot, Verdict, decide};
+use zonewise_core::files::{Objects, typed_slice};
 use zonewise_core::patch::patch;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::{Mode, Settings};

@@ -5,8 +5,8 @@ mod forms;
 mod metrics;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{FileError, FolderRules, Input};
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::{FileError, FolderRules, Input};
 use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 

@@ -15,9 +15,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::Value;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::decide::{Snapshot, Verdict, params_for};
+use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects};

@@ -10,10 +10,10 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::pod_metrics::IDLE_CORES;
 use zonewise_core::cluster::samples::{Sample, Samples};
 use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::files::Objects;
 use zonewise_core::load::{Fit, Measurement, Moment, NamespaceLoad, Silence};
 use zonewise_core::settings::Settings;
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{Input, Objects};
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::{Input, Objects};
 use zonewise_core::report::{
     Depth, Filter, Report, Reporter, ServiceReport, Sort, SourceObjects, measure_once,
 };

@@ -6,9 +6,9 @@ mod sums;
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::byte_rates::{ByteRates, ServiceRate};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{
     Depth, Filter, Price, Report, Reporter, Savings, ServiceRow, Sort, SourceObjects, TrafficTable,
 };

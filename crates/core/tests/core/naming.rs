@@ -1,6 +1,6 @@
 //! With `topology-mode: Auto`, hints name every zone with capacity. A zone's first letter is its region.
 
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic::{self, Auto, Overlap, PreferZone};
 
 use crate::builders;

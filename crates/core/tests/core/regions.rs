@@ -1,8 +1,8 @@
 //! Small clusters with several regions, one for each rule.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic::{self, Auto, Overlap, PreferZone};
 use zonewise_core::report::{Filter, Report, ServiceReport};
 use zonewise_core::settings::Settings;

@@ -5,11 +5,11 @@
 use std::path::Path;
 
 use serde::Deserialize;
-use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Action, Snapshot, decide};
+use zonewise_core::files::{Objects, typed_slice};
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::kube_proxy::{RoutedEndpoint, Traffic};
 use zonewise_core::planner::zone_set::ZoneSet;

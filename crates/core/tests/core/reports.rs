@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::files::{Objects, expand};
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::files::{Objects, expand};
 use zonewise_core::report::{
     Category, Depth, Filter, RemedyReport, Report, Reporter, ServiceReport, Sort, Totals,
 };

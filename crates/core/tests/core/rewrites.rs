@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::rewrites::{Rewrites, rewritten};
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::files::Objects;
 use zonewise_core::planner::capacity::Measure;
 
 use crate::builders::{self, Build as _, service, slice};

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::files::{Objects, typed_slice};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::Settings;
 

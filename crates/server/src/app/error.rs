@@ -2,7 +2,7 @@
 
 use std::io;
 
-use zonewise_core::cluster::files::FileError;
+use zonewise_core::files::FileError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {

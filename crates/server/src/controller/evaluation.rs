@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use zonewise_core::advice::summary;
 use zonewise_core::cluster::slice::{AddressType, SliceRecord};
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
 use zonewise_core::cluster::weights::StoredWeights;
@@ -16,6 +15,7 @@ use zonewise_core::decide::policy::PlanParams;
 use zonewise_core::decide::removal::OptInState;
 use zonewise_core::decide::{Decision, Snapshot, Verdict, decide_all, is_ignored};
 use zonewise_core::planner::reason::Reason;
+use zonewise_core::report::summary;
 use zonewise_core::settings::{Mode, Settings};
 
 /// The decisions for a Service, with their inputs.
@@ -284,8 +284,8 @@ impl ServiceEvaluation {
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;
-    use zonewise_core::cluster::files::Objects;
     use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::Objects;
 
     use super::*;
     use crate::builders::{Build as _, endpoint, node, service, slice};

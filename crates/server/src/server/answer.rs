@@ -167,8 +167,8 @@ mod tests {
     use crate::server::request::BodyLimits;
 
     use crate::telemetry::{Metrics, Readiness};
-    use zonewise_core::cluster::files::Objects;
     use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::Objects;
     use zonewise_core::settings::{Settings, Validation};
 
     fn app(in_flight: usize) -> App {

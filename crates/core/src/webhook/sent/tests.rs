@@ -1,8 +1,8 @@
 use super::endpoint::{MAX_ADDRESSES, MAX_HINTS, pod_endpoint};
 use super::values::MAX_PAIRS;
 use super::*;
-use crate::cluster::files::typed_slice;
 use crate::cluster::wire::Wire as _;
+use crate::files::typed_slice;
 use crate::webhook::trigger_time::TRIGGER_TIME;
 
 fn read(json: &str) -> SentSlice<'_> {

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::builders::{self, Build as _, endpoint, hints, node};
-use crate::cluster::files::Objects;
 use crate::cluster::store::{StoreRules, Writer};
+use crate::files::Objects;
 
 /// Three zones of 4 CPUs. `shop/web` is opted in, and its slice `web-2` has two hinted endpoints in each zone.
 fn cluster() -> Arc<Cluster> {

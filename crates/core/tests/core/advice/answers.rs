@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{FolderRules, Input, Problem, Warning};
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::{FolderRules, Input, Problem, Warning};
 use zonewise_core::load::TOLERANCE;
 use zonewise_core::report::{
     Category, Depth, Filter, QualityReport, Reporter, ServiceReport, Sort, SourceObjects,

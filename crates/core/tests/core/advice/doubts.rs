@@ -4,9 +4,9 @@ use std::path::Path;
 
 use serde_json::json;
 use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Category, RemedyReport, ServiceReport};
 
 use super::{

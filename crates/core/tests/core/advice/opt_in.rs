@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::report::{Category, RemedyReport};
 use zonewise_core::words::busiest;

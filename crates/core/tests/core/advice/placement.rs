@@ -1,7 +1,7 @@
 //! Each piece of placement advice is applied, and gives its figure.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Category, RemedyReport, ServiceReport};
 
 use super::scene::Scene;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use zonewise_core::cluster::byte_rates::{ByteRates, ServiceRate};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::pod_metrics::IDLE_CORES;
 use zonewise_core::cluster::samples::{Sample, Samples};
 use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::files::Objects;
 use zonewise_core::load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
 use zonewise_core::report::{
     Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, TrafficTable,

@@ -1,8 +1,8 @@
 //! The totals follow from the rows that a list shows.
 
 use serde_json::Value;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Category, Depth, Filter, Reporter, ServiceRow, Sort};
 use zonewise_core::settings::{Mode, Settings};
 

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::files::Objects;
 
 use super::{assert_names, case, figures, label, report, web};
 use crate::builders::{Build as _, ZONE, endpoint, service};

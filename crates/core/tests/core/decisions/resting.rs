@@ -1,10 +1,10 @@
 //! Slices whose hints could change with every write.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::typed_slice;
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::decide::Snapshot;
 use zonewise_core::decide::endpoint_set::EndpointSet;
+use zonewise_core::files::typed_slice;
 use zonewise_core::planner::zone_set::ZoneSet;
 
 use super::{Fixture, annotated, slice_from};

@@ -2,9 +2,9 @@
 
 use serde::Deserialize as _;
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::cluster::wire::Namespace;
+use zonewise_core::files::{Objects, typed_slice};
 use zonewise_core::settings::Settings;
 
 use super::answers;

@@ -1,7 +1,7 @@
 //! What zonewise saves against Kubernetes' own hints, for a Service that moves 3 MB/s.
 
 use serde_json::json;
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Price, Savings, kubernetes_in_zone};
 
 use super::{MODE, PODS, assert_has, cluster, decided, of_web, with_reporter};

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::byte_rates::ByteRates;
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 
 use super::{MODE, assert_has, cluster, decided, of_web, report};
 use crate::decisions::annotate;

@@ -9,12 +9,12 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
 use zonewise_core::cluster::wire::EndpointSlice;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide};
+use zonewise_core::files::Objects;
 use zonewise_core::settings::Settings;
 
 use crate::builders::{self, Build as _, hints, node, service, slice, zoneless_node};

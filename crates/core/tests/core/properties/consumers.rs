@@ -20,9 +20,9 @@ use crate::dice::Dice;
 use crate::for_all::{for_all, is_often};
 use crate::geography::{Geography, SOURCES, set_region};
 use crate::tally::Tally;
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::Snapshot;
+use zonewise_core::files::Objects;
 
 /// Cilium releases that differ in backend selection.
 #[derive(Debug, Clone, Copy, PartialEq)]

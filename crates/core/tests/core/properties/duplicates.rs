@@ -7,11 +7,11 @@ use std::sync::Arc;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use zonewise_core::cluster::files::{Objects, typed_slice};
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Snapshot, decide};
+use zonewise_core::files::{Objects, typed_slice};
 use zonewise_core::settings::Settings;
 
 use super::cluster::SERVICE;

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_core::cluster::files::typed_slice;
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::slice::{EndpointRecord, SliceRecord};
 use zonewise_core::decide::{Snapshot, decide_stored};
+use zonewise_core::files::typed_slice;
 use zonewise_core::planner::counts::ratio;
 use zonewise_core::planner::heuristic::Heuristic;
 

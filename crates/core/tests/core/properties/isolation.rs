@@ -7,13 +7,13 @@ use jiff::SignedDuration;
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
 use serde_json::Value;
-use zonewise_core::cluster::files::typed_slice;
 use zonewise_core::cluster::isolation::Isolation;
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::decide::breach::Breach;
 use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::decide::{Snapshot, Verdict, decide_all, decide_stored};
+use zonewise_core::files::typed_slice;
 use zonewise_core::patch::patch;
 use zonewise_core::settings::Settings;
 

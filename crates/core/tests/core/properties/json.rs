@@ -238,7 +238,7 @@ fn both_slices_of_a_review_are_read_as_serde_reads_them() {
             (&request.old_object, &review.1),
         ] {
             let expected: EndpointSlice<Box<str>> =
-                zonewise_core::cluster::files::typed_slice(json).expect("its fields can't fail");
+                zonewise_core::files::typed_slice(json).expect("its fields can't fail");
             let read = read.slice.get().expect("it is an object");
             prop_assert_eq!(debug(read), debug(&expected));
         }

@@ -1,6 +1,6 @@
 //! Checks the Overlap heuristic against an integer model of kube-proxy and against a brute-force search.
 
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::auto::Origin;
 use zonewise_core::planner::evaluation::Evaluation;

@@ -7,12 +7,12 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::TestCaseResult;
 use serde_json::{Value, json};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Decision, Snapshot, Verdict, decide};
+use zonewise_core::files::Objects;
 use zonewise_core::settings::Settings;
 
 use super::checks::HINTED_FAMILIES;

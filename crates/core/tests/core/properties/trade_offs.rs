@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use zonewise_core::cluster::files::Objects;
+use zonewise_core::files::Objects;
 use zonewise_core::report::{Depth, Reporter, ServiceReport, TradeOffReport};
 use zonewise_core::settings::Settings;
 

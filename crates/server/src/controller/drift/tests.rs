@@ -16,11 +16,11 @@ use super::*;
 use crate::builders::{self, Build as _, endpoint, hints};
 use crate::controller::evaluation;
 use crate::controller::lease::{Elector, LeaseSettings};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, Manager};
 use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::cluster::wire::{EndpointSlice, Node, Service};
 use zonewise_core::decide::Decision;
+use zonewise_core::files::Objects;
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::Mode;
 

@@ -8,8 +8,8 @@ use super::*;
 use crate::builders::{self, Build as _, endpoint, node};
 use crate::status::routes::router;
 use zonewise_core::cluster::byte_rates::{ByteRates, ServiceRate};
-use zonewise_core::cluster::files::Objects;
 use zonewise_core::cluster::store::{StoreRules, Writer};
+use zonewise_core::files::Objects;
 use zonewise_core::load::{Fit, HotPod, ZoneLoad};
 use zonewise_core::report::{Price, ServiceLoad, Totals};
 

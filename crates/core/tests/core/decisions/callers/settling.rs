@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use serde_json::Value;
 use zonewise_core::cluster::annotations::CALLERS;
-use zonewise_core::cluster::files::typed_slice;
 use zonewise_core::cluster::store::Writer;
 use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::decide::callers::CallerCounts;
 use zonewise_core::decide::settling::Settling;
 use zonewise_core::decide::{Snapshot, params_for};
+use zonewise_core::files::typed_slice;
 
 use super::{answer, called_by, caller_slice, patched};
 use crate::builders::Build as _;
