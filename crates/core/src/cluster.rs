@@ -1,7 +1,7 @@
 //! The cached state of the cluster.
 //!
 //! Objects come from the API server or from [`files`](crate::files). They are parsed into [`wire`] types, which have only
-//! the fields that zonewise needs. The modules [`node`], [`namespace`], [`service`], [`annotations`] and [`mod@slice`]
+//! the fields that zonewise needs. The modules [`node`], `namespace`, `service`, `annotations` and [`mod@slice`]
 //! convert them to compact records. The [`store`] holds the records, and requests read the store without a lock.
 //!
 //! ```text
@@ -10,29 +10,50 @@
 //! YAML, JSON ──files──┘
 //! ```
 
+#[doc(hidden)]
 pub mod annotations;
+#[doc(hidden)]
 pub mod byte_rates;
+#[doc(hidden)]
 pub mod callers;
+#[doc(hidden)]
 pub mod changes;
+#[doc(hidden)]
 pub mod freeze;
+#[doc(hidden)]
 pub mod interner;
+#[doc(hidden)]
 pub mod isolation;
+#[doc(hidden)]
 pub mod loose;
+#[doc(hidden)]
 pub mod name_hash;
+#[doc(hidden)]
 pub mod namespace;
 pub mod node;
+#[doc(hidden)]
 pub mod pod_id;
+#[doc(hidden)]
 pub mod pod_metrics;
+#[doc(hidden)]
 pub mod provider;
+#[doc(hidden)]
 pub mod rewrites;
+#[doc(hidden)]
 pub mod samples;
+#[doc(hidden)]
 pub mod sampling;
+#[doc(hidden)]
 pub mod selector;
+#[doc(hidden)]
 pub mod service;
+#[doc(hidden)]
 pub mod signs;
 pub mod slice;
+#[doc(hidden)]
 pub mod slices;
 pub mod store;
+#[doc(hidden)]
 pub mod weights;
 pub mod wire;
 
@@ -40,6 +61,7 @@ pub mod wire;
 pub use crate::files;
 
 /// Splits `namespace/name`. Without a slash, the namespace is empty.
+#[doc(hidden)]
 pub fn split(full_name: &str) -> (&str, &str) {
     full_name.split_once('/').unwrap_or(("", full_name))
 }

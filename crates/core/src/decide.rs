@@ -10,9 +10,12 @@
 //! [`decide_all`] projects one plan onto all slices.
 
 pub mod breach;
+#[doc(hidden)]
 pub mod callers;
 mod decision;
+#[doc(hidden)]
 pub mod drift;
+#[doc(hidden)]
 pub mod endpoint_set;
 mod heuristics;
 mod isolation;
@@ -22,31 +25,46 @@ mod not_ready;
 mod overloaded;
 mod plan;
 mod plan_rules;
+#[doc(hidden)]
 pub mod policy;
+#[doc(hidden)]
 pub mod ports;
 mod project;
+#[doc(hidden)]
 pub mod removal;
+#[doc(hidden)]
 pub mod rounds;
 mod safety;
+#[doc(hidden)]
 pub mod service;
+#[doc(hidden)]
 pub mod settling;
 mod siblings;
 mod slice;
 mod snapshot;
 pub mod stored;
 mod target;
+#[doc(hidden)]
 pub mod traffic;
+#[doc(hidden)]
 pub mod validation;
 mod verdict;
+#[doc(hidden)]
 pub mod weights;
 mod zoneless;
+#[doc(hidden)]
 pub mod zones;
 
 pub use self::decision::{Action, Decision};
+#[doc(hidden)]
 pub use self::kept::EndpointHints;
+#[doc(hidden)]
 pub use self::overloaded::{Overloaded, ShortZone};
+#[doc(hidden)]
 pub use self::siblings::{is_eligible, is_ignored};
-pub use self::slice::{decide, decide_all, decide_stored, params_for};
+pub use self::slice::{decide, decide_all};
+#[doc(hidden)]
+pub use self::slice::{decide_stored, params_for};
 pub use self::snapshot::Snapshot;
 pub use self::verdict::Verdict;
 // Released paths.

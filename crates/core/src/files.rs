@@ -7,6 +7,7 @@
 //! `reader` runs these steps. [`Input`] has the result with its warnings.
 
 mod concatenated;
+#[doc(hidden)]
 pub mod decode;
 mod entry;
 mod error;
@@ -27,16 +28,23 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+#[doc(hidden)]
 pub use self::decode::STANDARD_INPUT;
 use self::entry::FromObject;
 pub use self::error::FileError;
+#[doc(hidden)]
 pub use self::folder::{expand, reachable};
+#[doc(hidden)]
 pub use self::input::Input;
+#[doc(hidden)]
 pub use self::json::json_problem;
 use self::names::DEFAULT_NAMESPACE;
 use self::reader::Reading;
+#[doc(hidden)]
 pub use self::reader::{FolderRules, Skipped};
+#[doc(hidden)]
 pub use self::repair::written_address;
+#[doc(hidden)]
 pub use self::warning::{Problem, Warning};
 use crate::cluster::node;
 use crate::cluster::provider::HostedNode;
@@ -123,6 +131,7 @@ impl Objects {
 
 /// Objects from files, reduced to the fields that zonewise uses.
 #[derive(Debug)]
+#[doc(hidden)]
 pub struct LeanObjects(Reading<LeanObject>);
 
 #[derive(Debug)]

@@ -1,6 +1,9 @@
 //! The rules of zonewise: computes topology hints from nodes, a Service and its EndpointSlices. The crate's only I/O is
 //! reading files. `docs/architecture.md` in the repository explains the terms, and names the file of each rule.
 //!
+//! This documentation shows what a program needs to read a cluster, decide, patch and explain. Other public items serve
+//! zonewise's own programs. They are hidden here, but a released one keeps working.
+//!
 //! The examples use this cluster, with two equal zones and one pod in each:
 //!
 //! ```yaml
@@ -169,6 +172,7 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+#[doc(hidden)]
 pub mod advice;
 #[cfg(test)]
 #[path = "../../../tests/support/builders.rs"]
@@ -176,12 +180,14 @@ mod builders;
 pub mod cluster;
 pub mod decide;
 pub mod files;
+#[doc(hidden)]
 pub mod load;
 pub mod patch;
 pub mod planner;
 pub mod report;
 pub mod settings;
 pub mod webhook;
+#[doc(hidden)]
 pub mod words;
 
 /// The version of the program.

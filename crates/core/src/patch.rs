@@ -37,6 +37,7 @@ pub fn patch<T: WireText>(
 }
 
 /// Whether `stored` already has the hints decided for `sent`. Endpoints are compared by index.
+#[doc(hidden)]
 pub fn is_stored<T: WireText>(
     decision: &Decision,
     sent: &EndpointSlice<T>,

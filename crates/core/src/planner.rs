@@ -4,49 +4,62 @@
 //!
 //! | file | rule |
 //! |---|---|
-//! | [`quantity`] | parses CPU quantities such as `3920m` |
-//! | [`capacity`] | each zone's capacity, and the nodes that lack a zone or CPU |
+//! | `quantity` | parses CPU quantities such as `3920m` |
+//! | `capacity` | each zone's capacity, and the nodes that lack a zone or CPU |
 //! | [`regions`] | the region of each zone, and the load of each region |
 //! | [`allocation`] | how many endpoints a zone needs under the overload threshold |
 //! | `floor` | how many endpoints a zone keeps under learned weights |
-//! | [`auto`] | the Auto heuristic: how many endpoints serve each zone |
-//! | [`plan`] | assigns one zone hint to each endpoint |
+//! | `auto` | the Auto heuristic: how many endpoints serve each zone |
+//! | `plan` | assigns one zone hint to each endpoint |
 //! | [`heuristic`] | the list of heuristics |
 //! | [`keep`] | when a fresh plan replaces the current hints |
-//! | [`evaluation`] | loads, the in-zone share, and whether the load ceiling holds |
-//! | [`counts`] | per-zone counts and ratios |
+//! | `evaluation` | loads, the in-zone share, and whether the load ceiling holds |
+//! | `counts` | per-zone counts and ratios |
 //! | `ranking` | the zone with the greatest value, while endpoints move |
-//! | [`overlap`] | the Overlap heuristic: endpoints may serve several zones |
-//! | [`prefer_zone`] | the PreferZone heuristic: endpoints serve their own zone |
-//! | [`kube_proxy`] | how kube-proxy uses hints |
+//! | `overlap` | the Overlap heuristic: endpoints may serve several zones |
+//! | `prefer_zone` | the PreferZone heuristic: endpoints serve their own zone |
+//! | `kube_proxy` | how kube-proxy uses hints |
 //! | [`reason`] | why a slice gets no hints |
-//! | [`zoneless`] | messages about ready endpoints without a known zone |
-//! | [`zone_set`] | the zones that one endpoint is hinted for |
-//! | [`zone_weights`] | user-defined zone weights |
-//! | [`decimal`] | parses decimals into millionths |
+//! | `zoneless` | messages about ready endpoints without a known zone |
+//! | `zone_set` | the zones that one endpoint is hinted for |
+//! | `zone_weights` | user-defined zone weights |
+//! | `decimal` | parses decimals into millionths |
 //! | `entries` | splits the lists in annotations |
 //!
 //! Zones are indexed in name order, so breaking a tie by index breaks it by name.
 
 pub mod allocation;
+#[doc(hidden)]
 pub mod auto;
+#[doc(hidden)]
 pub mod capacity;
 mod ceiling;
+#[doc(hidden)]
 pub mod counts;
+#[doc(hidden)]
 pub mod decimal;
 pub(crate) mod entries;
+#[doc(hidden)]
 pub mod evaluation;
 pub(crate) mod floor;
 pub mod heuristic;
 pub mod keep;
+#[doc(hidden)]
 pub mod kube_proxy;
+#[doc(hidden)]
 pub mod overlap;
+#[doc(hidden)]
 pub mod plan;
+#[doc(hidden)]
 pub mod prefer_zone;
+#[doc(hidden)]
 pub mod quantity;
 mod ranking;
 pub mod reason;
 pub mod regions;
+#[doc(hidden)]
 pub mod zone_set;
+#[doc(hidden)]
 pub mod zone_weights;
+#[doc(hidden)]
 pub mod zoneless;

@@ -3,6 +3,7 @@
 //! A [`Reporter`] reads the cache. For each Service and address type, it builds a small [`ServiceRow`] or a full
 //! [`ServiceReport`]. The JSON keys are stable: keys may be added, but not renamed.
 
+#[doc(hidden)]
 pub mod advice;
 mod capacity;
 mod command;
@@ -27,9 +28,12 @@ mod row;
 mod service;
 mod slices;
 mod source;
+#[doc(hidden)]
 pub mod summary;
 mod traffic;
+#[doc(hidden)]
 pub mod trial;
+#[doc(hidden)]
 pub mod weights;
 
 use std::borrow::Cow;
@@ -38,39 +42,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::advice::LOOP_VALUES;
 use self::advice::Measurements;
-pub use self::advice::output::{
-    AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, Gain, LoadRemedy,
-    PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
-};
-pub use self::capacity::{
-    CapacityReport, IgnoredNodeReport, InsufficientNodeReport, ZoneCapacityReport,
-};
-pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
 use self::dry_run::DryRun;
-pub use self::exposure::{Borrower, Dependence, Exposure, Obstacle, Reservation};
-pub use self::figures::{PortsReport, QualityReport, ZoneReport};
-pub use self::isolation::IsolatedZoneReport;
-pub use self::list::{Filter, MeasuredTotals, Sort, Totals};
 use self::measured::Measured;
-pub use self::measured::{
-    HoldReport, MeasuredDetails, MeasuredReport, MeasuredZone, ServiceLoad, Shares,
-};
-pub use self::one_sample::{ServiceLoads, measure_once};
-pub use self::outage::OutageReport;
-pub use self::patch::ServicePatch;
-pub use self::regions::{RegionReport, RegionalReport};
-pub use self::routing::{EndpointLoad, PortGroupReport, RoutingReport, ZoneFlow};
-pub use self::row::{Category, RowDetails, ServiceRow};
 use self::service::ServiceAnalysis;
-pub use self::service::ServiceReport;
-pub use self::slices::{EndpointReport, SliceReport, slice_name};
-pub use self::source::SourceObjects;
-pub use self::summary::port_list;
-pub use self::traffic::{
-    PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
-};
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
@@ -79,10 +54,45 @@ use crate::decide::{Snapshot, params_for};
 use crate::files::{Objects, Problem};
 use crate::settings::Settings;
 
+pub use self::advice::output::Gain;
+pub use self::capacity::{CapacityReport, ZoneCapacityReport};
+pub use self::figures::QualityReport;
+pub use self::list::{Filter, Sort, Totals};
+pub use self::row::{Category, ServiceRow};
+pub use self::service::ServiceReport;
+
+// The parts of the records, and what only zonewise's own programs need.
+#[doc(hidden)]
+pub use self::{
+    advice::LOOP_VALUES,
+    advice::output::{
+        AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, LoadRemedy,
+        PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
+    },
+    capacity::{IgnoredNodeReport, InsufficientNodeReport},
+    cost::{Savings, TrafficTotals, kubernetes_in_zone},
+    exposure::{Borrower, Dependence, Exposure, Obstacle, Reservation},
+    figures::{PortsReport, ZoneReport},
+    isolation::IsolatedZoneReport,
+    list::MeasuredTotals,
+    measured::{HoldReport, MeasuredDetails, MeasuredReport, MeasuredZone, ServiceLoad, Shares},
+    one_sample::{ServiceLoads, measure_once},
+    outage::OutageReport,
+    patch::ServicePatch,
+    regions::{RegionReport, RegionalReport},
+    routing::{EndpointLoad, PortGroupReport, RoutingReport, ZoneFlow},
+    row::RowDetails,
+    slices::{EndpointReport, SliceReport, slice_name},
+    source::SourceObjects,
+    summary::port_list,
+    traffic::{PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable},
+};
+
 /// The version of the JSON schema.
 pub const SCHEMA_VERSION: u32 = 1;
 
 /// A name such as `NotOptedIn`. It is a string, so that an old client can read names that a newer server adds.
+#[doc(hidden)]
 pub type Keyword = Cow<'static, str>;
 
 /// The zone capacity and the decision for each Service. `S` is [`ServiceReport`] or [`ServiceRow`].

@@ -9,6 +9,7 @@ use crate::planner::keep::KeepRules;
 use crate::planner::regions::RegionLimit;
 
 /// The field manager of zonewise's writes.
+#[doc(hidden)]
 pub const FIELD_MANAGER: &str = "zonewise";
 
 /// What zonewise does with its decisions.

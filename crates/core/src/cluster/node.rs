@@ -34,6 +34,7 @@ const STATE_TAINTS: [&str; 7] = [
 const OS_LABEL: &str = "kubernetes.io/os";
 
 /// The labels that exclude a node from capacity by default, as in Kubernetes.
+#[doc(hidden)]
 pub const CONTROL_PLANE_LABELS: [&str; 2] = [
     "node-role.kubernetes.io/control-plane",
     "node-role.kubernetes.io/master",
@@ -128,6 +129,7 @@ impl NodeTraits {
 
 /// A cached Node, with its grace periods.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct NodeRecord {
     /// The input for measuring capacity. Call [`Self::expire_grace`] to update it when a grace period ends.
     pub node: capacity::CapacityNode,

@@ -12,16 +12,20 @@ use super::weights::StoredWeights;
 use super::wire::{Endpoint, EndpointSlice, Wire};
 
 /// The label that ties a slice to its Service.
+#[doc(hidden)]
 pub const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 
 /// The label that names the controller of a slice.
+#[doc(hidden)]
 pub const MANAGED_BY_LABEL: &str = "endpointslice.kubernetes.io/managed-by";
 
 /// The annotation that the EndpointSlice controller changes with each of its writes.
+#[doc(hidden)]
 pub const TRIGGER_TIME: &str = "endpoints.kubernetes.io/last-change-trigger-time";
 
 /// The controller of a slice, from [`MANAGED_BY_LABEL`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Manager {
     /// The label is absent or empty.
     #[default]
@@ -62,6 +66,7 @@ impl Manager {
 
 /// The kind of addresses in a slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(hidden)]
 pub enum AddressType {
     /// `IPv4`.
     Ipv4,
@@ -94,6 +99,7 @@ impl AddressType {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 // The alignment of u128 would pad each endpoint record.
 #[repr(Rust, packed(8))]
+#[doc(hidden)]
 pub struct Address(u128);
 
 impl Address {
@@ -121,6 +127,7 @@ impl std::fmt::Display for Address {
 
 /// The location of an endpoint, according to its slice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[doc(hidden)]
 pub enum Location {
     /// The endpoint has a `zone`.
     Zone(NameHash),
@@ -132,6 +139,7 @@ pub enum Location {
 
 /// The zones that an endpoint is hinted for.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum HintSet {
     /// No zone hints.
     Empty,
@@ -172,6 +180,7 @@ impl FromIterator<NameHash> for HintSet {
 
 /// The fields of an endpoint that affect decisions.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct EndpointRecord {
     /// The first address; kube-proxy ignores the others.
     pub address: Address,
@@ -205,6 +214,7 @@ impl EndpointRecord {
 
 /// Identifies a port. kube-proxy merges endpoints by port name and protocol, regardless of the number.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(hidden)]
 pub struct PortKey {
     /// Empty for an unnamed port.
     pub name: Box<str>,
@@ -331,11 +341,13 @@ fn read_node_hints<T: WireText>(wire: &EndpointSlice<T>) -> Option<Box<[(usize, 
 }
 
 /// The Service that a slice belongs to, as `namespace/name`.
+#[doc(hidden)]
 pub fn service_of<T: WireText>(wire: &EndpointSlice<T>) -> Option<String> {
     service_in("", wire)
 }
 
 /// Like [`service_of`], but a non-empty `namespace` overrides the slice's namespace.
+#[doc(hidden)]
 pub fn service_in<T: WireText>(namespace: &str, wire: &EndpointSlice<T>) -> Option<String> {
     let metadata = wire.metadata()?;
     let service = metadata

@@ -15,6 +15,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use strum::IntoStaticStr;
 
 pub(crate) use self::bypass::Bypass;
+#[doc(hidden)]
 pub use self::capacity::MeasuredCapacity;
 pub use self::options::{ClusterOptions, StoreRules};
 pub use self::service_state::ServiceState;

@@ -212,6 +212,7 @@ impl<T: WireText> Metadata<T> {
 }
 
 /// A kind that zonewise reads.
+#[doc(hidden)]
 pub trait Wire: Field {
     /// The string type.
     type Text: WireText;

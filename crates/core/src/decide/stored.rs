@@ -22,6 +22,7 @@ pub enum StoredHints {
 
 /// The stored hint of one endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct StoredHint {
     /// The index of the endpoint in the stored slice.
     pub index: usize,

@@ -150,6 +150,7 @@ pub struct Shortfall {
 
 /// The ports that a shortfall applies to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum PortScope {
     /// All ports of the Service.
     #[default]
@@ -162,6 +163,7 @@ pub enum PortScope {
 
 /// Why the endpoints are too few.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantNames)]
+#[doc(hidden)]
 pub enum ShortfallKind {
     /// There are fewer ready endpoints than zones.
     #[strum(serialize = "InsufficientNumberOfEndpoints")]
@@ -304,6 +306,7 @@ impl Needs {
 ///
 /// Example: a zone sends a third of the traffic, there are 4 endpoints, and the threshold is 0.2. One endpoint would
 /// carry 4/3 of the average load, which exceeds 1.2. So the zone needs `ceil(4 / 3 / 1.2) = 2`.
+#[doc(hidden)]
 pub fn minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) -> u32 {
     if weight == 0 {
         return 0;
@@ -330,6 +333,7 @@ fn small_minimum(weight: u64, total: u64, endpoints: u32, threshold: Threshold) 
 ///
 /// This takes microseconds, so webhook messages can include it. `advice::remedy` starts at this number and also finds
 /// the zones for the new endpoints.
+#[doc(hidden)]
 pub fn extra_needed(weights: &[u64], endpoints: u32, threshold: Threshold) -> Option<u32> {
     const MAX_EXTRA: u32 = 1000;
     if weights.iter().all(|weight| *weight == 0) {
@@ -355,6 +359,7 @@ pub fn extra_needed(weights: &[u64], endpoints: u32, threshold: Threshold) -> Op
 ///
 /// Assigns the endpoints one by one, each to the zone with the highest load per endpoint. This minimizes the highest
 /// load.
+#[doc(hidden)]
 pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
     let total: u64 = weights.iter().sum();
     let loaded: Vec<u64> = weights
@@ -385,6 +390,7 @@ pub fn least_threshold(weights: &[u64], endpoints: u32) -> Option<Threshold> {
 
 /// The zone with the highest weight per endpoint, if each zone has `own[zone] + 1` endpoints. The first zone wins a
 /// tie.
+#[doc(hidden)]
 pub fn neediest_zone(weights: &[u64], own: &[u32]) -> usize {
     neediest_zones(weights, own).next().unwrap_or_default()
 }

@@ -22,6 +22,7 @@ impl Default for KeepRules {
 
 /// The effect of hints on traffic.
 #[derive(Debug, Clone, Copy, PartialEq)]
+#[doc(hidden)]
 pub struct Quality {
     /// The busiest endpoint's load above the average, as a fraction of the average.
     pub worst_overload: f64,

@@ -13,7 +13,9 @@ use std::sync::Arc;
 
 use strum::{IntoStaticStr, VariantNames};
 
+#[doc(hidden)]
 pub use self::name::ReasonName;
+#[doc(hidden)]
 pub use self::overload::{Overload, percent};
 use super::allocation::{Shortfall, Threshold};
 use super::capacity::InsufficientNode;

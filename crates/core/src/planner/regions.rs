@@ -11,6 +11,7 @@ use super::allocation::{MILLION, Threshold};
 use super::counts::{count, ratio};
 
 /// The default of `--region-label` (k8s.io/api/core/v1 `LabelTopologyRegion`).
+#[doc(hidden)]
 pub const REGION_LABEL: &str = "topology.kubernetes.io/region";
 
 /// The region of all zones without a labelled node. It is not a valid label value, so no other region has this name.
@@ -18,6 +19,7 @@ const UNLABELLED: &str = "(unlabelled)";
 
 /// Two or more regions.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct Regions {
     /// Sorted. All region indices refer to this list.
     pub names: Vec<Arc<str>>,
@@ -102,6 +104,7 @@ impl Default for RegionLimit {
 
 /// The traffic and the ready endpoints of one region, behind one port of a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct RegionLoad {
     /// The value of the region label, or `(unlabelled)`.
     pub name: Arc<str>,

@@ -24,6 +24,7 @@ pub struct Answer {
 
 /// The result of `/validate`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[doc(hidden)]
 pub enum ValidationVerdict {
     /// The write is allowed.
     Allowed,
@@ -42,6 +43,7 @@ impl ValidationVerdict {
 
 /// The log entry for a warning or a denial.
 #[derive(Debug)]
+#[doc(hidden)]
 pub struct ValidationNotice {
     pub(super) verdict: ValidationVerdict,
     pub(super) user: String,

@@ -118,6 +118,7 @@ fn untouched(request: &Request<'_>, reason: &'static str) -> Answer {
 }
 
 /// Allows the write unchanged after [`mutate`] panicked. `None` if the body is not a valid review.
+#[doc(hidden)]
 pub fn allow_untouched(body: &[u8]) -> Option<Answer> {
     let request = review::parse(body).ok()?;
     Some(Answer {

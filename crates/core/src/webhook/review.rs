@@ -31,6 +31,7 @@ pub enum BadReview {
 
 /// An AdmissionRequest. Absent strings are empty.
 #[derive(Debug, Default)]
+#[doc(hidden)]
 pub struct Request<'a> {
     api_version: Cow<'a, str>,
     uid: Cow<'a, str>,
@@ -59,6 +60,7 @@ struct GroupVersionKind<'a> {
 /// The `operation` of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr)]
 #[strum(serialize_all = "UPPERCASE")]
+#[doc(hidden)]
 pub enum Operation {
     /// `CREATE`.
     Create,
@@ -82,6 +84,7 @@ const V1: &str = "admission.k8s.io/v1";
 ///
 /// # Errors
 /// [`BadReview`] if the body is malformed, or has no request or uid.
+#[doc(hidden)]
 pub fn parse(body: &[u8]) -> Result<Request<'_>, BadReview> {
     let read = || {
         let mut reader = Reader::of_bytes(body)?;
@@ -316,6 +319,7 @@ impl<'a> Request<'a> {
 }
 
 /// Builds a response that allows the request, with an optional JSON patch (RFC 6902) and warnings.
+#[doc(hidden)]
 pub fn allow(request: &Request<'_>, patch: Option<&[u8]>, warnings: &[String]) -> Vec<u8> {
     // Base64 needs four bytes for every three. Knowing the length lets the patch be encoded in place.
     let length = patch.map_or(0, |patch| patch.len().div_ceil(3) * 4);
@@ -334,6 +338,7 @@ pub fn allow(request: &Request<'_>, patch: Option<&[u8]>, warnings: &[String]) -
 }
 
 /// Builds a response that denies the request with status 403.
+#[doc(hidden)]
 pub fn deny(request: &Request<'_>, message: &str, warnings: &[String]) -> Vec<u8> {
     let mut answer = begin(request, message.len());
     let refused = br#","allowed":false,"status":{"code":403,"reason":"Forbidden","message":"#;

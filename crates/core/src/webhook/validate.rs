@@ -63,6 +63,7 @@ pub fn validate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<A
 }
 
 /// Allows the write after [`validate`] panicked. `None` if the body is not a valid review.
+#[doc(hidden)]
 pub fn allow_unvalidated(body: &[u8]) -> Option<Answer> {
     let request = review::parse(body).ok()?;
     Some(answer(
