@@ -6,6 +6,7 @@ use super::report::{Finding, ok, warning};
 use zonewise_client::samples::source::Cause;
 use zonewise_client::status_api::load::{Held, LoadState, LoadSummary, Overloaded};
 use zonewise_core::cluster::annotations::WEIGHTS_FROM;
+use zonewise_core::report::LOOP_VALUES;
 use zonewise_core::words;
 
 /// `load` is `None` if the replica has no controller. The result is `None` if no Service is opted in.
@@ -17,10 +18,8 @@ pub(super) fn of_replica(load: Option<&LoadSummary>, opted_in: usize) -> Option<
         return None;
     }
     let why = match load {
-        Some(_) => {
-            "the load loop is off; turn it on with the chart values measureLoad=true,weightsFrom=auto"
-        }
-        None => "the replicas run no controller",
+        Some(_) => format!("the load loop is off; turn it on with the chart values {LOOP_VALUES}"),
+        None => "the replicas run no controller".to_owned(),
     };
     Some(only_planned(why))
 }

@@ -36,6 +36,7 @@ pub use self::failing::{FailingZone, ZoneWatch};
 pub use self::hold::Hold;
 pub use self::lasting::WINDOWS;
 pub use self::learning::{Stance, TOLERANCE};
+pub(crate) use self::measurement::is_overload;
 pub use self::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};
 pub use self::namespace::NamespaceLoad;
 pub use self::sampling::Moment;

@@ -1,6 +1,6 @@
 //! Checks whether existing hints load an endpoint above the ceiling.
 //!
-//! The check is exact, because it guards the guarantee. Reports call a pod overloaded only beyond a margin (`load::MARGIN`).
+//! The check is exact, because it guards the guarantee. Reports call a pod overloaded only beyond a margin (`load::is_overload`).
 
 use std::sync::Arc;
 

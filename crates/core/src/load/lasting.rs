@@ -1,8 +1,9 @@
 //! Tells a lasting overload from noise. Among many pods, some sample is always high. So it must be the same pod each
 //! time, unless the overload is far beyond noise.
 
-use super::measurement::{MARGIN, PodLoads};
+use super::measurement::{PodLoads, is_overload};
 use crate::cluster::pod_id::PodId;
+use crate::planner::allocation::Threshold;
 
 /// How many windows make an overload last. With fewer, noise adds up to changes over a day.
 pub const WINDOWS: usize = 5;
@@ -35,13 +36,13 @@ impl OverloadedPods {
     }
 
     /// Samples that repeat earlier ones can end a streak, but do not extend it.
-    pub(super) fn observe(&mut self, pod_loads: &PodLoads<'_>, threshold: f64, is_new: bool) {
+    pub(super) fn observe(&mut self, pod_loads: &PodLoads<'_>, threshold: Threshold, is_new: bool) {
         // Only the pods that are overloaded in this window are kept, which ends the streaks of all others.
         let mut pods = Vec::new();
         for (pod, overload) in pod_loads.routing.pods.iter().zip(&pod_loads.overloads) {
             if let Some(id) = pod.id
                 && let Some(overload) = *overload
-                && overload > threshold + MARGIN
+                && is_overload(overload, threshold)
             {
                 let mut streak = match self.pods.binary_search_by_key(&id, |(id, _)| *id) {
                     Ok(index) => self.pods[index].1,
@@ -56,7 +57,7 @@ impl OverloadedPods {
         pods.sort_unstable_by_key(|(id, _)| *id);
         self.pods = pods.into();
 
-        if pod_loads.fit.worst_overload <= threshold + BEYOND_NOISE {
+        if pod_loads.fit.worst_overload <= threshold.as_fraction() + BEYOND_NOISE {
             self.busiest = Streak::default();
         } else if is_new {
             extend(&mut self.busiest, pod_loads.fit.worst_overload);

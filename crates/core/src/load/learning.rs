@@ -300,7 +300,8 @@ impl Learner {
         let tolerance = if is_learned { MARGIN } else { TOLERANCE };
         let needed_windows = if is_learned { 1 } else { WINDOWS };
 
-        let is_overloaded = has_new_data && now.worst_overload > service.threshold() + tolerance;
+        let limit = service.threshold().as_fraction() + tolerance;
+        let is_overloaded = has_new_data && now.worst_overload > limit;
         let is_near_start = self.demand.is_near_start();
         let is_suboptimal = is_learned
             && !is_overloaded

@@ -15,10 +15,17 @@ use super::silence::Silence;
 use crate::cluster::samples::{Sample, Samples};
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::allocation::Threshold;
+use crate::planner::counts::ROUNDING;
 use crate::planner::zone_weights::ZoneWeights;
 
 /// A window is overloaded if it exceeds the threshold by more than this.
 pub const MARGIN: f64 = 0.05;
+
+/// Whether a pod that is this far above the average counts as overloaded: with a threshold of 20%, above 25%. Reports, alerts
+/// and advice all ask this, of measured and of planned figures. Plans are stricter, and keep the threshold itself.
+pub(crate) fn is_overload(above_average: f64, threshold: Threshold) -> bool {
+    above_average > threshold.as_fraction() + MARGIN + ROUNDING
+}
 
 /// The present weights are a weak prior: they only settle what the samples leave open.
 const PRIOR_STRENGTH: f64 = 0.01;
@@ -69,7 +76,7 @@ pub struct HotPod {
 impl Fit {
     /// Whether the worst overload is more than [`MARGIN`] above `threshold`.
     pub fn exceeds(&self, threshold: Threshold) -> bool {
-        self.worst_overload > threshold.as_fraction() + MARGIN
+        is_overload(self.worst_overload, threshold)
     }
 
     /// The weights that this fit alone suggests, for `zonewise.dev/zone-weights`. `None` if it does not reveal the demand.

@@ -17,6 +17,7 @@ use crate::cluster::store::Cluster;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::policy::PlanParams;
 use crate::decide::{Snapshot, decide_all, params_for};
+use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
 use crate::settings::Settings;
@@ -169,10 +170,10 @@ impl<'a> CachedService<'a> {
             .find(|failing| *failing.zone == *zone)
     }
 
-    pub(super) fn threshold(&self) -> f64 {
+    pub(super) fn threshold(&self) -> Threshold {
         match &self.params {
-            Some(params) => params.threshold.as_fraction(),
-            None => self.load.settings.threshold.as_fraction(),
+            Some(params) => params.threshold,
+            None => self.load.settings.threshold,
         }
     }
 

@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 use self::demand::{Clients, Demand, MIN_COVERAGE};
 use self::findings::{Finding, RULES, Severity};
-use self::judge::{Source, Verdict, is_overload};
+use self::judge::{Source, Verdict};
 use self::overload::{Overload, overloaded_region};
 use self::propose::{Proposer, may_have_remedy};
 use self::remedy::TradeOff;
@@ -38,6 +38,7 @@ use super::figures::ServiceFigures;
 use super::measured::Measured;
 use crate::cluster::byte_rates::ServiceRate;
 use crate::cluster::store::Bypass;
+use crate::load::is_overload;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
 

@@ -10,7 +10,7 @@
 //!
 //! By the weights, the change ends an overload. But the second row rejects it.
 
-use crate::load::MARGIN;
+use crate::load::is_overload;
 use crate::planner::allocation::Threshold;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
@@ -94,14 +94,6 @@ pub(super) fn judge(table: &Table, threshold: Threshold) -> Verdict {
     } else {
         Verdict::Safe
     }
-}
-
-/// Whether a pod that is this far above the average is overloaded enough to report: with a threshold of 20%, above 25%.
-///
-/// This is the limit of a measured overload ([`Fit::exceeds`](crate::load::Fit::exceeds)), with a tolerance for the rounding
-/// of planned figures. The guarantee is stricter: `decide::overloaded` checks the ceiling itself, without a margin.
-pub(super) fn is_overload(above_average: f64, threshold: Threshold) -> bool {
-    above_average > threshold.as_fraction() + MARGIN + ROUNDING
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Tells the kinds of overload apart. Each kind has other ways out.
 
-use super::judge::is_overload;
 use crate::load::Fit;
+use crate::load::is_overload;
 use crate::planner::kube_proxy::evaluate;
 use crate::planner::regions::RegionLoad;
 use crate::report::dry_run::DryRun;

@@ -1,11 +1,12 @@
 //! The changes that are worth trying by the weights. Each is tried on a copy of the Service, and comes with its verdict.
 
 use super::demand::{Demand, is_stateful};
-use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, is_overload, judge};
+use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, judge};
 use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
 use super::remedy::{self, Remedy};
 use super::suggestion::{Change, Kind, Pods, Suggestion};
 use crate::cluster::slice::Manager;
+use crate::load::is_overload;
 use crate::planner::counts::ROUNDING;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;

@@ -7,7 +7,6 @@
 use jiff::Timestamp;
 
 use super::demand::Demand;
-use super::judge::is_overload;
 use super::placement::more_for_own_zones;
 use super::propose::Proposer;
 use super::suggestion::{Change, Weights, in_zones};
@@ -15,6 +14,7 @@ use crate::cluster::annotations::{Annotations, CALLERS};
 use crate::cluster::weights::StoredWeights;
 use crate::decide::policy::PlanParams;
 use crate::load::TOLERANCE;
+use crate::load::is_overload;
 use crate::planner::keep::Quality;
 use crate::report::command::quoted;
 use crate::settings::WeightsFrom;

@@ -3,10 +3,11 @@
 use super::figures;
 use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
+use crate::load::is_overload;
 use crate::planner::capacity::Exclusion;
 use crate::report::advice::Advice;
 use crate::report::advice::demand::{nodes_left_out, ready};
-use crate::report::advice::judge::{Source, Verdict, is_overload};
+use crate::report::advice::judge::{Source, Verdict};
 use crate::report::node_notes::{self, capacity_as_weights, isolation, tainted_share, zone_names};
 use crate::words::short_list;
 
