@@ -316,14 +316,16 @@ pub(super) fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::R
         Measure::Nodes => "their nodes",
     };
     writeln!(out, "{BOLD}Zones by {measure}{BOLD:#}")?;
+    // The last column has the nodes and their CPU. A narrow terminal shrinks the bars and names before it gets less room than this.
+    let details_width = 27;
     Table::of(&capacity.zones)
         .indented()
-        .with(Column::names("").at_least(4), |zone| &zone.name)
+        .with(Column::names("").at_least("zone".len()), |zone| &zone.name)
         .with(Column::left(""), |zone| Cell::Bar(zone.share))
-        .with(Column::right("").gap(1).at_least(6), |zone| {
+        .with(Column::right("").gap(1).at_least("100.0%".len()), |zone| {
             exact_share(zone.share)
         })
-        .with(Column::left("").at_least(27), |zone| {
+        .with(Column::left("").at_least(details_width), |zone| {
             let is_cordoned = capacity.cordoned_zones.contains(&zone.name);
             let state = if is_cordoned { ", cordoned" } else { "" };
             let nodes = words::count(zone.nodes as usize, "node");

@@ -199,6 +199,8 @@ pub fn objects<W: Wire>(client: &Client, namespace: Option<&str>) -> Api<WireObj
 /// `Api::namespaced_with`.
 #[derive(Debug, Clone)]
 pub struct WireObject<W> {
+    /// Only the name, the namespace and the resourceVersion, which identify the object and resume a watch. The labels and
+    /// annotations are in `wire`.
     pub metadata: ObjectMeta,
     pub wire: W,
 }

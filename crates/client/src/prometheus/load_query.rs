@@ -111,6 +111,7 @@ impl LoadQuery {
         };
         let required = ["namespace", "pod"];
         let mut is_partial = false;
+        // `Some` is one series without a usable value. `None` means that any series may be missing.
         let on_loss = |series: Option<&Labels<'_>>| is_partial |= series.is_none();
         let warnings = self
             .prometheus

@@ -96,7 +96,7 @@ impl CapacityReport {
         let measured = cluster.capacity();
         let mut report = Self::new(&measured);
         report.invalid_isolation = isolation::invalid(cluster);
-        if let Some(cause) = node_notes::without_zones(cluster, &measured) {
+        if let Some(cause) = node_notes::too_few_zones(cluster, &measured) {
             report.message = Some(cause);
         }
         report

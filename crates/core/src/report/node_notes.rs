@@ -11,9 +11,10 @@ use crate::planner::capacity::{Exclusion, Measure, ZONE_LABEL};
 use crate::planner::counts::ratio;
 use crate::words::{share, short_list};
 
-/// Why no node counts, if counting the other nodes would not help either.
-pub(super) fn without_zones(cluster: &Cluster, capacity: &MeasuredCapacity) -> Option<String> {
+/// The true cause if no node counts and all nodes together span fewer than two zones. Counting them would allow no hints either.
+pub(super) fn too_few_zones(cluster: &Cluster, capacity: &MeasuredCapacity) -> Option<String> {
     let nodes = &capacity.capacity;
+    // A counted node without a zone or CPU has a message of its own, which names the node.
     if !nodes.zones.is_empty() || !nodes.insufficient.is_empty() {
         return None;
     }

@@ -210,7 +210,7 @@ impl<'a> ServiceAnalysis<'a> {
         let mut cause = reason.cause();
         match reason {
             Reason::InsufficientNodeInfo { .. } => {
-                let by_nodes = node_notes::without_zones(run.cluster, &self.after.capacity);
+                let by_nodes = node_notes::too_few_zones(run.cluster, &self.after.capacity);
                 message = by_nodes.unwrap_or(message);
                 cause.clone_from(&message);
             }

@@ -55,6 +55,7 @@ impl NodeFacts {
                 facts.excluded.insert(NameHash::of(&node.name), cause);
             }
 
+            // Windows and control plane nodes are held only while the capacity holds a counted node, so that both agree.
             let is_held = measured.frozen && freeze.is_some_and(|freeze| freeze.holds(record));
             if !node.ready && !is_held {
                 continue;

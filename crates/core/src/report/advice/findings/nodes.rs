@@ -12,7 +12,7 @@ use crate::report::node_notes::{self, capacity_as_weights, isolation, tainted_sh
 use crate::words::short_list;
 
 pub(super) fn no_zones(advice: &Advice<'_>) -> Option<String> {
-    node_notes::without_zones(advice.run.cluster, advice.run.snapshot.capacity())
+    node_notes::too_few_zones(advice.run.cluster, advice.run.snapshot.capacity())
 }
 
 pub(super) fn pods_in_cordoned_zone(advice: &Advice<'_>) -> Option<String> {
