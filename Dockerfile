@@ -51,7 +51,7 @@ COPY LICENSE ./
 # Touch the sources: cargo would skip them if they are older than the build of the stub.
 RUN set -eu; \
     touch src/main.rs src/lib.rs crates/*/src/lib.rs; \
-    ZONEWISE_BUILD_COMMIT="${REVISION:-}" cargo build --release --locked --bin zonewise; \
+    COMMIT_OF_ZONEWISE="${REVISION:-}" cargo build --release --locked --bin zonewise; \
     if grep -q the-empty-zonewise target/*-linux-gnu/release/zonewise; then \
         echo 'cargo did not rebuild the stub binary' >&2; exit 1; \
     fi

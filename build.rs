@@ -3,35 +3,29 @@
 use std::path::Path;
 use std::process::Command;
 
-/// Names the commit where the sources have no repository, as in the build of the image.
-const COMMIT_VARIABLE: &str = "ZONEWISE_BUILD_COMMIT";
+/// The compiler reads the commit from this variable. Where git knows none, as in the build of the image, the caller may set it.
+const VARIABLE: &str = "COMMIT_OF_ZONEWISE";
 
 fn main() {
-    println!("cargo::rerun-if-changed=build.rs");
-    if let Some(commit) = commit() {
-        println!("cargo::rustc-env=BUILD_COMMIT={commit}");
+    println!("cargo::rerun-if-env-changed={VARIABLE}");
+    if let Some(commit) = commit_from_git() {
+        println!("cargo::rustc-env={VARIABLE}={commit}");
     }
 }
 
-fn commit() -> Option<String> {
+fn commit_from_git() -> Option<String> {
     // Without this check, sources inside another project's repository would show that project's commit.
-    if Path::new(".git").exists() {
-        // A checkout changes HEAD, and a commit appends to its log.
-        for file in ["HEAD", "logs/HEAD"] {
-            let path = git(&["rev-parse", "--git-path", file])?;
-            if Path::new(&path).exists() {
-                println!("cargo::rerun-if-changed={path}");
-            }
-        }
-        return git(&["rev-parse", "HEAD"]);
-    }
-
-    println!("cargo::rerun-if-env-changed={COMMIT_VARIABLE}");
-    let revision = std::env::var(COMMIT_VARIABLE).ok()?;
-    if revision.is_empty() {
+    if !Path::new(".git").exists() {
         return None;
     }
-    Some(revision)
+    // A checkout changes HEAD, and a commit appends to its log.
+    for file in ["HEAD", "logs/HEAD"] {
+        let path = git(&["rev-parse", "--git-path", file])?;
+        if Path::new(&path).exists() {
+            println!("cargo::rerun-if-changed={path}");
+        }
+    }
+    git(&["rev-parse", "HEAD"])
 }
 
 /// The line that git prints. `None` if git is missing or fails.

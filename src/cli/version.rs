@@ -11,8 +11,13 @@ use super::replicas::ReplicaArgs;
 use crate::image::image_tag;
 use zonewise_core::VERSION;
 
-/// The commit of this build, if `build.rs` found it.
-const COMMIT: Option<&str> = option_env!("BUILD_COMMIT");
+/// The commit of this build; see `build.rs`.
+fn commit() -> Option<&'static str> {
+    match option_env!("COMMIT_OF_ZONEWISE") {
+        None | Some("") => None,
+        Some(commit) => Some(commit),
+    }
+}
 
 /// Print the versions of this client, the API server and the replicas
 ///
@@ -64,7 +69,7 @@ pub(super) fn run(args: &VersionArgs) -> Result<(), Failure> {
     let mut report = VersionReport {
         schema_version: 1,
         client: VERSION,
-        client_commit: COMMIT,
+        client_commit: commit(),
         ..VersionReport::default()
     };
     let queried = if args.client {
