@@ -254,7 +254,6 @@ impl ReplicaPod {
         let status = response.status();
         let body = response.body();
 
-        // Messages leave out the query.
         let path = path.split('?').next().unwrap_or_default().to_owned();
         let pod = self.name.clone();
         if !status.is_success() {

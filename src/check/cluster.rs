@@ -255,9 +255,7 @@ impl ClusterState {
     }
 
     fn unreadable(&self) -> Option<Finding> {
-        let ((Err(error), _) | (_, Err(error))) = (&self.nodes, &self.others) else {
-            return None;
-        };
+        let error = self.nodes.as_ref().err().or(self.others.as_ref().err())?;
         let needs = "list nodes, namespaces, services and endpointslices in the whole cluster";
         Some(not_checked(error, needs))
     }

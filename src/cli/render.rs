@@ -399,7 +399,6 @@ fn ignored_nodes(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Resul
         };
         let text = format!("{} ({code}{detail})", words::short_list(&names));
         paragraph(out, DIM, indent, &text)?;
-        // Only the first group is labelled "Left out".
         indent.first = indent.rest;
     }
     Ok(())

@@ -126,10 +126,11 @@ pub(super) fn check<'a>(
     if let Some(failure) = failure_of(&failures) {
         return Err(failure);
     }
-    // No overload was found, but that means something only where the load was measured.
     if !conditions.contains(&FailOn::Overload) {
         return Ok(());
     }
+
+    // No overload was found, but that means something only where the load was measured.
     if !basis.has_samples {
         let advice = match basis.input {
             Some(_) => "; add the output of `kubectl get podmetrics -A -o yaml`",

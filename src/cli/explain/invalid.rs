@@ -54,7 +54,8 @@ pub(super) fn find(
     for namespace in &objects.namespaces {
         let name = namespace.full_name();
         let metadata = namespace.metadata();
-        // `shop/` stands for a Service without a name and labels, which only a filter by namespace can select.
+        // A Namespace without a selected Service counts too, unless the filter has names or a selector, or names another
+        // namespace. `shop/` stands for a Service without a name and labels.
         let is_selected =
             inheriting.contains(&*name) || filter.selects(cluster, &format!("{name}/"));
         if !is_selected {

@@ -186,11 +186,16 @@ fn why_column() -> Column {
 }
 
 fn decision_cell(row: &ServiceRow) -> Cell {
-    // The totals do not count a Service as stripped if it opts out or has no ready endpoint.
-    let text = match row.category {
-        Category::Hinted | Category::Stripped | Category::Kept => decision(row),
-        _ if row.changes && row.decision == Verdict::Strip => decision(row),
-        _ => "-",
+    let is_decided = matches!(
+        row.category,
+        Category::Hinted | Category::Stripped | Category::Kept
+    );
+    // A Service that opts out or has no ready endpoint loses its hints too, but has another category.
+    let loses_hints = row.changes && row.decision == Verdict::Strip;
+    let text = if is_decided || loses_hints {
+        decision(row)
+    } else {
+        "-"
     };
     Cell::styled(decision_style(row), text)
 }

@@ -60,7 +60,7 @@ pub(in crate::cli) fn no_gains(
 
 /// Why a Service does not gain. If several causes apply, it names the first.
 fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
-    /// From here on, a share is printed as 100%.
+    /// The lowest percentage that prints as 100%.
     const ALL_IN_PERCENT: f64 = 99.5;
     let reason = row.reason_name();
     let in_zone = row.after.in_zone_share;

@@ -236,12 +236,16 @@ fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
 
 fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
-    let mut prefix = match row.decision {
-        _ if row.lacks_ceiling() && !service.placement_steps.is_empty() => "Or",
-        _ if row.lacks_ceiling() => "To end the overload,",
-        Verdict::Hints => "To keep more in zone,",
-        Verdict::Untouched => "To opt in,",
-        Verdict::Strip | Verdict::Kept => "To get hints,",
+    let mut prefix = if !row.lacks_ceiling() {
+        match row.decision {
+            Verdict::Hints => "To keep more in zone,",
+            Verdict::Untouched => "To opt in,",
+            Verdict::Strip | Verdict::Kept => "To get hints,",
+        }
+    } else if service.placement_steps.is_empty() {
+        "To end the overload,"
+    } else {
+        "Or"
     };
     for remedy in advised(service) {
         let text = format!("{prefix} {}", describe_remedy(service, remedy));

@@ -85,8 +85,10 @@ async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
     )
     .await;
     results.push(strip(&args.strip, false).await);
-    // This is the first failure, if there is one.
-    results.into_iter().collect()
+    for result in results {
+        result?;
+    }
+    Ok(())
 }
 
 fn log_step(step: &str, result: Result<(), ApiError>) -> Result<(), Failure> {

@@ -52,7 +52,7 @@ impl TrafficSummary {
             (_, None) => "the replica has no bytes".into(),
         };
 
-        // Without a problem, there is no warning.
-        Some(format!("{what}: {}", self.problem.as_ref()?))
+        let problem = self.problem.as_ref()?;
+        Some(format!("{what}: {problem}"))
     }
 }

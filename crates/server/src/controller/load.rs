@@ -237,10 +237,12 @@ impl LoadLoop {
         zones: &ZoneWatch,
         lacks_source: bool,
     ) -> Vec<(Arc<str>, NamespaceHistory)> {
-        let read = match covered {
-            _ if lacks_source => None,
-            [only] => Some(self.read(Some(&only.namespace)).await),
-            _ => Some(self.read(None).await),
+        let read = if lacks_source {
+            None
+        } else if let [only] = covered {
+            Some(self.read(Some(&only.namespace)).await)
+        } else {
+            Some(self.read(None).await)
         };
 
         let mut measured = Vec::new();

@@ -93,7 +93,7 @@ impl Indexer {
             return;
         }
 
-        // Such bytes are counted for the Service itself, not for its pods.
+        // Whether the bytes come from a query for each Service, and not from the counters of pods.
         let is_by_service = |rows: &[ServiceRow]| {
             let mut reports = rows.iter().flat_map(|row| &row.traffic);
             reports.any(|report| report.pods.is_none())

@@ -54,7 +54,7 @@ pub(super) fn parse(level: &str) -> Result<Filter<'_>, FilterError> {
 }
 
 /// Whether a word selects by a span or by a field's value, as `zonewise[review]=debug` and `[{service=web}]=debug` do.
-/// `Targets` can only select by the name of a field, as in `[{service}]=debug`.
+/// `Targets` can only select by the name of a field, as in `[{service}]=debug`. Brackets without a level count too.
 fn names_span_or_value(word: &str) -> bool {
     let Some((_, rest)) = word.split_once('[') else {
         return false;

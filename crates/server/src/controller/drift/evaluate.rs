@@ -146,7 +146,7 @@ impl DriftController {
             self.observe(name, &evaluation);
         }
 
-        // A leftover slice that needs no write is done with. Hints that someone adds later stay.
+        // Forget each leftover slice that needs no write, so that hints which someone adds later stay.
         if let Some(slices) = self.leftovers.get_mut(name) {
             slices.retain(|slice| {
                 evaluation

@@ -175,25 +175,26 @@ impl ServiceHistory {
         }
 
         let paused_until = self.update_pause(window);
-        let mut reason = match paused_until {
+        let own_reason = match paused_until {
             Some(until) => Some(HoldReason::Paused(until)),
             None if is_overloaded => self.why_overload_stays(threshold, is_active),
             None => None,
         };
         // Nobody needs to act on an overload that the loop tolerates.
         let is_lasting = self.tracker.lasting_overload().is_some()
-            && reason != Some(HoldReason::WithinTolerance);
+            && own_reason != Some(HoldReason::WithinTolerance);
         // The state of the cluster outranks the loop's own reasons.
-        if let Some(hold) = &observation.hold {
-            reason = Some(HoldReason::Cluster(hold.clone()));
-        }
+        let reason = match &observation.hold {
+            Some(hold) => Some(HoldReason::Cluster(hold.clone())),
+            None => own_reason,
+        };
         let announces_hold = is_active && self.announce(reason.as_ref(), is_overloaded);
 
         // Only a Service whose weights follow its load has a stance.
-        let state = self
-            .tracker
-            .stance()
-            .map(|_| LoopState { is_learned, reason });
+        let mut state = None;
+        if self.tracker.stance().is_some() {
+            state = Some(LoopState { is_learned, reason });
+        }
         let entry = Entry {
             load: ServiceLoad {
                 measurement: observation.measurement,
