@@ -40,6 +40,8 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       # The builds take about as much disk as a runner guarantees, 14 GB.
       - run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      # Some tests imitate a pod in a user namespace, which Ubuntu denies to other users than root.
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
         env:
           # The runner's chromedriver matches its Chrome, not its Chromium.
@@ -91,6 +93,9 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: cargo build --release --locked --bin zonewise
+        env:
+          # In a container, git refuses the checkout because another user owns it.
+          COMMIT_OF_ZONEWISE: ${{ github.sha }}
       - run: target/release/"$BINARY" explain -A -f examples/cluster.yaml
       - name: Check that the binary runs with glibc 2.35
         if: runner.os == 'Linux'

@@ -124,6 +124,9 @@ fn a_published_chart_pulls_its_image_by_digest(helm: &Helm) {
     let own = at("image.registry", json!("own.example"));
     let [image, _] = image_and_policy(helm, &release, &own);
     assert_eq!(image, format!("own.example/zonewise/zonewise:{VERSION}"));
+    let preloaded = at("image.pullPolicy", json!("Never"));
+    let [image, _] = image_and_policy(helm, &release, &preloaded);
+    assert_eq!(image, format!("ghcr.io/zonewise/zonewise:{VERSION}"));
     let other_tag = at("image.tag", json!("latest"));
     let [_, policy] = image_and_policy(helm, &release, &other_tag);
     assert_eq!(policy, "Never");

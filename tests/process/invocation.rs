@@ -94,7 +94,12 @@ fn the_client_version_needs_no_cluster() {
 #[test]
 fn a_build_in_a_checkout_knows_its_commit() {
     let mut git = std::process::Command::new("git");
-    git.args(["--git-dir=.git", "rev-parse", "HEAD"]);
+    // A copy of the sources may lie inside another project's repository.
+    git.env(
+        "GIT_CEILING_DIRECTORIES",
+        std::fs::canonicalize("..").unwrap(),
+    );
+    git.args(["rev-parse", "HEAD"]);
     let head = git.output().expect("git runs");
     let expected = stdout(&head).lines().next();
 

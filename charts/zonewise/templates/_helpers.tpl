@@ -108,7 +108,8 @@ Whether to register the validating webhooks.
 {{- end -}}
 
 {{/*
-The image. A published chart names its own in Chart.yaml, with a digest. That one replaces the default of the values.
+The image. A published chart names its own in Chart.yaml, with a digest. That one replaces the default of the values,
+unless the nodes have a preloaded copy.
 */}}
 {{- define "zonewise.image" -}}
 {{- $image := .Values.image -}}
@@ -119,7 +120,7 @@ The image. A published chart names its own in Chart.yaml, with a digest. That on
 {{- $tag := $image.tag | default .Chart.AppVersion -}}
 {{- $published := index .Chart.Annotations "artifacthub.io/images" -}}
 {{- $isDefault := and (eq $name "ghcr.io/zonewise/zonewise") (eq $tag .Chart.AppVersion) (not $image.digest) -}}
-{{- if and $published $isDefault -}}
+{{- if and $published $isDefault (ne $image.pullPolicy "Never") -}}
 {{- (fromYamlArray $published | first).image -}}
 {{- else -}}
 {{- $name }}:{{ $tag -}}

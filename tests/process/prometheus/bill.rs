@@ -353,7 +353,11 @@ fn the_price_follows_the_cloud_unless_it_is_set() {
             let text = stdout(&output);
             assert_eq!(text.contains('$'), price > 0.0, "{text}");
             let (_, footer) = text.split_once("by bytes:").unwrap();
-            let money = if price > 0.0 { "$" } else { "Bytes: ≤" };
+            let money = if price > 0.0 {
+                "Cost a month: $"
+            } else {
+                "Bytes: ≤"
+            };
             assert!(footer.contains(money) && footer.contains(source), "{text}");
         }
     }
