@@ -1,6 +1,6 @@
 //! The cached state of the cluster.
 //!
-//! Objects come from the API server or from [`files`](crate::files). They are parsed into [`wire`] types, which have only
+//! Objects come from the API server or from [`files`]. They are parsed into [`wire`] types, which have only
 //! the fields that zonewise needs. The modules [`node`], `namespace`, `service`, `annotations` and [`mod@slice`]
 //! convert them to compact records. The [`store`] holds the records, and requests read the store without a lock.
 //!

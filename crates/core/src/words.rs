@@ -29,6 +29,11 @@ pub(crate) fn looks_even(overload: f64) -> bool {
     in_percent(overload) <= 0.5
 }
 
+/// Whether a share is so large that it prints as 100%.
+pub fn looks_complete(share: f64) -> bool {
+    in_percent(share) >= 99.5
+}
+
 /// Formats a load above the average as in `+8%` or `even`, or `-` if it is unknown.
 pub fn busiest(overload: Option<f64>) -> String {
     match overload {

@@ -60,8 +60,6 @@ pub(in crate::cli) fn no_gains(
 
 /// Why a Service does not gain. If several causes apply, it names the first.
 fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
-    /// The lowest percentage that prints as 100%.
-    const ALL_IN_PERCENT: f64 = 99.5;
     let reason = row.reason_name();
     let in_zone = row.after.in_zone_share;
     if row.mode == Mode::Off {
@@ -86,7 +84,7 @@ fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
         &doubt.summary
     } else if in_zone.is_none() {
         "the share of traffic in zone is unknown"
-    } else if in_zone.is_some_and(|share| words::in_percent(share) >= ALL_IN_PERCENT) {
+    } else if in_zone.is_some_and(words::looks_complete) {
         "the decision already keeps all traffic in zone"
     } else if row.ready_endpoints == 1 {
         "one pod serves all zones, whatever the hints"

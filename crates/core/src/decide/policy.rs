@@ -56,8 +56,7 @@ impl Policy {
     ) -> Self {
         let opt_in = read(service, namespace, settings);
         let is_reserved = settings.is_reserved(name);
-        let source = match &opt_in {
-            _ if service.hints_unused.is_some() || is_reserved => None,
+        let mut source = match &opt_in {
             Ok(OptIn::Heuristic(source, _)) => Some(*source),
             Ok(_) => None,
             Err(error) => Some(match error.owner {
@@ -66,6 +65,10 @@ impl Policy {
                 Owner::Namespace => OptInSource::Namespace,
             }),
         };
+        // A Service that can never have zonewise's hints does not count as opted in.
+        if service.hints_unused.is_some() || is_reserved {
+            source = None;
+        }
 
         let params = check_eligible(name, service, namespace)
             .and_then(|()| plan_params(name, service, namespace, settings, opt_in));

@@ -102,13 +102,15 @@ pub(super) fn serves_unready_zones(
         return true;
     }
 
+    // If kube-proxy ignores the hints, it uses all ready endpoints, which is safe.
+    let has_hint = |backend| coverage(merged, backend, write).is_some();
+    if !follows_hints(port.backends().map(has_hint)) {
+        return true;
+    }
+
     let mut is_served = vec![false; merged.zones.weights.len()];
     for backend in port.backends() {
-        // One ready endpoint without a hint disables all hints (see `follows_hints`), which is safe.
-        let Some(serves) = coverage(merged, backend, write) else {
-            return true;
-        };
-        if let Coverage::Zones(zones) = serves {
+        if let Some(Coverage::Zones(zones)) = coverage(merged, backend, write) {
             for &zone in zones.zones() {
                 is_served[usize::from(zone)] = true;
             }

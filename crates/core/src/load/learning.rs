@@ -263,8 +263,8 @@ impl Learner {
         return_to_start(service)
     }
 
-    /// The step test records the overloaded windows under the starting weights. It ends with the overload, or when the lag
-    /// count under the learned weights is back at zero.
+    /// The step test records the overloaded windows under the starting weights. It ends when the overload does, or when the
+    /// lag count under the learned weights is back at zero.
     fn update_step_test(
         &mut self,
         service: &CachedService<'_>,

@@ -40,7 +40,7 @@ pub struct Tracker {
     loop_state: Option<Box<LoopState>>,
 }
 
-/// The part of the history that only a Service has whose weights follow its load.
+/// The state of the load loop. Only a Service whose weights follow its load has one.
 #[derive(Debug)]
 struct LoopState {
     config_hash: u64,

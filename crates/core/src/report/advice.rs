@@ -7,7 +7,7 @@
 //! 3. One sample makes no promise.
 //! 4. A figure is planned or measured, and is compared only with its like. A suggestion is planned; a step is measured.
 //!
-//! [`Advice::new`] collects the known `demand`s, and `propose` tries changes, which the `judge` accepts or rejects. The
+//! `Advice::new` collects the known `demand`s, and `propose` tries changes, which the `judge` accepts or rejects. The
 //! `findings` then name facts and withhold suggestions. `steps` answer measurements. `output` fills the released structs.
 
 mod demand;

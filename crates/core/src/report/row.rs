@@ -16,7 +16,6 @@ use super::measured::MeasuredReport;
 use super::traffic::TrafficReport;
 use super::{Depth, Keyword, command, split};
 use crate::decide::{Decision, Verdict};
-
 use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::Mode;
 
@@ -116,7 +115,7 @@ impl RowDetails {
 
 impl Hash for RowDetails {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        // Equal rows must have equal hashes, so a part of the fields is enough.
+        // Hashing only some fields is valid, because equal rows still get equal hashes.
         let command = self.gain.as_ref().map(|gain| &gain.command);
         (
             self.ready_endpoints,
@@ -352,7 +351,7 @@ impl ServiceRow {
         self.doubts.iter().any(DoubtReport::is_about_bypass)
     }
 
-    /// Whether the advice of this row would read the same from `next` as from the row's own measurement. The rest of the
+    /// Whether `next` gives the advice the same inputs as the row's own measurement. The rest of the
     /// row then stays as it is. The caller checks that `next` comes with no failing zone.
     pub(super) fn has_same_inputs(&self, next: Option<&MeasuredReport>) -> bool {
         let unmeasured = MeasuredReport::default();

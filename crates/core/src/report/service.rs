@@ -19,7 +19,6 @@ use super::routing::{PortGroupReport, port_groups};
 use super::row::ServiceRow;
 use super::slices::SliceReport;
 use super::summary;
-
 use super::weights::WeightsReport;
 use super::{Depth, gaps, node_notes};
 use crate::load::Fit;

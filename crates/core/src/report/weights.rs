@@ -7,7 +7,6 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::dry_run::DryRun;
-
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::PlanParams;
 use crate::planner::counts::ratio;

@@ -46,8 +46,10 @@ pub struct Request<'a> {
     pub object: SentSlice<'a>,
     /// The object as it is stored, read as a slice.
     pub old_object: SentSlice<'a>,
-    /// The raw JSON of `object` and `oldObject`.
-    texts: [&'a str; 2],
+    /// The raw JSON of `object`.
+    object_json: &'a str,
+    /// The raw JSON of `oldObject`.
+    old_object_json: &'a str,
 }
 
 #[derive(Debug, Default)]
@@ -136,12 +138,12 @@ fn read_request<'a>(reader: &mut Reader<'a>) -> json::Result<Option<Request<'a>>
             "object" => {
                 let (slice, json) = read_object(reader, &request.old_object)?;
                 request.object = slice;
-                request.texts[0] = json;
+                request.object_json = json;
             }
             "oldObject" => {
                 let (slice, json) = read_object(reader, &request.object)?;
                 request.old_object = slice;
-                request.texts[1] = json;
+                request.old_object_json = json;
             }
             _ => reader.skip()?,
         }
@@ -273,7 +275,7 @@ impl<'a> Request<'a> {
         if !self.writes("", kind) {
             return None;
         }
-        Some(self.texts)
+        Some([self.object_json, self.old_object_json])
     }
 
     /// Whether the request creates or updates a v1 object of this kind. Subresources do not count.

@@ -28,7 +28,7 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
     let sent = metadata.annotation(WEIGHTS);
     let desired = desired.map(StoredWeights::as_str);
 
-    // A write that brings new weights normally comes from the leader.
+    // New weights normally come from the leader, whose write adds an entry to `managedFields`.
     if sent.is_some() && sent != request.stored().and_then(annotation) {
         drop_own_manager(patch, request);
     }

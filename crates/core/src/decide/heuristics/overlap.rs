@@ -51,6 +51,7 @@ impl Strategy for Overlap {
             _ => 0.0,
         };
         let is_better = in_zone(&shared) > in_zone(&auto) + margin + ROUNDING;
+        // With equal traffic in zone, the searched plan needs no margin if it depends less on zones without endpoints.
         let evaluate = |hints| area.evaluate(endpoints, hints);
         let wins_tie = evaluate(&shared).wins_tie(&evaluate(&auto));
         Ok(if is_better || wins_tie { shared } else { auto })

@@ -53,7 +53,7 @@ pub(super) fn name_zones_without_traffic(
         Some(own) if !has_traffic(own) => ZoneSet::one(own),
         _ => ZoneSet::EMPTY,
     };
-    // These zones send no traffic, so naming them can't cause a fault.
+    // These zones send no traffic, so the reason that `add_unnamed` returns does not matter. A full hint is still an error.
     add_unnamed(merged, hints, idle, own_if_idle)?;
     Ok(())
 }

@@ -518,8 +518,7 @@ impl Advice<'_> {
 /// Sentences about the bytes that the figures of a demand leave out.
 fn left_out(clients: &Clients) -> String {
     let mut sentences = Vec::new();
-    // From 99.5% on, the share prints as 100%.
-    if words::in_percent(clients.coverage) < 99.5 {
+    if !words::looks_complete(clients.coverage) {
         let covered = share(Some(clients.coverage));
         sentences.push(format!("{covered} of the bytes come from a known zone."));
     }

@@ -55,7 +55,8 @@ pub(super) fn of(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f6
     }
     let cost = row.traffic.as_ref()?.monthly_cost;
     let crossing = complement(row.without_hints.in_zone_share?);
-    // The cost is proportional to the share that crosses zones. Without hints of Kubernetes, it is that without any.
+    // The cost is proportional to the share that crosses zones. If Kubernetes would set no hints, its cost is the
+    // cost without hints.
     let relative_cost = match kubernetes_in_zone {
         Some(in_zone) if crossing > 0.0 => complement(in_zone) / crossing,
         _ => 1.0,

@@ -83,7 +83,8 @@ pub(super) fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     if !rejects_suggestion && !overloads_without_cordoned_zones(advice) {
         return None;
     }
-    // Weights that omit a zone with pods would lend them to the other zones. That finding advises an isolation instead.
+    // Weights that omit a zone with pods would lend them to the other zones. `pods_in_cordoned_zone` advises an
+    // isolation instead.
     if pods_in_cordoned_zone(advice).is_some() {
         return None;
     }
