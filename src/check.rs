@@ -164,6 +164,7 @@ async fn decisions(
 
     let rules = rules().await;
     let source = format!("the next four checks use {}", rules.origin);
+    // Only an installation without a ready replica is a problem. Otherwise the user may just lack access to the replicas.
     let finding = match unanswered {
         Some(
             ReplicaError::NoPod {
@@ -192,6 +193,7 @@ struct Essentials {
 }
 
 impl Essentials {
+    /// Repeats the checks until none fails or the deadline passes, and returns the last result.
     async fn wait(
         connected: &ApiConnection,
         options: &Options,
@@ -220,6 +222,7 @@ impl Essentials {
         }
     }
 
+    /// Runs these checks once. Fails only if the API server does not report its version.
     async fn check(connected: &ApiConnection, options: &Options) -> Result<Self, VersionError> {
         let namespace = &options.namespace;
         let client = &connected.client;
@@ -271,6 +274,7 @@ async fn webhook(
         has_endpoints,
         bundle_is_broken: bundle.is_broken(),
         served: &served,
+        // Only an unanswered probe needs this clue.
         readyz: match &outcome {
             ProbeOutcome::Unanswered => target.readyz(client).await,
             _ => None,

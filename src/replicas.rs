@@ -220,6 +220,7 @@ pub(crate) struct ReplicaPod {
 }
 
 impl ReplicaPod {
+    /// `None` unless the pod is Ready and is not being deleted.
     fn if_ready(api: &Api<Pod>, pod: &Pod) -> Option<Self> {
         let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
         let is_ready =
@@ -299,6 +300,7 @@ impl ReplicaPod {
 async fn exchange(stream: DuplexStream, path: &str) -> Result<Response<Bytes>, BoxError> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
+    // The status API accepts only `localhost` or an IP address as the host.
     let request = Request::get(path).header(header::HOST, "localhost");
     // A replica accepts few connections, and the kubelet may leave this one open after the port-forward ends.
     let request = request.header(header::CONNECTION, "close");

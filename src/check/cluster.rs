@@ -89,6 +89,7 @@ impl ClusterState {
 
         let mut others = Ok(());
         for resource in Resource::ALL {
+            // The nodes are listed above, because their check needs only that list to succeed.
             if resource == Resource::Nodes {
                 continue;
             }
@@ -105,6 +106,7 @@ impl ClusterState {
         }
     }
 
+    /// Decides for every Service in `cluster`. The caller fills in the list errors and the kubelets.
     fn decide(cluster: &Cluster, settings: Settings, scopes: Vec<Scope>) -> Self {
         let inputs = ReportInputs {
             cluster,
@@ -116,6 +118,7 @@ impl ClusterState {
         let names = cluster.service_names().into_iter();
         Self {
             capacity: CapacityReport {
+                // `new` leaves this field empty, and the isolation check needs it.
                 invalid_isolation: CapacityReport::of(cluster).invalid_isolation,
                 ..CapacityReport::new(&cluster.capacity())
             },
@@ -197,6 +200,7 @@ impl ClusterState {
         })
     }
 
+    /// Checks that the nodes allow hints, and lists the zones if they do.
     fn usable_capacity(&self, is_installed: bool) -> Finding {
         if let Err(error) = &self.nodes {
             return not_checked(error, "list nodes");
@@ -213,6 +217,7 @@ impl ClusterState {
             let lacking = words::short_list(&lacking);
             let message = format!("no Service gets hints, since nodes lack zone or CPU: {lacking}");
             let blocked = self.blocked_by_nodes();
+            // This is a failure only if an installed zonewise withholds hints because of these nodes.
             if blocked.is_empty() || !is_installed {
                 return warning(message, advice);
             }
@@ -297,6 +302,7 @@ impl ClusterState {
         }
         let active = self.having(|row| row.mode == Mode::Active).count();
         let mode = self.mode;
+        // A Namespace can set mode Active in an installation that only observes, so the mode alone does not decide.
         if active == 0 && mode != Mode::Active {
             return both(ok(format!(
                 "not checked: no Service gets hints with --mode {mode:?}"
@@ -324,6 +330,7 @@ impl ClusterState {
                 "{number} without hints, see zonewise explain: {names}"
             ));
         }
+        // `without` has only Services with a known opt-in. This adds those that keep their hints without one.
         let invalid = self.names(|row| row.category == Category::Kept && row.opt_in.is_none());
         if !invalid.is_empty() {
             let names = words::short_list(&invalid);
@@ -361,6 +368,7 @@ impl ClusterState {
     }
 
     fn drift(&self) -> Finding {
+        // During a freeze, the leader withholds some writes, so drift is no sign of a fault.
         if self.capacity.frozen {
             return ok("not checked: capacity is frozen because too many nodes are NotReady");
         }

@@ -100,6 +100,7 @@ pub(super) async fn find(
     (found.and_then(OwnWebhook::of), all)
 }
 
+/// The configuration `name`, or else the only one with a webhook named `*.zonewise.dev`.
 fn pick(all: &[WebhookConfiguration], name: Option<&str>) -> Result<WebhookConfiguration, Finding> {
     let candidates: Vec<_> = all.iter().filter(|one| has_zonewise_webhook(one)).collect();
     let names: Vec<&str> = candidates.iter().map(|one| one.name()).collect();
@@ -127,6 +128,7 @@ pub(super) fn has_zonewise_webhook(configuration: &WebhookConfiguration) -> bool
     webhooks.any(|webhook| webhook.name.ends_with(DOMAIN))
 }
 
+/// The failure for a configuration that does not exist. `others` are those that have a webhook of zonewise.
 fn missing(name: &str, others: &[&str]) -> Finding {
     let detail = if others.is_empty() {
         "so the API server never calls zonewise, and no slice gets hints".to_owned()
@@ -229,6 +231,7 @@ pub(super) fn failure_policy(webhook: &Webhook) -> Finding {
         );
     }
     let timeout = webhook.timeout_seconds.unwrap_or(10);
+    // One second is the shortest timeout that Kubernetes allows.
     if timeout > 1 {
         return warning(
             format!(
@@ -276,6 +279,7 @@ pub(super) fn others(all: &[WebhookConfiguration], ours: &OwnWebhook) -> Finding
                 continue;
             }
             // The API server calls webhooks in the order of their configurations' names.
+            // A webhook with `IfNeeded` may be called again after zonewise, wherever it stands in that order.
             let is_after = (name, index) > mine || is_reinvoked(webhook);
             let list = if is_after { &mut after } else { &mut before };
             list.push(format!("{} of {name}", webhook.name));
@@ -318,6 +322,7 @@ pub(super) async fn validating(
     for webhook in webhooks.filter(|webhook| webhook.name.ends_with(DOMAIN)) {
         let bundle = CaBundle::of(webhook, now);
         let served = TlsCheck::check(handshakes, &bundle, webhook, now).await;
+        // The probe tests only the mutating webhook, so its answer does not count here.
         let mut results = vec![served.finding(false), bundle.finding];
         if let Some(path) = webhook.path()
             && path != VALIDATE_PATH

@@ -47,6 +47,7 @@ pub(super) async fn check(
     }
 }
 
+/// Identifies the data plane by the names of the DaemonSets, and checks it.
 async fn by_daemon_sets(
     client: &Client,
     agents: &[Agent],
@@ -116,6 +117,7 @@ async fn replacement(
     }
 }
 
+/// Antrea follows hints by default since 1.12, and needs no annotation on the Service since 2.2.
 fn antrea(agent: &Agent) -> Finding {
     let served = "AntreaProxy serves ClusterIPs for pods and";
     let behavior = match agent.version() {

@@ -25,6 +25,7 @@ pub(super) async fn check(client: &Client, namespace: &str, name: &str) -> Findi
     }
 }
 
+/// Warns unless the Lease has a holder that renewed it within its duration.
 fn evaluate(lease: &Lease, name: &str, now: Timestamp) -> Finding {
     let spec = lease.spec.clone().unwrap_or_default();
     let holder = spec.holder_identity.filter(|holder| !holder.is_empty());
@@ -38,6 +39,7 @@ fn evaluate(lease: &Lease, name: &str, now: Timestamp) -> Finding {
     // The leader's clock may be ahead of this machine's.
     let age = now.duration_since(renewed.0).max(SignedDuration::ZERO);
     let ago = format_duration(age);
+    // zonewise's own Leases last 15 seconds.
     let lease_seconds = spec.lease_duration_seconds.unwrap_or(15);
     if age > SignedDuration::from_secs(lease_seconds.into()) {
         return warning(

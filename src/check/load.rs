@@ -107,6 +107,7 @@ fn describe(holds: &[&Held], state: &str) -> Option<String> {
     ))
 }
 
+/// The warning about lasting overloads. It says for each why the weights have not ended it.
 fn overloads(load: &LoadSummary) -> Option<Finding> {
     if load.overloaded.is_empty() {
         return None;

@@ -32,6 +32,7 @@ pub(super) async fn check(
     }
 }
 
+/// Checks the permission for each ServiceAccount that a pod of the installation uses.
 async fn check_replicas(client: &Client, installation: &Installation) -> Result<Finding, ApiError> {
     let Installation {
         namespace,

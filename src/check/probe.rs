@@ -47,6 +47,7 @@ pub(super) enum ProbeOutcome {
     Refused(String),
 }
 
+/// Sends the probe. Only a dry run that bypasses zonewise is repeated.
 pub(super) async fn send(client: &Client, namespace: &str, webhook: &Webhook) -> ProbeOutcome {
     let nonce = nonce();
     let slice = slice(&nonce, &labels(&nonce, webhook));
@@ -89,6 +90,7 @@ fn labels(nonce: &str, webhook: &Webhook) -> BTreeMap<String, String> {
     labels
 }
 
+/// Adds the labels that `selector` requires. `NotIn` and `DoesNotExist` are met without a label.
 fn add_required(labels: &mut BTreeMap<String, String>, selector: &LabelSelector) {
     let equal = selector.match_labels.iter().flatten();
     labels.extend(equal.map(|(key, value)| (key.clone(), value.clone())));
@@ -220,6 +222,7 @@ fn exclusion(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
         all: clues.namespace_labels.as_ref(),
     };
     let in_namespace = selects(scope.namespace_selector.as_ref(), &labels);
+    // Any value can stand for the nonce, because no selector can name a random value.
     let own_labels = self::labels("nonce", webhook);
     let (excludes, advice) = if in_namespace != Some(true) {
         let advice = "pass a --namespace that matches the selector and in which you can create endpointslices";
@@ -295,6 +298,7 @@ fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
     }
 }
 
+/// The advice if no clue shows the cause.
 fn guesses(clues: &Clues<'_>) -> String {
     let mut guesses = vec![
         "no server at that address".to_owned(),

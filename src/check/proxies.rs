@@ -100,6 +100,7 @@ pub(super) async fn check(
 }
 
 impl Proxy {
+    /// Warns if the proxy's own routing applies to an opted-in Service.
     async fn check(&self, opt_ins: &OptIns) -> Finding {
         let Self { name, behavior, .. } = self;
         let Some(OwnRouting {

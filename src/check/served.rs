@@ -112,6 +112,7 @@ impl TlsCheck {
     }
 }
 
+/// Reports whether the bundle trusts `chain` for the host, and whether the leaf expires soon.
 fn verify(
     chain: &[CertificateDer<'static>],
     bundle: &CaBundle,
@@ -170,6 +171,7 @@ async fn fetch_chain(host: &str, port: u16) -> ChainResult {
             Ok(chain.unwrap_or_default().to_vec())
         }
         Err(error) => {
+            // Only an error of rustls shows a fault of the server. Any other may lie in the network between it and this machine.
             let is_tls_error =
                 matches!(error.get_ref(), Some(cause) if cause.is::<rustls::Error>());
             let message = with_causes(&error);

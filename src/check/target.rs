@@ -45,6 +45,7 @@ impl Readyz {
         }
         let Ok(status) = serde_json::from_str::<kube::core::Status>(body) else {
             let message = ApiError::of_status(code.as_u16(), "", body.trim()).to_string();
+            // A replica that is not ready answers `/readyz` with 503.
             if code == StatusCode::SERVICE_UNAVAILABLE {
                 return Self::NotReady(message);
             }
@@ -96,6 +97,7 @@ impl Target<'_> {
     }
 }
 
+/// Checks the Service, its port and path, and its endpoints. Also returns whether one is ready, if that is known.
 async fn check_service(client: &Client, reference: &ServiceReference) -> (Finding, Option<bool>) {
     let ServiceReference {
         name, namespace, ..

@@ -79,6 +79,7 @@ impl CertificateArgs {
         }
     }
 
+    /// The names for a self-managed certificate: `--certificate-names`, or else that of zonewise's own Service.
     fn names(&self, own_service: Option<&str>) -> Result<Vec<String>, Failure> {
         let mut names = self.certificate_names.iter();
         if let Some(name) = names.find(|name| !certs::is_server_name(name)) {

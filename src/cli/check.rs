@@ -84,6 +84,7 @@ pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
     Err(Failure::failed(format!("{count} failed\n  {lines}")))
 }
 
+/// Finds the installation for its namespace and the name of its Lease, and then runs the checks.
 async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     let connected = args.cluster.connect().await?;
     let namespace = args.namespace.as_ref().unwrap_or(&connected.namespace);
@@ -153,6 +154,7 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
 }
 
 fn table(report: &CheckReport, out: &mut impl Write) -> io::Result<()> {
+    // The text starts below the check's name: after the width of "warning" and the gap between the columns.
     const MESSAGE: Indent = Indent::all("         ");
     const ADVICE: Indent = Indent {
         first: "         → ",

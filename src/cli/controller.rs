@@ -107,10 +107,12 @@ impl ControllerArgs {
         let load = LoadSettings {
             window: self.load_window,
             measure_all: self.measure_load,
+            // A cluster may lack the metrics API, but a user who passes a query expects it to work.
             is_optional: load_query.is_none(),
         };
         let load_source: Box<dyn SampleSource> = match load_query {
             Some(query) => Box::new(query),
+            // A client of its own keeps these lists out of the queue and the connections of the other calls.
             None => Box::new(MetricsApi::new(
                 connection.separate_client(),
                 load.timeout(),

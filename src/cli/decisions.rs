@@ -169,6 +169,7 @@ impl DecisionArgs {
                 tolerance: self.node_info_tolerance,
             },
             grace: self.node_grace,
+            // `--node-grace` covers both a new node and a node that has lost its zone or CPU.
             loss_grace: self.node_grace,
         };
         options

@@ -131,6 +131,7 @@ fn report(input: &Input, traffic: Option<&TrafficTable>) -> Report<ServicePatch>
     reporter.patch_list(&Filter::default(), Sort::Problems)
 }
 
+/// The state of the status page. It has a cache of its own, which the webhook's patches do not reach.
 fn page_state(input: &Input, traffic: Option<TrafficTable>) -> Arc<StatusState> {
     let unpatched = input.objects.load(StoreRules::default(), Timestamp::now());
     let state = StatusState::new(unpatched.cluster(), Arc::new(preview_settings()));
@@ -184,6 +185,7 @@ async fn submit_all<'a>(
             service.row.decision == Verdict::Untouched && service.row.opt_in.is_none();
         let is_applied = service.row.mode == Mode::Active && !is_untouched;
         for ((slice, stored), planned) in slices.into_iter().zip(&stored).zip(&service.stored) {
+            // If zonewise does not apply the plan, the slice must come back unchanged.
             let expected = if is_applied { planned } else { slice };
             if stored != expected {
                 wrong.push(slice_name(slice));

@@ -158,6 +158,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     explain(args, view, sources).await
 }
 
+/// Lists the cluster, and explains it with the installation's settings if there is one.
 async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let connection = args.cluster.connect().await?;
     let sources = bytes::sources(&args.prometheus, Some(&connection))?;
@@ -215,6 +216,7 @@ enum Origin<'a> {
     Files(&'a Input),
 }
 
+/// Reports on the Services of `view`. An error in `sources` only leaves out the bytes.
 async fn explain(
     args: &ExplainArgs,
     view: View<'_>,
@@ -232,6 +234,7 @@ async fn explain(
         Origin::Files(input) => (None, Some(input)),
     };
     let capacity = &cluster.capacity().capacity;
+    // Beyond the limit on zones, the command refuses to run. Any other obstacle is a part of the report.
     if capacity.has_too_many_zones()
         && let Some(reason) = capacity.obstacle()
     {
@@ -244,6 +247,7 @@ async fn explain(
     let input = files.map(|files| InputReport::announce(files, &filter, &cluster));
     args.services.check_exist(&filter, &known)?;
     // 2. Read the load and the bytes.
+    // `-o slices` prints only the slices, so it needs no trade-offs, and the load only for `--fail-on overload`.
     let depth = match args.output {
         ExplainOutput::Slices => Depth::Remedies,
         _ => Depth::TradeOffs,

@@ -102,6 +102,7 @@ pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
     super::block_on(isolate(args))
 }
 
+/// Shows the isolations in the files, or previews the change on them.
 fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
     let input = args.files.read(None)?;
     files::warn(&input.warnings);
@@ -178,6 +179,7 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     if !installed.controller {
         warn("zonewise runs without its controller, so each slice follows only at its next write");
     }
+    // Without waiting, the command knows that the slices follow only if none needs a write.
     let is_done = preview.writes == 0 || (waits && followed.is_ok());
     args.print_result(&preview, &next, is_done)?;
     followed
@@ -269,6 +271,7 @@ impl IsolateArgs {
         } else {
             table::start(out, preview)
         };
+        // Only the reservations come with kubectl commands.
         if !preview.reservations.is_empty() {
             self.cluster.warn_about_commands();
         }

@@ -170,6 +170,7 @@ impl PrometheusArgs {
         }))
     }
 
+    /// Collects the headers and the credential. `login` is the one in the URL.
     fn access(&self, login: Option<Login>) -> Result<Access, Failure> {
         let authorization = match (self.authorization_from_file(), login) {
             (Some(_), Some(_)) => {
@@ -183,6 +184,7 @@ impl PrometheusArgs {
 
         let mut headers = Vec::new();
         for line in &self.prometheus_header {
+            // The value is split at line breaks, so a variable that is empty or ends with one gives an empty line.
             if line.trim().is_empty() {
                 continue;
             }

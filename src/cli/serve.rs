@@ -167,6 +167,7 @@ impl LimitArgs {
         Ok(())
     }
 
+    /// Raises the limit on open files, and warns if it is still too low for `--max-connections`.
     fn raise_open_file_limit(&self) {
         /// File descriptors for listeners, watches, files and the log.
         const RESERVED: usize = 64;
@@ -267,6 +268,7 @@ impl ServeArgs {
         })
     }
 
+    /// Reads the flags for Prometheus, and logs their warnings. `None` without a URL.
     fn prometheus(&self) -> Result<Option<Sources>, Failure> {
         let Some(sources) = self.prometheus.sources(None)? else {
             return Ok(None);

@@ -217,6 +217,7 @@ impl Traces {
         for path in &args.trace {
             traces.extend(read(path)?);
         }
+        // The first event of a trace is its start, which is not a step.
         let steps_of = |trace: &Trace| trace.events.len() as u64 - 1;
         Ok(Self {
             count: traces.len(),
@@ -430,6 +431,7 @@ fn comparison(
     names: &[&str],
     columns: &[Vec<(impl AsRef<str>, String)>],
 ) -> io::Result<()> {
+    // The minimum widths below let tables that follow each other line up.
     let rows: Vec<_> = (0..columns[0].len()).collect();
     let mut table = Table::of(&rows)
         .heading_style(BOLD)

@@ -158,6 +158,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     // 4. Name the hints that remain. This needs a new list, because slices may have got hints since the first one.
     tokio::select! {
         after = StripPlan::list(&client, &scope, &services) => match after {
+            // `unasked` has the slices that strip would take now. Their hints are still there, so they are named too.
             Ok(after) => report(&[after.leftovers, after.unasked].concat()),
             Err(error) => warn(&format!("can't count the hints that remain: {error}")),
         },
@@ -216,6 +217,7 @@ async fn installed_claim(
 
     let mut settings = opt_in.settings();
     let own_default_mode = args.opt_in.settings().default_mode;
+    // A match condition may have kept slices from the webhook, and their hints may be another controller's.
     if installed.has_conditions() && settings.default_mode != own_default_mode {
         settings.default_mode = own_default_mode;
         let problem = format!(
@@ -234,6 +236,7 @@ async fn installed_claim(
     })
 }
 
+/// The failure for a list that did not work. If it was forbidden, the message names the permissions.
 fn unreadable(error: &ApiError, scope: &Selection) -> Failure {
     if !matches!(error, ApiError::Forbidden(_)) {
         return Failure::usage(format!("the cluster can't be read: {error}"));

@@ -28,6 +28,7 @@ struct Flags {
 pub(super) fn translate_former(flags: &mut installed::Flags) {
     let honor = flags.get("honor-traffic-distribution").cloned().flatten();
     let heuristic = flags.get("default-heuristic").cloned().flatten();
+    // A former flag that is not set has its default: `true` for the first, and Overlap for the second.
     let value = match (honor.as_deref(), heuristic.as_deref()) {
         (None, None) => return,
         (Some("false"), _) => "None",

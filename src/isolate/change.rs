@@ -27,6 +27,7 @@ impl Change {
         let current = current.clone().at(now);
         match self {
             Self::Start { zone, duration, .. } => {
+                // The annotation shows whole seconds. Rounding up keeps the isolation from ending early.
                 let up = TimestampRound::new().smallest(Unit::Second);
                 let until = (now + *duration).round(up.mode(RoundMode::Ceil));
                 current.with(zone, until.expect("the duration is limited"))
@@ -65,6 +66,7 @@ impl Change {
     }
 }
 
+/// Fails unless a node is in `zone`, and another zone with capacity is not isolated.
 fn check_zone(zone: &str, current: &Isolation, cluster: &Cluster) -> Result<()> {
     let capacity = cluster.capacity();
     let zones: Vec<&str> = capacity
@@ -74,6 +76,7 @@ fn check_zone(zone: &str, current: &Isolation, cluster: &Cluster) -> Result<()> 
         .filter(|zone| zone.nodes > 0)
         .map(|zone| &*zone.name)
         .collect();
+    // `zones` has only those with counted nodes. A zone whose nodes are all NotReady can be isolated too.
     if !cluster.has_zone(zone) {
         let advice = match words::nearest(zone, zones.iter().copied()) {
             Some(nearest) => format!("did you mean {nearest}?"),

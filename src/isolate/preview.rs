@@ -120,6 +120,7 @@ impl<'a> ClusterCopy<'a> {
         let cluster = self.cluster();
         let now = Timestamp::now();
         change.check(current, &cluster)?;
+        // `cluster` shares the writer's state, so from here on it decides as if the change were made.
         self.writer
             .assume_isolation(change.apply(current, now), now);
 
@@ -140,6 +141,7 @@ impl<'a> ClusterCopy<'a> {
         let is_cordoned = cordoned.iter().any(|name| **name == *zone);
         let is_empty = all.iter().all(|exposure| exposure.ready_inside == 0);
         let mut reservations = Vec::new();
+        // After a zonal shift, the zone is cordoned or has no endpoints, but hints still reserve pods elsewhere for its clients.
         if (is_cordoned || is_empty) && matches!(change, Change::Start { .. }) {
             self.with_reporter(|reporter| {
                 for name in &names {

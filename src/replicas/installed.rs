@@ -83,6 +83,7 @@ pub(crate) struct Installed {
 impl Search {
     /// `None` if nothing is installed.
     pub(crate) async fn run(&self, client: &Client) -> Result<Option<Installed>, SearchError> {
+        // This comes first, because it needs no permission to list. If it fails, the search below applies.
         if let Some((namespace, name)) = self.own_service.as_deref().map(split) {
             let deployments = Api::<Deployment>::namespaced(client.clone(), namespace);
             if let Ok(deployment) = call(deployments.get(name)).await {
@@ -99,6 +100,7 @@ impl Search {
         }
     }
 
+    /// Searches all namespaces.
     async fn anywhere(&self, client: &Client) -> Result<Option<Installed>, SearchError> {
         match self.installation.list(Api::all(client.clone())).await {
             Ok(all) if !all.is_empty() => self.only_deployment(&all).map(Some),
@@ -159,6 +161,7 @@ impl Search {
         }
     }
 
+    /// During a rollout, the newest pod has the current flags. Fails if the pods belong to several releases.
     fn newest_pod(&self, all: &[Pod]) -> Result<Option<Installed>, SearchError> {
         let releases = all.iter().map(|pod| pod.labels().get(INSTANCE_LABEL));
         if releases.collect::<BTreeSet<_>>().len() > 1 {
@@ -170,6 +173,7 @@ impl Search {
         Ok(newest.map(|pod| Installed::new("pod", &pod.metadata, pod.spec.as_ref())))
     }
 
+    /// The error for several installations. It names the flag that can tell them apart.
     fn several(&self, all: &[impl Resource]) -> SearchError {
         let names: Vec<_> = all.iter().map(|object| full_name(object.meta())).collect();
         let Installation {
@@ -246,6 +250,7 @@ impl Installed {
             None => ScopesError::Unnamed,
         };
         let recorded = self.recorded.as_ref().ok_or(problem)?;
+        // The chart records no rules, and a scope without rules would exclude every slice.
         Ok(vec![recorded.selectors.clone().for_every_write()])
     }
 

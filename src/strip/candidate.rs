@@ -12,6 +12,7 @@ use zonewise_core::settings::Settings;
 
 /// Returns the patch that removes all hints of a slice, or `None` if it has no hints.
 fn removal_of(slice: &StoredSlice) -> Option<Removal> {
+    // The reason does not appear in the patch, so any will do.
     Removal::of(&Decision::bare(Reason::ModeOff), slice)
 }
 

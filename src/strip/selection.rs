@@ -95,6 +95,7 @@ impl StripPlan {
         Ok(plan)
     }
 
+    /// Files a slice under what happens to its hints. It is a candidate if it loses hints or weights.
     fn add(&mut self, slice: Candidate, services: &OptIns) {
         let service = services.listed(&slice.service);
         let rule = services.rule(&slice, service.as_deref());

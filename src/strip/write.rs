@@ -75,6 +75,7 @@ pub(crate) async fn strip(
             return Err(failed.into());
         }
         reread = Candidate::of(&slice, services.settings());
+        // The slice has changed into one that zonewise never hints.
         if reread.is_none() {
             return Ok(StripOutcome::Skipped);
         }

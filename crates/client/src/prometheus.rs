@@ -91,6 +91,7 @@ impl Prometheus {
         self.ask(query, time, required, each, |_| {}).await
     }
 
+    /// Sends one query and returns its warnings, or `None` for an empty answer. No message repeats a credential.
     async fn ask(
         &self,
         query: &Query,
@@ -129,6 +130,7 @@ impl Prometheus {
         headers: HeaderMap,
     ) -> Result<Response<Bytes>, Problem> {
         // With a timeout of its own, the server stops working when the client stops waiting.
+        // The added second makes up for the fraction that `as_secs` drops, so the server does not give up first.
         let timeout = format!("{}", self.timeout.as_secs() + 1);
         let time = time.map(|time| format!("{time:.3}"));
         let mut parameters = vec![("query", query.text()), ("timeout", &*timeout)];

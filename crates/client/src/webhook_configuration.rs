@@ -147,6 +147,7 @@ impl ConfigurationName {
             },
             "webhooks": webhooks,
         });
+        // Without `force`, the patch conflicts if another field manager has set the bundle.
         let parameters = PatchParams::apply(FIELD_MANAGER).force();
         let configurations = api(client, self.kind);
         let applied = Patch::Apply(applied);

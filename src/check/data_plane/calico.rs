@@ -12,6 +12,7 @@ use zonewise_client::docs::doc_link;
 pub(super) async fn check(client: &Client, agent: &Agent) -> Option<Finding> {
     let served = "Calico with eBPF serves ClusterIPs and";
     let version = agent.version();
+    // Versions 3.31.0 to 3.31.4 ignore hints, and older ones need an annotation. docs/data-planes.md has the sources.
     let follows = version.is_some_and(|version| version >= [3, 31, 5]);
     // This describes only the versions that do not follow hints.
     let behavior = match version {

@@ -69,6 +69,7 @@ pub(super) async fn check(
     }
 }
 
+/// Checks that Cilium's ConfigMap turns on `enable-service-topology`.
 async fn setting(client: &Client, namespace: &str, has_kube_proxy: bool) -> Finding {
     let config = format!("ConfigMap {CILIUM_CONFIG} in namespace {namespace}");
     let (served, follows) = if has_kube_proxy {

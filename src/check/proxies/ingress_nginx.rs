@@ -94,6 +94,7 @@ impl Placement {
         Ok(placement)
     }
 
+    /// Notes a pod that runs ingress-nginx on a node. Other programs may have the same labels, so its arguments decide.
     fn add(&mut self, pod: &Pod) {
         let phase = pod
             .status

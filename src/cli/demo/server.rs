@@ -63,6 +63,7 @@ impl DemoServer {
                 metrics_address: free_port,
                 limits: LIMITS,
             },
+            // These are the defaults of `serve`: 16 MiB for one body, 64 MiB for all, and 10 s for a request.
             bodies: BodyLimits::new(16 << 20, 64 << 20, Duration::from_secs(10)),
             status: StatusConfig {
                 api,

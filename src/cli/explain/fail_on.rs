@@ -147,6 +147,7 @@ pub(super) fn check<'a>(
 /// The conditions that each object meets, with their causes.
 type Failures = BTreeMap<String, BTreeSet<String>>;
 
+/// Adds the mistakes in annotations, and the zone weights that name an unknown zone.
 fn add_invalid<'a>(
     failures: &mut Failures,
     rows: impl Iterator<Item = &'a ServiceRow>,
@@ -156,6 +157,7 @@ fn add_invalid<'a>(
         let causes = failures.entry(object.clone()).or_default();
         causes.insert(format!("invalid: {problem}"));
     }
+    // Without Nodes, every zone is unknown, so the check below would reject valid weights.
     if !basis.has_zones {
         return;
     }

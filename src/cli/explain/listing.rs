@@ -65,6 +65,7 @@ impl Listing {
         }
     }
 
+    /// Keeps a Node only if its zone label is empty, for the report's note about such labels.
     fn keep_node(&mut self, node: &MetadataOnly) {
         if let Some(metadata) = node.metadata()
             && metadata.label(ZONE_LABEL) == Some("")
@@ -84,6 +85,7 @@ impl Listing {
 
     fn keep_slice(&mut self, mut slice: Value, is_shown: impl Fn(&str) -> bool) {
         self.steady.extend(SteadySlice::read(&slice));
+        // Setting a key below would panic on an array or a scalar.
         if !slice.is_object() {
             return;
         }

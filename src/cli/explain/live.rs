@@ -33,6 +33,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let filter = args.services.filter(Some(connection.namespace), None)?;
     let replica = LiveReplica::find(&args.replicas.installation(), &connection.client).await?;
     let known = known_names(&replica, &args.services, &filter).await?;
+    // Unlike files, a replica has the whole cluster, so the input is complete.
     let if_empty = services::empty_message(&filter, &known, true);
     // `show` consumes the replica, but these warnings come last.
     let warnings = replica.warnings();
@@ -55,6 +56,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     explained
 }
 
+/// Like `ExplainArgs::show`, but asks the replica for the detail that the output needs.
 async fn show(
     args: &ExplainArgs,
     replica: LiveReplica,
@@ -98,6 +100,7 @@ async fn known_names(
     args: &ServiceArgs,
     filter: &Filter,
 ) -> Result<Vec<Arc<str>>, Failure> {
+    // A Service exists even if the labels or `--problems` leave it out.
     let requested = Filter {
         selector: None,
         problems: false,
@@ -144,6 +147,7 @@ fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
     }));
 }
 
+/// Filters and sorts the replica's Services, and computes the totals of those that remain.
 fn report<S>(
     summary: ReplicaSummary,
     mut services: Vec<S>,

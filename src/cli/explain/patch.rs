@@ -152,6 +152,7 @@ impl<'a> PatchFile<'a> {
     }
 }
 
+/// Prints the YAML document for one Service, with comments on what it changes.
 fn manifest(out: &mut impl Write, entry: &Entry<'_>) -> io::Result<()> {
     let row = &entry.patch.row;
     writeln!(out, "---")?;
@@ -181,6 +182,7 @@ fn manifest(out: &mut impl Write, entry: &Entry<'_>) -> io::Result<()> {
     Ok(())
 }
 
+/// The lines that say what the step does to the Service.
 fn comments(row: &ServiceRow, step: Option<&PatchStep>) -> Vec<String> {
     let name = row.key();
     let Some(step) = step else {

@@ -156,6 +156,7 @@ impl ServiceArgs {
             if exists(known, namespace, Some(name)) {
                 continue;
             }
+            // No Service has a dot in its name, so the user probably meant a file.
             if name.contains('.') {
                 return Err(Failure::usage(format!(
                     "{name} is not a valid Service name; to read a file, put -f before it"

@@ -37,6 +37,7 @@ impl ExplainArgs {
         filter.gains && self.is_text() && !records.iter().any(|record| record.row.would_gain())
     }
 
+    /// Builds and prints the report that the output needs: patches, full records or rows.
     pub(super) fn show(
         &self,
         reporter: &Reporter<'_>,
@@ -81,6 +82,7 @@ impl ExplainArgs {
         self.show_bytes(&report.totals, basis.bytes.as_ref())?;
         let has_no_gain = filter.gains && report.services.is_empty();
         explain_absent(&others, &report.capacity, has_no_gain)?;
+        // Only the list of gains has kubectl commands.
         if filter.gains && !report.services.is_empty() {
             self.cluster.warn_about_commands();
         }
@@ -107,6 +109,7 @@ impl ExplainArgs {
             .map(|patch| patch.row.clone())
             .collect();
         let has_no_gain = !file.has_steps() && !rows.iter().any(ServiceRow::would_gain);
+        // For a named Service without `--gains`, `if_empty` would wrongly say that nothing matches.
         if has_no_gain && (filter.gains || rows.is_empty()) {
             anstream::eprintln!("{}", words::printable(if_empty));
         }
@@ -130,6 +133,7 @@ impl ExplainArgs {
         printed.or_else(ignore_closed_pipe)
     }
 
+    /// Prints full records, and checks `--fail-on` for all of them, including those that `--limit` cuts.
     pub(super) fn show_full(
         &self,
         mut report: Report,

@@ -38,6 +38,7 @@ pub(super) async fn follow(
     })
 }
 
+/// Lists the slices again and again, until those of the preview match their decisions.
 async fn poll(
     client: &Client,
     copy: &mut ClusterCopy<'_>,

@@ -16,6 +16,7 @@ const MAX_NAMES: usize = 20;
 /// The worst case, who borrows from the zone, the loads afterwards, and the Services that hints can't help.
 pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
+    // A Service with an obstacle is in the table too if some of its slices change.
     let is_helped = |service: &&Exposure| service.obstacle.is_none() || service.writes > 0;
     let helped: Vec<_> = preview.services.iter().filter(is_helped).collect();
     worst_case(out, preview)?;
@@ -40,6 +41,7 @@ pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     writes(out, preview)
 }
 
+/// Prints the Services that fail with the zone, and the highest load outside it afterwards.
 fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
     let (confined, others): (Vec<_>, Vec<_>) = preview
@@ -59,6 +61,7 @@ fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
             "{zone} has every endpoint of {count}, which no isolation can help: {names}."
         ));
     }
+    // The Services are sorted by their load outside the zone, so the first one that changes has the highest.
     if let Some(service) = others.iter().find(|service| service.writes > 0)
         && let Some(overload) = service.after.overload_outside
     {
@@ -205,6 +208,7 @@ fn name(exposure: &Exposure) -> String {
     }
 }
 
+/// Names the Services for which other zones keep using the zone, grouped by the cause.
 fn obstacles(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     // `worst_case` names the Services that have all their endpoints in the zone.
     let others = || {

@@ -302,6 +302,7 @@ fn gain(row: &ServiceRow) -> Figures {
     figures(row.now, row.first_gain().unwrap_or(row.now), true)
 }
 
+/// Prints what belongs below a row of gains: the command, where to move pods, and the notes.
 fn gain_steps(out: &mut impl Write, row: &ServiceRow, width: usize) -> io::Result<()> {
     if let Some(line) = row.overlap_command() {
         command(out, INDENT, line, width)?;
@@ -329,6 +330,7 @@ fn gain_steps(out: &mut impl Write, row: &ServiceRow, width: usize) -> io::Resul
 
 /// What speaks against a row's gain.
 pub(in crate::cli) fn gain_notes(row: &ServiceRow) -> impl Iterator<Item = String> {
+    // A doubt about the threshold concerns only the remedy that raises it, not the gain.
     let doubts = row
         .doubts
         .iter()

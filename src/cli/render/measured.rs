@@ -35,6 +35,7 @@ pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Res
     Ok(())
 }
 
+/// Prints one remedy for a measured load, with its result and its commands.
 pub(super) fn step(out: &mut impl Write, remedy: &LoadRemedy) -> io::Result<()> {
     // A conditional result holds only if the measured load is the demand of the zones, so only the JSON has it.
     let text = if remedy.is_conditional() || remedy.result.in_zone_share.is_none() {
@@ -86,6 +87,7 @@ pub(super) fn headline(
     paragraph(out, RED, Indent::BLOCK, &text)
 }
 
+/// Prints the planned and the measured figures of each zone. A load of 100% is the average.
 fn figures(
     out: &mut impl Write,
     measured: &MeasuredReport,

@@ -15,6 +15,7 @@ fn grouped<'a>(
     cause: impl Fn(&'a ServiceRow) -> Option<&'a str>,
 ) -> impl Iterator<Item = (&'a str, String)> {
     let mut groups: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    // The row of slices without a Service has no name.
     for row in rows.iter().filter(|row| !row.name.is_empty()) {
         if let Some(cause) = cause(row) {
             groups.entry(cause).or_default().insert(row.key());

@@ -27,6 +27,7 @@ pub(in crate::cli) fn service(
     capacity: &CapacityReport,
 ) -> io::Result<()> {
     let row = &service.row;
+    // Files can lack the Nodes and also a Service's own objects, so `IncompleteInput` is explained for each Service.
     let is_cluster_wide = row.reason_name().is_some_and(|name| {
         name != ReasonName::IncompleteInput && Some(name) == capacity.reason_name()
     });
@@ -196,6 +197,7 @@ fn tables(out: &mut impl Write, row: &ServiceRow, group: &PortGroup<'_>) -> io::
     let is_hinted =
         |zone: &ZoneReport| zone.hinted > 0 || !matches!(zone.mode, TrafficMode::Cluster(_));
     let has_hints = zones.iter().any(is_hinted);
+    // A stripped Service has no hints, but its table shows which zones lack endpoints.
     if !has_hints && row.category != Category::Stripped {
         return Ok(());
     }
@@ -212,6 +214,7 @@ fn tables(out: &mut impl Write, row: &ServiceRow, group: &PortGroup<'_>) -> io::
 
 /// Names the zones whose endpoints each zone uses, because their failure reaches its clients.
 fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
+    // A zone that sends no traffic borrows nothing.
     for flow in flows.iter().filter(|flow| flow.share > 0.0) {
         // The matrix is square: `to` has an entry for each zone, in the order of `flows`.
         let zones = flows.iter().map(|other| &*other.from);
@@ -234,8 +237,10 @@ fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
     Ok(())
 }
 
+/// Prints the remedies as alternatives. The first one starts with the goal.
 fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
+    // With an overload, `advice` has already printed the steps that move pods, so even the first remedy is an alternative.
     let mut prefix = if !row.lacks_ceiling() {
         match row.decision {
             Verdict::Hints => "To keep more in zone,",
@@ -271,6 +276,7 @@ fn advised(service: &ServiceReport) -> impl Iterator<Item = &RemedyReport> {
     })
 }
 
+/// The remedy and its planned result, as the rest of a sentence.
 fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
     let effect = |in_zone, overload| {
         let result = QualityReport {
@@ -443,6 +449,7 @@ fn exceptions(out: &mut impl Write, zones: &[ZoneReport]) -> io::Result<()> {
     Ok(())
 }
 
+/// How kube-proxy departs from the zone's hints. `None` if it follows them.
 fn exception(zone: &ZoneReport) -> Option<String> {
     if let Some(because) = zone.mode.because() {
         return Some(format!("hints are not followed, since {because}"));

@@ -242,6 +242,7 @@ impl<'a, T> Table<'a, T> {
         let mut cursor = 0;
         for (index, (column, cell)) in self.columns.iter().zip(cells).enumerate() {
             let width = widths[index];
+            // A column has no width if it is empty, or if its bars do not fit.
             if width == 0 {
                 continue;
             }

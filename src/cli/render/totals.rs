@@ -53,6 +53,7 @@ fn headline(
     Ok(())
 }
 
+/// The line about the traffic in zone. It is weighted by bytes if they are known, and otherwise by ready endpoints.
 fn in_zone(totals: &Totals) -> Option<String> {
     let format = |fraction| share(Some(fraction));
     if let Some(traffic) = totals.traffic

@@ -27,6 +27,7 @@ pub(in crate::cli) fn without_bytes(
     services: &[ServiceReport],
 ) -> io::Result<()> {
     let rows = services.iter().map(|record| &record.row);
+    // The row of slices without a Service has no name.
     let rows = rows.filter(|row| row.traffic.is_none() && !row.name.is_empty());
     let names: BTreeSet<String> = rows.map(ServiceRow::key).collect();
     if names.is_empty() {
@@ -78,6 +79,7 @@ fn saved(row: &ServiceRow, step: impl Fn(Stages) -> Option<f64>) -> Option<Strin
     let costs = costs(row)?;
     match row.cost_if_followed() {
         Some(followed) => Some(format!("maybe {}", amount(step(followed))?)),
+        // Such a Service has only metrics ports, or no estimate, so no amount can be named.
         None if row.may_bypass_hints() => None,
         // A step that only prevents a loss saves nothing, and says so.
         None => Some(amount(step(costs)).unwrap_or_else(|| "$0".to_owned())),
@@ -117,6 +119,7 @@ pub(super) fn change(row: &ServiceRow, result: QualityReport, scope: &str) -> St
     };
     // The shares are rounded first, so that the difference matches the two printed figures.
     let points = in_percent(now).round_ties_even() - in_percent(then).round_ties_even();
+    // A result that keeps as much traffic in its zone, or more, has no price.
     if points < 1.0 {
         return text;
     }
@@ -159,6 +162,7 @@ fn cost_line(costs: Stages) -> Option<String> {
 fn saving_line(costs: Stages) -> Option<String> {
     let saving = costs.saving().filter(|saving| *saving > 0.0)?;
     let all = amount(Some(saving))?;
+    // If Overlap alone costs more than today, moving pods saves more than the total. The part is capped at the total.
     let by_moving = (costs.with_overlap? - costs.possible?).min(saving);
     let part = match amount(Some(by_moving)) {
         None => String::new(),
@@ -171,6 +175,7 @@ fn saving_line(costs: Stages) -> Option<String> {
 /// The lines of the totals: what the traffic costs, and what can be saved. At a price of zero, there are only bytes.
 pub(super) fn money(totals: &TrafficTotals, savings: Savings) -> Vec<String> {
     if totals.price_per_gb <= 0.0 {
+        // The sum is no upper bound if some pods have no counter.
         let is_bound = totals.upper_bound && totals.partial == 0;
         return vec![format!(
             "Bytes: {}",
@@ -322,6 +327,7 @@ pub(super) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<
     };
     let now = effect(demand.now);
     let mut after = effect(demand.after);
+    // The decision gets its own line only if its figures read differently.
     if after == now {
         after = None;
     }

@@ -62,6 +62,7 @@ async fn until_deadline(args: &CleanupArgs) -> Result<(), Failure> {
 }
 
 async fn with_retries(args: &CleanupArgs) -> Result<(), Failure> {
+    // The last attempt follows the loop, because its failure is the result and needs no pause.
     for _ in 1..ATTEMPTS {
         let Err(why) = attempt(args).await else {
             return Ok(());

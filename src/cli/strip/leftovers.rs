@@ -37,6 +37,7 @@ pub(super) fn report(
     );
 }
 
+/// The `zonewise strip --leftovers` command for the same selection.
 fn command(scope: &Selection, ignored_managers: &[String]) -> String {
     let managers = ignored_managers.join(",");
     let mut words = vec!["zonewise", "strip", "--leftovers"];

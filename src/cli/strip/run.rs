@@ -67,6 +67,7 @@ impl<'a> StripRun<'a> {
         self.finish()
     }
 
+    /// Counts the outcome for one slice. A failed write does not end the run, but restored hints do.
     fn record(
         &mut self,
         name: &str,
@@ -84,6 +85,7 @@ impl<'a> StripRun<'a> {
                 self.skipped += 1;
                 Ok(())
             }
+            // The webhook would restore the hints of the remaining slices too.
             Ok(StripOutcome::Restored) => {
                 self.print_failures();
                 let why = restored(name);
@@ -124,6 +126,7 @@ impl<'a> StripRun<'a> {
         ))
     }
 
+    /// Prints the summary, and fails if any slice could not be stripped.
     fn finish(self) -> Result<(), Failure> {
         self.print_failures();
         let verb = if self.dry_run {

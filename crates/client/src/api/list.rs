@@ -66,6 +66,7 @@ impl Pager {
                 Err(error) => return Err(error),
                 Ok(mut list) => {
                     let token = list.metadata.continue_.take();
+                    // An empty continue token also marks the last page.
                     let token = token.filter(|token| !token.is_empty());
                     let is_last = token.is_none();
                     self.parameters.continue_token = token;
@@ -96,6 +97,7 @@ where
         PROGRESS_PERIOD,
     );
     let mut pager = Pager::new(parameters, PAGE_SIZE);
+    // A list that starts again repeats objects. Their names are kept, so that `each` sees none twice.
     let mut seen = HashSet::new();
     let mut of_total = String::new();
     loop {

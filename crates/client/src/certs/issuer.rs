@@ -45,6 +45,7 @@ fn is_for_servers(certificate: &X509Certificate<'_>) -> bool {
 /// Whether Go's `processExtensions` knows this extension. An unknown critical extension makes a certificate invalid.
 fn is_known(extension: &X509Extension<'_>) -> bool {
     match extension.parsed_extension() {
+        // Go knows this extension only if it knows each kind of name in it.
         ParsedExtension::NameConstraints(names) => {
             let both = [&names.permitted_subtrees, &names.excluded_subtrees];
             both.into_iter().flatten().flatten().all(is_known_tree)

@@ -94,6 +94,7 @@ impl Credentials {
 
     /// The current credential. A fetch goes on if the caller times out, so that a slow plugin does not start twice.
     pub(super) async fn current(self: &Arc<Self>) -> Result<Credential, CredentialsError> {
+        // The usual case needs no task. If the lock is taken, a fetch may be running, and the task below waits for it.
         if let Ok(last) = self.last.try_lock()
             && last.is_current()
         {
@@ -148,6 +149,7 @@ fn choose(target: &Target) -> Result<(Source, Credential), UserError> {
     let pair = certificate_and_key(user)?;
 
     let mut first = Credential::default();
+    // A login in the server's URL replaces the user's credentials, and is sent even without TLS.
     if let Some(login) = &target.server.login {
         first.authorization = Some(secret_header(&login.basic())?);
         return Ok((Source::Nowhere, first));
@@ -202,6 +204,7 @@ fn certificate_and_key(user: &User) -> Result<Option<PemPair>, UserError> {
 }
 
 impl Source {
+    /// Renews the part of `last` that comes from this source. Only a plugin can replace the client certificate.
     async fn fetch(&self, last: &Credential) -> Result<Credential, UserError> {
         let (authorization, expires) = match self {
             Self::Plugin(plugin) => return Ok(plugin.run().await?),

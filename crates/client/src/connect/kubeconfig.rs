@@ -171,6 +171,7 @@ impl Kubeconfig {
             {
                 resolve(&mut exec.command);
             }
+            // A refreshed OIDC token is written back to the file that defines the user.
             user.file.clone_from(&file);
         }
         Ok(config)

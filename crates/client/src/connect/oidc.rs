@@ -76,6 +76,7 @@ pub(super) struct Oidc {
 }
 
 impl Oidc {
+    /// Accepts only the provider `oidc`. For any other, the error names the plugin to use instead.
     pub(super) fn new(provider: &AuthProvider, user: &Named<User>) -> Result<Self, OidcError> {
         let instead = match &*provider.name {
             "oidc" => None,
@@ -113,6 +114,7 @@ impl Oidc {
         refreshed.map_err(|error| OidcError::Refresh(error.into()))
     }
 
+    /// Exchanges the refresh token for new tokens, and saves them in the kubeconfig.
     async fn refresh(&self) -> Result<(String, Timestamp), OidcError> {
         if self.setting("refresh-token").is_empty() {
             return Err(OidcError::NoRefreshToken);
@@ -140,6 +142,7 @@ impl Oidc {
             .redeem(&endpoint, text(config, "refresh-token"))
             .await?;
         for (key, field) in [("id-token", "id_token"), ("refresh-token", "refresh_token")] {
+            // A provider need not send a new refresh token (RFC 6749, 6). The stored one then stays.
             if !text(&tokens, field).is_empty() {
                 config[key] = tokens[field].clone();
             }
@@ -212,6 +215,7 @@ impl Oidc {
         Err(OidcError::Refused { status, code })
     }
 
+    /// Sends one request to the provider. An answer that is not JSON becomes `null`.
     async fn send(
         &self,
         request: hyper::http::request::Builder,
@@ -260,6 +264,7 @@ fn text<'a>(object: &'a Value, key: &str) -> &'a str {
     object[key].as_str().unwrap_or_default()
 }
 
+/// The token and its refresh time. `None` if the token is empty, or that time has come.
 fn if_valid(token: &str) -> Result<Option<(String, Timestamp)>, OidcError> {
     if token.is_empty() {
         return Ok(None);
@@ -312,6 +317,7 @@ struct LockedFile {
 }
 
 impl LockedFile {
+    /// Opens the file first, so that no refresh token is spent if its successor can't be saved. Then waits for the lock.
     async fn open(path: &Path) -> Result<Self, FileError> {
         let file = File::options()
             .read(true)

@@ -159,6 +159,7 @@ impl Plugin {
         }
     }
 
+    /// Reads the `ExecCredential` that the program has printed.
     fn credential(&self, output: &[u8]) -> Result<Credential, BoxError> {
         let ExecCredential {
             api_version,

@@ -53,6 +53,7 @@ impl Proxy {
         Ok(Some(Self { url, origin }))
     }
 
+    /// The proxy that the variable for the server's scheme names. `None` if it is unset, or the server needs no proxy.
     pub(super) fn from_environment(server: &Uri) -> Result<Option<Self>, ProxyError> {
         let names = match server.scheme_str() {
             Some("https") => ["HTTPS_PROXY", "https_proxy"],
@@ -79,10 +80,12 @@ impl Proxy {
         // The connector knows only these two schemes. To a SOCKS proxy it connects with plain TCP, as for `http`.
         let scheme = if self.url.is_https() { "https" } else { "http" };
         let proxy = address(scheme, &self.url.uri)?;
+        // The tunnel needs only the host and the port. The caller adds TLS with the server.
         let server = address("http", server)?;
 
         // Connects first, because hyper-util's SOCKS error would hide why that failed.
         let mut stream = Some(connector.oneshot(proxy.clone()).await?);
+        // The tunnel takes a connector, so this one hands out the open connection, once.
         let connected = service_fn(move |_| {
             ready(
                 stream

@@ -37,6 +37,7 @@ impl Route {
     /// An HTTP client with its own connections. As in kubectl, an `https` proxy is verified like the server.
     pub(super) fn client(&self, identity: Option<Arc<CertifiedKey>>) -> Result<Http, TlsError> {
         let mut tcp = HttpConnector::new();
+        // The TLS layers pass `https` addresses on to this connector, which refuses them by default.
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
         tcp.set_keepalive(Some(KEEPALIVE));
@@ -66,6 +67,7 @@ impl Route {
         Ok(Pool::builder(TokioExecutor::new()).build(connector))
     }
 
+    /// Classifies a failed request. Of these errors, only `Transport` makes the sender repeat a read.
     pub(super) fn explain(&self, error: &PoolError) -> ApiError {
         let through = match &self.proxy {
             Some(proxy) => format!("through {proxy}: "),
@@ -74,6 +76,7 @@ impl Route {
         if let Some(problem) = tls::explain(error) {
             return ApiError::setup(through + &problem);
         }
+        // The pool's own message names only the stage that failed, so the text starts with its cause.
         let cause = std::error::Error::source(error).unwrap_or(error);
         let problem = through + &for_log(&with_causes(cause));
         if error.is_connect() {

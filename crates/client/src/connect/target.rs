@@ -93,6 +93,7 @@ impl Target {
                 source: error.into(),
             });
         }
+        // `--server` needs no kubeconfig, and takes precedence over the pod's cluster.
         if !flags.server.is_empty() {
             return Self::of(&Kubeconfig::default(), flags);
         }
@@ -114,6 +115,7 @@ impl Target {
         Ok(target)
     }
 
+    /// Selects the context, the cluster and the user. A flag overrides the same setting of the kubeconfig.
     fn of(config: &Kubeconfig, flags: &Selection) -> Result<Self, TargetError> {
         let name = or(&flags.context, &config.current_context);
         let context = entry(&config.contexts, "context", name, !name.is_empty())?;
@@ -153,6 +155,7 @@ impl Target {
             &cluster.certificate_authority_data,
         );
         let authority = authority.map_err(|error| in_cluster(TargetError::Authority(error)))?;
+        // A server without TLS has no certificate to verify, so the two settings do not conflict there.
         if authority.is_some() && cluster.insecure_skip_tls_verify && server.is_https() {
             return Err(in_cluster(TargetError::AuthorityAndInsecure));
         }
@@ -225,6 +228,7 @@ fn of_pod(flags: &Selection) -> Option<Kubeconfig> {
     Some(config)
 }
 
+/// The user of the context or of `--user`, with the flags for the token and for impersonation applied.
 fn user(
     config: &Kubeconfig,
     context: &Context,

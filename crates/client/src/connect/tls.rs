@@ -49,6 +49,7 @@ impl Trust {
     pub(super) fn new(authority: Option<&[u8]>) -> Result<Self, TlsError> {
         let mut config = kube::Config::new(Uri::default());
         if let Some(pem) = authority {
+            // One certificate that rustls can't parse must not make the other CAs unusable.
             let is_usable =
                 |der: &CertificateDer<'_>| RootCertStore::empty().add(der.clone()).is_ok();
             let roots = CertificateDer::pem_slice_iter(pem)
@@ -70,6 +71,7 @@ impl Trust {
         Self(config)
     }
 
+    /// Verifies the API server as the kubeconfig's cluster says.
     pub(super) fn of(target: &Target) -> Result<Self, TlsError> {
         let cluster = &target.cluster;
         let Self(mut config) = if cluster.insecure_skip_tls_verify {

@@ -54,6 +54,7 @@ impl Transport {
         patience: Duration,
     ) -> Result<Self, ConnectError> {
         let proxy = Proxy::choose(&target.cluster.proxy_url, &target.server.uri)?;
+        // An `https` proxy is verified like the server, so it needs CAs even if the server speaks plain HTTP.
         let uses_tls = target.server.is_https() || proxy.as_ref().is_some_and(Proxy::is_https);
         let trust = if uses_tls {
             Trust::of(target)?
@@ -147,6 +148,7 @@ impl Sender {
         }
     }
 
+    /// Sends the request once. A refusal by the API server is a response, unless it is a redirect or the server is busy.
     async fn attempt(&self, request: Request<Bytes>) -> Result<Response<Incoming>, ApiError> {
         let Transport {
             route, credentials, ..
@@ -179,6 +181,7 @@ impl Sender {
             ));
         }
 
+        // As in client-go, a server error is worth repeating only if the server names a delay.
         let retry_after = retry_after(&response);
         if status == StatusCode::TOO_MANY_REQUESTS
             || (status.is_server_error() && retry_after.is_some())

@@ -70,6 +70,7 @@ impl Url {
         let has_bad_port = uri.port().is_none() && host.trim_end_matches(':') != name;
         // An `@` after the host is the rest of a password with a `/`, `?` or `#`.
         let has_stray_at = text.matches('@').count() > authority.matches('@').count();
+        // As in client-go, an address without a scheme may have no path other than `/`.
         if has_bad_port || has_stray_at || (!has_scheme && path.len() > 1) {
             return Err(UrlError::Invalid);
         }

@@ -81,6 +81,7 @@ impl Access {
             .headers
             .iter()
             .any(|(given_name, given_value)| given_name == name && given_value == value);
+        // A value of up to five bytes, such as `false`, is taken for a setting. `Address::secrets` has the same limit.
         is_argument && (is_tenant || value.len() < 6)
     }
 
@@ -106,10 +107,12 @@ impl Authorization {
         match self {
             Self::Login(login) => Ok(basic(login.clone())),
             Self::TokenFile(file) => read("--prometheus-token-file", file, |text| {
+                // The file may hold the whole value of the header, with its scheme.
                 let token = text.trim().trim_start_matches("Bearer ");
                 Ok((secret_header(&format!("Bearer {token}"))?, token.to_owned()))
             }),
             Self::PasswordFile { user, file } => read("--prometheus-password-file", file, |text| {
+                // A password may start or end with a space, so only the line break is removed.
                 Ok(basic(Login {
                     name: user.clone(),
                     password: text.trim_end_matches(['\r', '\n']).to_owned(),

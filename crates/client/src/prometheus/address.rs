@@ -77,6 +77,7 @@ impl Address {
         }
     }
 
+    /// Reads `[SCHEME:]SERVICE:PORT[/PATH]` in `rest`, for the API server's service proxy.
     fn of_service(
         namespace: &str,
         rest: &str,

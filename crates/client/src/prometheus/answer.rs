@@ -120,6 +120,7 @@ pub(super) fn read(
 
     let total = all.len();
     let usable = total - unlabelled.count - invalid.count;
+    // Missing labels are reported last, so that they become the error if no series is usable.
     if let Some(example) = invalid.first {
         warnings.push(Problem::Values {
             count: invalid.count,

@@ -164,6 +164,7 @@ impl<'a> Workloads<'a> {
             let as_rest = share_of_rest(rate);
             match self.serving.get_mut(&(namespace, Workload::of(pod))) {
                 Some(members) if members.others.contains(pod) => rest += as_rest,
+                // This workload gets its rates from the query for its own window.
                 Some(members) if members.window != window => {}
                 Some(members) => match members.serving.get_mut(pod) {
                     Some(own) => own.average = Some(rate),

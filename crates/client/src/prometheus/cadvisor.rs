@@ -138,6 +138,7 @@ impl Reader<'_> {
             Some(found) => found,
             None => self.survey_of_the_past().await?,
         };
+        // With a renamed label, the bytes would be assigned to the scraped target instead of the pods.
         if let Some(label) = survey.renamed {
             return Err(SourceError::new(
                 Cause::Failed,
@@ -151,6 +152,7 @@ impl Reader<'_> {
         Ok((survey.time, warnings))
     }
 
+    /// Reads the newest series of each cluster at `time`, or now. `None` if there is none.
     async fn survey(
         &self,
         time: Option<f64>,

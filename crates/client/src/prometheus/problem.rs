@@ -235,6 +235,7 @@ impl Context<'_> {
         }
     }
 
+    /// Explains a failure of the API server's service proxy.
     fn api_server(&self, error: &ApiError) -> SourceError {
         let (cause, remedy) = match error {
             ApiError::Forbidden(_) => (
@@ -288,6 +289,7 @@ impl Context<'_> {
 
 /// A short secret may be a part of other words and numbers by chance, so it is replaced only where it stands alone.
 fn redact(text: &str, secret: &str) -> String {
+    // From eight bytes on, a match by chance is unlikely.
     if secret.len() >= 8 {
         return text.replace(secret, "***");
     }
@@ -304,6 +306,7 @@ fn redact(text: &str, secret: &str) -> String {
     redacted + &text[end..]
 }
 
+/// Explains a request to a URL that got no response.
 fn web(server: &str, error: &WebError) -> SourceError {
     let (cause, message, remedy) = match error {
         WebError::Proxy(problem) => (

@@ -34,6 +34,7 @@ impl Query {
         matchers: &Matchers,
         window: Duration,
     ) -> Result<Self, MatchersError> {
+        // The query would ignore the matchers without notice, and could read the series of other clusters.
         if !matchers.is_empty() && !template.contains(MATCHERS) {
             return Err(MatchersError::Unused { flag });
         }
@@ -43,6 +44,7 @@ impl Query {
         })
     }
 
+    /// Replaces each `$matchers` in the template. The result counts as zonewise's own query in messages.
     pub(super) fn own(template: &str, matchers: &Matchers) -> Self {
         let mut parts = template.split(MATCHERS);
         let mut text = parts.next().unwrap_or_default().to_owned();
@@ -126,6 +128,7 @@ fn first_matcher(text: &str) -> Option<(String, &str)> {
         let is_list = value
             .split_once(char::is_whitespace)
             .is_some_and(|(_, rest)| rest.contains('=') || rest.contains("!~"));
+        // A leading `=` comes from `==`, which is no operator of a matcher. A quote inside a value is a mistake too.
         if is_list || value.starts_with('=') || value.contains(['"', '\'']) {
             return None;
         }

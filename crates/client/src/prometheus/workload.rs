@@ -23,6 +23,7 @@ pub(super) enum Workload<'a> {
 }
 
 impl<'a> Workload<'a> {
+    /// Guesses the owner from the form of the name. A pod whose name fits no form is a workload of its own.
     pub(super) fn of(pod: &'a str) -> Self {
         if let Some(workload) = Self::generated(pod) {
             return workload;
@@ -57,6 +58,7 @@ impl<'a> Workload<'a> {
             None if prefix.len() == MAX_PREFIX => (prefix, 1),
             None => return None,
         };
+        // A 32-bit number has at most ten digits.
         let is_hash = |text: &str| (shortest_hash..=10).contains(&text.len()) && is_of(HASH, text);
         match owner.rsplit_once('-') {
             Some((name, hash)) if is_hash(hash) => Some(Self::Deployment(name)),

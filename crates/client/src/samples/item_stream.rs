@@ -21,6 +21,7 @@ pub(super) async fn fold<T: DeserializeOwned, S: Send + 'static>(
     mut state: S,
     add: impl Fn(&mut S, T) -> io::Result<()> + Send + 'static,
 ) -> io::Result<S> {
+    // The channel is short, so that the download waits for the parser instead of filling the memory.
     let (sender, chunks) = mpsc::channel(2);
     let parser = tokio::task::spawn_blocking(move || {
         parse(chunks, |item| add(&mut state, item)).map(|()| state)
@@ -46,6 +47,7 @@ pub(super) async fn fold<T: DeserializeOwned, S: Send + 'static>(
     parsed.unwrap_or_else(|error| resume_unwind(error.into_panic()))
 }
 
+/// Calls `each` for every item of the list in `chunks`. It blocks while it waits for a chunk.
 fn parse<T: DeserializeOwned>(
     chunks: mpsc::Receiver<Vec<u8>>,
     mut each: impl FnMut(T) -> io::Result<()>,
@@ -79,6 +81,7 @@ impl Read for Body<'_> {
         }
         let mut count = self.current.read(buffer)?;
         if count == 0 {
+            // A closed channel gives an empty chunk, which reads as the end of the input.
             self.current = Cursor::new(self.chunks.blocking_recv().unwrap_or_default());
             count = self.current.read(buffer)?;
         }
@@ -97,6 +100,7 @@ impl<'de, T: DeserializeOwned, F: FnMut(T) -> io::Result<()>> Visitor<'de> for L
     }
 
     fn visit_map<A: de::MapAccess<'de>>(mut self, mut map: A) -> Result<(), A::Error> {
+        // An object without `items` is not a list, and must not pass for an empty one.
         let mut result = Err(de::Error::missing_field("items"));
         while let Some(key) = map.next_key::<String>()? {
             if key == "items" {

@@ -84,6 +84,7 @@ impl MetricsApi {
             Err(ApiError::NotFound(_)) => return Err(first_error),
             answer => answer?,
         };
+        // The second version has answered, so the next call asks it first.
         *lock() = if has_fallen_back {
             None
         } else {
@@ -152,6 +153,7 @@ struct Found {
 }
 
 impl Found {
+    /// Keeps the item's sample. The limits on the number of pods and on names bound the memory that an answer can take.
     #[expect(clippy::needless_pass_by_value, reason = "the parser gives it away")]
     fn add(&mut self, item: Item) -> io::Result<()> {
         self.pods += 1;
@@ -192,6 +194,7 @@ fn is_unavailable(error: &ApiError) -> bool {
     )
 }
 
+/// Explains why the list could not be started.
 fn refused(error: &ApiError) -> SourceError {
     match error {
         ApiError::NotFound(_) => SourceError::new(
