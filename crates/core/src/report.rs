@@ -168,6 +168,7 @@ impl<'a> Reporter<'a> {
 
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
     pub fn rows(&self, service: &str) -> Vec<ServiceRow> {
+        // A row has no trade-offs, so a higher depth would add nothing.
         let depth = self.depth.min(Depth::Remedies);
         self.by_address_type(service, |run| self.analyze(run, depth).row)
     }
@@ -183,6 +184,7 @@ impl<'a> Reporter<'a> {
             return None;
         }
 
+        // A failing zone withholds all advice, and `has_same_inputs` does not look for a new one.
         let load = (self.loads)(&service);
         if load
             .as_ref()
@@ -255,6 +257,7 @@ impl<'a> Reporter<'a> {
         policy.source.is_some()
     }
 
+    /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
     fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
         let mut measurements = Measurements::default();
         let mut gap = None;
@@ -269,6 +272,7 @@ impl<'a> Reporter<'a> {
         }
         if let Some(table) = self.traffic {
             let bytes = table.get(run.service);
+            // Only bytes that are summed from pods have a pod count.
             measurements.has_own_bytes = bytes.is_some_and(|bytes| bytes.pods.is_none());
             measurements.clients = table.clients(run.service);
         }
@@ -281,6 +285,8 @@ impl<'a> Reporter<'a> {
         analysis
     }
 
+    /// Builds the entries of the matching Services with `build`, and adds the capacity and the totals. `row` gives an entry's
+    /// row.
     fn report<S>(
         &self,
         filter: &Filter,

@@ -53,6 +53,7 @@ pub fn build(config: Config) -> Result<Running, StartError> {
         bodies: config.bodies,
     };
 
+    // The status API binds first, so it must know which ports to leave free.
     let ports = [
         config.servers.webhook_address,
         config.servers.metrics_address,
@@ -70,10 +71,12 @@ pub fn build(config: Config) -> Result<Running, StartError> {
         }
         Upkeep::Nothing => None,
     };
+    // The certificate task needs the controller's leadership, and the webhook server needs the certificate.
     let certificate = config
         .certificate
         .start(controller, &app, &mut registry, &mut tasks)?;
 
+    // The metrics server takes the registry, so the servers start last.
     let (webhook, metrics) =
         config
             .servers

@@ -70,6 +70,7 @@ impl FileSync {
 
         loop {
             let now = Timestamp::now();
+            // A grace period or an isolation can end without a change to the files, so the loop also wakes for that.
             let due = writer
                 .update_capacity(now)
                 .and_then(|at| Duration::try_from(at.duration_since(now)).ok());
@@ -111,6 +112,7 @@ struct LastRead {
 }
 
 impl LastRead {
+    /// Reads the files again if their stamps have changed. A problem is logged only when it is new.
     fn reload(
         &mut self,
         paths: &[PathBuf],
@@ -118,6 +120,7 @@ impl LastRead {
         writer: &mut Writer,
     ) {
         let current = FileStamps::of(paths);
+        // After an I/O error, the files can return unchanged. The logged problem is then forgotten.
         if current == self.stamps {
             self.log.is_new("files", None);
             return;

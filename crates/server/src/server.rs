@@ -61,6 +61,7 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     })
 }
 
+/// Binds exactly this address. An IPv6 socket also accepts IPv4, whatever the host's default is.
 fn try_bind(address: SocketAddr) -> io::Result<TcpListener> {
     const BACKLOG: i32 = 1024;
     let socket = socket2::Socket::new(
@@ -126,6 +127,7 @@ impl Server {
             };
 
             is_failing = false;
+            // Each connection takes one place. A full pool evicts another connection, unless this one is the first in line.
             let mut claim = pool.claim(&peer);
             if claim.resize(1).is_err() {
                 self.metrics.count_rejected_connection(self.name, LIMIT);
@@ -148,6 +150,7 @@ impl Server {
         while connections.join_next().await.is_some() {}
     }
 
+    /// The task that serves one accepted connection, after a TLS handshake if there is an `acceptor`.
     fn connection(
         &self,
         stream: TcpStream,

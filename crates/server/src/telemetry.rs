@@ -80,6 +80,7 @@ fn one_line_fields() -> impl for<'a> FormatFields<'a> + Send + Sync + 'static {
     let write_field = |writer: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug| {
         match field.name() {
             "message" => {}
+            // As in tracing's own format, the name is italic and the equals sign is dim.
             name if writer.has_ansi_escapes() => {
                 write!(writer, "\u{1b}[3m{name}\u{1b}[0m\u{1b}[2m=\u{1b}[0m")?;
             }
@@ -95,6 +96,7 @@ struct OneLine<W>(W);
 
 impl<W: fmt::Write> fmt::Write for OneLine<W> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
+        // The ranges have Unicode's line and paragraph separators, and its bidirectional embeddings, overrides and isolates.
         let needs_escape = |c: char| {
             c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
         };

@@ -106,6 +106,7 @@ where
         loop {
             match self.list_page(&mut pager).await {
                 Ok(Some(version)) => return Some(version),
+                // The next page is a new position, so the earlier failures no longer count.
                 Ok(None) => failures = Failures::default(),
                 Err(error) => {
                     let may_repeat = self.back_off("list", &error, &mut failures).await;
@@ -125,6 +126,7 @@ where
             let started = Instant::now();
             let result = self.watch(&mut version).await;
             let advanced = version != before;
+            // The watch has left the position at which it failed. Its backoff resets only if it also ends without an error.
             if advanced {
                 failures.suspicious = 0;
             }
@@ -132,6 +134,7 @@ where
                 Ok(()) if advanced || started.elapsed() >= SHORT_WATCH => {
                     failures = Failures::default();
                 }
+                // A watch that ends at once without progress would otherwise be reopened in a tight loop.
                 Ok(()) => failures.backoff.wait().await,
                 Err(error) => {
                     let may_repeat = self.back_off("watch", &error, &mut failures).await;
@@ -167,6 +170,7 @@ where
     async fn list_page(&self, pager: &mut Pager) -> Result<Option<String>, ApiError> {
         let resource = self.resource;
         let page = pager.next(&self.api).await?;
+        // The writer tracks which objects the list has, so that `finish` can remove the others.
         if page.is_first {
             self.send(move |writer, _| writer.begin(resource)).await;
         }

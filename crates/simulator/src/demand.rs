@@ -119,6 +119,7 @@ fn play_cluster(
 
     let mut new_leaders = Vec::new();
     if scenario == Scenario::Day {
+        // The first seed differs between clusters, so each changes its leader at other times.
         let mut random = SplitMix64(model.seed ^ seeds[0]);
         for _ in 0..NEW_LEADERS_PER_DAY * model.windows / MINUTES_PER_DAY {
             new_leaders.push(random.between(WARM_UP, model.windows - 1));
@@ -179,6 +180,7 @@ enum World {
 }
 
 impl Chain {
+    /// Draws the pods of a chain from `seed`, and starts a simulated cluster for each of its Services.
     fn new(scenario: Scenario, model: Model, seed: u64, config: &ReplayConfig) -> Self {
         let mut random = SplitMix64(seed);
         let (pods, world) = if scenario == Scenario::Day {
@@ -196,6 +198,7 @@ impl Chain {
         let lifetime = model.connection_minutes.unwrap_or(default_lifetime);
         let mut services = Vec::new();
         for (pods, link) in pods.iter().zip(0..) {
+            // The id is part of each pod's name, so it must differ between the Services of a chain.
             services.push(SimulatedService::new(seed ^ link, pods, lifetime, config));
         }
         Self {

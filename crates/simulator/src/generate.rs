@@ -51,6 +51,7 @@ const MAX_NODES_PER_ZONE: usize = 6;
 /// Each zone is named after a letter, and a region has up to three zones. So 26 letters are enough for 8 regions.
 pub const MAX_REGIONS: u64 = 8;
 
+/// Generates a trace. The same seed and shape always give the same trace.
 pub fn generate(seed: u64, shape: TraceShape) -> Trace {
     let mut rng = SplitMix64(seed);
     let header = header(&mut rng, seed, shape.regions);
@@ -124,6 +125,7 @@ impl Generator {
         }
     }
 
+    /// Emits the start event: one to four nodes in each zone, and the first pods.
     fn start(&mut self) {
         let mut nodes = Vec::new();
         for zone in self.zones.clone() {
@@ -151,6 +153,7 @@ impl Generator {
         self.emit(Event::Start { nodes, pods });
     }
 
+    /// Draws one scenario, and emits its events.
     fn scenario(&mut self) {
         // The length of each range is the scenario's chance in percent.
         let drawn = self.rng.below(100);
@@ -202,6 +205,7 @@ impl Generator {
         self.emit(Event::PodReplaced { pod, by });
     }
 
+    /// Adds or removes up to a quarter of the pods, or two in a small Service, within the limits of the shape.
     fn scale(&mut self) {
         let now = self.topology.pods().len();
         let (min, max) = self.shape.pods;
@@ -246,6 +250,7 @@ impl Generator {
         Some(self.rng.choose(&spare).to_owned())
     }
 
+    /// Replaces the pods of a node on other nodes, and then removes the node.
     fn drain_node(&mut self) {
         let Some(node) = self.spare_node() else {
             return;
@@ -292,6 +297,7 @@ impl Generator {
     /// Fails a zone with at most half of the nodes. A larger outage would freeze capacity, and the results would no
     /// longer measure the planner.
     fn outage(&mut self) {
+        // The scenarios during an outage can draw another one, but only one zone is lost at a time.
         if self.in_outage {
             return;
         }
@@ -350,6 +356,7 @@ impl Generator {
     /// Picks two random nodes, weighted by CPU, and returns the one with fewer pods per CPU. The spread is uneven on
     /// purpose: a real scheduler must also fit other workloads on the nodes.
     fn schedule(&mut self, avoided: Option<&str>) -> String {
+        // The load includes the new pod, so the larger of two empty nodes wins. The factor keeps the integer division precise.
         let load = |name: &str| {
             let pods = self.topology.pods().values();
             let pods = pods.filter(|pod| pod.node == name).count() as u64 + 1;

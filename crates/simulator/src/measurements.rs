@@ -103,6 +103,7 @@ impl MeasuredState {
             in_region_share: None,
             is_violation: is_hinted && !guarantee.holds(&zones, regions, &routed),
         };
+        // No zone has a ready node, so no client sends traffic.
         if sent.is_empty() {
             return state;
         }

@@ -60,6 +60,7 @@ pub(crate) enum WriteKind {
 }
 
 impl Simulator {
+    /// A simulator whose cluster has both Services, but no nodes or pods until the start event is applied.
     pub(crate) fn new(trace: &Trace, heuristic: Heuristic, config: ReplayConfig) -> Self {
         let now = Timestamp::UNIX_EPOCH;
         let mut writer = Writer::with_options(config.options.clone());
@@ -146,6 +147,7 @@ impl Simulator {
         })
     }
 
+    /// Brings the cache's nodes and capacity up to date with the topology after `event`.
     fn sync_nodes(&mut self, event: &Event) {
         if event.changes_nodes() {
             for node in self.topology.nodes().values() {
@@ -156,6 +158,7 @@ impl Simulator {
         if let Event::NodeRemoved { node } = event {
             self.writer.remove_node(node);
         }
+        // A grace period can end as time passes, so this follows every event.
         self.writer.update_capacity(self.now);
     }
 
@@ -257,6 +260,7 @@ impl Simulator {
     ) -> Result<(), Unsettled> {
         let mut rounds = Rounds::default();
         while rounds.needs_another()? {
+            // A round has as many writes as there are slices. Each write can change which slice is next.
             for _ in 0..self.slices.len() {
                 let Some(name) = self.next_drifted() else {
                     return Ok(());

@@ -171,6 +171,7 @@ fn best_fit<'a>(
     new: usize,
     max: usize,
 ) -> Option<&'a str> {
+    // As in Kubernetes, enough endpoints for a full slice go into a new one.
     if new >= max {
         return None;
     }

@@ -115,6 +115,7 @@ impl<P> Chart<'_, P> {
     }
 }
 
+/// Opens the SVG, with its title, its description for screen readers, and its styles.
 fn svg_header<P>(chart: &Chart<'_, P>, height: f64) -> String {
     let names: Vec<&str> = chart.lines.iter().map(|line| line.name).collect();
     let panels: Vec<&str> = chart.panels.iter().map(|panel| panel.title).collect();
@@ -139,6 +140,7 @@ text {{ font: 13px sans-serif; fill: #222 }}
     )
 }
 
+/// Draws a sample of each line and its name, in one row below the title.
 fn legend<P>(svg: &mut String, lines: &[ChartLine<'_, P>]) {
     let mut x = LEFT;
     for (ChartLine { name, .. }, Stroke { colour, dashes }) in
@@ -173,6 +175,7 @@ impl Frame {
         self.top + PANEL * (1.0 - value / self.max)
     }
 
+    /// Draws the grid lines, both axes and their labels.
     fn axes(&self, svg: &mut String, unit: &str) {
         let right = WIDTH - RIGHT;
         let bottom = self.top + PANEL;

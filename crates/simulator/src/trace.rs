@@ -106,15 +106,18 @@ struct TraceReader {
 }
 
 impl TraceReader {
+    /// Adds one line, which is a header or an event. Skips an empty line.
     fn read_line(&mut self, line: &str) -> Result<(), FieldError> {
         if line.trim().is_empty() {
             return Ok(());
         }
+        // A line of many tiny values would take far more memory than its length, so it is refused before it is parsed.
         if let Err(error) = decode::check_density(line.as_bytes()) {
             return invalid("", format!("can't be read: {error}"));
         }
         let value: serde_json::Value = match serde_json::from_str(line) {
             Ok(value) => value,
+            // JSON that ends early is probably an event that continues on the next line.
             Err(error) if error.is_eof() => {
                 let problem = json_problem(&error);
                 return invalid("", format!("{problem}; write each event on one line"));
@@ -134,6 +137,7 @@ impl TraceReader {
         self.begin(parse("header", header)?)
     }
 
+    /// Validates `header` and starts a new trace. The previous trace must have its start event.
     fn begin(&mut self, header: Header) -> Result<(), FieldError> {
         self.require_start()?;
         let version = header.version;
@@ -159,6 +163,7 @@ impl TraceReader {
         Ok(())
     }
 
+    /// Validates `event` by applying it to the topology, and appends it to the current trace.
     fn add(&mut self, event: Event) -> Result<(), FieldError> {
         let Some(trace) = self.traces.last_mut() else {
             return invalid("", "a trace begins with a line {\"header\":…}");

@@ -121,6 +121,7 @@ impl<'a> Advice<'a> {
             step_by_bytes: None,
             findings: Vec::new(),
         };
+        // With incomplete files or without a ready endpoint, there are no figures to base advice on.
         if run.gap.is_some() || measurements.lacks_slice || after.ready == 0 {
             return advice;
         }
@@ -139,10 +140,11 @@ impl<'a> Advice<'a> {
             advice.collect_suggestions(now, after);
         }
 
+        // A Service that opts out, or can't use hints, gets no doubts.
         let is_opted_in = run.overall.params.is_some();
         if is_opted_in || run.may_opt_in() || run.overall.reason == Some(Reason::PreferSameNode) {
             advice.add_findings(|severity| match severity {
-                // These decide whether a row is a problem, and how its bytes count, so they can't wait for its gain.
+                // These decide whether a row is a problem and how its bytes count, so even `Depth::Decisions` needs them.
                 Severity::Futile | Severity::Bypass => true,
                 Severity::Note => false,
                 _ => tries_changes,
@@ -151,6 +153,7 @@ impl<'a> Advice<'a> {
         advice
     }
 
+    /// Tries the changes, and sorts them into accepted and rejected ones.
     fn collect_suggestions(&mut self, now: &ServiceFigures, after: &ServiceFigures) {
         let Some(decided) = after.quality() else {
             return;
@@ -169,7 +172,9 @@ impl<'a> Advice<'a> {
         }
     }
 
+    /// Collects the demands that a suggestion must hold under. The measured ones come first, so a rejection names them first.
     fn collect_demands(&mut self, load: Option<&Measured>) {
+        // The pods of a failing zone may do little work however much its clients send, so their load shows no demand.
         if self.failing_zone.is_none()
             && let Some(fit) = load.and_then(|it| it.fit.as_ref())
         {
@@ -212,6 +217,7 @@ impl<'a> Advice<'a> {
         let Some(proposer) = &self.proposer else {
             return Vec::new();
         };
+        // An unexplained overload shows that the weights are wrong, and all these changes are planned by them.
         if !proposer.takes_advice() || self.overload == Overload::Unexplained {
             return Vec::new();
         }
@@ -240,6 +246,7 @@ impl<'a> Advice<'a> {
         if overlap.planned.beats_decision() || self.needs_ceiling() {
             return true;
         }
+        // An opt-in adds a ceiling, so it is useful if it costs no locality.
         if self.run.may_opt_in() {
             return !overlap.planned.loses_locality();
         }
@@ -302,6 +309,8 @@ impl<'a> Advice<'a> {
             (Overload::Unexplained, Some(load)) => {
                 let mut steps = Vec::from_iter(proposer.follow_load(load, self.is_one_sample));
                 steps.extend(proposer.list_callers(load));
+                // One sample can come from failing pods or one busy connection, so more pods and fixed weights wait until the
+                // overload lasts.
                 if lasts && self.may_add_pods() {
                     steps.extend(proposer.add_pods(load));
                 }
@@ -322,6 +331,7 @@ impl<'a> Advice<'a> {
         proposer.add_pods(bytes)
     }
 
+    /// The step that sets fixed weights from the clients' bytes, if the present weights do not fit them.
     fn weights_by_bytes(&self, proposer: &Proposer<'_>) -> Option<Step> {
         let bytes = self.bytes()?;
         let is_overlap_rejected = self.overlap.as_ref().is_some_and(Suggestion::is_rejected);
@@ -446,6 +456,7 @@ impl<'a> Advice<'a> {
     /// The advice in a few words. `needs_hints` if the Service is opted in and gets none.
     pub fn brief(&self, needs_hints: bool) -> Option<String> {
         let mut advised: Vec<_> = self.for_hints().filter(|it| self.is_advised(it)).collect();
+        // Any way out of an overload is worth naming, even one that keeps less traffic in its zone.
         if self.needs_ceiling() {
             let ways = self.safe_move().into_iter().chain(advised);
             let ways: Vec<String> = ways.map(Suggestion::with_share).collect();
@@ -465,6 +476,7 @@ impl<'a> Advice<'a> {
             return Some(moved.summary());
         }
         if !needs_hints {
+            // `propose` lists Overlap after more pods and a higher threshold, so Overlap wins if it is advised.
             return Some(advised.last()?.summary());
         }
 

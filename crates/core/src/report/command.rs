@@ -33,6 +33,7 @@ pub(super) fn weights_value(zones: &[(&str, u64)]) -> String {
 
     let mut entries = Vec::new();
     for (name, weight) in zones {
+        // A zone keeps a weight of at least 1, so that scaling down does not drop it.
         entries.push(format!("{name}={}", (weight / unit).max(1)));
     }
     entries.join(",")

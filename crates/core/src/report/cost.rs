@@ -51,7 +51,7 @@ impl Stages {
         }
     }
 
-    /// What every gain takes off this figure as decided. Only released JSON keys count so.
+    /// The saving of all gains, counted from the decided hints. Only released JSON keys use it; others count from now.
     fn saving_from_decision(self) -> Option<f64> {
         Some(self.after? - self.possible?)
     }

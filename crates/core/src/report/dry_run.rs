@@ -48,12 +48,14 @@ pub(super) struct DryRun<'a> {
 }
 
 impl<'a> DryRun<'a> {
+    /// Decides the slices of one address type, and applies the decisions until they stop changing.
     pub fn new(
         reporter: &Reporter<'a>,
         snapshot: &'a Snapshot<'a>,
         service: &'a str,
         (address_type, before): (AddressType, Vec<Arc<SliceRecord>>),
     ) -> Self {
+        // This placeholder changes nothing. It stays only for the slices that the webhook's selectors exclude.
         let unchanged = Decision {
             action: Action::Leave,
             ..Decision::bare(Reason::NotSynced)
@@ -123,12 +125,14 @@ impl<'a> DryRun<'a> {
         decision: &Decision,
     ) -> Step {
         if (reporter.excludes)(self.service, slice) {
+            // An ignored slice would not change anyway, so its exclusion is no problem.
             self.is_excluded |= !is_ignored(slice, self.settings);
             return Step::Skip;
         }
 
         let write = SliceWrite::needed(current, decision, slice, false);
         self.needs_write |= write.is_some();
+        // Once the leader has removed stale hints, Kubernetes writes its own.
         if let Some(SliceWrite::Remove(_)) = write {
             self.applied[index] = None;
             return Step::Store(with_kubernetes_hints(slice));

@@ -97,6 +97,7 @@ pub struct Reservation {
 
 impl Reservation {
     fn of(run: &DryRun<'_>, zone: &str) -> Option<Self> {
+        // Other weights free the endpoints only if zonewise writes the hints.
         if run.overall.params.is_none() || run.overall.mode != Mode::Active {
             return None;
         }
@@ -118,6 +119,7 @@ impl Reservation {
                 other_weights.push((&*other.name, weight));
             }
         }
+        // No other zone sends traffic, so there are no weights to suggest.
         if other_weights.is_empty() {
             return None;
         }
@@ -158,13 +160,16 @@ impl Reporter<'_> {
         all.into_iter().flatten().collect()
     }
 
+    /// `None` if the Service has no ready endpoint in `zone` and none of its slices changes.
     fn exposure(&self, run: &DryRun<'_>, zone: &str) -> Option<Exposure> {
+        // Traffic that stays on its node never enters another zone.
         let stays_on_node = matches!(run.overall.reason, Some(Reason::InternalTrafficPolicyLocal));
         if run.record().is_none() || stays_on_node {
             return None;
         }
 
         let zone = NameHash::of(zone);
+        // Only mode Active writes the decided hints, and incomplete files allow no decision.
         let mut writes = 0;
         if run.overall.mode == Mode::Active && run.gap.is_none() {
             let pairs = run.before.iter().zip(&run.after);
@@ -201,6 +206,7 @@ impl Reporter<'_> {
         })
     }
 
+    /// Why other zones still use the zone under the decided hints. `has_all_inside` if every ready endpoint is in it.
     fn obstacle(&self, run: &DryRun<'_>, has_all_inside: bool) -> Obstacle {
         let obstacle = |reason: &'static str, summary: &'static str| Obstacle {
             reason: reason.into(),
@@ -221,6 +227,7 @@ impl Reporter<'_> {
                 reason: reason.clone(),
                 summary: format!("{}: {reason}", category.label()).into(),
             },
+            // The Service gets hints, so only a part of it can lack endpoints in other zones.
             (_, None) => obstacle(
                 "NoEndpointElsewhere",
                 "no endpoint in another zone for one port or region",

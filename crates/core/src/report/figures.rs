@@ -219,6 +219,7 @@ impl ServiceFigures {
         self.ports.iter().map(|port| self.port(port)).collect()
     }
 
+    /// The figures of one port group. Loads need a kube-proxy that uses hints, and the in-zone share also needs known zones.
     fn port(&self, port: &PortTraffic) -> PortsReport {
         let mut report = PortsReport {
             ports: port.ports.clone(),
@@ -239,6 +240,7 @@ impl ServiceFigures {
         report
     }
 
+    /// The figures of each zone with capacity, for one port group.
     fn zones(&self, port: &PortTraffic) -> Vec<ZoneReport> {
         let total: u64 = self.weights.iter().sum();
         let located = self.located(port);

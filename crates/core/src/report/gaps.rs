@@ -78,6 +78,7 @@ impl<'a> Gaps<'a> {
 
     /// What the files lack about this Service, the most basic gap first.
     pub fn find(&self, run: &DryRun<'_>) -> Option<Problem> {
+        // If the files have no slices at all, they were left out. Otherwise only a Service with a selector must have one.
         let expects_slices = self.no_slices || self.need_slices.contains(run.service);
         if self.no_nodes {
             Some(Problem::NoNodes)

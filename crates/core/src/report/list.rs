@@ -261,6 +261,7 @@ fn combined<'a>(
     for row in rows {
         let quality = quality(row)?;
         worst = worst.max(quality.worst_overload?);
+        // A Service whose endpoints have no known zone has an overload, but no in-zone share.
         if row.has_in_zone_shares() {
             let weight = ratio(row.ready_endpoints as u64, 1);
             endpoints += weight;

@@ -134,6 +134,7 @@ impl MeasuredDetails {
             message += " One sample can't tell uneven clients from failing pods, one busy connection or idle CPU.";
         }
 
+        // A pod's load is not split by port, so the first port group with ready endpoints supplies the planned figures.
         let ports = now.ports().into_iter().find(|it| it.ready_endpoints > 0);
         let planned = ports.map(|ports| ports.zones).unwrap_or_default();
         let zones = fit.zones.iter().enumerate().map(|(index, zone)| {
@@ -161,6 +162,7 @@ impl MeasuredDetails {
     }
 }
 
+/// Names the busiest pod, and explains the outliers if there are any.
 fn about_pods(fit: &Fit) -> String {
     let busiest = format!("The busiest pod is {}.", fit.hottest.name);
     if fit.outliers == 0 {
@@ -204,6 +206,7 @@ impl<'de> Deserialize<'de> for Shares {
 }
 
 impl MeasuredReport {
+    /// Reports the figures that `load` has, and why the others are missing.
     pub(super) fn new(load: &ServiceLoad, threshold: Threshold) -> Self {
         let hold = load.hold.as_ref().map(|hold| HoldReport {
             reason: hold.as_str().into(),

@@ -37,6 +37,7 @@ fn zone_label(node: &Value) -> Option<&str> {
         .as_str()
 }
 
+/// Reports the zones whose nodes have different region labels.
 fn mixed_regions(capacity: &MeasuredCapacity) -> Option<String> {
     let regions = capacity.regions()?;
     if regions.mixed_zones.is_empty() {
@@ -99,6 +100,7 @@ pub(super) fn unsettled(run: &DryRun<'_>) -> Option<String> {
 
 /// Reports a threshold that may be a percentage without its sign.
 pub(super) fn high_threshold(threshold: Threshold) -> Option<String> {
+    // This is 200%, which an annotation with the value `2` sets.
     const DOUBTFUL: Threshold = Threshold::from_millionths(2_000_000);
     if threshold < DOUBTFUL {
         return None;
@@ -153,6 +155,7 @@ pub(super) fn ignored(
     ))
 }
 
+/// Reports the endpoints whose `zone` field differs from the zone of their Node.
 fn zone_mismatch(cluster: &Cluster, endpoints: &[&Endpoint<Box<str>>]) -> Option<String> {
     let differing = endpoints
         .iter()
@@ -218,6 +221,7 @@ fn first_of(endpoints: &[&&Endpoint<Box<str>>]) -> String {
     }
 }
 
+/// Warns that Cilium would ignore the decided hints, because a ready endpoint has no `zone` field.
 pub(super) fn cilium(run: &DryRun<'_>) -> Option<String> {
     if run.overall.verdict() != Verdict::Hints {
         return None;

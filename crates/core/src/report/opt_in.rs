@@ -44,6 +44,7 @@ impl OptInChange {
             Some((_, TopologyMode::Disabled)) => ModeChange::Remove,
             _ => ModeChange::Keep,
         };
+        // The Service already has a Kubernetes setting that applies while zonewise is down.
         if service.annotations.says_auto() || service.traffic_distribution.is_some() {
             return try_mode(mode_without_auto);
         }

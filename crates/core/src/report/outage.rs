@@ -36,10 +36,12 @@ impl OutageReport {
                 Manager::EndpointSliceMirroringController | Manager::Other(_)
             )
         };
+        // A Service whose hints are kept may be opted in, although its decision has no parameters.
         let is_unaffected = run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept;
         let has_other_manager = !run.before.is_empty() && run.before.iter().all(is_foreign);
 
         let mut worst_overload = None;
+        // The order matters: in Kubernetes, `topology-mode: Auto` overrides `trafficDistribution`.
         let (fallback, effect) = match service.traffic_distribution {
             _ if is_unaffected => ("Unaffected", "nothing changes"),
             _ if has_other_manager => ("OtherManager", "hints stay until their slice is rewritten"),
@@ -69,6 +71,7 @@ impl OutageReport {
     }
 }
 
+/// The overload of the busiest endpoint under the own-zone hints that Kubernetes would write.
 fn same_zone_overload(run: &DryRun<'_>) -> Option<f64> {
     if !run.is_proxied() {
         return None;

@@ -64,6 +64,7 @@ pub struct EndpointLoad {
     pub count: usize,
 }
 
+/// The traffic of each port group under the stored and under the decided hints.
 pub(super) fn port_groups(now: &ServiceFigures, after: &ServiceFigures) -> Vec<PortGroupReport> {
     let group = |port: &PortTraffic| {
         // Ignored slices count only in `now`, so its groups can differ.
@@ -102,6 +103,7 @@ fn follows_hints(port: &PortTraffic, zone: usize) -> bool {
     port.traffic.modes[zone] == TrafficMode::PreferSameZone
 }
 
+/// Where the zone `from` sends its traffic. kube-proxy spreads it evenly over the endpoints that the zone uses.
 fn flow(figures: &ServiceFigures, port: &PortTraffic, from: usize) -> ZoneFlow {
     let is_used =
         |endpoint: &&RoutedEndpoint| !follows_hints(port, from) || endpoint.hints.contains(&from);
@@ -123,6 +125,7 @@ fn flow(figures: &ServiceFigures, port: &PortTraffic, from: usize) -> ZoneFlow {
     }
 }
 
+/// The load of the ready endpoints, with one entry for those that have the same zone and hints.
 fn loads(figures: &ServiceFigures, port: &PortTraffic) -> Vec<EndpointLoad> {
     let evaluation = evaluate(
         &figures.weights,
@@ -143,6 +146,7 @@ fn loads(figures: &ServiceFigures, port: &PortTraffic) -> Vec<EndpointLoad> {
     }
 
     let loads = groups.into_iter().map(|((zone, hints, region), count)| {
+        // A hint adds load only if kube-proxy follows hints in that zone.
         let followed = hints.iter().filter(|zone| follows_hints(port, **zone));
         let followed = followed.filter_map(|zone| u16::try_from(*zone).ok());
         let mut load = evaluation.load(&followed.collect());

@@ -151,6 +151,7 @@ pub enum Category {
 
 impl Category {
     fn of(run: &DryRun<'_>, ready: usize) -> Self {
+        // Incomplete files allow no decision.
         if run.gap.is_some() {
             return Self::Kept;
         }
@@ -165,6 +166,7 @@ impl Category {
             (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::Idle,
             (Verdict::Hints, _) => Self::Hinted,
             (Verdict::Strip, _) => Self::Stripped,
+            // A slice is untouched with `NoBetterThanNone` only if it keeps the hints of its `trafficDistribution`.
             (
                 _,
                 Some(
@@ -193,6 +195,7 @@ impl Category {
 }
 
 impl ServiceRow {
+    /// Builds the row from the decision, the figures of the stored and of the decided hints, and the advice.
     pub(super) fn new(
         run: &DryRun<'_>,
         (now, after): (&ServiceFigures, &ServiceFigures),
@@ -285,6 +288,7 @@ impl ServiceRow {
             drifted: false,
             problem: true,
             why: "deciding panicked".to_owned(),
+            // An empty gain counts as computed, so the indexer does not queue the Service again.
             gain: Some(Gain::default()),
             placement: None,
             doubts: Box::default(),

@@ -118,6 +118,7 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
+    /// The row, with the annotations that give its gain or answer its problem.
     pub fn into_patch(mut self, run: &DryRun<'_>) -> ServicePatch {
         // Only the steps answer a measured overload, and a row does not have them.
         if self.row.is_overloaded() {

@@ -86,6 +86,7 @@ impl<'a> SourceObjects<'a> {
         }
     }
 
+    /// What the routes and the PodMetrics show about the Service. One pod with a sign is enough.
     pub(super) fn signs(&self, run: &DryRun<'_>) -> ServiceSigns {
         let (namespace, name) = split(run.service);
         let samples = self.sampling.and_then(|it| it.samples.get(namespace));

@@ -25,6 +25,7 @@ pub(crate) fn summarize(
     capacity: &MeasuredCapacity,
     ending: fn(&PortTraffic) -> String,
 ) -> String {
+    // Weights that equal the capacity are named after it, wherever they come from.
     let measure = match capacity.capacity.rules.measure {
         _ if *weights != *capacity.weights => "their weights",
         Measure::Cpu => "CPU",
@@ -76,6 +77,7 @@ fn regions(regions: &[RegionLoad]) -> String {
     format!(" within a region. Average load relative to the cluster: {averages}")
 }
 
+/// Counts the endpoints that serve several zones, or else those that serve another zone than their own.
 fn zones_served(port: &PortTraffic) -> String {
     let endpoints = port.endpoints.iter();
     let several = endpoints.clone().filter(|it| it.hints.len() > 1).count();
@@ -91,6 +93,7 @@ fn zones_served(port: &PortTraffic) -> String {
 
 /// Describes the load of the busiest endpoint.
 fn load(overload: f64) -> String {
+    // A smaller overload would print as 0%.
     if overload < 0.005 {
         return "load is even".to_owned();
     }

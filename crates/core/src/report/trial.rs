@@ -19,7 +19,7 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::settings::Settings;
 
-// Released path.
+// A release exported the constant under this path, so the path stays.
 #[doc(hidden)]
 pub use crate::decide::rounds::MAX_ROUNDS;
 
@@ -60,6 +60,7 @@ impl<'a> Trial<'a> {
 
         let mut port_set_of = HashMap::new();
         for slice in slices {
+            // The planner skips these slices too.
             if slice.ports.is_empty() || is_ignored(slice, settings) {
                 continue;
             }
@@ -196,6 +197,7 @@ impl<'a> Trial<'a> {
             let zones = (0..=u16::MAX).zip(pods);
             let zones = zones.flat_map(|(zone, &count)| std::iter::repeat_n(zone, count as usize));
             let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+            // A moved pod has no node, because its old node is in its old zone.
             let moved = ready.zip(zones).map(|(endpoint, zone)| EndpointRecord {
                 zone: Some(self.snapshot.capacity().zone_hash(zone)),
                 node: None,
@@ -304,6 +306,7 @@ impl<'a> Trial<'a> {
 
         let start = snapshot.with_slices(slices.clone());
         let replay = Replay::run(&start, Some(self.name), slices, self.settings, write);
+        // Without slices, there is no decision and so no result.
         if replay.overall.is_none() || !replay.is_settled {
             return None;
         }

@@ -63,6 +63,7 @@ pub struct CallerReport {
 }
 
 impl WeightsReport {
+    /// Finds the source of the weights in the decision. Stored weights override the callers' current counts.
     pub(super) fn new(run: &DryRun<'_>) -> Self {
         let params = run.params.as_ref();
         let count = |callers| CallerCounts::take(run.snapshot, run.service, callers, run.settings);

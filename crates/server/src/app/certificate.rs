@@ -35,6 +35,7 @@ pub enum CertificateSource {
 }
 
 impl CertificateSource {
+    /// Starts the tasks that this source needs, and returns the certificate that they keep current.
     pub(super) fn start(
         self,
         controller: Option<Controller>,
@@ -52,6 +53,7 @@ impl CertificateSource {
             } => {
                 let current = CurrentCertificate::new(&certificate, metrics);
                 tasks.spawn(TASK, tls::reload(files, contents, current.clone()));
+                // The monitor reads the webhook configurations, so it needs their names and the controller's client.
                 if let Some(controller) = controller
                     && !controller.configurations.is_empty()
                 {

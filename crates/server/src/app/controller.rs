@@ -58,6 +58,7 @@ impl ControllerConfig {
     ) -> Option<Controller> {
         let client = self.connection.client.clone();
         if !self.is_enabled {
+            // The status API still needs the selectors, to show which Services they exclude.
             if let Some(name) = self.drift.webhook_configuration {
                 let reader = status.controller.clone().poll_scopes(client, name);
                 tasks.spawn("the selector reader", reader);
@@ -70,6 +71,7 @@ impl ControllerConfig {
             owner: self.owner.clone(),
             ..LeaseSettings::new(&self.namespace, &self.lease_name, replica)
         };
+        // With connections of its own, no other call can delay a renewal of the Lease.
         let elector = Elector::new(self.connection.separate_client(), lease);
         let leadership = elector.leadership();
         status
@@ -109,6 +111,7 @@ impl ControllerConfig {
     }
 }
 
+/// Starts the load loop on a thread of its own. It hands new weights to the drift controller.
 fn measure_load(
     source: Box<dyn SampleSource>,
     settings: LoadSettings,

@@ -71,6 +71,7 @@ impl Running {
                     is_closing = true;
                 }
                 ended = tasks.next_ended() => match ended {
+                    // These tasks end by themselves during a shutdown. The end of any other is a failure.
                     Ended { name: WEBHOOK_SERVER | METRICS_SERVER | ELECTION, panicked: false } => {}
                     ended => return Err(RunError::Task(ended)),
                 },

@@ -47,6 +47,7 @@ impl StatusConfig {
         if let Some(refresher) = self.traffic {
             tasks.spawn("the reader of bytes", refresher.start(state.clone()));
         }
+        // The metrics read the index too, so the indexer runs even if the API is off.
         tasks.spawn("the status indexer", status::run_indexer(state.clone()));
 
         let is_taken = other_ports.contains(&DEFAULT_ADDRESS.port());

@@ -43,6 +43,7 @@ pub(super) async fn write(
     match written {
         Ok(stored) => {
             let stored = NameHash::of(removal::version_of(&stored));
+            // The API server keeps the resourceVersion if a write changes nothing.
             if stored == version {
                 Ok(WriteOutcome::Unchanged)
             } else {

@@ -168,7 +168,9 @@ impl CertificateController {
         };
         self.serve(&contents, problem, now);
 
+        // `needs_write` sets it again if a bundle still waits for its backoff.
         self.next_write = None;
+        // An unreadable Secret is not a missing one, so the leader must not issue new certificates for it.
         let Ok(secret) = secret else {
             return false;
         };
@@ -199,6 +201,7 @@ impl CertificateController {
         }
     }
 
+    /// Logs each change in whether the Secret and the webhook configurations can be read.
     fn log_read_errors(&mut self, secret: &Result<Option<Secret>, ApiError>) {
         let unreadable =
             |failed: &ApiError| format!("can't be read: {}", failed.with_remedy("get it"));
@@ -408,6 +411,7 @@ impl CertificateController {
                 .add_to(&mut updated.metadata, client, &mut self.log)
                 .await;
         }
+        // The metadata differs if the owner was just added.
         if desired == *data && secret.is_some_and(|secret| secret.metadata == updated.metadata) {
             return SecretSync::UpToDate;
         }
@@ -426,6 +430,7 @@ impl CertificateController {
             .trusted_for(key, self.deps.rules.overlap(), Instant::now())
     }
 
+    /// Counts and logs the result of writing the Secret. `after` is what the write was meant to store.
     fn on_secret_write(
         &mut self,
         written: Result<(), ApiError>,
@@ -443,6 +448,7 @@ impl CertificateController {
             }
             // Another client wrote first. The next reconciliation plans again.
             Err(ApiError::Conflict(_)) => SecretSync::Written,
+            // `put` reports a deleted Secret as a conflict, so here the creation failed, as in a deleted namespace.
             Err(ApiError::NotFound(_)) => SecretSync::Failed,
             Err(failed) => {
                 self.count(due, "failed");
@@ -475,6 +481,7 @@ impl CertificateController {
         let mut wrote = false;
         for (name, configuration) in readable {
             let mut trusted = trusted.clone();
+            // The former leader may have just added a CA that this replica has not seen in the Secret.
             if !may_remove_cas {
                 let mut others = configuration.cas();
                 others.retain(|ca| !ca.is_expired(now) && !trusted.bundle.contains(ca));
@@ -498,6 +505,7 @@ impl CertificateController {
         wrote
     }
 
+    /// Whether the current term has lasted for `duration`, counted from the first call in that term.
     fn has_led_for(&mut self, duration: Duration) -> bool {
         let Some(current) = self.deps.leadership.term() else {
             self.term = None;
@@ -522,6 +530,7 @@ impl CertificateController {
         let name = name.to_string();
         let subject = format!("the CA bundle in {name}");
         if configuration.has_bundle(&desired.bundle) {
+            // Another tool may still revert a recent write, so the warning ends only once the bundle has lasted.
             if self.writes.is_stable(&name, now) {
                 self.log.report(&subject, None);
             }
@@ -569,6 +578,7 @@ impl CertificateController {
                 log::info!(configuration = %name, "CA bundle written");
                 true
             }
+            // Another client changed or deleted the configuration after it was read.
             Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => {
                 self.deps.metrics.count_bundle("conflict");
                 true
@@ -594,6 +604,7 @@ fn write_error(failed: &ApiError, is_immutable: bool) -> String {
     }
 }
 
+/// Logs a write of the Secret, with the reasons in `due` and the CAs in `after`.
 fn log_step(due: &CertificatePlan, after: &Contents, secret: &SecretName) {
     let fingerprint = |ca: &Option<contents::Ca>| match ca {
         Some(ca) => certs::fingerprint(&ca.certificate.public_key),

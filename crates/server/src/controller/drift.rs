@@ -190,6 +190,7 @@ impl DriftController {
         let now = Instant::now();
         let term = self.deps.leadership.term();
         if term != self.term.number {
+            // A new leader posts only the recent changes, which its predecessor may have missed.
             self.deps.events.forget_old();
             self.term = Term::new(&self.deps, term, now);
             self.deps.metrics.leader.set(i64::from(term.is_some()));
@@ -213,6 +214,7 @@ impl DriftController {
             self.resync(now);
         }
 
+        // The check makes a Service with a breach due at once, so it comes before the evaluations.
         self.check_for_breaches(names, changed.capacity, now).await;
         self.evaluate_due(now).await;
         self.write_due();

@@ -97,6 +97,7 @@ pub fn evaluate(
     })
 }
 
+/// Compares each slice with its decision, and collects the writes that the slices need.
 fn evaluate_slices(
     state: &ServiceState,
     snapshot: &Snapshot<'_>,
@@ -263,6 +264,7 @@ impl ServiceEvaluation {
         OptInState::of(&self.address_types.iter().map(|decided| &decided.decision))
     }
 
+    /// Adds the decision for one slice to the entry of its address type.
     fn record(&mut self, address_type: AddressType, decision: Decision, is_in_sync: bool) {
         let mut known = self.address_types.iter_mut();
         match known.find(|decided| decided.address_type == address_type) {

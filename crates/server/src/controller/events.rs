@@ -109,6 +109,7 @@ impl EventState {
     /// possible (`Kept`).
     pub fn of(verdict: Verdict, reason: Option<&Reason>) -> Option<Self> {
         match (verdict, reason) {
+            // An invalid annotation gets an Event whatever the verdict, so this arm comes before the one for `Kept`.
             (_, Some(Reason::InvalidAnnotation { key, value, .. })) => {
                 Some(Self::InvalidAnnotation(format!("{key}={value}").into()))
             }
@@ -223,6 +224,7 @@ impl Events {
         journal.retain_nodes(|name| insufficient.iter().any(|node| *node.name == *name));
         for node in insufficient {
             let missing: Vec<&str> = node.missing.iter().map(Missing::as_str).collect();
+            // The state names what the Node lacks, so a change of that causes a new Event.
             let state = EventState::Disabled(missing.join("+").into());
             let message = || Reason::insufficient_node_info(std::slice::from_ref(node)).message();
             journal.observe(Subject::Node(node.name.clone()), state, is_initial, message);
@@ -271,6 +273,7 @@ impl Events {
         }
     }
 
+    /// Creates the Event, and counts the result. An Event that exists already is no failure.
     async fn post(&self, transition: &Transition, log: &mut ChangeLog) -> PostResult {
         let event = record::event(transition, &self.instance);
         let namespace = event.metadata.namespace.clone().unwrap_or_default();

@@ -198,6 +198,7 @@ impl Elector {
         }
     }
 
+    /// Tries to acquire or renew the Lease once in each retry period, and never returns.
     async fn campaign(&mut self) {
         loop {
             let started = Instant::now();
@@ -227,6 +228,7 @@ impl Elector {
             }
 
             let mut next_attempt = started + jittered(self.settings.times.retry_period);
+            // A leader wakes by its deadline, so that it ends its term on time.
             if let Some(until) = until {
                 next_attempt = next_attempt.min(until);
             }
@@ -258,6 +260,7 @@ impl Elector {
 
         lease.spec = Some(self.own_spec(spec, is_ours));
         let is_new = lease.metadata.resource_version.is_none();
+        // Adding the owner costs an API call, so a renewal skips it.
         if !is_ours && let Some(owner) = &self.settings.owner {
             owner
                 .add_to(&mut lease.metadata, &self.client, &mut self.log)
@@ -298,8 +301,10 @@ impl Elector {
         !is_held || now.duration_since(since) >= self.settings.times.lease_duration
     }
 
+    /// The spec that names this replica as the holder. `is_renewal` if it holds the Lease already.
     fn own_spec(&self, before: LeaseSpec, is_renewal: bool) -> LeaseSpec {
         let now = Some(MicroTime(Timestamp::now()));
+        // The field has whole seconds, and the API server rejects 0.
         let duration = self.settings.times.lease_duration.as_secs().max(1);
         let transitions = match before.lease_transitions {
             None => 0,
@@ -337,6 +342,7 @@ impl Elector {
         call(released).await.map(drop)
     }
 
+    /// Starts, extends or ends this replica's term. `sent` is when the attempt that found `holder` began.
     fn record_holder(&mut self, holder: &str, sent: Instant) {
         let leads = self.term.borrow().current().is_some();
         if holder != self.settings.identity {

@@ -104,6 +104,7 @@ impl LoadLoop {
         self.settings.window.max(self.source.min_interval())
     }
 
+    /// Runs one window after another until `run` cancels it. A follower only counts the Services that a leader would measure.
     async fn run_term(&self) {
         let mut term = Term::default();
         loop {
@@ -118,6 +119,7 @@ impl LoadLoop {
         }
     }
 
+    /// Measures all `targets` once, and then looks for failing zones.
     async fn run_window(&self, targets: &[NamespaceTargets], term: &mut Term) {
         term.windows += 1;
         let missing = self.missing_source(targets, term.windows).await;
@@ -158,6 +160,7 @@ impl LoadLoop {
 
         let namespace = &targets[window.checked_rem(targets.len())?].namespace;
         let error = self.read(Some(namespace)).await.err()?;
+        // Any other error comes from a source that exists, so the window reads it and reports the failure.
         match error.cause {
             Cause::Absent | Cause::Forbidden => Some(error),
             _ => None,
@@ -312,6 +315,7 @@ impl LoadLoop {
         if let Some(proposal) = &outcome.proposal {
             self.proposals.add(service.clone(), proposal.clone());
         } else if entry.load.hold.is_some() {
+            // Weights that were proposed before the hold must not be written during it.
             self.proposals.withdraw(service);
         }
 

@@ -301,6 +301,7 @@ impl WorkQueue {
                 Some((_, arrival)) => arrival,
                 None => self.arrivals,
             };
+            // While the repair of a breach backs off, its writes do not go before those of other Services.
             let priority = if service.is_urgent {
                 priority
             } else {
@@ -318,6 +319,7 @@ impl WorkQueue {
         if let Some(at) = service.next_deadline(now, self.delays.quiet_period) {
             self.schedule_by(name, at);
         } else if service.slices.is_empty() && service.own.is_none() {
+            // The Service has no timer, no drift and no write in flight, so there is nothing to remember.
             self.services.remove(name);
         }
     }
@@ -368,6 +370,8 @@ impl WorkQueue {
             None => Vec::new(),
         };
 
+        // Even a stored write counts as a try, because the slice may still drift. The next evaluation forgets a slice that does
+        // not.
         let mut version = None;
         match outcome {
             WriteOutcome::Gone => {
@@ -384,6 +388,7 @@ impl WorkQueue {
                 service.try_later(slice, now);
                 service.reset_breach_retries();
             }
+            // A conflict does not show that the repair of a breach fails, so only the slice backs off.
             WriteOutcome::Conflict => service.try_later(slice, now),
             WriteOutcome::Unchanged | WriteOutcome::Failed => {
                 service.try_later(slice, now);
@@ -435,6 +440,7 @@ impl WorkQueue {
         (slices().count() - parked, parked)
     }
 
+    /// The slices that still drift after `FAILING_TRIES` writes, for the status API.
     pub(crate) fn failing(&self) -> FailingSlices {
         let mut failing = FailingSlices::new();
         for (service, entry) in &self.services {
@@ -468,12 +474,14 @@ impl WorkQueue {
 
         let has_breach = service.breach.is_some();
         let quiet_at = now + self.delays.quiet_period;
+        // After the longest wait, further foreign writes no longer postpone a planned evaluation.
         if burst.timed_out {
             self.schedule_by(name, quiet_at);
         } else {
             let latest = burst.since + self.delays.max_quiet_wait;
             self.schedule_at(name, quiet_at.min(latest).max(now));
         }
+        // The repair of a breach does not wait for the quiet period.
         if has_breach {
             self.expedite(name, now);
         }
@@ -588,6 +596,7 @@ impl ServiceEntry {
             .filter(|retry| !retry.is_parked())
             .filter_map(|retry| retry.retry_at)
             .filter(|at| now < *at);
+        // An evaluation forgets the writes that are no longer recent, which lets the queue drop the Service.
         let expiries = self.stored.values().map(RevertBackoff::expires_at);
         let awaited = self.own.as_ref().and_then(|own| own.awaited);
         let watch_deadline = awaited.map(|(_, until)| until);

@@ -85,6 +85,7 @@ async fn review_large(
         .map_err(|_| RequestError::Panicked)?
 }
 
+/// Answers the review in `body`. The response keeps its memory reserved until it is sent.
 fn review(
     app: &App,
     webhook: WebhookKind,
@@ -92,6 +93,7 @@ fn review(
     mut memory: Reservation,
     deadline: Instant,
 ) -> Result<ReviewOutput, RequestError> {
+    // The deadline can pass while a large body waits for its thread, and nobody would read the answer.
     if Instant::now() >= deadline {
         return Err(RequestError::Overdue);
     }

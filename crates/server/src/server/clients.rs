@@ -94,6 +94,7 @@ impl ClientCa {
         ClientAuth(self.check(chain.unwrap_or_default()))
     }
 
+    /// Verifies `chain` against the CA. If names are set, the leaf must also have one as its common name or as another name.
     fn check(&self, chain: &[CertificateDer<'static>]) -> Result<(), ClientError> {
         let (leaf, rest) = chain.split_first().ok_or(ClientError::NoCertificate)?;
         let verifier = self.verifier.load();

@@ -219,6 +219,7 @@ pub(super) async fn serve<S>(
 
 type HttpResult = Result<axum::response::Response, Infallible>;
 
+/// Builds hyper's connection. Each request gets the peer and the result of client authentication as extensions.
 fn connection<S: AsyncRead + AsyncWrite + Unpin + 'static>(
     stream: TrackedStream<S>,
     router: Router,
@@ -241,6 +242,7 @@ fn connection<S: AsyncRead + AsyncWrite + Unpin + 'static>(
         }
         answer(request, router.clone(), progress.clone(), drain.clone())
     });
+    // hyper's read timeout would also close idle connections, so `serve` checks the timeouts itself.
     let mut builder = hyper::server::conn::http1::Builder::new();
     builder
         .header_read_timeout(None)
@@ -254,6 +256,7 @@ const JUST_CONNECTED: Duration = Duration::from_secs(1);
 /// Limits the request line and the headers.
 const MAX_HEAD_BYTES: usize = 64 * 1024;
 
+/// Routes one request, and asks the client to close the connection if it should not be used again.
 async fn answer(
     request: Request<Incoming>,
     router: Router,

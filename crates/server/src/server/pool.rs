@@ -170,6 +170,7 @@ impl PoolClaim {
         let capacity = self.pool.capacity;
         let mut holders = self.pool.holders();
         holders.remove(self.id);
+        // A claim that can never fit, or whose connection is closing, must not evict others.
         if amount > capacity || self.peer.evicted.initialized() {
             return Err(PoolFull);
         }

@@ -78,6 +78,7 @@ fn content_length(request: &Request) -> Result<usize, RequestError> {
     text.parse().map_err(|_| RequestError::NoLength)
 }
 
+/// Reads a body of `length` bytes. It reserves memory as the bytes arrive, because a client can announce more than it sends.
 async fn collect(
     body: Body,
     length: usize,

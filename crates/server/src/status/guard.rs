@@ -28,6 +28,7 @@ pub fn protect(router: Router) -> Router {
     router.layer(from_fn(guard))
 }
 
+/// Refuses a foreign Host header and any method but GET and HEAD. Every response gets the default headers.
 async fn guard(request: Request, next: Next) -> Response {
     let is_host_allowed = request.headers().get(header::HOST).is_some_and(is_allowed);
     let mut response = if !is_host_allowed {

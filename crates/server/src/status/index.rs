@@ -133,6 +133,7 @@ impl IndexedService {
         history.extend_from_slice(&self.history);
         history.truncate(MAX_HISTORY);
 
+        // The baseline runs outside the reporter, so it needs its own guard against a panic.
         let baseline = || kubernetes_in_zone(inputs.cluster, inputs.settings, name);
         // Copy the vectors: shrinking them in place would fragment the heap.
         Some(Self {

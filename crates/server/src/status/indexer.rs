@@ -173,6 +173,7 @@ impl Indexer {
         }
     }
 
+    /// Refills `outdated` with the Services that have changed since the last call.
     fn take_changes(&mut self) {
         let changes = self.state.cluster.changes().take(Subscriber::Status);
         let names = changes.services.keys();
@@ -197,8 +198,10 @@ impl Indexer {
             .is_some_and(|service| service.lacks_gain())
     }
 
+    /// Builds the entry of a Service again, or removes it if the Service is gone.
     fn update(&mut self, name: &Arc<str>, depth: Depth) {
         let before = self.services.get(name).cloned().unwrap_or_default();
+        // The row gets the bytes that all other rows have, even if a newer read has arrived.
         let inputs = ReportInputs {
             traffic: self.traffic.clone(),
             ..self.state.inputs()

@@ -74,6 +74,7 @@ impl ReportInputs<'_> {
         }
     }
 
+    /// Calls `build` with a reporter for `service`. Empty if the Service is unknown, and `None` after a panic.
     fn report<T>(
         &self,
         service: &str,

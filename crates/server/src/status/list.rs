@@ -39,6 +39,7 @@ impl ListQuery {
         self.detail != Detail::Rows
     }
 
+    /// Answers with one page of the rows that match the query.
     pub(super) fn respond(&self, state: &StatusState) -> JsonResult {
         let filter = self.filter()?;
         let limit = self.limit()?;
@@ -82,6 +83,7 @@ impl ListQuery {
                 bytes += entry.get().len();
                 page.services.push(entry);
             }
+            // The limits are checked after the entry is added, so every page makes progress.
             let is_spent =
                 self.is_costly() && (bytes > MAX_PAGE_BYTES || began.elapsed() > MAX_PAGE_TIME);
             if is_spent || page.services.len() == limit {
@@ -130,6 +132,7 @@ impl ListQuery {
         if self.after.is_empty() {
             return Ok(self.offset);
         }
+        // `after` is a name, so it marks a position only in ascending order by name.
         if self.sort != Sort::Name || self.reverse || self.offset > 0 {
             return Err(HttpError::bad_request(
                 "after needs sort=name, without reverse and offset",
@@ -159,6 +162,7 @@ impl ListQuery {
                 let patch = patches.iter().find(|it| is_wanted(&it.row));
                 patch.map(to_raw_value)
             }
+            // The indexer has not computed this gain yet, so the request does.
             Detail::Gains if row.gain.is_none() => {
                 let rows = state.inputs().rows(&row.key(), Depth::Remedies);
                 rows.iter().find(|it| is_wanted(it)).map(to_raw_value)

@@ -48,11 +48,13 @@ impl Refresher {
         })
     }
 
+    /// Reads the bytes and publishes the result after each pause, until the process exits.
     async fn run(&self, status: &StatusState, mut traffic: Traffic) {
         wait_for_sync(&status.cluster).await;
         let mut log = ChangeLog::default();
         let mut failures = 0;
         loop {
+            // The price follows the cloud of the nodes, so it is looked up for each read.
             let (price, price_source) = price_for(self.price, &status.cluster);
             let read = self.read(&status.cluster, price).await;
             let cause = read.as_ref().err().map(|error| error.cause);
@@ -94,6 +96,7 @@ fn pause(interval: Duration, failure: Option<Cause>, earlier: u32) -> Duration {
 type Read = Result<(TrafficTable, Vec<SourceError>), SourceError>;
 
 impl Traffic {
+    /// Stores the result of a read. After a failure, the previous table stays until it is `max_age` old.
     fn record(&mut self, read: Read, now: Timestamp) {
         match read {
             Ok((table, warnings)) => {

@@ -76,6 +76,7 @@ struct ServiceDetail<'a> {
     history: &'a [PastDecision],
 }
 
+/// Answers with the full records of the Service `namespace/name`, its history and its failing slices.
 fn describe(state: &StatusState, name: &str) -> JsonResult {
     let index = state.synced_index()?;
     let services = state.records(name)?;
@@ -85,6 +86,7 @@ fn describe(state: &StatusState, name: &str) -> JsonResult {
             format!("there is no Service {name}"),
         ));
     }
+    // The records come from the cache, so a new Service can have them before it is in the index.
     let indexed = index.get(name).cloned().unwrap_or_default();
     let failing = state.controller.failing.load();
     Ok(json(ServiceDetail {

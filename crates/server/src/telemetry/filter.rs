@@ -33,6 +33,7 @@ pub(super) struct Filter<'a> {
     pub ignored: Vec<&'a str>,
 }
 
+/// Parses a level, or a list of directives such as `zonewise=debug,kube=warn`.
 pub(super) fn parse(level: &str) -> Result<Filter<'_>, FilterError> {
     let words = level.split(',').map(str::trim);
     let (ignored, words): (Vec<_>, Vec<_>) = words

@@ -71,6 +71,7 @@ pub(super) struct Day {
 }
 
 impl Day {
+    /// Draws the demand and the pods of every minute, and whether the Service has an outage or a hot pod.
     pub(super) fn new(random: &mut SplitMix64, model: Model) -> Self {
         let size = float(population::size(random));
         let mut demand = demand(random, size, model.windows);
@@ -137,6 +138,7 @@ impl Day {
                 None => 0.0,
             };
             let mut cpu = (idle + (1.0 - idle) * work) * bias * noise + warming;
+            // A hot Service has one pod with twice the CPU, whatever its traffic.
             if self.is_hot && index == 0 {
                 cpu *= 2.0;
             }
@@ -158,6 +160,7 @@ fn demand(random: &mut SplitMix64, size: f64, minutes: usize) -> Vec<Demand> {
 
     let mut demand = vec![Demand::default(); minutes];
     let mut usual = 0.0;
+    // A repeated value is twice as likely: half of the Services have one caller, and half of the callers send at the base rate.
     for _ in 0..random.choose(&[1, 1, 2, 3]) {
         let callers = float(population::size(random));
         let rate = random.choose(&[1.0, 1.0, 2.0, 5.0]);
@@ -196,6 +199,7 @@ fn caller_load(random: &mut SplitMix64, phase: f64, minutes: usize) -> Vec<f64> 
 fn moves(random: &mut SplitMix64, minutes: usize) -> Moves {
     let mut by_minute = BTreeMap::new();
     if random.fraction() < MOVING {
+        // The callers move twice a day. The shuffle decides which zone gets which preference.
         for _ in 0..2 * minutes / MINUTES_PER_DAY {
             let mut preference = random.choose(&[[1, 1, 0], [3, 1, 1], [3, 1, 0], [1, 1, 1]]);
             random.shuffle(&mut preference);

@@ -142,6 +142,7 @@ impl Tally {
                 self.share_into_dead_pods.add(truth.received[zone], 1.0);
             } else if window >= WARM_UP {
                 self.windows_above_35.add(above(truth, 0.35), 1.0);
+                // A window is harmed if it is above +30 % and 10 points worse than with weights from capacity.
                 let harmful = (baseline.overload + 0.1).max(0.3);
                 self.windows_harmed.add(above(truth, harmful), 1.0);
                 self.in_zone_of_limit.add(truth.in_zone, limit(truth));

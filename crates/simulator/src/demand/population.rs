@@ -30,6 +30,7 @@ pub(super) fn workload(random: &mut SplitMix64) -> Vec<usize> {
 /// The demand of one to three callers. All pods of a caller send alike.
 pub(super) fn callers(random: &mut SplitMix64) -> Demand {
     let mut demand = Demand::default();
+    // A repeated value is twice as likely: half of the Services have one caller, and half of the callers send at the base rate.
     for _ in 0..random.choose(&[1, 1, 2, 3]) {
         let rate = random.choose(&[1.0, 1.0, 2.0, 5.0]);
         for zone in workload(random) {

@@ -128,6 +128,7 @@ impl SimulatedService {
     /// while the pods are sampled.
     pub(super) fn route(&mut self, demand: Demand, dead: Option<usize>) -> Split {
         let minute = self.truths.len();
+        // New connections split differently only if the pods or their hints have changed.
         if !self.simulator.endpoints().eq(&self.endpoints) {
             let endpoints: Vec<SliceEndpoint> = self.simulator.endpoints().cloned().collect();
             let differs = |new: &SliceEndpoint| {

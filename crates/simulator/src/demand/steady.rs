@@ -95,6 +95,7 @@ impl Window {
             }
             Scenario::Moving if moves => population::callers(random),
             Scenario::Callers | Scenario::Chain | Scenario::Moving => self.demand,
+            // The windows after the first hour are divided evenly among the phases.
             Scenario::Together if number >= WARM_UP => {
                 let phase = (number - WARM_UP) * PHASES.len() / (windows - WARM_UP);
                 population::shares(PHASES[phase])
@@ -104,6 +105,7 @@ impl Window {
         };
         self.last_cost = match scenario {
             Scenario::DeadZone | Scenario::LostZone if is_late => 0.0,
+            // Each request needs 40% more CPU in the slow zone.
             Scenario::SlowZone => 1.4,
             _ => 1.0,
         };

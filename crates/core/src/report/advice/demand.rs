@@ -57,6 +57,7 @@ impl Demand {
         let planned = (&**run.snapshot.capacity(), &*run.weights());
         demand.differs = shares_differ(planned, (capacity, &demand.millionths()));
 
+        // As in `ServiceFigures::after`, the result of the decided hints leaves out ignored slices.
         let mut decided = run.after.clone();
         decided.retain(|slice| !is_ignored(slice, run.settings));
         demand.now = demand.outcome(run, &run.before);
@@ -85,7 +86,9 @@ impl Demand {
             .params
             .as_ref()
             .is_none_or(|params| params.zone_weights.is_none());
+        // Counting other nodes matters only if the weights come from the nodes.
         if is_by_capacity && is_weakly_measured {
+            // Clients are assumed to run on the control plane only if the Service's own pods do.
             if let Some(all_nodes) = &facts.with_control_plane
                 && !nodes_left_out(run, Exclusion::ControlPlane).is_empty()
             {

@@ -242,6 +242,7 @@ pub(super) fn overloaded_region(advice: &Advice<'_>) -> Option<String> {
 /// An invalid annotation that would keep the Service from getting hints once it opts in. A Service that is opted in
 /// needs no finding, because this is the reason of its decision.
 fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
+    // If Overlap gives hints, no annotation is in its way.
     if !advice.run.may_opt_in() || advice.overlap.is_some() {
         return None;
     }
@@ -300,6 +301,7 @@ fn measured_demand(advice: &Advice<'_>) -> Option<String> {
             Source::Load => format!(
                 "The pods' load differs from the weights, so the planned result of {change} is in doubt."
             ),
+            // The demands from the nodes have findings of their own.
             _ => continue,
         };
         return Some(format!(

@@ -270,6 +270,7 @@ impl DoubtReport {
 }
 
 impl Advice<'_> {
+    /// The listed switch to Overlap. Without one, the result has no command and a score of 0.
     pub fn gain(&self) -> Gain {
         let Some(listed) = self.listed_gain() else {
             return Gain {
@@ -287,6 +288,7 @@ impl Advice<'_> {
     /// The result with Overlap, even if that is no gain.
     fn with_overlap(&self) -> Option<Quality> {
         let proposer = self.trusted_proposer()?;
+        // The Service already gets hints from Overlap, so no switch to it was tried.
         if proposer.uses_overlap() && self.run.overall.reason.is_none() {
             return Some(proposer.decided);
         }
@@ -305,6 +307,7 @@ impl Advice<'_> {
                 (&overlap.change, Some(overlap.result()))
             }
             _ => {
+                // A patch has only planned figures. The result of this step is measured, so it is left out.
                 let step = self.steps.iter().find(|it| it.kind == WEIGHTS_FROM_LOAD)?;
                 (&step.change, None)
             }
@@ -323,6 +326,7 @@ impl Advice<'_> {
         })
     }
 
+    /// The move of pods that a list of gains shows, if there is one.
     pub fn placement(&self) -> Option<Placement> {
         let moved = self.listed_move()?;
         let Some(Pods::Move { from, to }) = &moved.change.pods else {
@@ -374,6 +378,7 @@ impl Advice<'_> {
         self.for_hints().filter_map(|it| self.remedy(it)).collect()
     }
 
+    /// The released form of a suggestion that moves no pods. `None` if it neither adds pods nor changes an annotation.
     fn remedy(&self, suggestion: &Suggestion) -> Option<RemedyReport> {
         let change = &suggestion.change;
         if let Some(Pods::Add(more)) = &change.pods {
@@ -409,6 +414,7 @@ impl Advice<'_> {
         };
 
         let mut behind = Vec::new();
+        // With one port set, a breakdown by ports would only repeat `zones`.
         if more.len() > 1
             && let Some(proposer) = &self.proposer
         {
@@ -434,6 +440,7 @@ impl Advice<'_> {
         }
     }
 
+    /// The planned result at each threshold, with the command that sets it.
     pub fn trade_offs(&self) -> Vec<TradeOffReport> {
         let (points, current) = self.thresholds();
         let report = |point: TradeOff| {
@@ -448,6 +455,7 @@ impl Advice<'_> {
         points.into_iter().filter_map(report).collect()
     }
 
+    /// The suggestions that move pods. Only the even spread has YAML, because the scheduler knows no weights.
     pub fn placement_steps(&self) -> Vec<PlacementStep> {
         let mut steps = Vec::new();
         for (kind, snippet) in [(Kind::Move, None), (Kind::Spread, Some(CONSTRAINT))] {

@@ -18,6 +18,7 @@ pub(super) enum Overload {
 }
 
 impl Overload {
+    /// Classifies the Service's overload. A measured load, if there is one, overrides the planned figures.
     pub fn of(
         run: &DryRun<'_>,
         now: &ServiceFigures,
@@ -72,11 +73,13 @@ fn is_explained(run: &DryRun<'_>, fit: &Fit, now: &ServiceFigures) -> bool {
 /// region has its own average.
 pub(super) fn overloaded_region(run: &DryRun<'_>, after: &ServiceFigures) -> Option<RegionLoad> {
     let regions = after.capacity.regions();
+    // zonewise checks the regions of the Services that it hints when it plans them (`RegionOverloaded`).
     if regions.is_none() || !run.is_left_to_kubernetes() {
         return None;
     }
     for port in &after.ports {
         let mut loads = port.traffic.regions.iter();
+        // A region's load assumes that traffic stays in its region, so it counts only if the hints keep it there.
         if let Some(region) = loads.find(|it| it.exceeds(run.settings.region_overload))
             && evaluate(&after.weights, regions, &port.endpoints).separates_regions()
         {

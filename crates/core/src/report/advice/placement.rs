@@ -47,6 +47,7 @@ fn closest(weights: &[u64], pods: &[u32]) -> Option<Vec<u32>> {
 
 /// Minimizes the highest load if each zone uses only its own pods. `None` if there are fewer pods than sending zones.
 fn least_loaded(weights: &[u64], pods: &[u32]) -> Option<Vec<u32>> {
+    // Each sending zone needs one pod to serve itself.
     let mut placed: Vec<u32> = weights.iter().map(|it| u32::from(*it > 0)).collect();
     let senders: u32 = placed.iter().sum();
     if senders == 0 {
@@ -114,6 +115,7 @@ pub(crate) fn more_for_own_zones(
     for added in 0..=MAX_ADDED.max(pods.iter().sum()) {
         let load = |zone: usize| {
             let own_pods = pods[zone] + more[zone];
+            // A sending zone without a pod can't serve itself, so it gets the next one.
             if own_pods == 0 {
                 return f64::INFINITY;
             }

@@ -83,6 +83,7 @@ impl<'a> Proposer<'a> {
             others.push((demand.source, demand.results(self.run, &hints.slices)?));
         }
 
+        // The table would not reject such a change, because a trial can add pods to any zone.
         let verdict = if self.needs_cordoned_zone(&change) {
             Verdict::Rejected(Source::Uncordoned, hints.quality)
         } else {
@@ -147,6 +148,7 @@ impl<'a> Proposer<'a> {
         found.into_iter().filter_map(|remedy| match remedy {
             Remedy::Endpoints(more) => self.try_out(Kind::Endpoints, Change::more_pods(more)),
             Remedy::Threshold(it, _) => self.try_out(Kind::Threshold, Change::threshold(it)),
+            // Neither search returns this remedy. `Self::overlap` tries the switch.
             Remedy::Overlap(_) => None,
         })
     }
@@ -208,6 +210,7 @@ impl<'a> Proposer<'a> {
             grown = more_for_regions(&weights, &pods, regions, self.run.settings.region_overload)?;
         }
         let extra = more_for_own_zones(&weights, &grown, regions, self.run.threshold());
+        // If the zones need no more pods, or too many, the pods for the regions are tried alone.
         let extra = extra.unwrap_or_else(|| vec![0; pods.len()]);
         let more = (0..pods.len()).map(|zone| grown[zone] + extra[zone] - pods[zone]);
 

@@ -201,6 +201,7 @@ impl RemedySearch<'_> {
             Heuristic::Auto | Heuristic::PreferZone => MAX_ADDED,
         };
         let anywhere = several_more(trial, &self.weights, &own, fewest..=max);
+        // The second search is of use only if it needs fewer endpoints than the first.
         let fewer = match &anywhere {
             Some(more) => more.iter().sum::<u32>() - 1,
             None => max,
@@ -225,6 +226,7 @@ impl RemedySearch<'_> {
         let mut best = in_zone(&more);
         let mut untried = self.possible_moves(trial, &own, &more).into_iter();
         for _ in 0..MAX_MOVES_TRIED {
+            // All traffic stays in its zone, so no move can do better.
             if best >= 1.0 - ROUNDING {
                 break;
             }
@@ -286,6 +288,7 @@ impl RemedySearch<'_> {
             Heuristic::Overlap => Vec::new(),
             Heuristic::PreferZone => self.same_zone_thresholds(),
         };
+        // A calculated threshold is only a candidate. If a plan does not confirm it, the search by percent takes over.
         for threshold in exact {
             if threshold > self.threshold
                 && let Some(remedy) = self.at(threshold)

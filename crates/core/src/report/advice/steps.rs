@@ -116,6 +116,7 @@ impl Proposer<'_> {
             });
         }
 
+        // The step removes only the Service's own choice of weights, so a choice of the Namespace would still apply.
         let asks_for_load = self.asks_for_load();
         let chooses_weights =
             |it: &Annotations| it.zone_weights.is_some() || it.weights_from.is_some();
@@ -138,6 +139,7 @@ impl Proposer<'_> {
         }
         step.result = self.learned_result(&found.change, load);
         step.change = found.change;
+        // Without an annotation that asks for load, the weights follow it only if that is the installation's default.
         if !asks_for_load && self.run.settings.weights_from != WeightsFrom::Load {
             self.add_upgrade(&mut step);
         }
@@ -146,6 +148,8 @@ impl Proposer<'_> {
 
     /// Adds how to turn the loop on. Without an installation, the settings do not show whether it will be.
     fn add_upgrade(&self, step: &mut Step) {
+        // Only an installation has a namespace of its own. Without one, the upgrade is shown only if the step has no other
+        // command.
         let namespace = self.run.settings.own_namespace();
         if namespace.is_some() {
             step.message += " The loop of this installation is off. Turn it on, with your release's name and chart.";
@@ -185,6 +189,8 @@ impl Proposer<'_> {
     /// zonewise does not know the callers, so this step has no command and no figure.
     pub fn list_callers(&self, load: &Demand) -> Option<Step> {
         let own = &self.run.record()?.annotations;
+        // Callers can't help if the weights already match the load. An owner who has chosen callers or weights needs no such
+        // hint.
         if !load.differs || own.callers.is_some() || own.zone_weights.is_some() {
             return None;
         }
@@ -223,6 +229,7 @@ impl Proposer<'_> {
 
         let hints = self.settle(&change.apply(&self.trial))?;
         let result = demand.outcome(self.run, &hints.slices)?;
+        // The planner keeps its hints within `--keep-in-zone` of a fresh plan, so that much traffic may still leave its zone.
         let stays_in_zone = result.in_zone >= 1.0 - self.run.settings.keep.in_zone;
         if !stays_in_zone || is_overload(result.worst_overload, self.run.threshold()) {
             return None;

@@ -92,6 +92,7 @@ impl Change {
         }
     }
 
+    /// A copy of `trial` with this change.
     pub fn apply<'a>(&self, trial: &Trial<'a>) -> Trial<'a> {
         let trial = trial.with_annotations(|annotations| {
             if let Some(opt_in) = self.opt_in {
@@ -132,6 +133,7 @@ impl Change {
                 if own.zone_weights.is_some() {
                     values.push((ZONE_WEIGHTS, None));
                 }
+                // An annotation that already says `load` can stay.
                 if own.weights_from == Some(Ok(WeightsFrom::Capacity)) {
                     values.push((WEIGHTS_FROM, None));
                 }
@@ -244,6 +246,7 @@ impl Suggestion {
         }
     }
 
+    /// Says which pods to remove and to add, and what the loss of the largest zone would then leave.
     fn moves(&self, run: &DryRun<'_>, from: &[u32], to: &[u32]) -> String {
         let excess = |one: &[u32], other: &[u32]| {
             in_zones(

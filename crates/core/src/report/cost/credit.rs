@@ -18,6 +18,7 @@ pub fn kubernetes_in_zone(cluster: &Cluster, settings: &Settings, service: &str)
     let capacity = snapshot.capacity();
     let record = state.service.as_deref()?;
     let says_auto = record.annotations.says_auto();
+    // Kubernetes sets hints only for `topology-mode: Auto` or a `trafficDistribution`.
     if !says_auto && record.traffic_distribution.is_none() {
         return None;
     }
@@ -36,6 +37,7 @@ pub fn kubernetes_in_zone(cluster: &Cluster, settings: &Settings, service: &str)
     let address_type = slices.iter().map(|it| it.address_type).min()?;
     slices.retain(|it| it.address_type == address_type);
 
+    // In Kubernetes, the annotation overrides `trafficDistribution`.
     if says_auto {
         let clients = (0..=u16::MAX).map(|zone| capacity.zone_hash(zone));
         let clients = weights.iter().copied().zip(clients);
@@ -50,6 +52,7 @@ pub fn kubernetes_in_zone(cluster: &Cluster, settings: &Settings, service: &str)
 /// stored hints are zonewise's.
 pub(super) fn of(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
     let has_own_hints = row.category == Category::Hinted && !row.is_preview() && !row.drifted;
+    // Traffic that may bypass hints is priced the same under all of them, so zonewise gets no credit for it.
     if !has_own_hints || row.may_bypass_hints() {
         return None;
     }

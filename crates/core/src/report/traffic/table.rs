@@ -113,6 +113,7 @@ impl TrafficTable {
         self.clients.get(service)
     }
 
+    /// Adds bytes that are measured for the Service itself. Skips an unknown Service and an implausible rate.
     fn add_service(&mut self, cluster: &Cluster, name: &str, rate: &ServiceRate, price: Price) {
         if cluster.service(name).is_none() || !is_plausible(rate.total) {
             return;
@@ -131,6 +132,7 @@ impl TrafficTable {
         if report.has_client_zones {
             self.clients.insert(name.clone(), rate);
         }
+        // These bytes did pass through the Service, so all of them count, and none bypasses it.
         let bytes = ServiceBytes {
             served: report.bytes_per_second,
             bypasses: false,
@@ -281,6 +283,7 @@ impl Backends {
     /// share them evenly. Those of a gateway or a worker mostly come from outside the cluster, and count for none.
     fn own_part(&self, owners: &HashMap<PodId, Owners>) -> Pods {
         let mut own = Pods::default();
+        // A headless twin is the only sign of a bypass with which the bytes still count.
         if !self.is_proxied || !matches!(self.bypass, None | Some(Bypass::HeadlessTwin(_))) {
             return own;
         }
@@ -293,11 +296,13 @@ impl Backends {
         own
     }
 
+    /// The Service's measured bytes, and which of them it shares with other Services.
     fn report(&self, owners: &HashMap<PodId, Owners>, price: Price) -> TrafficReport {
         let mut shared: BTreeMap<u64, f64> = BTreeMap::new();
         let mut others: BTreeSet<&Arc<str>> = BTreeSet::new();
         for (pod, rate) in &self.measured {
             let owners = &owners[pod];
+            // `first` includes this Service, so a pod is shared if it lists more than one.
             if self.is_proxied && owners.first.len() > 1 {
                 *shared.entry(owners.id).or_default() += rate.both();
                 others.extend(&owners.first);
@@ -339,6 +344,7 @@ struct Owners {
 }
 
 impl Owners {
+    /// Adds a Service that has this pod. `name` has no namespace.
     fn add(&mut self, service: &Backends, name: &Arc<str>) {
         self.is_gateway |= matches!(
             service.bypass,
@@ -351,6 +357,7 @@ impl Owners {
             self.sharing += 1;
         }
         self.id = foldhash::quality::FixedState::default().hash_one((self.id, &*service.key));
+        // One name more than `MAX_LISTED` is kept, because each Service leaves out its own.
         if self.first.len() <= MAX_LISTED {
             self.first.push(name.clone());
         }

@@ -125,6 +125,7 @@ impl Contents {
         let pem = data.get(BUNDLE).map(Vec::as_slice).unwrap_or_default();
         let mut bundle: Vec<Certificate> = Vec::new();
         for ca in read::certificates(pem).0 {
+            // A certificate that can't issue others is of no use in the bundle.
             if ca.issuer_error.is_none() && !bundle.contains(&ca) {
                 bundle.push(ca);
             }
@@ -199,6 +200,7 @@ impl Contents {
     }
 }
 
+/// Encodes certificates as PEM, whose lines have 64 characters (RFC 7468).
 fn pem(certificates: &[Certificate]) -> String {
     use base64::Engine as _;
     let mut text = String::new();

@@ -50,6 +50,7 @@ pub enum CaStep {
     PromoteNext,
 }
 
+/// Decides the next step of the CA rotation, and whether to renew the server certificate.
 pub fn plan(
     contents: &Contents,
     rules: &CertificateRules,
@@ -110,6 +111,7 @@ fn is_due(ca: Option<&Ca>, rules: &CertificateRules, now: OffsetDateTime) -> boo
     expires_soon(until, lifetime, now) || lasts_too_long(until, lifetime, now)
 }
 
+/// Why the server certificate must be renewed under the present signing CA. `None` if it can stay.
 fn renewal_reason(
     contents: &Contents,
     rules: &CertificateRules,
@@ -168,6 +170,7 @@ pub fn apply(
 ) -> Result<Contents, IssueError> {
     let now = context.now;
     let mut after = contents.clone();
+    // A next CA that can't sign is dropped, so that it is never promoted.
     after
         .next
         .take_if(|next| !may_sign(next, contents, rules, now));
@@ -179,6 +182,7 @@ pub fn apply(
             after.bundle.insert(0, ca.certificate.clone());
             after.signing = Some(ca);
             after.next = None;
+            // Replicas may still serve certificates from the earlier CAs, so those stay trusted.
             after.add_cas(context.last_good.bundle());
         }
         CaStep::CreateNext => {

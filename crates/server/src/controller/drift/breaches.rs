@@ -129,6 +129,7 @@ impl DriftController {
             if self.term.queue.is_due(&name, now) {
                 continue;
             }
+            // The leader can't repair a Service that the webhook's selectors exclude, so its breach does not count.
             if self.inspect(&name, may_have_breach).await && self.is_in_scope(&name) {
                 self.term.queue.expedite(&name, now);
             } else {

@@ -43,8 +43,10 @@ impl Yielder {
 }
 
 impl DriftController {
+    /// Schedules an evaluation of every Service.
     pub(super) fn resync(&mut self, now: Instant) {
         self.next_resync = now + self.deps.settings.resync_period;
+        // Known Services that are no longer cached are evaluated too, which removes their state.
         let known = self.decisions.keys().chain(self.uids.keys()).cloned();
         let names = known.chain(self.deps.cluster.service_names());
         self.term.queue.resync(names, now);
@@ -54,6 +56,7 @@ impl DriftController {
         }
     }
 
+    /// Evaluates each Service that is due, and acts on the result.
     pub(super) async fn evaluate_due(&mut self, now: Instant) {
         let mut yielder = Yielder::new();
         let mut took = Duration::ZERO;
@@ -75,6 +78,7 @@ impl DriftController {
             yielder.yield_if_due().await;
         }
 
+        // A step that evaluates nothing adds no sample.
         if !took.is_zero() {
             self.deps.metrics.replanning.observe(took.as_secs_f64());
         }
@@ -119,10 +123,12 @@ impl DriftController {
             self.opted_in.insert(name.clone());
             return false;
         }
+        // No decision was possible, so the Service may still be opted in.
         if state == OptInState::Unknown {
             return false;
         }
         let was_opted_in = self.opted_in.remove(name);
+        // If another setting has replaced the opt-in, such as another implementation's heuristic, the hints may be its own.
         if !was_opted_in || state == OptInState::Replaced {
             return false;
         }
@@ -141,6 +147,7 @@ impl DriftController {
         now: Instant,
     ) {
         let is_frozen = self.deps.cluster.capacity().frozen;
+        // No state is recorded during a freeze, so a change that outlasts it gets its Event afterwards.
         if !is_frozen {
             self.observe_nodes();
             self.observe(name, &evaluation);
@@ -159,12 +166,15 @@ impl DriftController {
             }
         }
 
+        // New weights replace the planned writes, so they come before the filter by scope.
         self.store_learned(name, &mut evaluation);
         let settles_at = self.settle(name, &mut evaluation, now);
         self.retain_in_scope(name, &mut evaluation);
 
         // Until the leader has read the webhook's selectors, the Service may be out of scope.
         let may_repair = self.term.number.is_some() && self.term.configuration.is_some();
+        // Only a slice that another client just wrote can have bypassed the webhook. Otherwise each evaluation would count it
+        // again.
         if may_repair && evaluation.is_active() {
             let drifted = evaluation.drifted.iter();
             let bypassed =
@@ -215,6 +225,7 @@ impl DriftController {
         }
     }
 
+    /// Counts a Service whose decision panicked as `Kept`, and cancels its writes. A repeated panic is not logged again.
     fn on_panic(&mut self, name: &Arc<str>, panicked: &DecisionPanic, now: Instant) {
         self.deps.metrics.panicked.inc();
         let labels = [("decision", Verdict::Kept.as_str()), ("reason", "Panic")];

@@ -41,6 +41,7 @@ impl DriftController {
         if uid.is_none() || states.iter().all(Option::is_some) {
             self.initial.remove(service);
         }
+        // An Event needs the uid of its Service.
         let Some(uid) = uid else { return };
         for (decided, state) in evaluation.address_types.iter().zip(states) {
             let decision = &decided.decision;
@@ -78,6 +79,7 @@ impl DriftController {
     pub(super) fn observe_nodes(&mut self) {
         let capacity = self.deps.cluster.capacity();
         let before = self.capacity.replace(capacity.clone());
+        // The cache replaces the capacity whenever it changes, so the same pointer means the same Nodes.
         if !before
             .as_ref()
             .is_some_and(|before| Arc::ptr_eq(before, &capacity))

@@ -16,11 +16,13 @@ impl DriftController {
         self.term.queue.forget_failures();
         self.term.breaches.end_pause(now);
 
+        // Events about zones are posted on zonewise's own Namespace.
         let Some(namespace) = self.deps.decisions.own_namespace() else {
             return;
         };
         let events = &self.deps.events;
         for (zone, until) in self.isolation.zones() {
+            // An isolation whose expiry has changed gets a new Event too.
             if before.until(zone) != Some(until) {
                 let message = format!(
                     "{zone} is isolated until {until}: other zones do not use its endpoints of opted-in Services in mode Active. To \

@@ -36,6 +36,7 @@ impl DriftController {
         });
     }
 
+    /// Whether this replica may write the proposed weights now. The Service may have stopped learning since the proposal.
     fn may_store(&self, proposal: &Proposal, evaluation: &ServiceEvaluation) -> bool {
         if self.term.number.is_none() || !evaluation.is_active() {
             return false;
@@ -79,6 +80,7 @@ impl DriftController {
             }
         };
 
+        // The time is counted from the start of the term, so that a jump of the wall clock does not affect the settling.
         let (began, began_at) = self.term.began;
         let time = began_at + (now - began);
         let settling = self.term.settling.entry(name.clone()).or_default();

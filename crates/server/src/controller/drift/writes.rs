@@ -25,6 +25,7 @@ impl DriftController {
             && self.term.number.is_some()
     }
 
+    /// Starts the queued writes that the rate limit allows, each in a task of its own.
     pub(super) fn write_due(&mut self) {
         while self.next_write().is_some_and(|at| at <= Instant::now()) {
             let Some(slice) = self.term.queue.next_slice() else {
@@ -32,6 +33,7 @@ impl DriftController {
             };
 
             let now = Instant::now();
+            // If the Service or the capacity has changed since the evaluation, the Service is evaluated again first.
             let Some((write, version)) = self.planned_write(&slice) else {
                 self.term.queue.cancel_write(&slice, now);
                 continue;
@@ -94,6 +96,7 @@ impl DriftController {
         }
     }
 
+    /// Records the outcome of a slice write, and logs when writes start or stop failing.
     fn on_write(
         &mut self,
         slice: &SliceName,
@@ -109,6 +112,7 @@ impl DriftController {
         self.deps.metrics.count_patch(outcome);
         self.term.queue.record_outcome(slice, outcome, now);
 
+        // Leftover hints are removed only once, so that hints which someone adds later stay.
         let is_removed = matches!(write, SliceWrite::Remove(_))
             && !matches!(outcome, WriteOutcome::Conflict | WriteOutcome::Failed);
         if is_removed && let Some(slices) = self.leftovers.get_mut(&slice.service) {
@@ -129,6 +133,7 @@ impl DriftController {
 
     // === The webhook configuration ===
 
+    /// Starts a read of the webhook configuration, if one is due.
     pub(super) fn read_configuration(&mut self, now: Instant) {
         let Some(name) = self.deps.settings.webhook_configuration.clone() else {
             return;
@@ -143,6 +148,7 @@ impl DriftController {
         self.term.tasks.spawn(read);
     }
 
+    /// Stores the webhook's rules and selectors, and evaluates the Services that a change of them can affect.
     fn on_configuration(&mut self, read: Result<WebhookScopes, ApiError>, now: Instant) {
         let needs = "get it (mutatingwebhookconfigurations.admissionregistration.k8s.io)";
         let unread = |error: &ApiError| {

@@ -63,6 +63,7 @@ pub(super) struct Journal {
 }
 
 impl Journal {
+    /// Records the state of an object, and queues an Event if the state has changed. An initial state gets no Event.
     pub(super) fn observe(
         &mut self,
         subject: Subject,
@@ -87,6 +88,7 @@ impl Journal {
         }
     }
 
+    /// Replaces the pending Event of the object. Does nothing if the journal is full.
     pub(super) fn queue(
         &mut self,
         subject: Subject,

@@ -35,6 +35,7 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
         (_, EventState::ZoneCollapsed(_)) => ("Warning", "ZoneLoadCollapsed", "KeepWeights"),
         _ => ("Warning", "TopologyAwareHintsDisabled", "RemoveHints"),
     };
+    // The API server rejects an Event without a `reportingInstance`.
     let instance = if instance.is_empty() {
         "zonewise"
     } else {

@@ -128,6 +128,7 @@ impl ServiceHistory {
         }
     }
 
+    /// Measures the Service for one window, and returns its entry for the status API and any new weights.
     fn observe(&mut self, load: &NamespaceLoad<'_>, window: &Window<'_>) -> Outcome {
         let snapshot = Snapshot::take(window.cluster, Some(&self.name));
         let state = snapshot.service();
@@ -166,6 +167,7 @@ impl ServiceHistory {
             && let Some(change) = &observation.change
             && let Some((_, weights)) = observation.writes.into_iter().next()
         {
+            // Only leaving the starting weights, or returning to them, gets an Event. The steps in between are only logged.
             proposal = Some(Proposal {
                 weights,
                 is_learned,
@@ -255,6 +257,7 @@ impl ServiceHistory {
             Some(reason) if reason.is_hold_or_pause() => Some(reason.as_str()),
             _ => None,
         };
+        // The announced hold has ended or changed, so the next one gets an Event again.
         if self.announced != name {
             self.announced = None;
         }

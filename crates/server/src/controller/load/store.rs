@@ -61,10 +61,11 @@ impl Entry {
         let (Ok(new), Ok(old)) = (&mut self.load.measurement, &known.load.measurement) else {
             return;
         };
-        // Without a floor, the noise of an almost idle zone would always count.
+        // A share below 10% gets the margin of 10%. Otherwise the noise of an almost idle zone would always count.
         let is_close = |(new, old): (&ZoneLoad, &ZoneLoad)| {
             new.name == old.name && (new.share - old.share).abs() <= MARGIN * old.share.max(0.1)
         };
+        // Shares that revealed no demand were never reported, so they are not worth keeping.
         if old.reveals_demand
             && new.zones.len() == old.zones.len()
             && new.zones.iter().zip(&old.zones).all(is_close)
@@ -123,6 +124,7 @@ impl LoadStore {
         let mut loads = self.loads();
         if let Some(known) = loads.services.get_mut(service) {
             entry.keep_close_shares(known);
+            // An equal entry would only make the indexer build the same rows again.
             if **known == entry {
                 return;
             }

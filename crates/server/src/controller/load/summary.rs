@@ -17,6 +17,7 @@ impl LoadStore {
     pub(crate) fn summary(&self, leadership: Option<&Leadership>) -> Option<LoadSummary> {
         self.read(|loads| {
             let problem = loads.problem();
+            // The first arm that applies wins. Without a controller, the loads come from files.
             let state = match leadership {
                 None if loads.services.is_empty() => return None,
                 Some(_) if loads.wanted == 0 || loads.unavailable.is_some() => LoadState::Off,
@@ -56,6 +57,7 @@ impl LoadStore {
                 learned: states.filter(|it| it.is_learned).count(),
                 failing_zones: failing.collect(),
                 window_seconds: loads.window.map(|it| it.as_secs_f64()),
+                // Loads from files have no loop that counts them as wanted.
                 services: loads.wanted.max(loads.services.len()),
                 measured: measured.count(),
                 overloaded: overloaded.collect(),

@@ -58,6 +58,7 @@ fn find_in_namespace(
             continue;
         };
         let policy = Policy::resolve(name, service, record.as_deref(), settings);
+        // zonewise sets no hints for these Services, so it has no weights to correct.
         if policy.mode == Mode::Off || policy.is_reserved {
             continue;
         }

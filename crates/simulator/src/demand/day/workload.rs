@@ -69,6 +69,7 @@ pub(super) fn history(
     let scales = random.fraction() < AUTOSCALED;
     let need = |load: &f64| {
         if scales {
+            // The autoscaler keeps at least half of the usual size, and at least two pods.
             (size * load).clamp((size / 2.0).max(2.0), MAX_PODS)
         } else {
             size
@@ -177,6 +178,7 @@ impl Workload<'_> {
 
     /// `needs` ends with the present minute.
     fn scale(&mut self, minute: usize, needs: &[f64]) {
+        // Both loops compare with the size before scaling, so the tolerance decides only whether scaling starts.
         let pods = float(self.pods.len());
         let need = needs[needs.len() - 1];
         let highest = needs.iter().copied().fold(0.0, f64::max);

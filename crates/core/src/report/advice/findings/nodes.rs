@@ -15,6 +15,7 @@ pub(super) fn no_zones(advice: &Advice<'_>) -> Option<String> {
     node_notes::too_few_zones(advice.run.cluster, advice.run.snapshot.capacity())
 }
 
+/// Applies if a ready pod runs in a zone whose nodes are all cordoned.
 pub(super) fn pods_in_cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let capacity = run.snapshot.capacity();
@@ -63,6 +64,7 @@ pub(super) fn pods_on_unselected_nodes(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+/// Applies if leaving out the tainted nodes gives the zones clearly other shares.
 pub(super) fn tainted_nodes(advice: &Advice<'_>) -> Option<String> {
     let figures = figures_under(advice, Source::Untainted, "Without those nodes")?;
     let capacity = advice.run.snapshot.capacity();
@@ -103,6 +105,7 @@ pub(super) fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
 
 /// Whether the decided hints overload a pod once the clients have left the cordoned zones.
 fn overloads_without_cordoned_zones(advice: &Advice<'_>) -> bool {
+    // There is no proposer during an isolation, or if the webhook's selectors exclude the Service.
     if advice.proposer.is_some()
         && let Some(demand) = advice.demand_of(Source::Uncordoned)
         && let Some(decided) = demand.decided

@@ -66,6 +66,7 @@ pub fn trade_offs(
     let joined = trial.joined();
     let highest = Threshold::MAX.millionths() / PERCENT;
     let start = threshold.millionths() / PERCENT;
+    // Doubling reaches 512 points. After that, every distance is a candidate, and `may_gain` skips those that can't add a result.
     let distances = (0..10).map(|power| 1 << power).chain(1..=highest);
     let mut outward = distances.flat_map(|distance| {
         let mut percents = Vec::new();
