@@ -42,6 +42,7 @@ pub(super) enum CallersError {
 impl Callers {
     /// Parses a list of `CALLER[=FACTOR]` on a Service in `own_namespace`.
     pub(super) fn parse(text: &str, own_namespace: &str) -> Result<Self, CallersError> {
+        // One entry more than the limit is enough to refuse a long list.
         let items: Vec<&str> = entries::split(text).take(MAX_CALLERS + 1).collect();
         if items.len() > MAX_CALLERS {
             return Err(CallersError::TooMany);

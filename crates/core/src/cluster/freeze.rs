@@ -69,6 +69,7 @@ pub fn measure<'a>(
     };
 
     let is_held = |record: &NodeRecord| {
+        // An excluded node would not count even if it were Ready, so it must not make the capacity frozen.
         record.node.excluded.is_none() && freeze.is_some_and(|freeze| freeze.holds(record))
     };
     let frozen = nodes.clone().any(is_held);
@@ -119,6 +120,7 @@ fn start_time<'a>(
     // When each of the NotReady nodes stopped being Ready, if that is known.
     let mut lost = Vec::new();
     for record in nodes {
+        // Each node is assessed as if it were Ready, to find out whether it would count.
         match assess(&record.node, true, measure) {
             Assessment::Counts { .. } | Assessment::Insufficient(_) if record.node.ready => {
                 ready += 1;

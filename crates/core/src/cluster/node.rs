@@ -71,6 +71,7 @@ impl Default for NodeRules {
 }
 
 impl NodeRules {
+    /// Why a node with these labels does not count, if it does not.
     fn excludes(&self, labels: Option<&Pairs<Box<str>>>) -> Option<Exclusion> {
         let has_label = |key: &String| labels.is_some_and(|labels| labels.has(key));
         if self.excluded_labels.iter().any(has_label) {
@@ -188,10 +189,12 @@ impl NodeRecord {
                 cpu: read_cpu(wire),
                 ready: ready.is_some_and(is_true),
                 excluded: rules.excludes(labels),
+                // `expire_grace` sets this below.
                 settling: false,
             },
             traits: NodeTraits::read(wire),
             addresses: addresses(wire),
+            // `Node` lacks the provider's ID, so the writer sets this from a `HostedNode`.
             provider: None,
             uninitialized: taints(wire).any(|taint| taint.key.text() == Some(UNINITIALIZED_TAINT)),
             is_control_plane: labels
@@ -228,6 +231,7 @@ impl NodeRecord {
         let measure = rules.capacity.measure;
         let lost_capacity = before.node.has_capacity(measure) && !self.node.has_capacity(measure);
         let lost_region = before.node.region.is_some() && self.node.region.is_none();
+        // An excluded node adds no capacity, so there is none to protect with a grace period.
         if (lost_capacity || lost_region) && self.node.excluded.is_none() {
             self.defer_loss(before, rules, now);
         }
@@ -243,6 +247,7 @@ impl NodeRecord {
         let Some(until) = until else {
             return;
         };
+        // The grace period is over or has no length, so the actual values apply at once.
         if until <= now {
             return;
         }

@@ -48,5 +48,6 @@ impl PodId {
 fn ends_in_template_hash(workload: &str) -> bool {
     let is_digit = |byte: &u8| matches!(byte, b'4'..=b'9' | b'b'..=b'd' | b'f');
     let digits = workload.bytes().rev().take_while(is_digit);
+    // Nearly every 32-bit number has at least six digits, and few words end in six of these characters.
     digits.count() >= 6
 }

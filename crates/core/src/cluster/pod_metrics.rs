@@ -42,6 +42,7 @@ pub fn sample<T: WireText>(wire: &PodMetrics<T>) -> Option<Sample> {
     let mut cores = 0.0;
     for container in containers {
         let cpu = container.get()?.usage.get()?.cpu.text()?;
+        // `parse_cores` reads a negative quantity as zero, which would pass for an idle container.
         if cpu.trim().starts_with('-') {
             return None;
         }

@@ -39,6 +39,7 @@ type HintCounts = BTreeMap<NameHash, usize>;
 pub struct KubernetesCapacity(BTreeMap<NameHash, u64>);
 
 impl KubernetesCapacity {
+    /// Sums the CPU of the Ready nodes outside the control plane, by zone.
     pub(super) fn measure<'a>(nodes: impl Iterator<Item = &'a NodeRecord>) -> Self {
         let mut zones: BTreeMap<NameHash, u64> = BTreeMap::new();
         for record in nodes {
@@ -54,6 +55,7 @@ impl KubernetesCapacity {
                 _ => return Self::default(),
             }
         }
+        // The controller sets no hints in a cluster with one zone.
         if zones.len() < 2 {
             return Self::default();
         }
@@ -141,6 +143,7 @@ pub(crate) fn auto_in_zone(
     Some(clients.into_iter().map(in_zone).sum())
 }
 
+/// The slices that the controller rewrites if their Service says `Auto`. Each address type has its own allocation.
 fn rewritten_with_auto<'a>(
     slices: &'a Slices,
     capacity: &KubernetesCapacity,
@@ -148,6 +151,7 @@ fn rewritten_with_auto<'a>(
     let mut rewritten = Vec::new();
     for address_type in [AddressType::Ipv4, AddressType::Ipv6] {
         let family = || managed(slices).filter(|slice| slice.address_type == address_type);
+        // Without an allocation, the controller removes all hints.
         let Some(mut left) = capacity.allocation(family().flat_map(ready).count()) else {
             rewritten.extend(family().filter(|slice| has_hints(slice)));
             continue;
@@ -230,6 +234,7 @@ pub struct ServiceRewrites {
 }
 
 impl ServiceRewrites {
+    /// Counts the rewritten slices, and checks whether `Auto` would avoid all rewrites without changing a hint.
     pub(super) fn of(
         service: &ServiceRecord,
         slices: &Slices,

@@ -80,6 +80,7 @@ impl ServiceRecord {
     }
 }
 
+/// Why kube-proxy would follow no hints for the Service, if there is a reason.
 fn read_hints_unused(wire: &Service<Box<str>>) -> Option<HintsUnused> {
     let spec = wire.spec.get()?;
     let labels = wire.metadata().and_then(|m| m.labels.get());

@@ -37,6 +37,7 @@ impl ProxiedServices {
         }
 
         for backend in backends {
+            // A backend without a kind and a group is a Service. A custom resource may have that kind too, but it has a group.
             let is_service = backend["kind"]
                 .as_str()
                 .is_none_or(|kind| kind == "Service")

@@ -74,6 +74,7 @@ impl StoredWeights {
         weights: &ZoneWeights,
     ) -> Option<Self> {
         let earliest = match previous.and_then(Self::second) {
+            // The newest value wins, so the time must advance even if the clock is behind or the second is the same.
             Some(second) => second + 1,
             None => 0,
         };

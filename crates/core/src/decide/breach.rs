@@ -91,6 +91,7 @@ impl Breach {
         groups.iter().find_map(|group| among(group))
     }
 
+    /// The first breach among slices that share a plan. Traffic into an isolated zone, on any port, comes before the other kinds.
     fn in_plan(merged: &Merged<'_>) -> Option<Self> {
         let isolated = Isolated::plan(merged);
         if let Some(isolated) = &isolated {

@@ -111,12 +111,14 @@ fn is_excluded(service: &str, caller: &str, settings: &Settings) -> bool {
     settings.callers_in_namespace_only && caller.split('/').next() != service.split('/').next()
 }
 
+/// Counts the ready endpoints of one `caller` of `service` by zone.
 fn count(
     snapshot: &Snapshot<'_>,
     service: &str,
     caller: &str,
     settings: &Settings,
 ) -> Result<CallerCount, CallerProblem> {
+    // This check comes first, so that the result does not reveal whether an excluded Service exists.
     if is_excluded(service, caller, settings) {
         return Err(CallerProblem::OtherNamespace);
     }

@@ -97,6 +97,8 @@ impl Decision {
             Action::Keep(_) | Action::Leave => return false,
         };
         let mut endpoints = slice.endpoints.iter().enumerate();
+        // Hints for another number of endpoints belong to another version of the slice. Node hints always differ, because both
+        // actions remove them.
         !is_planned
             || slice.node_hints.is_some()
             || endpoints.any(|(index, endpoint)| self.hints_of(index, slice) != endpoint.hints)

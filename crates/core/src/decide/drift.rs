@@ -44,6 +44,8 @@ impl SliceWrite {
         if let Some(strip) = strip_stale(service, decision, stored, left_behind) {
             return Some(Self::Remove(strip));
         }
+        // Writing the weights also resubmits the slice, so it comes before a plain resubmit. With `Kept`, no decision is
+        // possible, so it is unknown whether the weights still apply.
         if let WeightsAction::Set(weights) = WeightsAction::of(snapshot, decision)
             && weights != stored.weights.as_ref()
             && decision.verdict() != Verdict::Kept

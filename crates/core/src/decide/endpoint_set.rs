@@ -161,6 +161,7 @@ impl<'a> EndpointSet<'a> {
             };
             let source = match used {
                 Some(used) => set.add(used, start, snapshot),
+                // kube-proxy uses none of these entries, so they form no member.
                 None => HintSource::AnyZone,
             };
             for entry in same.iter().filter(|entry| entry.record.ready) {

@@ -62,6 +62,7 @@ impl<'a> Isolated<'a> {
     /// The target may exceed the ceiling. So the threshold applies to its busiest endpoint, separately inside and outside
     /// the isolated zones.
     pub fn allows(&self, state: &Merged<'_>, port: &Port<'_>, preferred: Option<usize>) -> bool {
+        // If kube-proxy ignores the hints, it spreads the traffic evenly, which overloads no endpoint.
         let Some(stored) = followed_hints(state, port, preferred) else {
             return true;
         };
@@ -77,6 +78,7 @@ impl<'a> Isolated<'a> {
 
         // The highest load outside the isolated zones, and the highest inside. Neither counts as less than the average.
         let peaks = |hints: Vec<ZoneSet>| {
+            // A load depends only on the hints, so the zone in which an endpoint runs does not matter here.
             let endpoints = hints.iter().map(|hint| (Origin::Uncounted, *hint));
             let evaluation = Evaluation::of(&zones.weights, endpoints);
             let mut peaks = [1.0_f64; 2];
@@ -111,6 +113,7 @@ impl<'a> Isolated<'a> {
             .iter()
             .map(|member| self.target[*member])
             .collect();
+        // If even the target enters an isolated zone, as on a port without other endpoints, no write could repair that.
         if self.split.entered_zone(port, &planned).is_some() {
             return None;
         }
@@ -239,7 +242,8 @@ impl<'a> Split<'a> {
         });
         let mut hints: Vec<ZoneSet> = hints.collect::<Option<_>>()?;
 
-        // A port without another endpoint must keep working. Only with `topology-mode: Auto` does that take names.
+        // On a port with endpoints on both sides, every zone needs a name, or it would use the isolated endpoints too. On any
+        // other port, an unnamed zone may use all endpoints, unless `topology-mode: Auto` requires its name.
         let names_all = self.merged.rules.names_every_zone;
         for port in &self.merged.ports {
             let members = port.members.iter().copied();

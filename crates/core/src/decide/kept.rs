@@ -34,6 +34,7 @@ pub struct KeptHints(Vec<EndpointHints>);
 type HintLookup<'s, 'a> = &'s dyn Fn(usize) -> Option<(EndpointHints, &'a HintSet)>;
 
 impl KeptHints {
+    /// Takes the stored hints if they cover every ready endpoint, or else the sent ones, or else none.
     pub(super) fn of(
         sent: &SliceRecord,
         stored: &StoredHints,

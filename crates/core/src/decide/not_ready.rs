@@ -46,6 +46,7 @@ impl<'a> ServedByPort<'a> {
             snapshot, zones, ..
         } = self.merged;
         let slice = self.merged.slices[index];
+        // A slice without ports carries no traffic, so its unready endpoints need no hint.
         if slice.ports.is_empty() || slice.endpoints.iter().all(|endpoint| endpoint.ready) {
             return;
         }
@@ -75,6 +76,7 @@ impl<'a> ServedByPort<'a> {
         served
     }
 
+    /// Counts the ready endpoints that the plan gives each zone, for the whole Service and for each port.
     fn count(&self, with_terminating: bool) -> Counts {
         let set = &self.merged.set;
         let zones = self.merged.zones.weights.len();

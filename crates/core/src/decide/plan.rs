@@ -40,6 +40,7 @@ pub(super) fn plan(merged: &Merged<'_>, start: Start) -> Result<Vec<ZoneSet>, Re
     let endpoints = endpoints(merged, start);
 
     let mut hints = match merged.zones.regions() {
+        // Without endpoints, no region has anything to plan, and `plan_cluster` gives the reason.
         Some(regions) if !endpoints.is_empty() => regions::plan(merged, regions, &endpoints)?,
         _ => plan_cluster(merged, &endpoints)?,
     };
@@ -49,6 +50,7 @@ pub(super) fn plan(merged: &Merged<'_>, start: Start) -> Result<Vec<ZoneSet>, Re
     if merged.has_several_views() {
         check_ports(merged, &hints, naming_fault)?;
     }
+    // These names change no load, so they can follow the check.
     naming::name_zones_without_traffic(merged, &mut hints)?;
     Ok(hints)
 }
@@ -83,6 +85,7 @@ fn endpoints<'a>(merged: &Merged<'a>, start: Start) -> Vec<Endpoint<'a>> {
     endpoints.collect()
 }
 
+/// Plans all endpoints together, without regard to regions.
 fn plan_cluster(merged: &Merged<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
     let heuristic = match endpoints {
         // Auto's reason says that endpoints are missing.
@@ -116,6 +119,7 @@ fn check_ports(
         return Ok(());
     };
 
+    // The plan fails on this port. The reason names the most specific cause: an unready duplicate, then an added name.
     if let Some(absent) = port
         .backends()
         .find(|backend| merged.set.may_be_absent(*backend))

@@ -207,6 +207,7 @@ impl PlanParams {
     }
 
     /// Whether `stored` has weights from measured load that replace the starting weights.
+    /// The counts of callers are stored in the same annotation, so with callers, only the form of the value tells them apart.
     pub fn has_learned(&self, stored: &StoredWeights) -> bool {
         self.learns()
             && match self.callers {
@@ -317,6 +318,7 @@ fn read(
     settings: &Settings,
 ) -> Result<OptIn, AnnotationError> {
     let own = by_annotation(&service.annotations, Owner::Service, service)?;
+    // If the source is `Heuristic`, the Service has a `zonewise.dev/heuristic` of its own, which overrides the Namespace's.
     if let Some(OptIn::Heuristic(source, _)) = own
         && service.annotations.says_auto()
         && source != OptInSource::Heuristic
@@ -368,6 +370,7 @@ fn by_own_key(
     Ok(first_set([(owner, value)])?.map(|(_, heuristic)| *heuristic))
 }
 
+/// The opt-in or opt-out in the annotations of one object. `zonewise.dev/heuristic` comes before the topology annotation.
 fn by_annotation(
     annotations: &Annotations,
     owner: Owner,
@@ -428,6 +431,7 @@ fn why_unused(unused: HintsUnused) -> Reason {
     }
 }
 
+/// The parameters of an opted-in Service. For any other, the error says what happens to its hints.
 fn plan_params(
     name: &str,
     service: &ServiceRecord,
@@ -495,6 +499,8 @@ fn merge_params(
         (Owner::Namespace, inherited_weights),
     ])?;
 
+    // Measured load never replaces the Service's own `zone-weights`. It replaces those of the Namespace only if an annotation
+    // asks for it, and not because of the default in the settings.
     let weights_from = match (weights_from, zone_weights) {
         (_, Some((Owner::Service, _))) | (None, Some(_)) => WeightsFrom::Capacity,
         (Some((_, weights_from)), _) => *weights_from,

@@ -105,6 +105,7 @@ fn total(slices: &[&SliceRecord]) -> usize {
     slices.iter().map(|slice| slice.ports.len()).sum()
 }
 
+/// Groups the ports that have the same endpoints. The groups are sorted by their first port.
 fn groups<'a>(slices: &[&'a SliceRecord]) -> Vec<PortGroup<'a>> {
     let mut by_port: BTreeMap<&PortKey, Vec<(usize, i64)>> = BTreeMap::new();
     for (index, slice) in slices.iter().enumerate() {

@@ -56,6 +56,7 @@ pub(super) fn one(merged: &Merged<'_>, changes_endpoints: bool) -> Result<Vec<Zo
     }
 
     let target = target(merged).map_err(|reason| refusal(merged, reason, Some(SENT)))?;
+    // The only slice gets the whole target in one write, and planning has already checked that.
     if !has_siblings {
         return Ok(Projection::new(merged, &target).onto(SENT));
     }
@@ -200,6 +201,7 @@ fn if_safe_by(
 /// `written`, and with same-zone hints in all slices. Otherwise the reason becomes [`Reason::NoOverlap`], which strips
 /// the slice.
 fn refusal(merged: &Merged<'_>, reason: Reason, written: Option<usize>) -> Reason {
+    // With several regions, the slice is stripped in any case, so the reason can stay.
     let may_leave = matches!(reason, Reason::NoBetterThanNone { zoneless: None });
     if !may_leave || merged.zones.regions().is_some() {
         return reason;

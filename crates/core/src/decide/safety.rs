@@ -79,6 +79,7 @@ pub(super) fn holds(merged: &Merged<'_>, port: &Port<'_>, write: Write<'_>) -> b
             return false;
         }
     }
+    // With fewer than two absent endpoints, the checks above have covered every case.
     absent.len() < 2 || is_safe_with(&absent)
 }
 
@@ -140,6 +141,7 @@ fn meets_ceiling(merged: &Merged<'_>, port: &Port<'_>, serving: &[Option<Coverag
         .counts_endpoints(merged.zones.regions().is_some());
     // `None` means that the load can't be bounded, which counts as unsafe.
     let zones = |serves: &Option<Coverage>| match (*serves)? {
+        // Counting endpoints bounds the load only if each serves one zone.
         Coverage::Zones(zones) if counts && zones.zones().len() > 1 => None,
         Coverage::Zones(zones) => Some(zones),
         // Every zone must have its minimum without this endpoint.
@@ -156,6 +158,7 @@ fn meets_ceiling(merged: &Merged<'_>, port: &Port<'_>, serving: &[Option<Coverag
         && meets_floor(merged, port, &evaluation)
 }
 
+/// Whether each zone has its floor. With several regions, a floor depends on the port's endpoints in the zone's region.
 fn meets_floor(merged: &Merged<'_>, port: &Port<'_>, hints: &Evaluation<'_>) -> bool {
     let floor = &merged.zones.floor;
     match merged.zones.regions() {

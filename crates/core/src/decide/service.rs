@@ -28,6 +28,7 @@ pub fn decide_service(
 ) -> Vec<ServiceDecision> {
     let slices = snapshot.service().map(|state| state.slices.iter());
     let slices = slices.into_iter().flatten().map(|slice| &**slice);
+    // kube-proxy ignores a slice without ports. A malformed slice stays, because it prevents a decision for its siblings too.
     let included =
         slices.filter(|slice| !slice.ports.is_empty() || slice.malformed_field.is_some());
     let included = included.filter(|slice| !is_ignored(slice, settings));
@@ -62,6 +63,7 @@ pub(crate) fn joined(address_type: AddressType, slices: &[&SliceRecord]) -> Slic
         malformed_field: slices.iter().find_map(|slice| slice.malformed_field),
         ..SliceRecord::empty(address_type)
     };
+    // All slices have the same ports, so the first stands for all.
     if let Some(first) = slices.first() {
         joined.ports = first.ports.clone();
         joined.port_numbers = first.port_numbers.clone();

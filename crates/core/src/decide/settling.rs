@@ -68,6 +68,7 @@ impl Settling {
                 pending: None,
             });
             self.histories = histories.collect();
+            // The stored weights already match the current counts, so there is nothing to write.
             if is_settled && !is_new {
                 return None;
             }
@@ -109,6 +110,7 @@ fn holds(value: Option<&StoredWeights>, weights: &ZoneWeights) -> bool {
 }
 
 impl CountHistory {
+    /// Records the current count of one caller. It settles after `period` without a change, or at its deadline.
     fn observe(&mut self, zones: &ReadyByZone, period: Duration, now: Timestamp) {
         let after = |wait: Duration| now.checked_add(wait).unwrap_or(Timestamp::MAX);
         let pending = self.pending.as_ref();

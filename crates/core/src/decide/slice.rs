@@ -103,6 +103,7 @@ fn conclude(
         Ok(hints) => (Action::Hint(hints), None),
         Err(NoPlan { verdict, reason }) => {
             let action = match verdict {
+                // No constructor of `NoPlan` gives `Hints`.
                 Verdict::Hints | Verdict::Strip => Action::Strip,
                 Verdict::Kept => {
                     let capacity = &snapshot.capacity;
@@ -162,6 +163,8 @@ fn may_hint<'a>(
     if policy.is_reserved {
         return Err(NoPlan::untouched(Reason::ReservedService));
     }
+    // The checks above need no cached Service. Until the caches sync, a missing Service may only be unlisted, so this check comes
+    // before the lookup.
     if !snapshot.synced {
         return Err(NoPlan::kept(Reason::NotSynced));
     }
@@ -177,6 +180,7 @@ pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> O
     Policy::of(snapshot, name, settings).params()
 }
 
+/// Plans the hints of `slice` for a single write. Its siblings keep their stored hints.
 fn plan_one(
     snapshot: &Snapshot<'_>,
     state: &ServiceState,
@@ -258,6 +262,7 @@ pub(super) fn usable_zones<'a>(
 
     // An isolation needs hints despite an obstacle in the capacity.
     let capacity = &snapshot.capacity.capacity;
+    // With one zone, there is no other to keep out. Above `MAX_ZONES`, no Service gets hints.
     let can_isolate = (2..=MAX_ZONES).contains(&capacity.zones.len());
     let is_isolating = can_isolate && !snapshot.capacity.isolation.is_empty();
     if !is_isolating && let Some(reason) = capacity.obstacle() {
@@ -269,6 +274,7 @@ pub(super) fn usable_zones<'a>(
         return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
     }
     let stored = snapshot.weights.as_ref();
+    // Learned weights describe the past, so a floor limits the overload when clients move.
     if stored.is_some_and(|stored| params.has_learned(stored)) {
         return Ok(zones.with_floor(params.threshold));
     }

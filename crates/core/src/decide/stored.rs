@@ -84,6 +84,7 @@ fn identity<T: WireText>(endpoint: &Endpoint<T>) -> Option<(&str, &str)> {
     Some((endpoint.address()?, uid.unwrap_or_default()))
 }
 
+/// The zone hints of a stored endpoint. Hints with a name that the API server would reject count as none.
 fn zones<T: WireText>(stored: &Endpoint<T>) -> HintSet {
     let mut names = stored.zone_hints().chain(stored.node_hints());
     if names.any(|name| name.len() > MAX_NAME_LEN) {

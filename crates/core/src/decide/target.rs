@@ -63,6 +63,8 @@ fn stored_or_fresh(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
     let Ok(kept) = plan(merged, Start::Fixed { except: None }) else {
         return fresh;
     };
+    // A stored hint that names no zone with traffic comes back empty, and naming can add zones. In both cases, the stored hints
+    // are not a valid plan as they are.
     if kept.contains(&ZoneSet::EMPTY) || !keeps_stored(merged, &kept) {
         return fresh;
     }

@@ -52,6 +52,7 @@ pub fn validate_hints(
     params: &PlanParams,
     settings: &Settings,
 ) -> Vec<HintFault> {
+    // The endpoints of a malformed slice are unknown, so its hints can't be judged.
     if slice.malformed_field.is_some() {
         return Vec::new();
     }
@@ -64,6 +65,7 @@ pub fn validate_hints(
     let partial = HintFault::Partial { unhinted, ready };
 
     let not_ready = not_ready_alone(snapshot, slice, settings);
+    // No ready endpoint has a hint, so only the hints of unready endpoints can be wrong.
     if unhinted == ready {
         return not_ready.into_iter().collect();
     }
@@ -90,6 +92,7 @@ pub fn validate_hints(
     faults
 }
 
+/// Finds an unready endpoint that is hinted for a zone that no ready endpoint of the Service serves.
 fn not_ready_alone(
     snapshot: &Snapshot<'_>,
     slice: &SliceRecord,
@@ -127,6 +130,7 @@ fn find_hint(
     })
 }
 
+/// Finds a port of `slice` on which its hints, next to those of its siblings, exceed the ceiling.
 fn overloaded(
     snapshot: &Snapshot<'_>,
     slice: &SliceRecord,
@@ -136,6 +140,7 @@ fn overloaded(
     let slices = with_siblings(snapshot.service()?, slice, settings);
     let zones = usable_zones(snapshot, &slices, params).ok()?;
     let merged = Merged::new(snapshot, &zones, params.rules(settings), &slices).ok()?;
+    // `with_siblings` puts `slice` first, so its index is 0.
     let mut ports = merged.ports_of(0);
     ports.find_map(|port| overloaded::find(&merged, port, Some(0)))
 }

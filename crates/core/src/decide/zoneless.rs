@@ -58,8 +58,10 @@ pub(super) fn check(merged: &Merged<'_>) -> Result<(), Reason> {
     Err(Reason::NoZoneSpecified(zoneless))
 }
 
+/// Why the zone or region of `member` is unknown.
 fn cause(snapshot: &Snapshot<'_>, slices: &[&SliceRecord], member: &Member<'_>) -> Cause {
     let slice = slices[member.slice];
+    // The zone is known, so the member can be here only for lack of a region.
     if member.zone == EndpointZone::NoCapacity {
         return Cause::UnknownRegion;
     }

@@ -94,6 +94,7 @@ struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
+    /// Whether `key` starts another object: this one has its kind, and already has that key.
     fn ends_before(&self, key: &str) -> bool {
         self.kind.is_some()
             && LEADING_KEYS.contains(&key)

@@ -74,6 +74,7 @@ pub fn without_marks(mut line: &[u8]) -> &[u8] {
     line
 }
 
+/// Unpacks gzip and converts UTF-16, as the first bytes require. `limit` applies before and after decompression.
 fn decode(bytes: Box<dyn Read>, limit: u64) -> io::Result<Box<dyn Read>> {
     const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
 
@@ -117,6 +118,7 @@ fn utf16(head: &[u8]) -> io::Result<Option<&'static Encoding>> {
     const TAR_MAGIC: std::ops::Range<usize> = 257..262;
     const EXTRACT: &str = "extract it, and name the folder";
     let problem = match head {
+        // A text can have `ustar` at this offset by chance, but it has no zero byte.
         _ if head.contains(&0) && head.get(TAR_MAGIC) == Some(b"ustar") => {
             format!("this is a tar archive; {EXTRACT}")
         }

@@ -207,12 +207,14 @@ impl<T: FromObject> Entry<T> {
         let Some(&(resource, known_kind, known_version)) = known else {
             return Self::Other;
         };
+        // Files that people write may omit the apiVersion, and zonewise reads only one version of each kind.
         let api_version = api_version.unwrap_or(known_version);
         if (kind, api_version) == (known_kind, known_version) {
             return Self::object(resource, known_kind, others);
         }
 
-        // Custom resources reuse the core kinds. For example, serving.knative.dev/v1 has a Service.
+        // Custom resources reuse the core kinds. For example, serving.knative.dev/v1 has a Service. The group of an EndpointSlice
+        // always has a dot, so there the dot does not show a custom resource.
         if group_of(api_version).contains('.') && resource != Resource::EndpointSlices {
             return Self::Other;
         }
@@ -231,6 +233,7 @@ impl<T: FromObject> Entry<T> {
         }
     }
 
+    /// Classifies a list with items of this `kind`. Malformed items are an error only if zonewise reads that kind.
     fn list(kind: &str, api_version: Option<&str>, items: Loose<Vec<Spanned<Self>>>) -> Self {
         match items {
             Loose::Value(items) => {
@@ -325,6 +328,7 @@ impl<T: FromObject> Contents<T> {
         self.add_entry(document, &ItemType::default(), &mut Vec::new(), &error)
     }
 
+    /// Adds an entry, and each item if it is a list. `list` describes the enclosing list, and `trail` locates errors.
     fn add_entry(
         &mut self,
         entry: Entry<T>,
@@ -373,10 +377,12 @@ impl<T: FromObject> Contents<T> {
             Entry::WithoutKind(fields) if resembles_object(&fields) => {
                 return Err(error(trail, &format!("{NO_KIND}; is the file cut off?")));
             }
+            // The items of a Kubernetes list must be objects. Other data without a kind may be an unrelated file in a folder.
             Entry::WithoutKind(_) if item_kind.is_some() => return Err(error(trail, NO_KIND)),
             Entry::WithoutKind(_) => {
                 self.unrelated.get_or_insert_with(|| error(trail, NO_KIND));
             }
+            // Plain text in place of a document or of a needed object is an error. An array of scalars is only unrelated data.
             Entry::Scalar if trail.is_empty() || item_kind.is_some_and(is_read) => {
                 return Err(error(trail, NO_OBJECT));
             }

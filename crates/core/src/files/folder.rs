@@ -29,6 +29,7 @@ pub(super) fn is_folder(path: &Path) -> bool {
     path != Path::new(STANDARD_INPUT) && path.is_dir()
 }
 
+/// Sorts the entries of `folder` at this `level` into files to read, other files, subfolders and errors.
 pub(super) fn list(folder: &Path, level: Level) -> Listing {
     let (min_depth, max_depth) = match level {
         Level::Top => (1, 1),
@@ -62,6 +63,7 @@ pub(super) fn list(folder: &Path, level: Level) -> Listing {
 /// Such as `.git`, or the `..data` of a ConfigMap volume.
 fn is_hidden_folder(entry: &DirEntry) -> bool {
     let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+    // Depth 0 is the folder that the user named, which is read even if it is hidden.
     entry.depth() > 0 && is_hidden && entry.path().is_dir()
 }
 

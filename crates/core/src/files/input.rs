@@ -58,6 +58,7 @@ impl Input {
         Reading::of_text(path, text).map(|reading| Self::of(reading, names::DEFAULT_NAMESPACE))
     }
 
+    /// Puts the objects that have no namespace into `namespace`, and keeps one copy of each object.
     fn of(reading: Reading<Value>, namespace: &str) -> Self {
         let mut warnings = reading.warnings;
 

@@ -13,10 +13,12 @@ pub(super) enum JsonError {
     Other(ContentError),
 }
 
+/// Reads all documents of `text`. `item_kind` is the kind of array items that have none; it may be empty.
 pub(super) fn read<T: FromObject>(text: &str, item_kind: &str) -> Result<Contents<T>, JsonError> {
     let mut contents = Contents::default();
     let mut rest = text;
     for document in 1.. {
+        // Each part of a concatenated file can start with a byte order mark.
         rest = rest.trim_start_matches([' ', '\t', '\r', '\n', '\u{feff}']);
         let mut entries = Deserializer::from_str(rest).into_iter::<Entry<T>>();
         let Some(entry) = entries.next() else {

@@ -102,6 +102,7 @@ impl<T: FromObject> Reading<T> {
                 reading.add_folder(folder, Level::Below, rules)?;
                 reading.objects.extend(later);
             }
+            // The subfolders have now been read, so none counts as skipped.
             reading.skipped.folders.clear();
         }
         reading.finish(&paths)
@@ -139,6 +140,7 @@ impl<T: FromObject> Reading<T> {
         self.warnings.extend(contents.warnings);
     }
 
+    /// Reads the files of a folder at one `level`. A file with nothing that zonewise uses is skipped, and is no error.
     fn add_folder(
         &mut self,
         path: &Path,
@@ -269,6 +271,7 @@ fn array_kind(path: &Path) -> &'static str {
         .map(|part| part.to_str().unwrap_or_default())
         .collect();
     match parts[..] {
+        // These files are in the same folders, but list error messages instead of objects.
         [name, ..] if name.ends_with("-errors.json") => "",
         ["nodes.json", "cluster-resources", ..] => "Node",
         ["namespaces.json", "cluster-resources", ..] => "Namespace",

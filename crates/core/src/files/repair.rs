@@ -72,6 +72,7 @@ fn quote_conditions(node: &mut Value) {
 /// Endpoints with the same address count as one, and a support bundle replaces all addresses by the same text. This
 /// adds the pod's name to such an address, or else the position of the endpoint. Returns whether it found one.
 fn distinguish_masked(slice: &mut Value) -> bool {
+    // The addresses of an FQDN slice are names, and would all look masked.
     if !matches!(slice["addressType"].as_str(), Some("IPv4" | "IPv6")) {
         return false;
     }
@@ -93,6 +94,7 @@ fn distinguish_masked(slice: &mut Value) -> bool {
             Some(pod) if is_subdomain(pod) => pod.to_owned(),
             _ => format!("{name}/{index}"),
         };
+        // `written_address` drops an earlier suffix, so reading a printed slice again does not add a second one.
         let address = format!("{}{IDENTITY}{identity}", written_address(address));
         endpoint["addresses"][0] = address.into();
         found = true;

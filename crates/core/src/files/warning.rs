@@ -163,6 +163,7 @@ impl Warning {
         subjects.into_iter().map(sentence).collect()
     }
 
+    /// What the warning is about, as it appears in the list of a sentence.
     fn subject(&self) -> String {
         let Some(object) = &self.object else {
             return self.detail.clone();

@@ -47,6 +47,7 @@ fn read_separated<T: FromObject>(
     Ok(contents)
 }
 
+/// Parses all documents. Only the depth and what aliases add are limited, because the file's size bounds the rest.
 fn parse<T: FromObject>(text: &str) -> Result<Documents<T>, Error> {
     // The totals include what aliases add. Without aliases, they stay below the length of the text.
     let options = serde_saphyr::options! {
@@ -88,6 +89,7 @@ fn collect<T: FromObject>(
     Ok(contents)
 }
 
+/// Turns the parser's error into advice with a line. Only a syntax error quotes that line.
 fn describe(error: &Error, text: &str) -> ContentError {
     let position = error.location().map(|at| (at.line(), at.column()));
     let (line, column) = position.unwrap_or((1, 1));

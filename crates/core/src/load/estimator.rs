@@ -83,6 +83,7 @@ pub(super) fn estimate(routing: &Routing, groups: &[Peers], prior: Prior<'_>) ->
     let (everywhere, by_zone) = unknowns.split_last().expect("one is for everywhere");
     let mut demand = Vec::with_capacity(prior.shares.len());
     for (zone, &prior_share) in prior.shares.iter().enumerate() {
+        // The zones that use every pod have one unknown together, and divide it in the proportions of the prior.
         let share = if routing.serving[zone] > 0 {
             by_zone[zone].share
         } else if prior_share > 0.0 {

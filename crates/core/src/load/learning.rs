@@ -178,6 +178,7 @@ impl Learner {
         }
         self.is_dropping = false;
 
+        // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
         if self.pause_left > 0 {
             self.pause_left -= 1;
             return return_to_start(service);
@@ -223,6 +224,7 @@ impl Learner {
         }
     }
 
+    /// Looks for load that does not follow the hints: by the step test while that runs, and then by comparing zones.
     fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
         if let Some(test) = &self.step_test
             && service.is_learned()
@@ -276,6 +278,7 @@ impl Learner {
             test.record(
                 pod_loads,
                 &self.demand.shares(),
+                // The cap keeps the mean recent if a hold delays the change.
                 self.overloaded_windows.min(WINDOWS),
             );
             let weights_change = matches!(outcome, Ok(Some(_)));

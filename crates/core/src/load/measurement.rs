@@ -193,6 +193,7 @@ fn measure_routing<'a>(
     let is_outlier = |pod: &usize| typical[*pod] < loads[*pod];
     let fit = Fit {
         worst_overload: overload.max(0.0),
+        // If all pods have the same hints, every demand gives them the same load.
         reveals_demand: peers.len() > 1 && !is_ambiguous,
         zones: zone_loads(routing, capacity, &demand, &overloads),
         hottest: HotPod {
@@ -208,6 +209,7 @@ fn measure_routing<'a>(
         by_pod: loads,
         overloads,
         span: oldest.from..oldest.to,
+        // Only CPU has an idle level. A source of pure work, such as requests, sets it to 0.
         is_cpu: idle_below > 0.0,
         peers,
         fit,
@@ -238,6 +240,7 @@ fn overloads(routing: &Routing, loads: &[Option<f64>], idle_below: f64) -> Vec<O
     overloads.collect()
 }
 
+/// Each zone's share of `demand`, and the overload of the busiest pod that it uses.
 fn zone_loads(
     routing: &Routing,
     capacity: &MeasuredCapacity,

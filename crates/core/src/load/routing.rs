@@ -35,6 +35,7 @@ pub(super) struct Pod {
 impl Routing {
     /// The routings of the address types that have hints. The result is never empty.
     pub(super) fn all(snapshot: &Snapshot<'_>) -> Result<Vec<Self>, Silence> {
+        // kube-proxy does not follow the hints of such a Service, even if its slices have some.
         if let Some(state) = snapshot.service()
             && let Some(service) = &state.service
             && service.hints_unused.is_some()
@@ -66,6 +67,7 @@ impl Routing {
         }
     }
 
+    /// The routing of one port, if its zone hints explain the traffic of every pod.
     fn of_port(port: &PortTraffic) -> Result<Self, Silence> {
         let modes = &port.traffic.modes;
         if modes.contains(&TrafficMode::PreferSameNode) {

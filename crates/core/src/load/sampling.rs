@@ -45,6 +45,7 @@ pub(super) fn current_samples<'a>(
             }
         }
     }
+    // Enough samples existed above, so only their age can be the cause now.
     if !are_enough(routing, &found) {
         return Err(Silence::StaleSamples);
     }

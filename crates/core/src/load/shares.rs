@@ -35,6 +35,7 @@ fn without_tiny_shares(demand: &[f64], capacity: &MeasuredCapacity) -> Vec<f64> 
         let (sum, zones): (f64, f64) = totals[region(zone)];
         let least = sum * least_share(zones);
         match regions {
+            // In a region without demand, `least` is 0 too. Any share above 0 gets a weight from `in_percent`.
             Some(_) => demand.max(least).max(f64::EPSILON),
             None if *demand < least => 0.0,
             None => *demand,
@@ -48,6 +49,7 @@ pub(super) fn in_percent(shares: &[f64], capacity: &MeasuredCapacity) -> ZoneWei
     /// A hundredth of a percent, in the millionths of a weight.
     const STEP: u64 = 10_000;
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
+    // A share of 1 is 10,000 hundredths of a percent.
     let weight = |share: f64| ((share * 10_000.0).round() as u64).max(1) * STEP;
     let zones = capacity.capacity.zones.iter().zip(shares);
     let zones = zones.filter(|(_, share)| **share > 0.0);

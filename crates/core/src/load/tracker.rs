@@ -143,6 +143,7 @@ impl Tracker {
     /// Records when new weights changed the hints. Other changes of pods or hints do not make the loop skip samples.
     fn notice_weights(&mut self, service: &CachedService<'_>) {
         let fingerprint = service.fingerprint();
+        // New weights that change no hint leave the samples valid.
         if service.stored != self.weights && fingerprint != self.fingerprint {
             // The stored time has whole seconds, and may come from another clock. But the change happened between the
             // last window and this one, so the time is clamped to that range.
@@ -234,6 +235,7 @@ impl Tracker {
 }
 
 impl LoopState {
+    /// Classifies the window and passes it to the learner. A hold on the whole cluster comes first.
     fn observe(
         &mut self,
         service: &CachedService<'_>,
@@ -267,6 +269,7 @@ impl LoopState {
             Window::Measured(pod_loads)
         };
         let update = self.learner.observe(service, window)?;
+        // The failing zone is reported as the reason why the weights stay, so only a window without an update has this hold.
         if update.is_none()
             && let Some(failing) = failing
         {

@@ -213,6 +213,7 @@ impl Capacity {
         }
 
         let labels: Vec<_> = zones.values().map(|(.., regions)| regions).collect();
+        // With more zones, no Service gets hints, so the regions are not needed.
         if labels.len() <= MAX_ZONES {
             capacity.regions = Regions::of(&labels);
         }
@@ -247,6 +248,7 @@ impl Capacity {
                 *region = node.region.as_deref().max(*region);
             }
         }
+        // Without capacity, no plan is possible anyway. Going above `MAX_ZONES` would take the hints from every Service.
         if self.zones.is_empty() || self.zones.len() + missing.len() > MAX_ZONES {
             return;
         }
@@ -261,6 +263,7 @@ impl Capacity {
             self.zones.insert(index, empty);
 
             if let Some(regions) = &mut self.regions {
+                // Every zone needs a region, so a zone whose region has no capacity or no label joins the first one.
                 let region = region.and_then(|name| regions.index(name));
                 regions.by_zone.insert(index, region.unwrap_or_default());
                 // The insertion shifts the indices of all later zones.
@@ -303,6 +306,7 @@ impl Capacity {
         let insufficient = self.insufficient.len() as u64;
         let counted = insufficient + self.sufficient_nodes();
         let is_tolerated = insufficient * 1_000_000 <= counted * u64::from(self.rules.tolerance);
+        // If no zone has capacity, these nodes are the cause, whatever the tolerance.
         if is_tolerated && !self.zones.is_empty() {
             return &[];
         }
@@ -326,6 +330,7 @@ pub(crate) fn assess(node: &CapacityNode, ready: bool, measure: Measure) -> Asse
         return Assessment::Ignored(Exclusion::NotReady);
     }
 
+    // With `--capacity nodes`, the CPU is no part of the weight, so a node counts without it.
     let cpu = match &node.cpu {
         Cpu::Millicores(cpu) if measure == Measure::Nodes => Ok(*cpu),
         _ if measure == Measure::Nodes => Ok(Millicores(0)),

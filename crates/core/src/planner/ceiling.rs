@@ -78,6 +78,7 @@ fn sum_is_at_most(fractions: impl Iterator<Item = (u128, u32)>, limit: u128) -> 
         remainders.push((numerator % denominator, denominator));
     }
 
+    // Each round adds one digit. The division rounds down, so it takes `+ 2` to reach `n / 2 + 1` for an odd `n`.
     for _ in 0..remainders.len() / 2 + 2 {
         // Each remaining fraction is below 1, so they can't use up a `left` of at least their number.
         if left < 0 || left >= signed(remainders.len() as u128) {

@@ -140,6 +140,7 @@ impl<'a> Evaluation<'a> {
         let mut in_region = 0.0;
         let mut is_separate = true;
         for (zone, &weight) in self.weights.iter().enumerate() {
+            // A zone without traffic sends nothing across regions, whichever endpoints name it.
             if weight == 0 {
                 continue;
             }
@@ -339,6 +340,7 @@ impl<'a> Evaluation<'a> {
         self.in_zone() > self.in_zone_of(self.zones.iter().map(unhinted)) + ROUNDING
     }
 
+    /// The share of the traffic that stays in its zone, if the zones use the endpoints as `zones` says.
     fn in_zone_of(&self, zones: impl Iterator<Item = ZoneUse>) -> f64 {
         let of_zone = |(zone, &weight): (ZoneUse, &u64)| {
             // kube-proxy spreads a zone's traffic evenly, so the local part is the local fraction of the endpoints that

@@ -162,6 +162,7 @@ fn fits_fast_path(scale: Scale) -> bool {
     const NANO: i32 = -9;
     match scale {
         Scale::Decimal(exponent) => exponent >= NANO,
+        // `Pi` is 2^50, so `Pi` and `Ei` need digits.
         Scale::Binary(doublings) => doublings < 50,
     }
 }

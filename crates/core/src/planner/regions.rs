@@ -151,6 +151,7 @@ impl RegionLoad {
     /// Local traffic can use all of the headroom, because traffic from other regions is spread evenly.
     pub fn local_threshold(&self, threshold: Threshold) -> Threshold {
         let (local, remote) = self.traffic();
+        // Without local traffic, the factor would divide by zero. Without remote traffic, it is 1.
         if local == 0 || remote == 0 {
             return threshold;
         }
@@ -169,6 +170,7 @@ impl RegionLoad {
         // region's traffic, because that is measured against the cluster's average.
         let relief = u128::from(ceiling) * u128::from(self.total_weight)
             - u128::from(unit) * u128::from(self.weight + self.unserved_weight);
+        // This happens only if the limit is 0 and no other region with endpoints has traffic.
         if relief == 0 {
             return None;
         }

@@ -62,6 +62,7 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
 
     let mut warnings = Vec::new();
     warnings.extend(probe::warning(&request, &settings.replica));
+    // Without a patch, as in mode `Observe`, the sent hints stay, so the warning would be false.
     if patch.is_some() && decision.differs(&sent) && is_manual_edit(&request, &sent, settings) {
         warnings.push(warning(REPLACED));
     }

@@ -23,6 +23,7 @@ pub fn warning(request: &Request<'_>, replica: &str) -> Option<String> {
     Some(message(replica, nonce))
 }
 
+/// The warning for a probe. It has only printable characters and fits the length limit, so that it arrives whole.
 fn message(replica: &str, nonce: &str) -> String {
     let render = |replica: &str| format!("zonewise {VERSION} ({replica}) answered check {nonce}");
     let max_len = MAX_CHARS - render("").len();

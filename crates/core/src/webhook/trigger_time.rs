@@ -26,6 +26,7 @@ pub fn restore<'a, T: WireText>(
     stored: Option<&EndpointSlice<T>>,
     no_op: impl FnOnce() -> Option<NoOp<'a>>,
 ) {
+    // zonewise must not change a slice that it leaves alone, not even its trigger time.
     if !matches!(decision.action, Action::Leave)
         && let Some(stored) = stored
         && trigger_time(sent) != trigger_time(stored)

@@ -74,6 +74,7 @@ pub fn allow_unvalidated(body: &[u8]) -> Option<Answer> {
     ))
 }
 
+/// Validates the object by its kind, unless the write is exempt.
 fn find_faults(
     request: &Request<'_>,
     cluster: &Cluster,

@@ -38,6 +38,7 @@ impl CallerName {
         Ok(name)
     }
 
+    /// Parses a name without scheme and port: `PREFIX/NAME`, or else a DNS name.
     fn of_host(host: &str, own_namespace: &str) -> Option<Self> {
         let Some((prefix, name)) = host.split_once('/') else {
             return Self::of_dns(host, own_namespace);
@@ -92,6 +93,7 @@ fn address_of<'a>(scheme: &str, rest: &'a str) -> Option<&'a str> {
     // gRPC writes `dns:///front.shop`.
     let rest = rest.trim_start_matches('/');
     let (address, path) = rest.split_once('/').unwrap_or((rest, ""));
+    // A dot or a port shows that the address is a host, so its path can't be the name of a Service.
     let is_clear = path.is_empty() || address.contains(['.', ':']);
     if !is_scheme || !is_clear || path.contains(char::is_whitespace) {
         return None;

@@ -130,6 +130,7 @@ impl ServiceState {
         self.pods().any(|pod| sorted.binary_search(&pod).is_ok())
     }
 
+    /// Whether the Service has ports, and the name of each suggests metrics, as `http-metrics` does.
     fn has_only_metrics(&self) -> bool {
         let is_for_metrics = |port: &PortKey| {
             let mut words = port.name.split('-');

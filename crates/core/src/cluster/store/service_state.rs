@@ -35,7 +35,9 @@ impl ServiceState {
             service: self.service.clone(),
             uid: self.uid.clone(),
             slices,
+            // All versions of the state share this, so that a slice write does not log the same decision again.
             last_logged: self.last_logged.clone(),
+            // The counts depend on the slices, so they are computed again.
             spread: OnceLock::new(),
             has_pod_targets: self.has_pod_targets,
         }

@@ -95,6 +95,7 @@ impl Writer {
             remove(self, &name);
         }
 
+        // Capacity is measured after each list of Nodes, even one that is empty or changes nothing.
         if resource == Resource::Nodes {
             self.nodes_listed = true;
             self.capacity_is_stale = true;

@@ -27,6 +27,7 @@ impl<'a> EndpointSet<'a> {
         for member in &mut set.members {
             let entries = set.entries[member.entries.clone()].iter();
             let records = entries.filter(runs_in_sibling).map(|entry| entry.record);
+            // `false` sorts first, so an entry with hints wins.
             member.in_sibling = records.min_by_key(|record| record.hints.zones().is_empty());
             member.in_request = member.slice == 0;
         }

@@ -22,7 +22,8 @@ impl Strategy for Overlap {
         let or_evenly = |reason| Ok(vec![self.last_resort(area, reason)?; endpoints.len()]);
 
         let auto = accepted_auto(area, endpoints);
-        // Above a floor, Auto has few endpoints to move. Only shared endpoints can then carry uneven weights.
+        // A floor raises the minima, so Auto can fail at any size. Only endpoints that serve several zones can then carry uneven
+        // weights, so even a large Service needs the search.
         let needs_search = auto.is_err() && !area.zones.floor.is_none();
         if !overlap::can_search(endpoints.len()) && !needs_search {
             return auto.or_else(or_evenly);
@@ -53,6 +54,7 @@ impl Strategy for Overlap {
         let is_better = in_zone(&shared) > in_zone(&auto) + margin + ROUNDING;
         // With equal traffic in zone, the searched plan needs no margin if it depends less on zones without endpoints.
         let evaluate = |hints| area.evaluate(endpoints, hints);
+        // On a tie, the plan that depends less on the weights of zones without endpoints wins, without a margin.
         let wins_tie = evaluate(&shared).wins_tie(&evaluate(&auto));
         Ok(if is_better || wins_tie { shared } else { auto })
     }
@@ -67,6 +69,7 @@ impl Strategy for Overlap {
         if is_accepted && area.zones.floor.holds(hints) {
             return Ok(());
         }
+        // If only the floor fails, no endpoint is overloaded, so the reason must not report an overloaded port.
         match port {
             Some(port) if !is_accepted => Err(area.port_overloaded(hints, port)),
             _ => Err(area.rules.no_overlap(hints.endpoints() as usize)),
@@ -107,6 +110,7 @@ fn accepted_auto(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<Zone
     Ok(hints)
 }
 
+/// Runs the search for hints that may name several zones, starting from the stored hints.
 fn search(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
     // While only some slices have hints, a zone that was added to all hints looks like any other. So with several
     // slices, the search itself names every zone.

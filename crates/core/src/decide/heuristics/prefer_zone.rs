@@ -33,6 +33,7 @@ impl Strategy for PreferZone {
         port: Option<&str>,
     ) -> Result<(), Reason> {
         let mut zones = area.zones.with_weight();
+        // No hint names a zone without endpoints, so its traffic would go to all regions.
         if area.is_region
             && let Some(zone) = zones.find(|zone| hints.endpoints_in(*zone) == 0)
         {

@@ -31,6 +31,7 @@ pub(super) fn plan(
 ) -> Result<Vec<ZoneSet>, Reason> {
     let is_uneven = !endpoints.is_empty() && ports.iter().any(|(name, _)| name.is_some());
     let in_turn = |parts: fn(&[Endpoint<'_>], &[Port<'_>]) -> Vec<Vec<usize>>| {
+        // If all ports have the same endpoints, there is only one part, which the plan for all slices covers.
         if !is_uneven {
             return None;
         }
@@ -98,6 +99,7 @@ fn plan_in_turn(
     hints.into_iter().collect()
 }
 
+/// Has the heuristic check `hints` on each port that has endpoints.
 fn check(
     area: &Area<'_>,
     endpoints: &[Endpoint<'_>],
@@ -125,6 +127,7 @@ fn name_port(area: &Area<'_>, reason: Reason, ports: &[Port<'_>]) -> Reason {
         other => return other,
     };
 
+    // A port without endpoints carries no traffic, so it can't be the cause.
     for (name, behind) in ports {
         if let Some(name) = *name
             && let Ok(endpoints @ 1..) = u32::try_from(behind.len())

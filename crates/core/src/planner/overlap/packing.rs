@@ -47,6 +47,7 @@ impl<'a> Packer<'a> {
             return Some(attempt.packed());
         }
 
+        // With steps left, the attempt has tried every packing. Without, one may still exist.
         if attempt.steps == 0 {
             self.gave_up = true;
         }
@@ -67,6 +68,7 @@ impl<'a> Packer<'a> {
         // Enlarge the bin slightly, so that rounding never rejects a valid packing.
         let bin = self.input.ceiling.limit() - taken + ROUNDING;
 
+        // Each `k` gives a valid bound by itself. Stopping at 4 only leaves more combinations for the packer to try.
         (1..=4_u32).all(|k| {
             let points_per_load = f64::from(k + 1) / bin;
             let others = zones().filter(|choice| !choice.naming.is_shared());

@@ -178,6 +178,7 @@ impl Population {
     /// The nearest earlier zone with the same weight and minimum, and as many free endpoints as `zone`. `None` if any endpoint is
     /// fixed.
     pub(super) fn previous_peer(&self, zone: usize) -> Option<usize> {
+        // Fixed hints can favor one of two zones that have the same numbers, so the zones are not interchangeable.
         if !self.fixed.is_empty() {
             return None;
         }

@@ -220,6 +220,7 @@ fn region_overloaded(load: &RegionLoad, port: Option<&str>, limit: RegionLimit) 
     Explanation::new(cause, remedy)
 }
 
+/// The reason covers two limits: the zones of a cluster, and the zones that one hint can name.
 fn too_many_zones(zones: usize) -> Explanation {
     if zones > MAX_ZONES {
         return Explanation::new(
@@ -276,6 +277,7 @@ fn siblings_out_of_step(siblings: usize) -> Explanation {
     )
 }
 
+/// Explains an unknown value of the topology annotation, and suggests the nearest known one.
 fn other_heuristic(value: &str) -> Explanation {
     let own = value.strip_prefix("zonewise.dev/");
     let remark = match own {
@@ -291,12 +293,14 @@ fn other_heuristic(value: &str) -> Explanation {
     );
     let remedy = match meant {
         None => format!("to opt in, {ANNOTATE} Overlap"),
+        // These two are Kubernetes' own values, so they belong in the annotation that the user has already set.
         Some(meant @ ("Auto" | "Disabled")) => format!("if you mean {meant}, use that exact value"),
         Some(meant) => format!("if you mean {meant}, {ANNOTATE} {meant}"),
     };
     Explanation::new(cause, remedy)
 }
 
+/// Names the nodes that lack a zone or CPU. An empty list means that no node counts at all.
 fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> Explanation {
     if first.is_empty() {
         let explanation = Explanation::new(

@@ -137,6 +137,7 @@ pub(super) fn pod_endpoint<'a>(
     let (uid, rest) = plain_string_after(rest, r#","uid":""#)?;
     let (node, rest) = plain_string_after(rest, r#"},"nodeName":""#)?;
     let (zone, rest) = plain_string_after(rest, r#","zone":""#)?;
+    // `object_after` goes on from here, and expects the next member or the end of the object.
     if !rest.starts_with([',', '}']) {
         return None;
     }

@@ -26,6 +26,7 @@ pub(super) fn annotation_faults(
         .collect();
     let misplaced = own_keys(object).filter_map(|key| Some((key, misplaced(key)?)));
     faults.extend(misplaced.take(MAX_REPORTED).map(|(key, sentence)| Fault {
+        // Only these keys are valid on some objects and not on others.
         reason: if [MODE, CALLERS, ISOLATE].contains(&key) {
             "MisplacedAnnotation"
         } else {

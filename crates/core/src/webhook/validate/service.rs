@@ -59,6 +59,7 @@ fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = F
     let callers = counts.callers.names().zip(&counts.counts);
     callers.filter_map(move |(caller, count)| {
         let problem = count.problem?;
+        // A caller without ready endpoints exists, so the annotation has no mistake.
         if caller == service || problem == CallerProblem::NoReadyEndpoints {
             return None;
         }

@@ -22,6 +22,7 @@ pub(super) fn faults(
 ) -> Result<Vec<Fault>, SkipReason> {
     let not_opted_in = SkipReason(ReasonName::NotOptedIn.as_str());
     let service = slice::service_in(request.namespace(), object).ok_or(not_opted_in)?;
+    // The cache can lag behind the API server, so either version of the slice may have newer weights.
     let snapshot = snapshot(cluster, &service, settings)?
         .with_weights(StoredWeights::read(object))
         .with_weights(request.stored().and_then(StoredWeights::read));

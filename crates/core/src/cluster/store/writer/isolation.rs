@@ -26,6 +26,7 @@ impl Writer {
             Err(error) => Some(Arc::from(error.clone())),
         };
         let previous_error = self.cluster.invalid_isolation.swap(error.clone());
+        // The Namespace is applied again at each relist, so only a change of the error is reported.
         if previous_error != error {
             self.cluster.changes.note_capacity();
             if let Some(error) = error {

@@ -26,6 +26,7 @@ impl Writer {
         self.store_node(&hosted.node, hosted.provider, now);
     }
 
+    /// Caches a Node, and marks the capacity as stale if its record changed.
     fn store_node(&mut self, wire: &Node<Box<str>>, provider: Option<Provider>, now: Timestamp) {
         let mut record = NodeRecord::read(wire, &self.cluster.options.store.nodes, now);
         record.provider = provider;
@@ -76,6 +77,7 @@ impl Writer {
         for record in self.nodes.values_mut() {
             let had_zone = record.node.zone.is_some();
             record.expire_grace(now);
+            // The grace period of a lost zone label has ended, so the node's endpoints lose that zone too.
             if had_zone && record.node.zone.is_none() {
                 self.cluster.note_zone(&record.node);
             }

@@ -14,6 +14,7 @@ impl Writer {
         self.store_service(ServiceUpdate::read(wire));
     }
 
+    /// Caches a Service. Subscribers hear of it only if more than its labels changed.
     pub(crate) fn store_service(&mut self, update: ServiceUpdate) {
         let name = self.cluster.shared_name(&update.name);
         let mut record = update.record;
@@ -65,6 +66,7 @@ impl Writer {
         self.store_slice(SliceUpdate::read(wire));
     }
 
+    /// Caches a slice under the Service that its label names, and reports the write.
     pub(crate) fn store_slice(&mut self, update: SliceUpdate) {
         let name = update.name;
         let mut record = update.record;
