@@ -94,7 +94,7 @@ fn zones_served(port: &PortTraffic) -> String {
 /// Describes the load of the busiest endpoint.
 fn load(overload: f64) -> String {
     // A smaller overload would print as 0%.
-    if overload < 0.005 {
+    if words::looks_even(overload) {
         return "load is even".to_owned();
     }
     format!(
