@@ -184,6 +184,8 @@ impl Simulator {
         writes as u64
     }
 
+    /// The endpoints that the EndpointSlice controller wants for `SERVICE` or `CALLER`. Every simulated pod is ready. The
+    /// controller writes no hints; the webhook adds them.
     fn endpoints_of(&self, service: &str) -> Vec<SliceEndpoint> {
         let pods = self.topology.pods().iter();
         let pods = pods.filter(|(_, pod)| pod.caller == (service == CALLER));

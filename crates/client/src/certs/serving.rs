@@ -48,7 +48,7 @@ impl ServingCertificate {
     }
 
     /// # Errors
-    /// If the chain is empty or malformed, or the key does not match the leaf.
+    /// If the chain is empty, the leaf is malformed, or the key is unusable or does not match the leaf.
     pub fn new(
         chain: Vec<CertificateDer<'static>>,
         key: PrivateKeyDer<'static>,

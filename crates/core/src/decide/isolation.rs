@@ -201,6 +201,7 @@ impl<'a> Split<'a> {
     ) -> Result<Vec<ZoneSet>, Reason> {
         let zones = self.merged.zones.without(&self.is_closed);
         if zones.with_weight().next().is_none() {
+            // Only isolated zones have weight. No caller reports this reason.
             return Err(Reason::WeighedZonesWithoutCapacity);
         }
 

@@ -73,6 +73,7 @@ impl<'a> Comparison<'a> {
     /// that zone gets a higher share, so that its own clients keep its pods.
     pub(super) fn change_to(&self, target: Option<&[f64]>) -> Outcome {
         let Some(prediction) = self.with(target) else {
+            // The weights have no valid value to store, so nothing changes.
             return Ok(None);
         };
         let is_learned = target.is_some();
@@ -95,6 +96,8 @@ impl<'a> Comparison<'a> {
             let Some(prediction) = self.with(Some(&shares)) else {
                 break;
             };
+            // If no zone is harmed but the gain is too small, the same zone's share rises again. Hints move whole pods, so a
+            // later step can give a better plan.
             if let Some((next_zone, _)) = self.protected_zone_with_more_traffic(&prediction, true) {
                 zone = next_zone;
             } else if self.improves_enough(&prediction) {
