@@ -330,7 +330,7 @@ impl ClusterState {
                 "{number} without hints, see zonewise explain: {names}"
             ));
         }
-        // `without` has only Services with a known opt-in. This adds those that keep their hints without one.
+        // `without` has only Services with a known opt-in. These are the Services with no known opt-in and no decision.
         let invalid = self.names(|row| row.category == Category::Kept && row.opt_in.is_none());
         if !invalid.is_empty() {
             let names = words::short_list(&invalid);

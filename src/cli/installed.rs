@@ -52,7 +52,7 @@ impl<A: Args> Discovery<A> {
 
         let mut flags = installed.flags.clone();
         traffic_distribution::translate_former(&mut flags);
-        // Hidden flags are left out: they are the former ones, whose values were translated above.
+        // This leaves out hidden flags, such as the former ones whose values were translated above.
         let wanted = A::augment_args(Command::new("wanted"));
         let is_wanted = |name: &str| {
             let mut args = wanted.get_arguments();

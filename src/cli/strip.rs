@@ -158,7 +158,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     // 4. Name the hints that remain. This needs a new list, because slices may have got hints since the first one.
     tokio::select! {
         after = StripPlan::list(&client, &scope, &services) => match after {
-            // `unasked` has the slices that strip would take now. Their hints are still there, so they are named too.
+            // `unasked` has the slices with hints that strip would remove now and that Kubernetes does not ask for.
             Ok(after) => report(&[after.leftovers, after.unasked].concat()),
             Err(error) => warn(&format!("can't count the hints that remain: {error}")),
         },

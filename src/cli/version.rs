@@ -87,7 +87,7 @@ pub(super) fn run(args: &VersionArgs) -> Result<(), Failure> {
 }
 
 impl VersionReport {
-    /// Fails only if the API server does not answer. A problem with the replicas becomes a note.
+    /// Fails if it can't connect or read the API server's version. A problem with the replicas becomes a note.
     async fn query(&mut self, args: &VersionArgs) -> Result<(), Failure> {
         let connection = args.cluster.connect().await?;
         self.api_server = Some(connection.server_version().await?);

@@ -29,7 +29,7 @@ pub(crate) async fn check_running(
     if !has_no_pod {
         return Ok(());
     }
-    // The selector may be wrong, or zonewise may run elsewhere. Its Lease then shows that this is its namespace.
+    // The selector may be wrong, or the pods may run elsewhere. So the check fails only if the Lease is missing too.
     let leases: Api<Lease> = Api::namespaced(client.clone(), namespace);
     match call(leases.get(lease)).await {
         Err(ApiError::NotFound(_)) => bail!(

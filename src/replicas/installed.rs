@@ -100,7 +100,6 @@ impl Search {
         }
     }
 
-    /// Searches all namespaces.
     async fn anywhere(&self, client: &Client) -> Result<Option<Installed>, SearchError> {
         match self.installation.list(Api::all(client.clone())).await {
             Ok(all) if !all.is_empty() => self.only_deployment(&all).map(Some),

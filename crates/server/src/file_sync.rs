@@ -120,7 +120,7 @@ impl LastRead {
         writer: &mut Writer,
     ) {
         let current = FileStamps::of(paths);
-        // After an I/O error, the files can return unchanged. The logged problem is then forgotten.
+        // An I/O error can clear while the stamps stay the same. Forgetting the problem lets the log report it if it returns.
         if current == self.stamps {
             self.log.is_new("files", None);
             return;

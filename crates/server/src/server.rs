@@ -127,7 +127,8 @@ impl Server {
             };
 
             is_failing = false;
-            // Each connection takes one place. A full pool evicts another connection, unless this one is the first in line.
+            // Each connection takes one place. A full pool evicts another connection, or refuses this one if it is the next to
+            // evict.
             let mut claim = pool.claim(&peer);
             if claim.resize(1).is_err() {
                 self.metrics.count_rejected_connection(self.name, LIMIT);

@@ -126,7 +126,8 @@ where
             let started = Instant::now();
             let result = self.watch(&mut version).await;
             let advanced = version != before;
-            // The watch has left the position at which it failed. Its backoff resets only if it also ends without an error.
+            // Failures at an earlier position no longer count as suspicious. The backoff resets only if the watch ends without an
+            // error.
             if advanced {
                 failures.suspicious = 0;
             }

@@ -153,7 +153,6 @@ impl Generator {
         self.emit(Event::Start { nodes, pods });
     }
 
-    /// Draws one scenario, and emits its events.
     fn scenario(&mut self) {
         // The length of each range is the scenario's chance in percent.
         let drawn = self.rng.below(100);

@@ -262,7 +262,7 @@ impl Simulator {
     ) -> Result<(), Unsettled> {
         let mut rounds = Rounds::default();
         while rounds.needs_another()? {
-            // A round has as many writes as there are slices. Each write can change which slice is next.
+            // A round has at most as many writes as there are slices. Each write can change which slice is next.
             for _ in 0..self.slices.len() {
                 let Some(name) = self.next_drifted() else {
                     return Ok(());

@@ -327,7 +327,6 @@ pub(super) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<
     };
     let now = effect(demand.now);
     let mut after = effect(demand.after);
-    // The decision gets its own line only if its figures read differently.
     if after == now {
         after = None;
     }

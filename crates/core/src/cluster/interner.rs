@@ -33,7 +33,8 @@ impl<T: ?Sized + Eq + Hash> Interner<T> {
         if self.values.len() >= self.sweep_at {
             // A count of one is the set's own reference.
             self.values.retain(|shared| Arc::strong_count(shared) > 1);
-            // A sweep visits every value. Waiting for a 64th more keeps the average cost of an insert constant.
+            // A sweep visits every value. The next one waits until the set has grown by 1/64, so the average cost of an insert is
+            // constant.
             self.sweep_at = self.values.len() + (self.values.len() / 64).max(8);
         }
         self.values.insert(value.clone());

@@ -63,7 +63,6 @@ pub(crate) fn joined(address_type: AddressType, slices: &[&SliceRecord]) -> Slic
         malformed_field: slices.iter().find_map(|slice| slice.malformed_field),
         ..SliceRecord::empty(address_type)
     };
-    // All slices have the same ports, so the first stands for all.
     if let Some(first) = slices.first() {
         joined.ports = first.ports.clone();
         joined.port_numbers = first.port_numbers.clone();

@@ -163,8 +163,8 @@ fn may_hint<'a>(
     if policy.is_reserved {
         return Err(NoPlan::untouched(Reason::ReservedService));
     }
-    // The checks above need no cached Service. Until the caches sync, a missing Service may only be unlisted, so this check comes
-    // before the lookup.
+    // The checks above need no cached Service. Until the caches sync, a Service may exist without being cached, so this check
+    // comes before the lookup.
     if !snapshot.synced {
         return Err(NoPlan::kept(Reason::NotSynced));
     }

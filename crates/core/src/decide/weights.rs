@@ -25,7 +25,7 @@ impl<'a> WeightsAction<'a> {
             .as_ref()
             .is_some_and(PlanParams::stores_weights);
         match decision.reason {
-            // zonewise does not manage these slices at all. Any other slice loses weights that no longer apply.
+            // zonewise does not manage these slices, so it leaves their weights alone too.
             Some(
                 Reason::ModeOff
                 | Reason::UnsupportedAddressType

@@ -217,7 +217,7 @@ impl<'a> Advice<'a> {
         let Some(proposer) = &self.proposer else {
             return Vec::new();
         };
-        // An unexplained overload shows that the weights are wrong, and all these changes are planned by them.
+        // All these changes are planned with the weights, which fail to predict an unexplained overload.
         if !proposer.takes_advice() || self.overload == Overload::Unexplained {
             return Vec::new();
         }

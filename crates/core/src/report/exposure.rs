@@ -227,7 +227,7 @@ impl Reporter<'_> {
                 reason: reason.clone(),
                 summary: format!("{}: {reason}", category.label()).into(),
             },
-            // The Service gets hints, so only a part of it can lack endpoints in other zones.
+            // The Service gets hints, so the remaining cause is a port or a region with no endpoint in another zone.
             (_, None) => obstacle(
                 "NoEndpointElsewhere",
                 "no endpoint in another zone for one port or region",

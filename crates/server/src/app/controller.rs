@@ -71,7 +71,7 @@ impl ControllerConfig {
             owner: self.owner.clone(),
             ..LeaseSettings::new(&self.namespace, &self.lease_name, replica)
         };
-        // With connections of its own, no other call can delay a renewal of the Lease.
+        // The elector has its own connections, so that a renewal of the Lease does not queue behind other calls.
         let elector = Elector::new(self.connection.separate_client(), lease);
         let leadership = elector.leadership();
         status

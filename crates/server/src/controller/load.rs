@@ -160,7 +160,7 @@ impl LoadLoop {
 
         let namespace = &targets[window.checked_rem(targets.len())?].namespace;
         let error = self.read(Some(namespace)).await.err()?;
-        // Any other error comes from a source that exists, so the window reads it and reports the failure.
+        // Any other error, such as a timeout, does not show that the source is missing. The window reads it as usual.
         match error.cause {
             Cause::Absent | Cause::Forbidden => Some(error),
             _ => None,

@@ -94,7 +94,7 @@ impl ClientCa {
         ClientAuth(self.check(chain.unwrap_or_default()))
     }
 
-    /// Verifies `chain` against the CA. If names are set, the leaf must also have one as its common name or as another name.
+    /// Verifies `chain` against the CA. If names are set, one must be the leaf's common name or a subject alternative name.
     fn check(&self, chain: &[CertificateDer<'static>]) -> Result<(), ClientError> {
         let (leaf, rest) = chain.split_first().ok_or(ClientError::NoCertificate)?;
         let verifier = self.verifier.load();

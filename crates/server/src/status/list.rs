@@ -39,7 +39,6 @@ impl ListQuery {
         self.detail != Detail::Rows
     }
 
-    /// Answers with one page of the rows that match the query.
     pub(super) fn respond(&self, state: &StatusState) -> JsonResult {
         let filter = self.filter()?;
         let limit = self.limit()?;

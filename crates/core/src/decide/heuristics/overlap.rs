@@ -54,7 +54,6 @@ impl Strategy for Overlap {
         let is_better = in_zone(&shared) > in_zone(&auto) + margin + ROUNDING;
         // With equal traffic in zone, the searched plan needs no margin if it depends less on zones without endpoints.
         let evaluate = |hints| area.evaluate(endpoints, hints);
-        // On a tie, the plan that depends less on the weights of zones without endpoints wins, without a margin.
         let wins_tie = evaluate(&shared).wins_tie(&evaluate(&auto));
         Ok(if is_better || wins_tie { shared } else { auto })
     }

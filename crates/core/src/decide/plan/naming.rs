@@ -33,7 +33,7 @@ pub(super) fn name_zones_without_traffic(
 ) -> Result<(), Reason> {
     let zones = (0..).take(merged.zones.weights.len());
     let counted = &merged.snapshot.capacity().capacity.zones;
-    // An isolation also lists zones without counted nodes. The rule does not cover them.
+    // An isolation also lists zones without counted nodes. `names_every_zone` does not require their names.
     let is_idle =
         |zone: &u16| !merged.zones.has_weight(*zone) && counted[usize::from(*zone)].nodes > 0;
     let mut idle = zones.filter(is_idle).peekable();

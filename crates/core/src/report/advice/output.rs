@@ -307,7 +307,7 @@ impl Advice<'_> {
                 (&overlap.change, Some(overlap.result()))
             }
             _ => {
-                // A patch has only planned figures. The result of this step is measured, so it is left out.
+                // A patch has only planned figures. The result of this step assumes the measured load, so it is left out.
                 let step = self.steps.iter().find(|it| it.kind == WEIGHTS_FROM_LOAD)?;
                 (&step.change, None)
             }

@@ -83,7 +83,7 @@ impl<'a> Proposer<'a> {
             others.push((demand.source, demand.results(self.run, &hints.slices)?));
         }
 
-        // The table would not reject such a change, because a trial can add pods to any zone.
+        // `judge` would not reject a change that needs a cordoned zone, because a trial can add pods to any zone.
         let verdict = if self.needs_cordoned_zone(&change) {
             Verdict::Rejected(Source::Uncordoned, hints.quality)
         } else {

@@ -189,8 +189,8 @@ impl Proposer<'_> {
     /// zonewise does not know the callers, so this step has no command and no figure.
     pub fn list_callers(&self, load: &Demand) -> Option<Step> {
         let own = &self.run.record()?.annotations;
-        // Callers can't help if the weights already match the load. An owner who has chosen callers or weights needs no such
-        // hint.
+        // Callers can't help if the weights already match the load. An owner who has chosen callers or weights does not need this
+        // advice.
         if !load.differs || own.callers.is_some() || own.zone_weights.is_some() {
             return None;
         }

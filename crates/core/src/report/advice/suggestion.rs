@@ -92,7 +92,6 @@ impl Change {
         }
     }
 
-    /// A copy of `trial` with this change.
     pub fn apply<'a>(&self, trial: &Trial<'a>) -> Trial<'a> {
         let trial = trial.with_annotations(|annotations| {
             if let Some(opt_in) = self.opt_in {

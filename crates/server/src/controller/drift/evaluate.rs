@@ -56,7 +56,6 @@ impl DriftController {
         }
     }
 
-    /// Evaluates each Service that is due, and acts on the result.
     pub(super) async fn evaluate_due(&mut self, now: Instant) {
         let mut yielder = Yielder::new();
         let mut took = Duration::ZERO;
@@ -78,7 +77,6 @@ impl DriftController {
             yielder.yield_if_due().await;
         }
 
-        // A step that evaluates nothing adds no sample.
         if !took.is_zero() {
             self.deps.metrics.replanning.observe(took.as_secs_f64());
         }

@@ -133,7 +133,6 @@ impl DriftController {
 
     // === The webhook configuration ===
 
-    /// Starts a read of the webhook configuration, if one is due.
     pub(super) fn read_configuration(&mut self, now: Instant) {
         let Some(name) = self.deps.settings.webhook_configuration.clone() else {
             return;

@@ -63,7 +63,7 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    /// Records the state of an object, and queues an Event if the state has changed. An initial state gets no Event.
+    /// Records the state of an object, and queues an Event if it has changed. `Silent` and an initial state get no Event.
     pub(super) fn observe(
         &mut self,
         subject: Subject,
