@@ -127,6 +127,7 @@ impl Topology {
         if let Some((other, _)) = self.pods.iter().find(|(_, other)| other.ip == pod.ip) {
             return invalid("ip", format!("{} is already used by {other}", pod.ip));
         }
+        // `slices::reconcile` identifies endpoints by pod name, so it would miss a replacement that reuses a name.
         if !self.used_pod_names.insert(pod.pod.clone()) {
             return invalid("pod", format!("the name {} was already used", pod.pod));
         }

@@ -162,7 +162,7 @@ fn follows_hints(container: &Container) -> bool {
     values.last().is_some_and(|value| !is_false(value))
 }
 
-/// Maps each such node to its zone. On a node without a zone, ingress-nginx ignores hints.
+/// Maps each node in a zone without capacity to that zone. On a node without a zone, ingress-nginx ignores hints.
 async fn nodes_in_zones_without_capacity(
     client: &Client,
     capacity: &CapacityReport,

@@ -100,7 +100,8 @@ impl<'a> Workloads<'a> {
                 members.others.insert(pod);
             }
         };
-        // A pod with only one sample has no rate, but it can inherit one.
+        // An age of zero marks a young pod that runs. With only one sample it has no rate, but it can inherit one. This loop
+        // comes first, so that the next one can replace `None` with a rate.
         for age in each(ages).filter(|age| age.value == 0.0) {
             add_running(age.namespace, age.pod, None);
         }
