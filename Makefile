@@ -101,8 +101,7 @@ demo: ## Run the demo, without a cluster (ARGS=--once exits when done)
 
 test: ## Run the tests that need no control plane
 	@mkdir -p $(TARGET)
-	@$(run_steps) $(TEST_STEPS) 2>&1 | tee $(TARGET)/test.log || true
-	@tests/count $(TARGET)/test.log
+	@status=0; $(run_steps) $(TEST_STEPS) 2>&1 | tee $(TARGET)/test.log || status=$$?; tests/count $(TARGET)/test.log; exit $$status
 
 test-core: ## Test only the rules (crates/core), without building the server's dependencies
 	$(call step,the core (CASES=$(CASES)))
