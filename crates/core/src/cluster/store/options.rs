@@ -16,7 +16,10 @@ pub struct ClusterOptions {
 impl ClusterOptions {
     /// All options but `store` have their defaults.
     pub fn new(store: StoreRules) -> Self {
-        Self { store }
+        Self {
+            store,
+            ..Self::default()
+        }
     }
 }
 
