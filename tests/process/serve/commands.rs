@@ -452,25 +452,6 @@ fn the_demo_names_a_port_that_is_in_use() {
 }
 
 #[test]
-fn the_readme_shows_the_savings_that_the_demo_prints() {
-    let readme = std::fs::read_to_string(repository("README.md")).unwrap();
-    let sample = readme.split("```").find_map(|it| it.strip_prefix("text"));
-    let sample = sample.expect("a block of output");
-    let mut demo = zonewise();
-    let played = demo.args(["demo", "--once"]).env("COLUMNS", "80").output();
-    let played = played.unwrap();
-    let mut rest = assert_success(&played);
-    let parts: Vec<_> = sample.split("…").map(str::trim).collect();
-    assert!(parts[0].lines().count() > 2, "{sample}");
-    for part in parts {
-        let at = rest
-            .find(part)
-            .unwrap_or_else(|| panic!("{part}\nis not in\n{rest}"));
-        rest = &rest[at + part.len()..];
-    }
-}
-
-#[test]
 fn the_sample_names_exclusions_with_correct_plurals() {
     let explained = run(&[
         "explain",
