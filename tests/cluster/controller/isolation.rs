@@ -138,6 +138,10 @@ pub async fn an_isolation_starts_ends_and_expires() {
 
 pub async fn an_isolation_waits_for_no_freeze_and_no_rate_limit() {
     let mut env = start(3).await;
+    // The leader has only one write. So another replica answers the webhook before the leader starts.
+    let follower = env.replica("z-2").with(OWN_SERVICE.0, OWN_SERVICE.1);
+    let follower = follower.with("--controller", "false");
+    env.launch(&follower).await;
     let replica = env.replica("z-1").with(OWN_SERVICE.0, OWN_SERVICE.1);
     let replica = replica
         .with("--drift-qps", "0.01")
@@ -145,6 +149,7 @@ pub async fn an_isolation_waits_for_no_freeze_and_no_rate_limit() {
     env.launch(&replica).await;
     // This write uses up the rate limit for 100 s.
     lends(&env, 2).await;
+    env.disconnect(&follower);
     for zone in objects::ZONES {
         for number in 1..3 {
             let node = node_name(zone, number);
