@@ -33,8 +33,19 @@ struct State {
 }
 
 impl Proposals {
-    pub(crate) fn add(&self, service: Arc<str>, proposal: Proposal) {
+    /// Replaces the Service's pending proposal, if it has one.
+    pub(crate) fn add(&self, service: Arc<str>, mut proposal: Proposal) {
         let mut state = self.state();
+        // The load loop can see the earlier weights on a slice before the drift controller has reported them. It then takes
+        // its next step for one that needs no Event, so that step inherits the Event.
+        if let Some(earlier) = state.pending.remove(&service)
+            && earlier.needs_event
+            && earlier.is_learned == proposal.is_learned
+            && !proposal.needs_event
+        {
+            proposal.needs_event = true;
+            proposal.message = earlier.message;
+        }
         state.pending.insert(service.clone(), proposal);
         state.changed.insert(service);
         self.changed.notify_one();
@@ -70,5 +81,48 @@ impl Proposals {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn proposal(message: &str, is_learned: bool, needs_event: bool) -> Proposal {
+        Proposal {
+            weights: StoredWeights::parse("2026-01-01T00:00:00Z a=2,b=1").unwrap(),
+            is_learned,
+            message: message.to_owned(),
+            needs_event,
+        }
+    }
+
+    /// The message of the Event that is due once `next` has replaced the first learned weights.
+    fn event_after(next: Proposal) -> Option<String> {
+        let proposals = Proposals::default();
+        proposals.add("shop/web".into(), proposal("first", true, true));
+        proposals.add("shop/web".into(), next);
+        let mut event = None;
+        proposals.review("shop/web", |pending| {
+            if pending.needs_event {
+                event = Some(pending.message.clone());
+            }
+            false
+        });
+        event
+    }
+
+    #[test]
+    fn the_next_step_inherits_an_event_that_is_not_reported_yet() {
+        let next_step = proposal("next", true, false);
+        assert_eq!(event_after(next_step).as_deref(), Some("first"));
+    }
+
+    #[test]
+    fn weights_that_were_never_stored_get_no_event() {
+        let another_start = proposal("next", true, true);
+        assert_eq!(event_after(another_start).as_deref(), Some("next"));
+        let back_to_the_start = proposal("next", false, false);
+        assert_eq!(event_after(back_to_the_start), None);
     }
 }
