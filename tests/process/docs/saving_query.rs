@@ -1,14 +1,13 @@
 //! The manual's query for a month's saving, on a real Prometheus.
 
 use std::collections::BTreeMap;
-use std::io::{Read as _, Write as _};
-use std::net::{Ipv4Addr, TcpStream};
+use std::net::Ipv4Addr;
 
 use jiff::Timestamp;
-use serde_json::Value;
 
 use super::examples::block;
 use super::repository::read;
+use crate::client::Connection;
 use crate::prometheus_server::{HOUR, Prometheus, Series};
 
 const BYTES: &str = "zonewise_service_traffic_bytes_per_second";
@@ -41,23 +40,15 @@ fn exported(
 }
 
 fn by_namespace(prometheus: &Prometheus, query: &str) -> BTreeMap<String, f64> {
-    let mut body = "query=".to_owned();
-    body.extend(query.bytes().map(|byte| format!("%{byte:02X}")));
-    let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, prometheus.port())).unwrap();
-    let kind = "Content-Type: application/x-www-form-urlencoded";
-    let length = body.len();
-    write!(
-        stream,
-        "POST /api/v1/query HTTP/1.0\r\n{kind}\r\nContent-Length: {length}\r\n\r\n{body}"
-    )
-    .unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
+    let mut path = "/api/v1/query?query=".to_owned();
+    path.extend(query.bytes().map(|byte| format!("%{byte:02X}")));
+    let address = (Ipv4Addr::LOCALHOST, prometheus.port()).into();
+    let answer = Connection::plain(address).unwrap().get(&path);
 
-    let (_, body) = answer.split_once("\r\n\r\n").unwrap();
-    let answer: Value = serde_json::from_str(body).unwrap();
+    let result = answer.json();
+    let text = answer.text();
     let mut dollars = BTreeMap::new();
-    for row in answer["data"]["result"].as_array().expect(body) {
+    for row in result["data"]["result"].as_array().expect(text) {
         let namespace = row["metric"]["service_namespace"].as_str().unwrap();
         let value: f64 = row["value"][1].as_str().unwrap().parse().unwrap();
         dollars.insert(namespace.to_owned(), value.round());
