@@ -12,6 +12,7 @@ use crate::files::Problem;
 use crate::load::{Fit, Hold, Measurement, Silence};
 use crate::planner::allocation::Threshold;
 use crate::planner::reason::ReasonName;
+use crate::words;
 
 /// What a [`Reporter`](super::Reporter) knows about the load of a Service.
 #[derive(Debug, Clone, PartialEq)]
@@ -168,10 +169,11 @@ fn about_pods(fit: &Fit) -> String {
     if fit.outliers == 0 {
         return busiest;
     }
-    let outliers = match fit.outliers {
-        _ if fit.hottest.is_outlier => "It is".into(),
-        1 => "Another pod is".into(),
-        outliers => format!("{outliers} other pods are"),
+    let outliers = match (fit.hottest.is_outlier, fit.outliers) {
+        (true, 1) => "It is".into(),
+        (true, all) => format!("It and {} are", words::count(all - 1, "other pod")),
+        (false, 1) => "Another pod is".into(),
+        (false, all) => format!("{all} other pods are"),
     };
     format!(
         "{busiest} {outliers} far above all pods with the same hints, as with a leader or one gRPC connection. Hints can't \

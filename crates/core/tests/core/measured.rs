@@ -180,6 +180,18 @@ fn an_outlier_is_named_with_its_true_load() {
 }
 
 #[test]
+fn the_message_counts_the_outliers_beside_the_busiest_pod() {
+    let objects = even(&json!({}));
+    let mut metrics = metrics(&objects, [1.0; 3]);
+    metrics[0]["containers"][0]["usage"]["cpu"] = "1".into();
+    metrics[5]["containers"][0]["usage"]["cpu"] = "2".into();
+    let measured = measured(&objects, &metrics);
+    assert_eq!(measured["outliers"], 2);
+    let message = measured["message"].as_str().unwrap();
+    assert!(message.contains("It and 1 other pod are"), "{message}");
+}
+
+#[test]
 fn a_sample_must_begin_after_the_last_change_that_a_slice_reveals() {
     const TRIGGER: &str = "endpoints.kubernetes.io/last-change-trigger-time";
     let reason = |metadata: Value| {
