@@ -239,12 +239,13 @@ fn prune_bundle(contents: &mut Contents, now: OffsetDateTime) {
     let mut kept = Vec::new();
     let mut others = 0;
     for certificate in std::mem::take(&mut contents.bundle) {
-        let is_own = contents.is_own(&certificate);
-        if !is_own {
-            others += 1;
+        if kept.contains(&certificate) {
+            continue;
         }
-        let stays = is_own || (!certificate.is_expired(now) && others <= MAX_OTHER_CAS);
-        if stays && !kept.contains(&certificate) {
+        if contents.is_own(&certificate) {
+            kept.push(certificate);
+        } else if !certificate.is_expired(now) && others < MAX_OTHER_CAS {
+            others += 1;
             kept.push(certificate);
         }
     }

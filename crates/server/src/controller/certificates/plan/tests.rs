@@ -536,6 +536,26 @@ fn many_foreign_cas_do_not_evict_the_serving_certificates_ca() {
 }
 
 #[test]
+fn expired_and_repeated_cas_do_not_evict_a_valid_one() {
+    let (rules, data) = new_secret();
+    let ca_from = |time| {
+        let other = sync(&Data::new(), &rules, &context_at(time)).1;
+        Contents::read(&other).bundle.remove(0)
+    };
+    let expired = ca_from(start() - rules.ca_lifetime() * 2);
+    let repeated = ca_from(start());
+    let valid = ca_from(start());
+
+    for filler in [expired, repeated] {
+        let mut contents = Contents::read(&data);
+        contents.bundle.extend(vec![filler; MAX_OTHER_CAS]);
+        contents.bundle.push(valid.clone());
+        prune_bundle(&mut contents, start());
+        assert!(contents.bundle.contains(&valid));
+    }
+}
+
+#[test]
 fn a_shorter_lifetime_takes_effect_at_once() {
     let (_, data) = new_secret();
     let day = rules((24 * 3600, 365 * 24 * 3600));
