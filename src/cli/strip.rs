@@ -245,10 +245,14 @@ fn unreadable(error: &ApiError, scope: &Selection) -> Failure {
         Some(namespace) => format!("namespace {namespace}"),
         None => "every namespace".to_owned(),
     };
-    Failure::usage(format!(
+    let mut message = format!(
         "the cluster can't be read: {error}; strip needs permission to list and get services, and to list and patch \
          endpointslices, in {location}"
-    ))
+    );
+    if scope.namespace_selector.is_some() {
+        message.push_str("; with --namespace-selector, it also needs to list namespaces");
+    }
+    Failure::usage(message)
 }
 
 fn refuse_unknown(scope: &Selection, services: &OptIns) -> Result<(), Failure> {
@@ -329,4 +333,25 @@ fn confirm(plan: &StripPlan, args: &StripArgs) -> Result<(), Failure> {
         words::short_list(&names),
         kept_suffix(plan)
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_namespace_selector_needs_the_permission_to_list_namespaces() {
+        let forbidden = ApiError::Forbidden("forbidden".to_owned());
+        for namespace_selector in [None, Some("team=shop".to_owned())] {
+            let scope = Selection {
+                namespace_selector,
+                ..Selection::default()
+            };
+            let (Failure::Usage(error) | Failure::Failed(error)) = unreadable(&forbidden, &scope);
+            assert_eq!(
+                error.to_string().contains("list namespaces"),
+                scope.namespace_selector.is_some()
+            );
+        }
+    }
 }
