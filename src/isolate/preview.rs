@@ -151,7 +151,8 @@ impl<'a> ClusterCopy<'a> {
         }
 
         let is_affected = |exposure: &Exposure| {
-            // Other Services may have drifted for reasons of their own.
+            // Other Services may have drifted for reasons of their own, so a start concerns only those with pods in the
+            // zone. An end can concern any Service, whose pods may have left the zone since.
             let is_concerned = match change {
                 Change::Start { .. } => exposure.ready_inside > 0,
                 Change::End { .. } => !current.is_empty(),

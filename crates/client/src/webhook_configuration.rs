@@ -308,6 +308,7 @@ impl Webhook {
         read::certificates(self.ca_bundle()).0
     }
 
+    /// Judges by the CA bundle alone. If a CA of the system may have signed `chain`, check `uses_host_cas` first.
     fn trusts(&self, chain: &[CertificateDer<'_>], now: OffsetDateTime) -> Trust {
         let name = &self.name;
         let Some(TlsAddress { host: server, .. }) = self.address() else {

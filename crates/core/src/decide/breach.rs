@@ -61,12 +61,12 @@ impl Breach {
         let is_isolating = !snapshot.capacity().isolation.is_empty();
         let mut address_types = [AddressType::Ipv4, AddressType::Ipv6].into_iter();
         address_types.find_map(|address_type| {
-            let hinted = state.slices.iter().find(|slice| {
+            let first = state.slices.iter().find(|slice| {
                 slice.address_type == address_type
                     && !is_ignored(slice, settings)
                     && (is_isolating || slice.has_zone_hints())
             })?;
-            let slices = with_siblings(state, hinted, settings);
+            let slices = with_siblings(state, first, settings);
             Self::among(snapshot, &slices, &params, settings)
         })
     }

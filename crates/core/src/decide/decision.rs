@@ -31,7 +31,8 @@ pub struct Decision {
 /// What happens to the hints of a slice.
 #[derive(Debug, Clone)]
 pub enum Action {
-    /// The planned zones of each endpoint, in slice order. A set is empty only if kube-proxy sees no ready endpoint.
+    /// The planned zones of each endpoint, in slice order. Unready endpoints get zones too. A set is empty only if
+    /// kube-proxy sees no ready endpoint.
     Hint(Vec<ZoneSet>),
     /// Every hint is removed.
     Strip,

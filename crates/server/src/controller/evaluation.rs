@@ -165,7 +165,7 @@ fn evaluate_slices(
     evaluation
 }
 
-/// Whether an evaluation of `service` may find a breach. Unlike an evaluation, this plans nothing.
+/// Whether an evaluation of `service` may find a breach. This plans only during an isolation.
 pub(crate) fn may_have_breach(cluster: &Cluster, settings: &Settings, service: &str) -> bool {
     let snapshot = Snapshot::take(cluster, Some(service));
     let find = || Breach::find(&snapshot, service, settings).is_some();

@@ -128,7 +128,7 @@ pub(super) struct Population {
 }
 
 impl Population {
-    /// All `weights` must be above zero.
+    /// All `weights` must be above zero. The caller then sets `shared`, and raises `minimum` to the floors.
     pub(super) fn new(
         weights: &[u64],
         threshold: Threshold,
