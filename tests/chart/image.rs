@@ -69,6 +69,7 @@ fn no_pod_pulls_from_the_default_address(helm: &Helm) {
         json!({"image": {"pullPolicy": "Always", "tag": "latest"}}),
         json!({"image": {"registry": "", "repository": "ghcr.io/zonewise/zonewise"}}),
         json!({"image": {"registry": "GHCR.io:443"}}),
+        json!({"image": {"registry": ""}}),
         json!({"image": {"registry": "mirror.example"}, "global": {"imageRegistry": "ghcr.io"}}),
     ] {
         let [_, policy] = image_and_policy(helm, &Release::usual(), &values);
@@ -92,6 +93,7 @@ fn other_images_keep_their_pull_policy(helm: &Helm) {
     for values in [
         at("image.registry", json!("mirror.example")),
         at("image.repository", json!("zonewise-fork/zonewise")),
+        json!({"image": {"registry": "", "repository": "zonewise"}}),
         at("image.digest", json!(DIGEST)),
         at("global.imageRegistry", json!("mirror.example")),
     ] {

@@ -131,9 +131,13 @@ unless the nodes have a preloaded copy.
 {{/*
 "true" if no node may pull the image. The project does not own ghcr.io/zonewise, and whoever registers it would get a
 mutating webhook in the cluster. Reused values keep that address, so a new default would not help. A digest is safe.
+Without a registry, the default repository is a name on Docker Hub, which the project does not own either.
 */}}
 {{- define "zonewise.imageIsUntrusted" -}}
-{{- if regexMatch `^(?i)ghcr\.io\.?(:443)?/zonewise/[^@]*$` (include "zonewise.image" .) -}}
+{{- $image := include "zonewise.image" . -}}
+{{- $isDefaultAddress := regexMatch `^(?i)ghcr\.io\.?(:443)?/zonewise/` $image -}}
+{{- $isDockerHub := hasPrefix "zonewise/zonewise:" $image -}}
+{{- if and (or $isDefaultAddress $isDockerHub) (not (contains "@" $image)) -}}
 true
 {{- end -}}
 {{- end -}}
