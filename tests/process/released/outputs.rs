@@ -11,7 +11,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in the folder of the release.
-const CALLS: [&str; 30] = [
+const CALLS: [&str; 31] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -42,6 +42,7 @@ const CALLS: [&str; 30] = [
     "isolate -f cluster.yaml -o json",
     "simulate --demand day --services 2 --windows 20 -o json",
     "simulate --demand lost-zone --services 4 --windows 20 -o json",
+    "simulate --demand together --connection-minutes 5 --services 4 --windows 20 -o json",
 ];
 
 #[test]
