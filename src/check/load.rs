@@ -18,7 +18,10 @@ pub(super) fn of_replica(load: Option<&LoadSummary>, opted_in: usize) -> Option<
         return None;
     }
     let why = match load {
-        Some(_) => format!("the load loop is off; turn it on with the chart values {LOOP_VALUES}"),
+        // The leader counts the Services to measure once in each window, so the loop may be on all the same.
+        Some(_) => format!(
+            "the leader measures no Service; with the chart values {LOOP_VALUES}, it begins in the window after an opt-in"
+        ),
         None => "the replicas run no controller".to_owned(),
     };
     Some(only_planned(why))
@@ -191,6 +194,15 @@ mod tests {
     fn without_a_controller_the_ceiling_of_opted_in_services_is_only_planned() {
         assert!(of_replica(None, 0).is_none());
         assert_eq!(of_replica(None, 1).map(|it| it.status), Some(Status::Ok));
+    }
+
+    #[test]
+    fn right_after_the_first_opt_in_the_loop_is_not_called_off() {
+        let summary =
+            json!({"state": "Off", "services": 0, "measured": 0, "overloaded": [], "holds": []});
+        let summary = serde_json::from_value(summary).unwrap();
+        let message = of_replica(Some(&summary), 1).unwrap().message;
+        assert!(message.contains("after an opt-in"), "{message}");
     }
 
     #[test]
