@@ -12,7 +12,7 @@ macro_rules! variants {
 }
 
 const _: fn() = || {
-    use zonewise_core::{VERSION, advice, cluster, decide, load, patch, planner, report, settings, webhook, words};
+    use zonewise_core::{VERSION, advice, cluster, decide, files, load, patch, planner, report, settings, webhook, words};
 };
 
 const _: fn() = || {
@@ -38,7 +38,8 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::cluster::{annotations, byte_rates, callers, changes, files, freeze, interner, isolation, loose, name_hash, namespace,
-        node, pod_id, pod_metrics, provider, rewrites, samples, sampling, selector, service, slice, slices, split, store, weights, wire};
+        node, pod_id, pod_metrics, provider, rewrites, samples, sampling, selector, service, signs, slice, slices, split, store, weights,
+        wire};
 };
 
 const _: fn() = || {
@@ -82,7 +83,7 @@ const _: fn() = || {
         decode, expand, json_problem, reachable, typed_slice, written_address};
     variants!(FileError: Read { path, source }, Content { path, line, document, problem }, Empty { files });
     let FolderRules { recursive, skip_broken } = any::<FolderRules>();
-    let Input { objects, sampling, warnings, skipped, .. } = any::<Input>();
+    let Input { objects, sampling, proxied, warnings, skipped, .. } = any::<Input>();
     items!(Input: read parse);
     <LeanObjects>::read::<String>(any());
     items!(LeanObjects: take_sampling apply);
@@ -98,7 +99,7 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::files::decode::{MAX_BYTES, STANDARD_INPUT, label, open, without_marks};
+    use zonewise_core::cluster::files::decode::{MAX_BYTES, STANDARD_INPUT, check_density, label, open, without_marks};
 };
 
 const _: fn() = || {
@@ -157,7 +158,8 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::pod_metrics::{IDLE_CORES, sample};
+    use zonewise_core::cluster::pod_metrics::{IDLE_CORES, Usages, sample};
+    let Usages { samples, signs, .. } = any::<Usages>();
 };
 
 const _: fn() = || {
@@ -176,7 +178,7 @@ const _: fn() = || {
     let Sample { pod, load, from, to, revision } = any::<Sample>();
     let Samples { idle_below, .. } = any::<Samples>();
     <Samples>::new(std::iter::empty(), any());
-    items!(Samples: MAX_AGE of iter);
+    items!(Samples: MAX_AGE with_signs of iter);
 };
 
 const _: fn() = || {
@@ -202,6 +204,13 @@ const _: fn() = || {
     items!(ServiceRecord: read);
     variants!(TrafficDistribution: SameZone, SameNode);
     let TrafficPolicies { sticky, internal_local, external_local } = any::<TrafficPolicies>();
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::signs::{PodSign, ProxiedServices, ROUTES};
+    variants!(PodSign: IstioSidecar, DaemonSet; _);
+    items!(PodSign: read);
+    items!(ProxiedServices: add_route add_service);
 };
 
 const _: fn() = || {
@@ -233,9 +242,11 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, Resource, ServiceState, StoreRules, Writer};
-    items!(Cluster: shared_name capacity invalid_isolation kubernetes_capacity rewrites service service_matches namespace namespace_labels
-        has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
+    use zonewise_core::cluster::store::{Cluster, ClusterOptions, MeasuredCapacity, Resource, ServiceState, StoreRules, Writer};
+    items!(Cluster: options shared_name capacity invalid_isolation kubernetes_capacity rewrites service service_matches namespace
+        namespace_labels has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
+    let ClusterOptions { store, .. } = any::<ClusterOptions>();
+    items!(ClusterOptions: new);
     let MeasuredCapacity { capacity, weights, frozen, isolation, .. } = any::<MeasuredCapacity>();
     items!(MeasuredCapacity: with_isolation regions region_of zone_hash zone_number);
     variants!(Resource: Nodes, Namespaces, Services, EndpointSlices);
@@ -248,7 +259,7 @@ const _: fn() = || {
     items!(Writer: apply_node apply_hosted_node remove_node update_capacity);
     items!(Writer: apply_service remove_service apply_slice remove_slice);
     <Writer>::replace_all(any(), any(), |_| any());
-    items!(Writer: new cluster begin finish);
+    items!(Writer: new with_options cluster begin finish);
 };
 
 const _: fn() = || {
@@ -429,6 +440,15 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
+    use zonewise_core::files::{FileError, FolderRules, Input, LeanObjects, Objects, Problem, STANDARD_INPUT, Skipped, Warning, decode,
+        expand, json_problem, reachable, typed_slice, written_address};
+};
+
+const _: fn() = || {
+    use zonewise_core::files::decode::{MAX_BYTES, STANDARD_INPUT, check_density, label, open, without_marks};
+};
+
+const _: fn() = || {
     use zonewise_core::load::{Change, FailingZone, Fit, Hold, HotPod, MARGIN, Measurement, Moment, NamespaceLoad, Observation, Silence,
         Stance, TOLERANCE, Tracker, WINDOWS, ZoneLoad, ZoneWatch, respect_holds};
     let Change { weights, before, overload } = any::<Change>();
@@ -448,7 +468,7 @@ const _: fn() = || {
     items!(Silence: as_str);
     variants!(Stance: Content, Correcting, Doubting { zone, remaining, .. }, Paused { zone, remaining, windows, .. }; _);
     items!(Stance: suspicion);
-    items!(Tracker: observe has_news stance has_learned);
+    items!(Tracker: observe has_news lasting_overload stance has_learned);
     let ZoneLoad { name, share, overload } = any::<ZoneLoad>();
     items!(ZoneWatch: failing);
     <ZoneWatch>::observe(any(), std::iter::empty(), any());
@@ -622,14 +642,14 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::report::{Borrower, CapacityReport, Category, DemandReport, DemandZone, Dependence, Depth, DoubtReport, EndpointLoad,
-        EndpointReport, EndpointsBehind, Exposure, Filter, Gain, HoldReport, IgnoredNodeReport, InsufficientNodeReport, IsolatedZoneReport,
-        Keyword, LoadRemedy, MeasuredDetails, MeasuredReport, MeasuredTotals, MeasuredZone, Obstacle, OutageReport, Placement,
-        PlacementStep, PodCoverage, PortGroupReport, PortsReport, Price, QualityReport, RegionReport, RegionalReport, RemedyReport, Report,
-        Reporter, Reservation, RoutingReport, RowDetails, SCHEMA_VERSION, Savings, ServiceLoad, ServiceLoads, ServiceReport, ServiceRow,
-        ServingPods, SharedPods, Shares, SliceReport, Sort, SourceObjects, Stages, Totals, TradeOffReport, TrafficReport, TrafficTable,
-        TrafficTotals, ZoneCapacityReport, ZoneFlow, ZonePods, ZoneReport, kubernetes_in_zone, measure_once, port_list, slice_name,
-        weights};
+    use zonewise_core::report::{AnnotationValues, Borrower, CapacityReport, Category, DemandReport, DemandZone, Dependence, Depth,
+        DoubtReport, EndpointLoad, EndpointReport, EndpointsBehind, Exposure, Filter, Gain, HoldReport, IgnoredNodeReport,
+        InsufficientNodeReport, IsolatedZoneReport, Keyword, LOOP_VALUES, LoadRemedy, MeasuredDetails, MeasuredReport, MeasuredTotals,
+        MeasuredZone, Obstacle, OutageReport, PatchStep, Placement, PlacementStep, PodCoverage, PortGroupReport, PortsReport, Price,
+        QualityReport, RegionReport, RegionalReport, RemedyReport, Report, Reporter, Reservation, RoutingReport, RowDetails, SCHEMA_VERSION,
+        Savings, ServiceLoad, ServiceLoads, ServicePatch, ServiceReport, ServiceRow, ServingPods, SharedPods, Shares, SliceReport, Sort,
+        SourceObjects, Stages, Totals, TradeOffReport, TrafficReport, TrafficTable, TrafficTotals, ZoneCapacityReport, ZoneFlow, ZonePods,
+        ZoneReport, advice, kubernetes_in_zone, measure_once, port_list, slice_name, summary, trial, weights};
     let Borrower { zone, share } = any::<Borrower>();
     let CapacityReport { usable, reason, message, frozen, isolated_zones, invalid_isolation, measure, zones, cordoned_zones,
         not_ready_zones, insufficient_nodes, ignored_nodes, notes } = any::<CapacityReport>();
@@ -655,6 +675,7 @@ const _: fn() = || {
     let IsolatedZoneReport { name, until } = any::<IsolatedZoneReport>();
     items!(IsolatedZoneReport: all message);
     let LoadRemedy { kind, message, commands, result } = any::<LoadRemedy>();
+    items!(LoadRemedy: is_conditional);
     let MeasuredDetails { zones, hottest_overload, hottest_is_outlier, sampled_at, message } = any::<MeasuredDetails>();
     let MeasuredReport { worst_overload, weights, hottest_pod, why, reason, overloaded, outliers, one_sample, hold, details } =
         any::<MeasuredReport>();
@@ -662,6 +683,7 @@ const _: fn() = || {
     let MeasuredZone { name, planned_share, share, planned_overload, overload } = any::<MeasuredZone>();
     let Obstacle { reason, summary } = any::<Obstacle>();
     let OutageReport { fallback, worst_overload, message } = any::<OutageReport>();
+    let PatchStep { annotations, result, .. } = any::<PatchStep>();
     let Placement { zones, result, needs_overlap, score, summary } = any::<Placement>();
     let PlacementStep { kind, message, snippet, result } = any::<PlacementStep>();
     let PodCoverage { ready, measured } = any::<PodCoverage>();
@@ -677,30 +699,34 @@ const _: fn() = || {
     items!(Report: new);
     let Reporter { cluster, settings, depth, source, excludes, loads, traffic } = any::<Reporter<'static>>();
     items!(Reporter<'static>: reservations exposures);
-    items!(Reporter<'static>: new rows remeasured records list full is_opted_in);
+    items!(Reporter<'static>: new rows remeasured records records_of_lasting_overload patches list full patch_list is_opted_in);
     let Reservation { service, address_type, ready_endpoints, reserved_endpoints, zone_weights, command, undo_command, .. } =
         any::<Reservation>();
     let RoutingReport { quality, matrix, loads } = any::<RoutingReport>();
     let RowDetails { address_type, opt_in, heuristic, requested, mode, decision, reason, category, ready_endpoints, without_hints, now,
         after, changes, drifted, problem, why, gain, placement, doubts } = any::<RowDetails>();
+    items!(RowDetails: loses_by_decision lacks_ceiling);
     let Savings { monthly_saved_by_zonewise, doubted_saving, .. } = any::<Savings>();
     <Savings>::of(std::iter::empty());
     let ServiceLoad { measurement, hold, is_one_sample } = any::<ServiceLoad>();
+    let ServicePatch { row, own_opt_in, step, .. } = any::<ServicePatch>();
     let ServiceReport { row, threshold, weights, message, cause, ports_differ, worst_overload, in_zone_share, least_threshold, remedies,
         load_remedies, demand, placement_steps, trade_offs, if_down, notes, regional, zones, ports, port_groups, slices, input_indexes,
         stored } = any::<ServiceReport>();
     let ServiceRow { namespace, name, details, measured, traffic } = any::<ServiceRow>();
     items!(ServiceRow: with_traffic cost_if_followed saved_bytes);
     items!(ServiceRow: panicked key measured_overload is_overloaded reason_name opt_in_command overlap_command gain_annotations
-        may_bypass_hints would_gain with_overlap possible score is_preview doubt_against_opt_in);
-    items!(ServingPods: of contains);
+        may_bypass_hints would_gain with_overlap first_gain possible score is_preview doubt_against_opt_in);
+    items!(ServingPods: of contains is_on_host);
     let SharedPods { id, bytes_per_second } = any::<SharedPods>();
     let Shares { 0: _ } = any::<Shares>();
     let SliceReport { name, endpoints, patch } = any::<SliceReport>();
     variants!(Sort: Problems, Name, InZone, Busiest, Endpoints, Gain, Overload);
     items!(Sort: compare);
-    items!(SourceObjects<'static>: new of_files);
+    items!(SourceObjects<'static>: new of_files with_signs);
     let Stages { without_hints, now, after, with_overlap, possible } = any::<Stages>();
+    items!(Stages: first_saving);
+    items!(Stages: saving);
     let Totals { services, categories, previews, problems, drifted, withheld, gains, misplaced, without_hints, now, after, with_overlap,
         possible, measured, traffic } = any::<Totals>();
     <Totals>::of(std::iter::empty());
@@ -715,6 +741,22 @@ const _: fn() = || {
     let ZoneFlow { from, share, to, elsewhere } = any::<ZoneFlow>();
     let ZonePods { name, pods, target } = any::<ZonePods>();
     let ZoneReport { name, share, endpoints, desired, minimum, hinted, overload, kube_proxy, mode, mode_elsewhere } = any::<ZoneReport>();
+};
+
+const _: fn() = || {
+    use zonewise_core::report::advice::{LOOP_VALUES, remedy};
+};
+
+const _: fn() = || {
+    use zonewise_core::report::advice::remedy::{Remedy, TradeOff, higher_threshold, remedies, trade_offs};
+};
+
+const _: fn() = || {
+    use zonewise_core::report::summary::{hinted, port_list};
+};
+
+const _: fn() = || {
+    use zonewise_core::report::trial::{MAX_ROUNDS, Trial};
 };
 
 const _: fn() = || {
@@ -816,6 +858,6 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::words::{MAX_LISTED, and_more, busiest, byte_rate, count, dollars, for_log, in_percent, nearest, printable, share,
-        short_list, truncate, with_causes};
+    use zonewise_core::words::{MAX_LISTED, and_more, busiest, byte_rate, count, dollars, for_log, in_percent, looks_complete, nearest,
+        printable, share, short_list, truncate, with_causes};
 };
