@@ -215,7 +215,7 @@ image:
   # @section -- Image
   digest: ""
   # -- `Always`, `IfNotPresent` or `Never`. An image under `ghcr.io/zonewise` without a digest always gets `Never`, because
-  # the project does not own that address.
+  # the project does not own that address. So does the default repository with an empty registry.
   # @section -- Image
   pullPolicy: IfNotPresent
 
