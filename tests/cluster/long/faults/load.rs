@@ -21,7 +21,7 @@ use crate::support::plane::Plane;
 use crate::support::prometheus::{Prometheus, Series};
 use crate::support::replica::Replica;
 use crate::support::resource_metrics::{PodCpu, ResourceMetrics};
-use crate::support::slices;
+use crate::support::slices::zone_hints;
 use crate::support::wait::{eventually, within};
 
 const SERVICE: &str = "learned";
@@ -144,7 +144,10 @@ async fn survive(
     let leader = &rig.replicas[0];
     is_measured(leader).await;
     let before = rig.stored(SERVICE).await;
-    slices::assert_hinted(std::slice::from_ref(&before), SERVING);
+    // By capacity, zone-a would lend pods. The other two zones share theirs, to stay within the bound.
+    for endpoint in &before.endpoints[..SERVING[0]] {
+        assert_eq!(zone_hints(endpoint), [ZONES[0]]);
+    }
 
     let end = Instant::now() + FAULT;
     fail();
