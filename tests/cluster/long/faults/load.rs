@@ -21,14 +21,28 @@ use crate::support::plane::Plane;
 use crate::support::prometheus::{Prometheus, Series};
 use crate::support::replica::Replica;
 use crate::support::resource_metrics::{PodCpu, ResourceMetrics};
-use crate::support::slices::zone_hints;
+use crate::support::slices::{node_hints, zone_hints};
 use crate::support::wait::{eventually, within};
 
 const SERVICE: &str = "learned";
 
-/// The hints for these weights differ from those for the capacity, and load all pods evenly.
+/// The hints for these weights differ from those for the capacity.
 const LEARNED: &str = "2026-01-01T00:00:00Z zone-a=60,zone-b=20,zone-c=20";
 const SERVING: [usize; 3] = [6, 2, 2];
+
+/// The sorted hints for the learned weights. zone-b and zone-c share pods, to stay within the bound.
+const LEARNED_HINTS: [&[&str]; 10] = [
+    &["zone-a"],
+    &["zone-a"],
+    &["zone-a"],
+    &["zone-a"],
+    &["zone-a"],
+    &["zone-a"],
+    &["zone-b"],
+    &["zone-b", "zone-c"],
+    &["zone-b", "zone-c"],
+    &["zone-b", "zone-c"],
+];
 
 const FAILING: &str = "zonewise_load_source_failing";
 
@@ -144,9 +158,11 @@ async fn survive(
     let leader = &rig.replicas[0];
     is_measured(leader).await;
     let before = rig.stored(SERVICE).await;
-    // By capacity, zone-a would lend pods. The other two zones share theirs, to stay within the bound.
-    for endpoint in &before.endpoints[..SERVING[0]] {
-        assert_eq!(zone_hints(endpoint), [ZONES[0]]);
+    let mut hints: Vec<_> = before.endpoints.iter().map(zone_hints).collect();
+    hints.sort();
+    assert_eq!(hints, LEARNED_HINTS);
+    for endpoint in &before.endpoints {
+        assert!(node_hints(endpoint).is_empty());
     }
 
     let end = Instant::now() + FAULT;
