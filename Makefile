@@ -369,7 +369,8 @@ NODES_ENV = PATH="$(NODES_FOLDER)/bin:$$PATH" NODES_TOOLS=$(abspath $(CACHE))/no
 WITH_NODES = tests/nodes/cluster/with-nodes $(NODES_FOLDER)
 # The program and the chart of the latest release.
 RELEASED_BUILD := $(CACHE)/released/$(RELEASED)
-BENCH_NODES_FLAGS = $(if $(DEMANDS),-demands '$(DEMANDS)') $(if $(SERVICES),-services '$(SERVICES)') \
+BENCH_NODES_FLAGS = $(if $(PARTS),-parts '$(PARTS)') $(if $(HARM_DEMANDS),-harm-demands '$(HARM_DEMANDS)') \
+	$(if $(DEMANDS),-demands '$(DEMANDS)') $(if $(SERVICES),-services '$(SERVICES)') \
 	$(if $(MINUTES),-minutes '$(MINUTES)') $(if $(WINDOW_SECONDS),-window '$(WINDOW_SECONDS)s') $(ARGS)
 
 .PHONY: node-tools nodes-binary bench-nodes-flags bench-nodes node-images test-nodes
@@ -384,7 +385,7 @@ nodes-binary:
 bench-nodes-flags:
 	@go run -C tests/nodes ./bench -check $(BENCH_NODES_FLAGS)
 
-bench-nodes: node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; 40 minutes)
+bench-nodes: node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; an hour, or PARTS=harm)
 	$(call step,the benchmark on real nodes)
 	@$(PREPARE_NODES)
 	@$(NODES_ENV) $(WITH_NODES) bench -output $(NODES_FOLDER) $(BENCH_NODES_FLAGS)
@@ -399,7 +400,7 @@ node-images: nodes-binary $(HELM) $(RELEASED_BUILD)/zonewise ## Write the images
 
 test-nodes: $(if $(NODES_KUBECONFIG),,node-tools $(CONTROLPLANE)) node-images ## Test the chart and the image on three real nodes (Linux, as root; or NODES_KUBECONFIG)
 	$(call step,on real nodes)
-	@go test -C tests/nodes ./bench
+	@go test -C tests/nodes ./bench ./workload
 	@$(NODES_ENV) NODES_RELEASED_CHART=$(abspath $(RELEASED_BUILD))/chart \
 		$(if $(NODES_KUBECONFIG),NODES_KUBECONFIG='$(abspath $(NODES_KUBECONFIG))',$(WITH_NODES)) \
 		go test -C tests/nodes -v -count 1 -timeout 40m -run '/$(TESTS)'

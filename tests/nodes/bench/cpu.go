@@ -14,8 +14,12 @@ import (
 // sampleInterval is the resolution of metrics-server. zonewise reads one sample in a window, and the benchmark all of them.
 const sampleInterval = 15 * time.Second
 
+const podMetricsPath = "/apis/metrics.k8s.io/v1beta1/namespaces/" + namespace + "/pods"
+
 type podMetrics struct {
 	Metadata   kube.Metadata
+	Timestamp  time.Time
+	Window     string
 	Containers []struct{ Usage struct{ CPU string } }
 }
 
@@ -38,7 +42,7 @@ func sampleCPU(files files) *cpuSampler {
 }
 
 func (s *cpuSampler) sample(files files) error {
-	raw, err := kube.Run("kubectl", "get", "--raw", "/apis/metrics.k8s.io/v1beta1/namespaces/"+namespace+"/pods")
+	raw, err := kube.Run("kubectl", "get", "--raw", podMetricsPath)
 	if err != nil {
 		return err
 	}

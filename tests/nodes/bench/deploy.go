@@ -3,58 +3,61 @@ package main
 import (
 	"fmt"
 	"log"
-	"strings"
 	"time"
 
 	"zonewise.dev/nodes/kube"
 	"zonewise.dev/nodes/workload/control"
 )
 
-// deploy installs zonewise, starts the servers and the clients, and returns the address of each Service.
-func deploy(o options) (map[string]string, error) {
-	log.Print("Installing zonewise")
-	_, err := kube.Run("helm", "install", "zonewise", o.chart, "--namespace", "zonewise", "--create-namespace", "--wait",
+// install installs zonewise with the chart's defaults, except for its window, or changes the window.
+func install(chart string, window time.Duration) error {
+	log.Print("Installing zonewise with windows of ", window)
+	_, err := kube.Run("helm", "upgrade", "--install", "zonewise", chart, "--namespace", "zonewise", "--create-namespace", "--wait",
 		"--set", "image.registry=registry.example.com,image.repository=zonewise",
-		"--set", fmt.Sprint("loadWindowSeconds=", int(o.window.Seconds())),
+		"--set", fmt.Sprint("loadWindowSeconds=", int(window.Seconds())),
 		"--set-json", `webhook.objectSelector={"matchExpressions": [{"key": "`+withoutZonewise+`", "operator": "DoesNotExist"}]}`)
-	if err != nil {
-		return nil, err
-	}
+	return err
+}
 
+// uninstall removes zonewise and all pods, so that the next part starts afresh.
+func uninstall() error {
+	log.Print("Removing zonewise and the pods")
+	if _, err := kube.Run("helm", "uninstall", "zonewise", "--namespace", "zonewise"); err != nil {
+		return err
+	}
+	_, err := kube.Run("kubectl", "delete", "namespace", namespace, "zonewise")
+	return err
+}
+
+// deploy creates the objects of the Services and starts the clients. It returns the slices once traffic follows them.
+func deploy(services []service, manifests string) ([]kube.Slice, error) {
 	log.Print("Starting the pods")
 	if _, err := kube.Run("kubectl", "create", "namespace", namespace); err != nil {
 		return nil, err
 	}
-	var manifests strings.Builder
-	for _, service := range o.services {
-		manifests.WriteString(service.manifests(o))
-	}
 	for _, zone := range zones {
-		manifests.WriteString(kube.Client(zone))
+		manifests += kube.Client(zone)
 	}
 	// A pod is refused until its namespace has the default ServiceAccount.
-	if err := kube.Eventually(time.Minute, func() error { return kube.Apply(namespace, manifests.String()) }); err != nil {
+	if err := kube.Eventually(time.Minute, func() error { return kube.Apply(namespace, manifests) }); err != nil {
 		return nil, err
 	}
 	if _, err := kube.Run("kubectl", "-n", namespace, "wait", "--for", "condition=Ready", "pod", "-l", "role=client", "--timeout", "3m"); err != nil {
 		return nil, err
 	}
 	var slices kube.List[kube.Slice]
-	err = kube.Eventually(3*time.Minute, func() (err error) {
+	err := kube.Eventually(3*time.Minute, func() (err error) {
 		if slices, err = kube.Get[kube.List[kube.Slice]]("-n", namespace, "endpointslices"); err != nil {
 			return err
 		}
-		return areRouted(o.services, slices.Items)
+		return areRouted(services, slices.Items)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := startIdling(o, slices.Items); err != nil {
-		return nil, err
-	}
 	// kube-proxy applies a change within a second, and connections that never close would keep an earlier route.
 	time.Sleep(3 * time.Second)
-	return serviceAddresses()
+	return slices.Items, nil
 }
 
 // areRouted checks that all pods are ready, and have hints if their Service asks for some.

@@ -10,14 +10,14 @@ import (
 // files is the folder of the results. A run that can't write them is useless, so a failure ends the program.
 type files string
 
-// newFiles removes the results of an earlier run.
-func newFiles(folder string) (files, error) {
-	for _, name := range []string{"raw", "minutes.jsonl", "minutes.txt", "services.txt", "summary.md", "nodes.svg"} {
+// newFiles removes the named results of an earlier run.
+func newFiles(folder string, results ...string) (files, error) {
+	for _, name := range results {
 		if err := os.RemoveAll(filepath.Join(folder, name)); err != nil {
 			return "", err
 		}
 	}
-	return files(folder), os.MkdirAll(filepath.Join(folder, "raw"), 0o777)
+	return files(folder), nil
 }
 
 func (f files) write(name, text string) {
@@ -28,8 +28,20 @@ func (f files) append(name, text string) {
 	f.save(name, text, os.O_APPEND)
 }
 
+func (f files) appendJSON(name string, value any) {
+	line, err := json.Marshal(value)
+	if err != nil {
+		log.Fatal(err)
+	}
+	f.append(name, string(line)+"\n")
+}
+
 func (f files) save(name, text string, mode int) {
-	file, err := os.OpenFile(filepath.Join(string(f), name), os.O_WRONLY|os.O_CREATE|mode, 0o666)
+	path := filepath.Join(string(f), name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		log.Fatal(err)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|mode, 0o666)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -42,11 +54,7 @@ func (f files) save(name, text string, mode int) {
 // writeReports takes all rows so far, and those of them that the last minute has added.
 func (f files) writeReports(o options, rows, added []row) {
 	for _, row := range added {
-		line, err := json.Marshal(row)
-		if err != nil {
-			log.Fatal(err)
-		}
-		f.append("minutes.jsonl", string(line)+"\n")
+		f.appendJSON("minutes.jsonl", row)
 	}
 	f.append("minutes.txt", tableLine(added))
 	f.write("services.txt", serviceTables(o, rows))

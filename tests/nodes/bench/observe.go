@@ -1,13 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log"
-	"net/http"
-	"os/exec"
 	"strings"
 	"sync"
 	"time"
@@ -38,16 +34,16 @@ func (o *observer) observe(minute int, counts map[string]control.Counts, millico
 	now := time.Now().UTC().Truncate(time.Second)
 	raw := fmt.Sprintf("raw/%02d-", minute)
 	var slices kube.List[kube.Slice]
-	text := o.keep(raw+"slices.json", "kubectl", "-n", namespace, "get", "endpointslices", "-o", "json")
+	text := o.files.keep(raw+"slices.json", "kubectl", "-n", namespace, "get", "endpointslices", "-o", "json")
 	if err := json.Unmarshal([]byte(text), &slices); err != nil {
 		return nil, fmt.Errorf("the slices: %w", err)
 	}
-	reports := o.explain(raw + "explain.json")
+	reports := o.explain(raw)
 	// On a busy machine, these commands can outlast a short window. They must not delay the next minute.
 	if o.keeping.TryLock() {
 		go func() {
 			defer o.keeping.Unlock()
-			o.keepTheRest(raw)
+			o.files.keepTheRest(raw)
 		}()
 	} else {
 		log.Printf("%s* lacks some files, because those of the minute before are still being read", raw)
@@ -93,26 +89,14 @@ func (o *observer) finish() {
 	o.keeping.Lock()
 }
 
-// keep writes what a command prints to a file. A failure costs only that file, so the run goes on.
-func (o *observer) keep(file string, command ...string) string {
-	output, err := kube.Run(command...)
-	// `check` also fails when it has a finding, and then prints it.
-	if err != nil && output == "" {
-		log.Print(err)
-		return ""
-	}
-	o.files.write(file, output)
-	return output
-}
-
-func (o *observer) explain(file string) map[string]measured {
+func (o *observer) explain(raw string) map[string]measured {
 	var report struct {
 		Services []struct {
 			Name     string
 			Measured measured
 		}
 	}
-	text := o.keep(file, "zonewise", "explain", "--live", "-n", namespace, "-o", "json")
+	text := o.files.keepExplain(raw)
 	if err := json.Unmarshal([]byte(text), &report); err != nil {
 		log.Print("the output of explain: ", err)
 	}
@@ -121,48 +105,4 @@ func (o *observer) explain(file string) map[string]measured {
 		byService[service.Name] = service.Measured
 	}
 	return byService
-}
-
-// keepTheRest keeps all other places in which zonewise could hide an overload or blame a zone.
-func (o *observer) keepTheRest(raw string) {
-	o.keep(raw+"explain.txt", "zonewise", "explain", "--live", "-n", namespace)
-	o.keep(raw+"check.json", "zonewise", "check", "--namespace", "zonewise", "-o", "json")
-	o.keep("raw/events.json", "kubectl", "get", "events", "-A", "--field-selector", "involvedObject.kind!=Pod", "-o", "json")
-	o.keep("logs/zonewise.log", "kubectl", "-n", "zonewise", "logs", "-l", "app.kubernetes.io/name=zonewise", "--prefix", "--tail", "-1")
-	o.keep("logs/clients.log", "kubectl", "-n", namespace, "logs", "-l", "role=client", "--prefix", "--tail", "-1")
-	leader, err := kube.Leader()
-	if err == nil {
-		o.keep(raw+"metrics.txt", "kubectl", "get", "--raw", "/api/v1/namespaces/zonewise/pods/"+leader+":8080/proxy/metrics")
-		err = o.keepSummary(raw+"summary.json", leader)
-	}
-	if err != nil {
-		log.Print("the leader's summary: ", err)
-	}
-}
-
-// keepSummary reads the status API, which listens only on the pod's loopback address.
-func (o *observer) keepSummary(file, pod string) error {
-	forward := exec.Command("kubectl", "-n", "zonewise", "port-forward", "--address", "127.0.0.1", pod, ":8081")
-	lines, err := forward.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := forward.Start(); err != nil {
-		return err
-	}
-	defer forward.Wait()
-	defer forward.Process.Kill()
-	var address string
-	if _, err := fmt.Fscanf(bufio.NewReader(lines), "Forwarding from %s", &address); err != nil {
-		return fmt.Errorf("no port-forward to %s: %w", pod, err)
-	}
-	client := http.Client{Timeout: 10 * time.Second}
-	response, err := client.Get("http://" + address + "/api/v1/summary")
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	o.files.write(file, string(body))
-	return err
 }

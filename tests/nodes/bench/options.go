@@ -35,8 +35,13 @@ func (d demand) String() string {
 }
 
 type options struct {
-	output   string
-	chart    string
+	output string
+	chart  string
+	// onlyCheck ends the program before it needs a cluster.
+	onlyCheck bool
+	harm      harmOptions
+
+	// The other fields belong to the part balance. A part without Services does not run.
 	services []service
 	// demands has one entry for each phase.
 	demands []demand
@@ -47,8 +52,6 @@ type options struct {
 	idleShare  float64
 	// idleBias is how far the idle CPU of each pod differs from the mean, in percent. The pods are in the order of their zones.
 	idleBias []float64
-	// onlyCheck ends the program before it needs a cluster.
-	onlyCheck bool
 }
 
 func parseOptions(arguments []string, usage io.Writer) (options, error) {
@@ -57,13 +60,15 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 	flags.SetOutput(usage)
 	flags.StringVar(&o.output, "output", ".", "folder for the results")
 	flags.StringVar(&o.chart, "chart", "charts/zonewise", "the chart to install")
+	parts := flags.String("parts", "harm balance", "the parts to run")
+	parseHarm := harmFlags(flags)
 	services := flags.String("services", "", "names of the Services to run (default: all)")
-	demands := flags.String("demands", "30:10:10 10:10:40", "for each phase, the requests a second from each zone")
-	flags.IntVar(&o.minutes, "minutes", 0, fmt.Sprintf("length of a phase (default: the phases share %d)", runMinutes))
-	flags.DurationVar(&o.window, "window", time.Minute, "zonewise's window; the minutes and the lifetimes of pools shrink with it")
-	flags.Float64Var(&o.millicores, "millicores", 10, "CPU of an average pod in the first phase; zonewise takes less than 5 for idle")
-	flags.Float64Var(&o.idleShare, "idle", 0.9, "share of a mostly idle pod's CPU that is not traffic")
-	bias := flags.String("bias", "25:20:-25:5:-20:-5", "how far the idle CPU of each of six pods differs, in percent, by zone")
+	demands := flags.String("demands", "30:10:10 10:10:40", "balance: for each phase, the requests a second from each zone")
+	flags.IntVar(&o.minutes, "minutes", 0, fmt.Sprintf("balance: length of a phase (default: the phases share %d)", runMinutes))
+	flags.DurationVar(&o.window, "window", time.Minute, "balance: zonewise's window; the minutes and the lifetimes of pools shrink with it")
+	flags.Float64Var(&o.millicores, "millicores", 10, "balance: CPU of an average pod in the first phase; zonewise takes less than 5 for idle")
+	flags.Float64Var(&o.idleShare, "idle", 0.9, "balance: share of a mostly idle pod's CPU that is not traffic")
+	bias := flags.String("bias", "25:20:-25:5:-20:-5", "balance: how far the idle CPU of each of six pods differs, in percent, by zone")
 	flags.BoolVar(&o.onlyCheck, "check", false, "only check the flags")
 	err := flags.Parse(arguments)
 	if err != nil {
@@ -72,7 +77,13 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("%q is no flag", flags.Arg(0))
 	}
-	if o.services, err = selectServices(words(*services)); err != nil {
+	if o.harm, err = parseHarm(); err != nil {
+		return o, err
+	}
+	if err := checkWindow(o.window); err != nil {
+		return o, err
+	}
+	if err := o.selectServices(words(*parts), words(*services)); err != nil {
 		return o, err
 	}
 	if o.demands, err = parseDemands(words(*demands)); err != nil {
@@ -87,8 +98,6 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 	switch {
 	case o.minutes < 1:
 		return o, errors.New("a phase must last at least one minute")
-	case o.window < sampleInterval || o.window > time.Hour || o.window%time.Second != 0:
-		return o, fmt.Errorf("the window must be whole seconds, from metrics-server's %s to 1h", sampleInterval)
 	case !(o.millicores >= 1 && o.millicores <= 1000):
 		return o, errors.New("the millicores must be from 1 to 1000")
 	case !(o.idleShare >= 0 && o.idleShare <= 1):
@@ -101,21 +110,47 @@ func words(list string) []string {
 	return strings.Fields(strings.ReplaceAll(list, ",", " "))
 }
 
-func selectServices(names []string) ([]service, error) {
+// selectServices keeps the named Services of the named parts. Without names, it keeps all Services of those parts.
+func (o *options) selectServices(parts, names []string) error {
+	if len(parts) == 0 {
+		return errors.New("name at least one part: harm or balance")
+	}
+	for _, part := range parts {
+		if part != "harm" && part != "balance" {
+			return fmt.Errorf("there is no part %q; choose from harm balance", part)
+		}
+	}
 	var known []string
-	var selected []service
+	isSelected := func(name string) bool {
+		if !slices.Contains(known, name) {
+			known = append(known, name)
+		}
+		return len(names) == 0 || slices.Contains(names, name)
+	}
+	for _, service := range harmServices {
+		if slices.Contains(parts, "harm") && isSelected(service.name) {
+			o.harm.services = append(o.harm.services, service)
+		}
+	}
 	for _, service := range allServices {
-		known = append(known, service.name)
-		if len(names) == 0 || slices.Contains(names, service.name) {
-			selected = append(selected, service)
+		if slices.Contains(parts, "balance") && isSelected(service.name) {
+			o.services = append(o.services, service)
 		}
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("there is no Service %q; choose from %s", name, strings.Join(known, " "))
+			return fmt.Errorf("there is no Service %q; choose from %s", name, strings.Join(known, " "))
 		}
 	}
-	return selected, nil
+	return nil
+}
+
+// checkWindow refuses a window that the chart or metrics-server can't serve.
+func checkWindow(window time.Duration) error {
+	if window < sampleInterval || window > time.Hour || window%time.Second != 0 {
+		return fmt.Errorf("a window must be whole seconds, from metrics-server's %s to 1h", sampleInterval)
+	}
+	return nil
 }
 
 func parseDemands(phases []string) ([]demand, error) {

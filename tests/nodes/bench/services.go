@@ -20,7 +20,7 @@ type service struct {
 	// annotations and distribution select the router.
 	annotations  string
 	distribution string
-	// Kubernetes' own routers ignore the load. So their Services share pods that do no work, which spares the machine.
+	// Kubernetes' own routers ignore the load. So in the part balance, their Services share pods that do no work.
 	isKubernetes bool
 	// lifetime is the number of windows for which clients use a connection. With 0, each request has its own.
 	lifetime     int
@@ -68,7 +68,8 @@ func (s service) cost(o options) time.Duration {
 	return time.Duration(millicores / o.demands[0].total() * float64(time.Millisecond)).Round(time.Microsecond)
 }
 
-func (s service) manifests(o options) string {
+// manifest returns the Service itself, which selects the pods of a Deployment.
+func (s service) manifest(deployment string) string {
 	labels := ""
 	if s.isKubernetes {
 		labels = withoutZonewise + `: "true"`
@@ -77,12 +78,16 @@ func (s service) manifests(o options) string {
 	if s.distribution != "" {
 		distribution = s.distribution
 	}
-	manifests := kube.Servers(s.deployment(), s.pods, s.cost(o)) + fmt.Sprintf(`---
+	return fmt.Sprintf(`---
 apiVersion: v1
 kind: Service
 metadata: {name: %s, labels: {%s}, annotations: {%s}}
 spec: {selector: {app: %s}, ports: [{port: 80, targetPort: 8080}], trafficDistribution: %s}
-`, s.name, labels, s.annotations, s.deployment(), distribution)
+`, s.name, labels, s.annotations, deployment, distribution)
+}
+
+func (s service) manifests(o options) string {
+	manifests := kube.Servers(s.deployment(), s.pods, s.cost(o)) + s.manifest(s.deployment())
 	if s.isAutoscaled {
 		// The autoscaler rounds each pod's millicores up. With one more as its target, it acts only when the requests grow.
 		manifests += fmt.Sprintf(`---

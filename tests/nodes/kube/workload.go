@@ -20,6 +20,11 @@ func WorkloadImage() string {
 
 // Servers returns a Deployment whose pods spread over the zones, have the label app=NAME, and use CPU for each request.
 func Servers(name string, pods int, cost time.Duration) string {
+	return ServersWith("{}", name, pods, cost)
+}
+
+// ServersWith is Servers with the resources of the container, in YAML.
+func ServersWith(resources, name string, pods int, cost time.Duration) string {
 	return fmt.Sprintf(`---
 apiVersion: apps/v1
 kind: Deployment
@@ -31,17 +36,17 @@ spec:
     metadata: {labels: {app: %[1]s}}
     spec:
       automountServiceAccountToken: false
-      containers: [{name: server, image: %[3]q, args: [server, -cost=%[4]s]}]
+      containers: [{name: server, image: %[3]q, args: [server, -cost=%[4]s], resources: %[5]s}]
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
           labelSelector: {matchLabels: {app: %[1]s}}
-`, name, pods, WorkloadImage(), cost)
+`, name, pods, WorkloadImage(), cost, resources)
 }
 
-// Client returns the pod client-ZONE.
+// Client returns the pod client-ZONE. Without a request, it would get CPU only after all servers that have one.
 func Client(zone string) string {
 	return fmt.Sprintf(`---
 apiVersion: v1
@@ -50,7 +55,7 @@ metadata: {name: client-%[1]s, labels: {role: client}}
 spec:
   automountServiceAccountToken: false
   nodeSelector: {topology.kubernetes.io/zone: %[1]s}
-  containers: [{name: client, image: %[2]q, args: [client]}]
+  containers: [{name: client, image: %[2]q, args: [client], resources: {requests: {cpu: 250m}}}]
 `, zone, WorkloadImage())
 }
 
@@ -66,8 +71,11 @@ func Call(namespace, pod, path string, argument any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	url := fmt.Sprintf("/api/v1/namespaces/%s/pods/%s:%d/proxy%s", namespace, pod, control.Port, path)
-	return Pipe(string(body), "kubectl", "create", "--raw", url, "-f", "-")
+	return Pipe(string(body), "kubectl", "create", "--raw", controlPath(namespace, pod, path), "-f", "-")
+}
+
+func controlPath(namespace, pod, path string) string {
+	return fmt.Sprintf("/api/v1/namespaces/%s/pods/%s:%d/proxy%s", namespace, pod, control.Port, path)
 }
 
 // Steer gives the client of a zone its targets, and returns what it has counted since the last call.

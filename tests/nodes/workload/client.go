@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"encoding/binary"
 	"log"
 	"math"
 	"math/rand/v2"
@@ -65,7 +66,7 @@ func (c *client) keepCalling(service string, caller *caller, stop <-chan struct{
 	time.Sleep(time.Until(time.Now().Add(slot + rand.N(period)).Truncate(slot)))
 	ticks := time.Tick(period)
 	for {
-		pod, err := caller.call()
+		pod, err := caller.call(time.Now().Add(timeout))
 		c.count(service, pod, err)
 		select {
 		case <-stop:
@@ -99,21 +100,22 @@ type caller struct {
 }
 
 // call sends one request, and returns the name of the pod that answers.
-func (c *caller) call() (string, error) {
+func (c *caller) call(deadline time.Time) (string, error) {
 	if c.connection == nil {
-		if err := c.dial(); err != nil {
+		if err := c.dial(deadline); err != nil {
 			return "", err
 		}
 	}
-	pod, err := request(c.connection)
+	pod, err := request(c.connection, deadline)
 	if err != nil || time.Now().After(c.expires) {
 		c.hangUp()
 	}
 	return pod, err
 }
 
-func (c *caller) dial() error {
-	connection, err := net.DialTimeout("tcp", c.target.Address, timeout)
+func (c *caller) dial(deadline time.Time) error {
+	dialer := net.Dialer{Deadline: deadline}
+	connection, err := dialer.Dial("tcp", c.target.Address)
 	if err != nil {
 		return err
 	}
@@ -132,11 +134,11 @@ func (c *caller) hangUp() {
 	}
 }
 
-func request(connection net.Conn) (string, error) {
-	if err := connection.SetDeadline(time.Now().Add(timeout)); err != nil {
+func request(connection net.Conn, deadline time.Time) (string, error) {
+	if err := connection.SetDeadline(deadline); err != nil {
 		return "", err
 	}
-	if _, err := connection.Write([]byte{'?'}); err != nil {
+	if err := binary.Write(connection, binary.BigEndian, deadline.UnixNano()); err != nil {
 		return "", err
 	}
 	line, err := bufio.NewReaderSize(connection, 128).ReadString('\n')

@@ -4,7 +4,8 @@
 //	workload server   answers each request with the name of its pod, and uses CPU for it
 //	workload client   calls Services, and counts which pods answer
 //
-// A request is one byte on a TCP connection, and its answer is one line. HTTP would cost more CPU than the work itself.
+// A request is its deadline on a TCP connection, as eight bytes of Unix nanoseconds. Its answer is one line. HTTP would cost
+// more CPU than the work itself.
 package main
 
 import (
@@ -40,6 +41,7 @@ func main() {
 		time.Sleep(3 * time.Second)
 	case "client":
 		startClient()
+		startScheduler()
 		go serveControl()
 		<-stop
 	default:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/binary"
 	"flag"
 	"fmt"
 	"log"
@@ -31,6 +32,21 @@ func usedCPU() time.Duration {
 func (b *burner) burn(amount time.Duration) {
 	b.lock.Lock()
 	defer b.lock.Unlock()
+	b.spin(amount)
+}
+
+// burnBefore waits for its turn, and burns nothing if the deadline has passed by then. It reports whether it has burned.
+func (b *burner) burnBefore(deadline time.Time, amount time.Duration) bool {
+	b.lock.Lock()
+	defer b.lock.Unlock()
+	if time.Now().After(deadline) {
+		return false
+	}
+	b.spin(amount)
+	return true
+}
+
+func (b *burner) spin(amount time.Duration) {
 	b.due += amount
 	for usedCPU() < b.due {
 	}
@@ -66,19 +82,21 @@ func startServer(arguments []string) {
 			if err != nil {
 				log.Fatal(err)
 			}
-			go answer(connection, pod, func() { cpu.burn(*cost) })
+			go answer(connection, pod, cpu, *cost)
 		}
 	}()
 }
 
-func answer(connection net.Conn, pod string, work func()) {
+func answer(connection net.Conn, pod string, cpu *burner, cost time.Duration) {
 	defer connection.Close()
-	request := make([]byte, 1)
 	for {
-		if _, err := connection.Read(request); err != nil {
+		var deadline int64
+		if err := binary.Read(connection, binary.BigEndian, &deadline); err != nil {
 			return
 		}
-		work()
+		if !cpu.burnBefore(time.Unix(0, deadline), cost) {
+			return
+		}
 		if _, err := fmt.Fprintln(connection, pod); err != nil {
 			return
 		}

@@ -12,6 +12,10 @@ const (
 	IdlePath = "/idle"
 	// TargetsPath gives a client its Targets. It returns the Counts since the last call.
 	TargetsPath = "/targets"
+	// SchedulePath gives a client its Schedule, once.
+	SchedulePath = "/schedule"
+	// ResultsPath takes the index of a period of the Schedule. It returns the Results when the last request has ended.
+	ResultsPath = "/results"
 )
 
 // Target is a Service that a client calls.
