@@ -43,11 +43,14 @@ type harmService struct {
 // controlService spreads its requests evenly, so only the machine can cause harm to it.
 const controlService = "no-hints"
 
+// sameZoneService has only local hints, so its traffic leaves the zone only if a node ignores them.
+const sameZoneService = "same-zone"
+
 const withTarget = kube.Overlap + ", zonewise.dev/target-cpu-utilization: '80%'"
 
 var harmServices = []harmService{
 	{service{name: controlService, title: "no hints", pods: harmPods, isKubernetes: true}, followsPhases},
-	{service{name: "same-zone", title: "PreferSameZone", pods: harmPods, isKubernetes: true, distribution: "PreferSameZone"}, followsPhases},
+	{service{name: sameZoneService, title: "PreferSameZone", pods: harmPods, isKubernetes: true, distribution: "PreferSameZone"}, followsPhases},
 	{service{name: "new", title: "zonewise, new connections", pods: harmPods, annotations: kube.Overlap}, followsPhases},
 	{service{name: "pool-1m", title: "zonewise, pools of one minute", pods: harmPods, annotations: kube.Overlap, lifetime: 1}, followsPhases},
 	{service{name: "starts-busy", title: "zonewise, busy with even clients until the move", pods: harmPods, annotations: kube.Overlap}, startsBusy},

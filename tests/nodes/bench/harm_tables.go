@@ -115,7 +115,7 @@ func harmSummary(o harmOptions, timeline map[string][]moment) string {
 	return text.String()
 }
 
-// validity says whether the machine itself may have caused harm.
+// validity says whether the machine itself may have spoiled the results.
 func validity(timeline map[string][]moment) string {
 	var delay int64
 	for _, moments := range timeline {
@@ -124,6 +124,9 @@ func validity(timeline map[string][]moment) string {
 		}
 	}
 	text := fmt.Sprintf("The clients sent each request at most %d ms late. ", delay)
+	if sameZone := harmOf(timeline[sameZoneService]).all; sameZone.answersInZone < sameZone.answers {
+		text += "**Traffic of " + sameZoneService + " left its zone: a node ignored the hints.** "
+	}
 	control, hasControl := timeline[controlService]
 	switch {
 	case !hasControl:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"encoding/xml"
 	"io"
 	"math"
@@ -158,5 +159,27 @@ func TestTheChartOfHarmMarksEachHarmfulPeriodAfterTheWarmUp(t *testing.T) {
 	}
 	if marks != 2 {
 		t.Errorf("%d marks", marks)
+	}
+}
+
+func TestAMomentHasZonewisesAnnotationsAndEachPodsSample(t *testing.T) {
+	var r reading
+	err := json.Unmarshal([]byte(`[{
+		"metadata": {
+			"name": "web-x", "labels": {"kubernetes.io/service-name": "web"},
+			"annotations": {"zonewise.dev/weights": "w", "zonewise.dev/other": "o", "example.com/foreign": "f"}
+		},
+		"endpoints": [{"zone": "zone-a", "conditions": {"ready": true}, "targetRef": {"name": "web-1"}, "hints": {"forZones": [{"name": "zone-b"}]}}]
+	}]`), &r.slices)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal([]byte(`{"web-1": {"containers": [{"usage": {"cpu": "20m"}}]}}`), &r.samples); err != nil {
+		t.Fatal(err)
+	}
+	m := r.moment("web")
+	expect(t, "the fullest pod", m.fullest(), 0.8)
+	if line := timelineLine(m); m.Hints != "a:b" || !strings.HasSuffix(line, "  other: o | weights: w\n") {
+		t.Error(line)
 	}
 }
