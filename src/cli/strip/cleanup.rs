@@ -6,8 +6,10 @@ use tokio::time::sleep;
 
 use super::{StripArgs, print, strip};
 use crate::cli::{Failure, Signals, block_on, values};
+use crate::strip::installer;
 use crate::strip::switch_off::switch_off;
 use zonewise_client::api::ApiError;
+use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
 
 /// An API server still calls a webhook for a moment after its configuration is deleted, so the first attempt can fail.
@@ -33,8 +35,17 @@ pub(in crate::cli) struct CleanupArgs {
     /// Stop after this time
     #[arg(long, value_parser = values::duration, value_name = "DURATION")]
     timeout: Duration,
+    /// Do nothing unless Helm or Argo CD manages --own-service. Other tools also start a hook at an install
+    #[arg(long, requires = "own_service")]
+    only_at_uninstall: bool,
     #[command(flatten)]
     strip: StripArgs,
+}
+
+enum Outcome {
+    Removed,
+    /// The Job may have been started by an install.
+    Skipped,
 }
 
 pub(in crate::cli) fn run(args: &CleanupArgs) -> Result<(), Failure> {
@@ -44,14 +55,19 @@ pub(in crate::cli) fn run(args: &CleanupArgs) -> Result<(), Failure> {
         ));
     }
     match block_on(until_deadline(args)) {
-        Ok(()) => print("cleanup succeeded"),
+        Ok(Outcome::Removed) => print("cleanup succeeded"),
+        Ok(Outcome::Skipped) => print(concat!(
+            "cleanup skipped: zonewise's Service is missing, or a tool other than Helm or Argo CD applied it, so this may be ",
+            "an install\nIf you are removing zonewise, run zonewise strip -A afterwards: ",
+            doc_link!("upgrading.md#remove")
+        )),
         Err(why) => print(&format!(
             "cleanup failed: {why}\nHints may remain: run zonewise strip -A after the uninstall"
         )),
     }
 }
 
-async fn until_deadline(args: &CleanupArgs) -> Result<(), Failure> {
+async fn until_deadline(args: &CleanupArgs) -> Result<Outcome, Failure> {
     let mut signals = Signals::new()?;
     let limit = HumanDuration(args.timeout);
     tokio::select! {
@@ -61,21 +77,33 @@ async fn until_deadline(args: &CleanupArgs) -> Result<(), Failure> {
     }
 }
 
-async fn with_retries(args: &CleanupArgs) -> Result<(), Failure> {
+async fn with_retries(args: &CleanupArgs) -> Result<Outcome, Failure> {
     // The last attempt follows the loop, because its failure is the result and needs no pause.
     for _ in 1..ATTEMPTS {
-        let Err(why) = attempt(args).await else {
-            return Ok(());
-        };
-        print(&format!("{why}; retrying"))?;
+        match attempt(args).await {
+            Ok(outcome) => return Ok(outcome),
+            Err(why) => print(&format!("{why}; retrying"))?,
+        }
         sleep(RETRY_DELAY).await;
     }
     attempt(args).await
 }
 
 /// Runs every step, even after a failure.
-async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
+async fn attempt(args: &CleanupArgs) -> Result<Outcome, Failure> {
     let client = args.strip.cluster.connect_to_write().await?.client;
+    if args.only_at_uninstall {
+        let service = args.strip.opt_in.own_service().unwrap_or_default();
+        let is_uninstall = installer::knows_hooks(client.clone(), service).await;
+        let is_uninstall = is_uninstall.map_err(|error| {
+            let step = format!("get Service {service}");
+            Failure::failed(format!("can't {step}: {}", error.with_remedy(&step)))
+        })?;
+        if !is_uninstall {
+            return Ok(Outcome::Skipped);
+        }
+    }
+
     let mut results = Vec::new();
     let record = |step: &str, result| results.push(log_step(step, result));
     switch_off(
@@ -89,7 +117,7 @@ async fn attempt(args: &CleanupArgs) -> Result<(), Failure> {
     for result in results {
         result?;
     }
-    Ok(())
+    Ok(Outcome::Removed)
 }
 
 fn log_step(step: &str, result: Result<(), ApiError>) -> Result<(), Failure> {
