@@ -204,10 +204,11 @@ image:
   # registry and repository (docs/installation.md#the-image). A published chart replaces the default by its own image.
   # @section -- Image
   registry: ghcr.io
-  # -- Repository of the image in the registry.
+  # -- Repository of the image in the registry. A name that starts with a host, such as `registry.example.com/team/zonewise`, is the
+  # whole name, unless you set another `image.registry` or `global.imageRegistry`.
   # @section -- Image
   repository: zonewise/zonewise
-  # -- Tag of the image.
+  # -- Tag of the image. Quote it: YAML reads `1.0` and `0123` as other numbers.
   # @default -- the chart's appVersion
   # @section -- Image
   tag: ""
@@ -382,16 +383,16 @@ readinessProbe:
 # @section -- Pods
 deploymentAnnotations: {}
 
-# -- Annotations of pods.
+# -- Annotations of the replicas, the helm test and the cleanup Job's pod.
 # @section -- Pods
 podAnnotations: {}
 
-# -- Labels of pods.
+# -- Labels of the replicas, the helm test and the cleanup Job's pod.
 # @section -- Pods
 podLabels: {}
 
-# -- Security context of pods. It meets the Pod Security Standard `restricted`. On OpenShift, set `runAsUser`,
-# `runAsGroup` and `fsGroup` to `null`.
+# -- Security context of pods. It meets the Pod Security Standard `restricted`. On OpenShift (`rbac.openShift`), the chart
+# leaves out each ID that is 65532.
 # @section -- Pods
 podSecurityContext:
   runAsNonRoot: true
@@ -426,7 +427,8 @@ nodeSelector:
 # @section -- Pods
 tolerations: []
 
-# -- Affinity of pods. With `hostNetwork`, the default keeps replicas on separate nodes.
+# -- Affinity of the replicas. With `hostNetwork`, the default keeps them on separate nodes. The helm test and the cleanup Job get
+# only `nodeAffinity`.
 # @section -- Pods
 affinity: {}
 
@@ -480,7 +482,7 @@ dnsPolicy: ""
 # @section -- Network
 dnsConfig: {}
 
-# -- Entries for the replicas' `/etc/hosts`, as `[{ip: ADDRESS, hostnames: [NAME]}]`.
+# -- Entries for the pods' `/etc/hosts`, as `[{ip: ADDRESS, hostnames: [NAME]}]`.
 # @section -- Network
 hostAliases: []
 
@@ -490,8 +492,8 @@ hostAliases: []
 listenAddress: "[::]"
 
 ports:
-  # -- Container port of the webhook (HTTPS). Some private control planes can only reach 443 and 10250. For a port below
-  # 1024, the chart sets the pod's sysctl `net.ipv4.ip_unprivileged_port_start`.
+  # -- Container port of the webhook (HTTPS). Some private control planes can only reach 443 and 10250. With `hostNetwork`,
+  # the kubelet holds 10250. For a port below 1024, the chart sets the pod's sysctl `net.ipv4.ip_unprivileged_port_start`.
   # @section -- Network
   webhook: 8443
   # -- Container port for metrics and probes (HTTP).
@@ -569,8 +571,8 @@ rbac:
   # -- Create roles and bindings, also for the helm test. docs/security.md explains each permission.
   # @section -- Permissions
   create: true
-  # -- Let the controller and the cleanup Job `create` `endpointslices/restricted`, which OpenShift requires for changing
-  # hints: `true`, `false`, or `auto` to detect OpenShift. `helm template` can't detect it, so set `true` there.
+  # -- Whether the cluster is OpenShift: `true`, `false`, or `auto` to detect it. `helm template` can't detect it, so set `true` there.
+  # The controller and the cleanup Job may then `create` `endpointslices/restricted`, and the pods get no fixed user or group.
   # @section -- Permissions
   openShift: auto
   # -- Create the Role `FULLNAME-viewer`, which may list Deployments and port-forward to the replicas. You bind it. It
@@ -682,7 +684,7 @@ helmTest:
 
 cleanup:
   # -- Remove the stored hints in a Job before `helm uninstall`. An error in the Job does not stop the uninstall. A pod
-  # that can't start does; then pass `--no-hooks` (docs/upgrading.md).
+  # that can't start does; then pass `--no-hooks`. Leave it off with Argo CD or rendered manifests (docs/upgrading.md#remove).
   # @section -- Uninstall
   enabled: false
   # -- Deadline of the Job, at least `20s`. zonewise stops after three quarters of it. From `5m` on, raise Helm's

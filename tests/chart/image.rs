@@ -8,6 +8,7 @@ use tempfile::TempDir;
 
 use super::fixture::releases;
 use super::helm::{Helm, Release};
+use super::refusals::{refused, refused_by_schema};
 use super::tools::{chart_with_values, text_of};
 use super::values::{at, merged};
 
@@ -16,6 +17,8 @@ each_helm!(
     reused_values_do_not_pull_from_it_either,
     other_images_keep_their_pull_policy,
     a_published_chart_pulls_its_image_by_digest,
+    a_repository_with_a_host_is_the_whole_name,
+    a_tag_of_digits_keeps_its_digits,
 );
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -71,6 +74,9 @@ fn no_pod_pulls_from_the_default_address(helm: &Helm) {
     for values in [
         json!({"image": {"pullPolicy": "Always", "tag": "latest"}}),
         json!({"image": {"registry": "", "repository": "ghcr.io/zonewise/zonewise"}}),
+        json!({"image": {"repository": "ghcr.io/zonewise/zonewise"}}),
+        json!({"image": {"repository": "ghcr.io:443/zonewise/other"}}),
+        json!({"image": {"registry": null}}),
         json!({"image": {"registry": "GHCR.io:443"}}),
         json!({"image": {"registry": ""}}),
         json!({"image": {"registry": "mirror.example"}, "global": {"imageRegistry": "ghcr.io"}}),
@@ -103,6 +109,43 @@ fn other_images_keep_their_pull_policy(helm: &Helm) {
         let [_, policy] = image_and_policy(helm, &Release::usual(), &values);
         assert_eq!(policy, "IfNotPresent", "{values}");
     }
+}
+
+fn a_repository_with_a_host_is_the_whole_name(helm: &Helm) {
+    for (registry, global, repository, prefix) in [
+        ("ghcr.io", "", "registry.example.com/platform/zonewise", ""),
+        ("ghcr.io", "", "localhost/zonewise", ""),
+        ("ghcr.io", "", "registry:5000/zonewise", ""),
+        ("", "", "mirror.example.net:5000/infra/zonewise", ""),
+        ("ghcr.io", "", "team/zone.wise", "ghcr.io/"),
+        ("ghcr.io", "", "zone.wise", "ghcr.io/"),
+        ("own.example", "", "quay.io/a/zonewise", "own.example/"),
+        ("ghcr.io", "all.example", "quay.io/zonewise", "all.example/"),
+    ] {
+        let values = json!({"image": {"registry": registry, "repository": repository}, "global": {"imageRegistry": global}});
+        assert_eq!(
+            image_and_policy(helm, &Release::usual(), &values),
+            [&format!("{prefix}{repository}:{VERSION}"), "IfNotPresent"]
+        );
+    }
+    let two_hosts =
+        json!({"image": {"registry": "own.example", "repository": "other.example:5000/zonewise"}});
+    refused(
+        helm,
+        &two_hosts,
+        "image.repository image.registry own.example",
+    );
+    let with_tag = at("image.repository", json!("own.example:5000/zonewise:1"));
+    refused(helm, &with_tag, "image.repository image.tag");
+}
+
+fn a_tag_of_digits_keeps_its_digits(helm: &Helm) {
+    for tag in [0, 7, 20_260_101, 20_260_101_120_000_u64] {
+        let [image, _] = image_and_policy(helm, &Release::usual(), &at("image.tag", json!(tag)));
+        assert_eq!(image, format!("ghcr.io/zonewise/zonewise:{tag}"));
+    }
+    // YAML reads the commit 1234e56 as this number.
+    refused_by_schema(helm, &at("image.tag", json!(1234e56)), "image.tag");
 }
 
 fn a_published_chart_pulls_its_image_by_digest(helm: &Helm) {

@@ -28,6 +28,7 @@ mod dashboard;
 #[path = "../support/documented.rs"]
 mod documented;
 mod effects;
+mod empty;
 mod extras;
 #[path = "../support/released.rs"]
 #[allow(dead_code, reason = "the tests of the binary use the rest")]
@@ -38,6 +39,7 @@ mod load;
 mod names;
 mod notes;
 mod permissions;
+mod pods;
 #[path = "../support/program.rs"]
 mod program;
 mod prometheus;

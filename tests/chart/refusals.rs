@@ -197,6 +197,16 @@ fn ports_that_clash(helm: &Helm) {
         &json!({"hostNetwork": true, "ports": {"webhook": 443}}),
         "ports.webhook ports.metrics 1024 hostNetwork",
     );
+    let on_host = json!({"hostNetwork": true, "statusApi": {"onHostNetwork": true}});
+    for (path, port) in [
+        ("ports.webhook", 10250),
+        ("ports.metrics", 10250),
+        ("ports.status", 10248),
+    ] {
+        let values = merged(&on_host, &at(path, json!(port)));
+        refused(helm, &values, &format!("{path} {port} hostNetwork kubelet"));
+        helm.objects(&Release::usual(), &merged(&values, &json!({"mode": "Off"})));
+    }
 }
 
 fn certificates_without_a_source_or_with_two(helm: &Helm) {

@@ -9,7 +9,7 @@ use super::load::load_settings;
 use super::notes::notes_of;
 use super::switches::switches;
 use super::tools::{chart_with_values, text_of};
-use super::values::{at, defaults, everything, merged};
+use super::values::{at, defaults, everything, fallback_values, merged};
 
 each_helm!(
     reused_values_give_the_objects_of_the_current_defaults,
@@ -46,17 +46,37 @@ fn without_load_loop() -> Value {
     json!({"measureLoad": false, "weightsFrom": "capacity"})
 }
 
-fn added_values() -> Value {
-    let text = text_of("charts/zonewise/files/added-values.yaml");
-    serde_saphyr::from_str(&text).expect("added-values.yaml is YAML")
-}
-
 #[test]
-fn added_values_are_the_defaults_that_a_release_lacks() {
-    let lacks = |all, release| merged(&all, &lacking(&defaults(), &values_of(release)));
-    let expected = releases().iter().fold(json!({}), lacks);
-    let expected = merged(&expected, &without_load_loop());
-    assert_eq!(added_values(), expected, "update files/added-values.yaml");
+fn fallback_values_are_the_defaults_or_none() {
+    let none = json!({
+        "excludedNodeLabels": [],
+        "topologySpreadConstraints": [],
+        "image": {"registry": ""},
+        "podDisruptionBudget": {"enabled": false, "maxUnavailable": ""},
+        "helmTest": {"enabled": false},
+    });
+    let mut expected = merged(&merged(&defaults(), &none), &without_load_loop());
+    for map in [
+        "/resources",
+        "/startupProbe",
+        "/livenessProbe",
+        "/readinessProbe",
+        "/podSecurityContext",
+        "/securityContext",
+        "/nodeSelector",
+        "/grafanaDashboard/labels",
+    ] {
+        *expected.pointer_mut(map).expect("it has a default") = json!({});
+    }
+
+    // The schema requires the values that have no fallback, so every release must have them.
+    let required = lacking(&expected, &fallback_values());
+    let remedy = "update files/fallback-values.yaml";
+    assert_eq!(merged(&fallback_values(), &required), expected, "{remedy}");
+    for release in releases() {
+        let missing = lacking(&required, &values_of(&release));
+        assert_eq!(missing, json!({}), "{remedy}");
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ dependencies:
     condition: zonewise.enabled
 ";
 
-fn umbrella(folder: &Path) -> PathBuf {
+pub fn umbrella(folder: &Path) -> PathBuf {
     let parts = folder.join("charts");
     std::fs::create_dir_all(&parts).expect("a folder can be made");
     copy(&chart(), &parts.join("zonewise"));

@@ -31,6 +31,12 @@ pub fn defaults() -> Value {
     serde_saphyr::from_str(&text_of("charts/zonewise/values.yaml")).expect("values.yaml is YAML")
 }
 
+/// What the templates use for a missing value.
+pub fn fallback_values() -> Value {
+    let text = text_of("charts/zonewise/files/fallback-values.yaml");
+    serde_saphyr::from_str(&text).expect("fallback-values.yaml is YAML")
+}
+
 /// Maps that count as a single value.
 const LEAF_MAPS: [&str; 9] = [
     "strategy",

@@ -57,8 +57,8 @@
   pattern: '^[^\s/]*$'
   remedy: set it to the registry's host alone, such as registry.example.com or localhost:5000; a path goes into image.repository.
 - values: [image.repository]
-  pattern: '^[a-z0-9][-a-z0-9._/]*$'
-  remedy: set it to the image's path in the registry, in lower case, such as zonewise/zonewise; the tag goes into image.tag.
+  pattern: '^([a-z0-9][-a-z0-9.]*:[1-9][0-9]{0,4}/)?[a-z0-9][-a-z0-9._/]*$'
+  remedy: set it to the image's name in lower case, such as team/zonewise or registry.example.com/team/zonewise; the tag goes into image.tag.
 - values: [image.tag]
   pattern: '^([A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?$'
   remedy: set it to a tag such as 0.1.1; a digest goes into image.digest.

@@ -108,13 +108,27 @@ Whether to register the validating webhooks.
 {{- end -}}
 
 {{/*
+The registry that goes before image.repository. It is empty if the repository starts with a host and no other value names one.
+As in container runtimes, a host has a dot or a port, or is localhost.
+*/}}
+{{- define "zonewise.imageRegistry" -}}
+{{- $image := .Values.image -}}
+{{- $hasHost := regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository -}}
+{{- if .Values.global.imageRegistry -}}
+{{- .Values.global.imageRegistry -}}
+{{- else if not (and $hasHost (eq $image.registry "ghcr.io")) -}}
+{{- $image.registry -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
 The image. A published chart names its own in Chart.yaml, with a digest. That one replaces the default of the values,
 unless the nodes have a preloaded copy.
 */}}
 {{- define "zonewise.image" -}}
 {{- $image := .Values.image -}}
 {{- $name := $image.repository -}}
-{{- with (.Values.global).imageRegistry | default $image.registry -}}
+{{- with include "zonewise.imageRegistry" . -}}
 {{- $name = printf "%s/%s" . $name -}}
 {{- end -}}
 {{- $tag := $image.tag | default .Chart.AppVersion -}}
@@ -151,7 +165,7 @@ Never
 {{- end -}}
 
 {{- define "zonewise.imagePullSecrets" -}}
-{{- range concat .Values.imagePullSecrets (kindIs "slice" (.Values.global).imagePullSecrets | ternary (.Values.global).imagePullSecrets list) }}
+{{- range concat .Values.imagePullSecrets (kindIs "slice" .Values.global.imagePullSecrets | ternary .Values.global.imagePullSecrets list) }}
 - name: {{ kindIs "map" . | ternary (get (kindIs "map" . | ternary . dict) "name") . | quote }}
 {{- end }}
 {{- end -}}
@@ -188,12 +202,16 @@ Empty with mode Off, which removes pods and permissions. The Deployment stays, b
 {{- if ne (include "zonewise.mode" .) "Off" }}true{{ end -}}
 {{- end -}}
 
+{{- define "zonewise.isOpenShift" -}}
+{{- $setting := toString .Values.rbac.openShift -}}
+{{- if or (eq $setting "true") (and (eq $setting "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}true{{ end -}}
+{{- end -}}
+
 {{/*
 The rule for each account that patches slices. OpenShift refuses changed hints without it. Empty on other platforms.
 */}}
 {{- define "zonewise.openShiftRule" -}}
-{{- $setting := toString .Values.rbac.openShift -}}
-{{- if or (eq $setting "true") (and (eq $setting "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}
+{{- if include "zonewise.isOpenShift" . }}
   # OpenShift requires this to change a slice with pod addresses.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices/restricted]
@@ -355,16 +373,6 @@ traffic.kuma.io/exclude-inbound-ports: {{ .Values.ports.webhook | quote }}
 {{- end }}
 {{- end -}}
 
-{{- define "zonewise.podSecurityContext" -}}
-{{- $context := .Values.podSecurityContext | default dict | deepCopy -}}
-{{- $lowest := min .Values.ports.webhook .Values.ports.metrics -}}
-{{- if and (lt (int $lowest) 1024) (not .Values.hostNetwork) -}}
-{{- $sysctl := dict "name" "net.ipv4.ip_unprivileged_port_start" "value" (toString $lowest) -}}
-{{- $_ := set $context "sysctls" (append ($context.sysctls | default list) $sysctl) -}}
-{{- end -}}
-{{- toYaml $context -}}
-{{- end -}}
-
 {{- define "zonewise.affinity" -}}
 {{- if .Values.affinity -}}
 {{- toYaml .Values.affinity -}}
@@ -382,7 +390,7 @@ podAntiAffinity:
 {{- $selector := dict "matchLabels" (include "zonewise.selectorLabels" . | fromYaml) -}}
 {{- $constraints := list -}}
 {{- range .Values.topologySpreadConstraints -}}
-{{- $constraints = append $constraints (hasKey . "labelSelector" | ternary . (merge (dict "labelSelector" $selector) .)) -}}
+{{- $constraints = append $constraints (kindIs "map" .labelSelector | ternary . (merge (dict "labelSelector" $selector) .)) -}}
 {{- end -}}
 {{- toYaml $constraints -}}
 {{- end -}}

@@ -25,8 +25,17 @@ No fullname contains a dot, so a hook can't delete the ServiceAccount of another
 {{- .account | default (printf "%s.%s" (include "zonewise.fullname" .context) .command) -}}
 {{- end -}}
 
-{{- define "zonewise.hookPodName" -}}
-{{- include "zonewise.suffixed" (list (include "zonewise.fullname" .context) .command) -}}
+{{/*
+The name of the test's Pod or of the Job. Neither can change, so Helm deletes the old one first. kubectl does not, so in a manifest
+that was rendered without a cluster, the name ends with a hash of the pod. Helm knows kinds such as v1/Pod only from a cluster.
+*/}}
+{{- define "zonewise.hookName" -}}
+{{- $suffix := .command -}}
+{{- if not (.context.Capabilities.APIVersions.Has "v1/Pod") -}}
+{{- $pod := print (include "zonewise.hookPodMetadata" .) (include "zonewise.hookPodSpec" .) -}}
+{{- $suffix = printf "%s-%s" .command (sha256sum $pod | trunc 8) -}}
+{{- end -}}
+{{- include "zonewise.suffixed" (list (include "zonewise.fullname" .context) $suffix) -}}
 {{- end -}}
 
 {{/*
@@ -46,7 +55,7 @@ form one hook, a List with the name of the pod. They repeat its annotations for 
 apiVersion: v1
 kind: List
 metadata:
-  name: {{ include "zonewise.hookPodName" . | quote }}
+  name: {{ include "zonewise.hookName" . | quote }}
   annotations:
     {{- toYaml $annotations | nindent 4 }}
 items:
@@ -79,39 +88,35 @@ items:
 {{- end -}}
 
 {{/*
-The metadata and spec of a hook's pod. Also takes annotations. It ends inside the container, which the caller completes.
+The labels and annotations of a hook's pod. Also takes annotations.
 */}}
-{{- define "zonewise.hookPod" -}}
+{{- define "zonewise.hookPodMetadata" -}}
 {{- $values := .context.Values -}}
-{{- $name := include "zonewise.hookPodName" . -}}
 {{- /* A sidecar would keep the pod from completing. */ -}}
-{{- $labels := dict "sidecar.istio.io/inject" "false" "kuma.io/sidecar-injection" "disabled" -}}
-{{- $annotations := merge (dict "linkerd.io/inject" "disabled") (.annotations | default dict) -}}
-metadata:
-  {{- include "zonewise.hookMetadata" (dict "context" .context "command" .command "name" $name "namespace" (include "zonewise.namespace" .context) "labels" $labels "annotations" $annotations) | nindent 2 }}
-spec:
-  restartPolicy: Never
-  serviceAccountName: {{ include "zonewise.hookAccountName" . | quote }}
-  automountServiceAccountToken: true
-  enableServiceLinks: false
-  {{- with include "zonewise.imagePullSecrets" .context }}
-  imagePullSecrets:
-    {{- trim . | nindent 4 }}
-  {{- end }}
-  securityContext:
-    {{- $values.podSecurityContext | default dict | toYaml | nindent 4 }}
-  {{- with $values.nodeSelector }}
-  nodeSelector:
+{{- $labels := merge (dict "sidecar.istio.io/inject" "false" "kuma.io/sidecar-injection" "disabled") $values.podLabels -}}
+{{- $annotations := merge (dict "linkerd.io/inject" "disabled") (.annotations | default dict) $values.podAnnotations -}}
+{{- /* The API server refuses an AppArmor profile for a container that the pod lacks. */ -}}
+{{- range concat $values.extraContainers $values.extraInitContainers -}}
+{{- $_ := unset $annotations (print "container.apparmor.security.beta.kubernetes.io/" .name) -}}
+{{- end -}}
+{{- $metadata := include "zonewise.hookMetadata" (dict "context" .context "command" .command "labels" $labels "annotations" $annotations) -}}
+{{- pick (fromYaml $metadata) "labels" "annotations" | toYaml -}}
+{{- end -}}
+
+{{/*
+The spec of a hook's pod. The template zonewise.COMMAND.container completes the container.
+*/}}
+{{- define "zonewise.hookPodSpec" -}}
+{{ include "zonewise.podSpec" .context }}
+serviceAccountName: {{ include "zonewise.hookAccountName" . | quote }}
+restartPolicy: Never
+{{- /* The affinity to other pods places the replicas. It could leave no node for a hook. */}}
+{{- with .context.Values.affinity.nodeAffinity }}
+affinity:
+  nodeAffinity:
     {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with $values.tolerations }}
-  tolerations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  containers:
-    - name: {{ .command }}
-      image: {{ include "zonewise.image" .context | quote }}
-      imagePullPolicy: {{ include "zonewise.imagePullPolicy" .context }}
-      securityContext:
-        {{- $values.securityContext | default dict | toYaml | nindent 8 }}
+{{- end }}
+containers:
+  - {{ include "zonewise.container" .context | indent 4 | trim }}
+    {{- include (printf "zonewise.%s.container" .command) .context | nindent 4 }}
 {{- end -}}

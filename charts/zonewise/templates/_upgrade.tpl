@@ -1,18 +1,20 @@
 {{/*
-Rewrites the values of an older chart in place, so that other templates see only complete and current values. Each file that helm
-renders includes it first, because helm promises no order of files.
+Rewrites empty values and those of an older chart in place, so that other templates see only complete and current values. Each file
+that helm renders includes it first, because helm promises no order of files.
 */}}
 {{- define "zonewise.upgradeValues" -}}
+{{- include "zonewise.removeNulls" .Values -}}
 {{- if not (hasKey .Values "trafficDistribution") -}}
 {{- with include "zonewise.formerTrafficDistribution" . -}}
 {{- $_ := set $.Values "trafficDistribution" . -}}
 {{- end -}}
 {{- end -}}
-{{- $added := .Files.Get "files/added-values.yaml" | fromYaml -}}
-{{- include "zonewise.addMissing" (list .Values $added) -}}
+{{- $fallback := .Files.Get "files/fallback-values.yaml" | fromYaml -}}
+{{- include "zonewise.addMissing" (list .Values $fallback) -}}
+{{- $_ := set .Values.image "tag" (include "zonewise.decimal" .Values.image.tag) -}}
 {{- /* The default status port yields, because older charts let the other servers use it. */ -}}
 {{- $ports := .Values.ports -}}
-{{- if eq (int $ports.status) (int $added.ports.status) -}}
+{{- if eq (int $ports.status) (int $fallback.ports.status) -}}
 {{- $free := without (untilStep (int $ports.status) (add $ports.status 3 | int) 1) (int $ports.webhook) (int $ports.metrics) -}}
 {{- $_ := set $ports "status" (first $free) -}}
 {{- end -}}
@@ -21,6 +23,20 @@ renders includes it first, because helm promises no order of files.
 {{- $disabled = append $disabled (include "zonewise.currentName" (list $ .)) -}}
 {{- end -}}
 {{- $_ := set .Values.prometheusRule "disabled" $disabled -}}
+{{- end -}}
+
+{{/*
+Removes the empty keys of a dictionary, at any depth. Helm does so only for keys that have a default, and a reused value may have none.
+Other charts share the global values, so these stay as they are.
+*/}}
+{{- define "zonewise.removeNulls" -}}
+{{- range $key, $value := . -}}
+{{- if kindIs "invalid" $value -}}
+{{- $_ := unset $ $key -}}
+{{- else if and (kindIs "map" $value) (ne $key "global") -}}
+{{- include "zonewise.removeNulls" $value -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/*

@@ -5,7 +5,7 @@ Formats are checked first, because the other checks assume well-formed values.
 {{- define "zonewise.validate" -}}
 {{- include "zonewise.refuse" (list "These values are malformed" (include "zonewise.validate.formats" .)) -}}
 {{- $messages := "" -}}
-{{- range list "failurePolicy" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "containers" "matchConditions" "disruptionBudget" "viewerRole" "cleanup" "extraRules" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" "prometheus" -}}
+{{- range list "failurePolicy" "image" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "containers" "matchConditions" "disruptionBudget" "viewerRole" "cleanup" "extraRules" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" "prometheus" -}}
 {{- $messages = printf "%s\n%s" $messages (include (printf "zonewise.validate.%s" .) $) -}}
 {{- end -}}
 {{- include "zonewise.refuse" (list "These values conflict" $messages) -}}
@@ -49,6 +49,13 @@ Fails if there are errors. Takes a heading and the errors, one per line.
 {{- define "zonewise.validate.failurePolicy" -}}
 {{- if ne .Values.webhook.failurePolicy "Ignore" }}
 webhook.failurePolicy is {{ .Values.webhook.failurePolicy }}: it must be Ignore, or no EndpointSlice of the cluster could be written while zonewise is unavailable.
+{{- end }}
+{{- end -}}
+
+{{- define "zonewise.validate.image" -}}
+{{- $registry := include "zonewise.imageRegistry" . -}}
+{{- if and $registry (contains ":" .Values.image.repository) }}
+image.repository starts with a host and a port, but image.registry or global.imageRegistry names {{ $registry }}: remove the host from image.repository, or leave the registry empty.
 {{- end }}
 {{- end -}}
 
@@ -349,6 +356,15 @@ serviceMonitor.scrapeTimeout ({{ .scrapeTimeout }}) is more than serviceMonitor.
 {{- if and .Values.hostNetwork .Values.networkPolicy.enabled }}
 networkPolicy.enabled has no effect on pods with hostNetwork: set networkPolicy.enabled=false.
 {{- end }}
+{{- /* Mode Off opens no port, and an emergency stop must not be refused. */}}
+{{- if and .Values.hostNetwork (include "zonewise.isOn" .) }}
+{{- range $name, $port := .Values.ports }}
+{{- $isOpen := or (ne $name "status") (include "zonewise.servesStatus" $) }}
+{{- if and $isOpen (has (int $port) (list 10248 10250)) }}
+ports.{{ $name }} is {{ $port }} with hostNetwork: the kubelet holds that port on every node. Choose a port that is free on the nodes.
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{- define "zonewise.validate.ipFamilies" -}}
@@ -366,7 +382,7 @@ serviceAccount.create is false and serviceAccount.name is empty: name the Servic
 {{- end -}}
 
 {{- define "zonewise.validate.pullSecrets" -}}
-{{- with (.Values.global).imagePullSecrets }}
+{{- with .Values.global.imagePullSecrets }}
 {{- if not (kindIs "slice" .) }}
 global.imagePullSecrets is {{ toString . | trunc 60 | printf "%q" }}: set it to a list of names of Secrets.
 {{- end }}

@@ -1,10 +1,10 @@
 {{- include "zonewise.upgradeValues" . -}}
 {{- /* The commands read the selectors here if the webhook configuration is gone, as in the emergency stop. */}}
-{{- $selectors := dict "namespaceSelector" (.Values.webhook.namespaceSelector | default dict) "objectSelector" (.Values.webhook.objectSelector | default dict) }}
+{{- $selectors := dict "namespaceSelector" .Values.webhook.namespaceSelector "objectSelector" .Values.webhook.objectSelector }}
 {{- if .Values.webhook.matchConditions }}
 {{- $_ := set $selectors "hasConditions" true }}
 {{- end }}
-{{- $annotations := merge (dict "zonewise.dev/webhook-selectors" (toJson $selectors)) (.Values.deploymentAnnotations | default dict) -}}
+{{- $annotations := merge (dict "zonewise.dev/webhook-selectors" (toJson $selectors)) .Values.deploymentAnnotations -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -33,44 +33,21 @@ spec:
         {{- . | nindent 8 }}
       {{- end }}
     spec:
-      {{- with include "zonewise.imagePullSecrets" . }}
-      imagePullSecrets:
-        {{- trim . | nindent 8 }}
-      {{- end }}
+      {{- include "zonewise.podSpec" . | nindent 6 }}
       serviceAccountName: {{ include "zonewise.serviceAccountName" . | quote }}
-      automountServiceAccountToken: true
-      enableServiceLinks: false
       terminationGracePeriodSeconds: {{ int64 .Values.terminationGracePeriodSeconds }}
       {{- if .Values.hostNetwork }}
       hostNetwork: true
+      {{- if not .Values.dnsPolicy }}
+      dnsPolicy: ClusterFirstWithHostNet
       {{- end }}
-      {{- with .Values.dnsPolicy | default (ternary "ClusterFirstWithHostNet" "" .Values.hostNetwork) }}
-      dnsPolicy: {{ . }}
       {{- end }}
-      {{- with .Values.dnsConfig }}
-      dnsConfig:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.hostAliases }}
-      hostAliases:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with .Values.runtimeClassName }}
-      runtimeClassName: {{ . | quote }}
-      {{- end }}
-      securityContext:
-        {{- include "zonewise.podSecurityContext" . | nindent 8 }}
       {{- with .Values.extraInitContainers }}
       initContainers:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
-        - name: zonewise
-          image: {{ include "zonewise.image" . | quote }}
-          imagePullPolicy: {{ include "zonewise.imagePullPolicy" . }}
+        - {{ include "zonewise.container" . | indent 10 | trim }}
           args:
             - serve
             {{- include "zonewise.args" . | nindent 12 }}
@@ -109,25 +86,29 @@ spec:
             httpGet:
               path: /healthz
               port: metrics
-            {{- toYaml .Values.startupProbe | nindent 12 }}
+            {{- with .Values.startupProbe }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           livenessProbe:
             httpGet:
               path: /healthz
               port: metrics
-            {{- toYaml .Values.livenessProbe | nindent 12 }}
+            {{- with .Values.livenessProbe }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           readinessProbe:
             httpGet:
               path: /readyz?exclude=terminating
               port: metrics
-            {{- toYaml .Values.readinessProbe | nindent 12 }}
+            {{- with .Values.readinessProbe }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           {{- with .Values.lifecycle }}
           lifecycle:
             {{- toYaml . | nindent 12 }}
           {{- end }}
           resources:
-            {{- .Values.resources | default dict | toYaml | nindent 12 }}
-          securityContext:
-            {{- .Values.securityContext | default dict | toYaml | nindent 12 }}
+            {{- toYaml .Values.resources | nindent 12 }}
           {{- with include "zonewise.volumeMounts" . | fromYamlArray }}
           volumeMounts:
             {{- toYaml . | nindent 12 }}
@@ -137,14 +118,6 @@ spec:
         {{- end }}
       {{- with include "zonewise.volumes" . | fromYamlArray }}
       volumes:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with include "zonewise.affinity" . }}

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.fullname" .) "namespace" (include "zonewise.namespace" .) "labels" (merge (include "zonewise.serverLabels" . | fromYaml) (.Values.service.labels | default dict)) "annotations" .Values.service.annotations) | nindent 2 }}
+  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.fullname" .) "namespace" (include "zonewise.namespace" .) "labels" (merge (include "zonewise.serverLabels" . | fromYaml) .Values.service.labels) "annotations" .Values.service.annotations) | nindent 2 }}
 spec:
   type: ClusterIP
   {{- with .Values.service.ipFamilyPolicy }}

@@ -289,6 +289,18 @@ async fn run_lifecycle(helm: &Helm, name: &str) {
     );
     assert_eq!(webhook["clientConfig"]["service"]["port"], 443);
 
+    // The second time, Helm has no selector to remove, and passes the null on.
+    let chart = text(&installed.release.chart);
+    for reuse in ["--reset-then-reuse-values", "--reuse-values"] {
+        for _ in 0..2 {
+            let null = "--set=webhook.objectSelector=null";
+            let upgraded = installed.helm(&["upgrade", name, &chart, reuse, null]);
+            upgraded.unwrap_or_else(|said| panic!("{reuse}: {said}"));
+            let webhook = installed.webhook().await.expect("it is there");
+            assert_eq!(webhook["objectSelector"], json!({}), "{reuse}");
+        }
+    }
+
     installed
         .helm(&["rollback", name, "1"])
         .unwrap_or_else(|said| panic!("{said}"));

@@ -6,19 +6,27 @@
 {{- include "zonewise.hookAccount" $hook }}
 apiVersion: v1
 kind: Pod
-{{ include "zonewise.hookPod" $hook }}
-      args:
-        - check
-        {{- include "zonewise.checkArgs" . | nindent 8 }}
-      env:
-        {{- include "zonewise.decisionEnv" . | trim | nindent 8 }}
-      resources:
-        requests:
-          cpu: 10m
-          memory: 32Mi
-        limits:
-          memory: 128Mi
+metadata:
+  name: {{ include "zonewise.hookName" $hook | quote }}
+  namespace: {{ include "zonewise.namespace" . | quote }}
+  {{- include "zonewise.hookPodMetadata" $hook | nindent 2 }}
+spec:
+  {{- include "zonewise.hookPodSpec" $hook | nindent 2 }}
   activeDeadlineSeconds: 120
+{{- end }}
+
+{{- define "zonewise.check.container" -}}
+args:
+  - check
+  {{- include "zonewise.checkArgs" . | nindent 2 }}
+env:
+  {{- include "zonewise.decisionEnv" . | trim | nindent 2 }}
+resources:
+  requests:
+    cpu: 10m
+    memory: 32Mi
+  limits:
+    memory: 128Mi
 {{- end }}
 
 {{- define "zonewise.check.ClusterRole" -}}
