@@ -19,6 +19,7 @@ mod installation;
 mod lifecycle;
 mod permissions;
 mod pods;
+mod rendered;
 
 use std::time::Instant;
 
@@ -26,7 +27,13 @@ use crate::support::env::say;
 use env::InstallEnv;
 use permissions::Account;
 
-tests![emergency::the_emergency_stop_takes_the_hints_out_of_effect(),];
+tests![
+    emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
+    rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),
+    rendered::the_job_does_nothing_after_a_move_from_helm_to_manifests(),
+    rendered::the_job_removes_what_argo_cd_tracks(),
+    rendered::the_manual_applies_no_hook_and_removes_everything(),
+];
 
 #[test]
 fn an_installation_works_from_install_to_uninstall() {

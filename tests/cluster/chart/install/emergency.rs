@@ -42,7 +42,7 @@ fn commands() -> [Vec<String>; 2] {
 async fn shell(env: &InstallEnv, line: &str) -> Result<String, String> {
     const PROGRAMS: &str = r#"kubectl() { "$PLANE" kubectl "$@"; }; helm() { "$HELM" "$@"; }; zonewise() { "$BINARY" "$@"; }"#;
     let mut bash = unconfigured(Command::new("bash"));
-    bash.args(["-c", &format!("{PROGRAMS}; {line}")])
+    bash.args(["-c", &format!("set -o pipefail; {PROGRAMS}; {line}")])
         .current_dir(&env.dir)
         .env("HOME", env.dir.path())
         .env("KUBECONFIG", env.kubeconfig())
@@ -54,7 +54,7 @@ async fn shell(env: &InstallEnv, line: &str) -> Result<String, String> {
 }
 
 /// Returns the last command's standard output and error.
-async fn run(env: &InstallEnv, lines: &[impl AsRef<str>]) -> String {
+pub async fn run(env: &InstallEnv, lines: &[impl AsRef<str>]) -> String {
     let mut last = String::new();
     for line in lines.iter().map(AsRef::as_ref) {
         let output = shell(env, &format!("{line} 2>&1")).await;
