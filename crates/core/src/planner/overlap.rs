@@ -41,8 +41,8 @@ use super::keep::KeepRules;
 use super::zone_set::ZoneSet;
 use planner::OverlapPlanner;
 
-/// Whether Overlap searches for a plan with this many endpoints. For more, it uses Auto, which is faster and reaches nearly the
-/// same in-zone share. Only if Auto has no plan above a floor does it search at any size.
+/// Whether Overlap searches for a plan with this many endpoints. For more, it uses Auto or PreferZone, which are faster and
+/// reach nearly the same in-zone share. Only if Auto has no plan above a floor does it search at any size.
 pub fn can_search(endpoints: usize) -> bool {
     endpoints <= 1000
 }

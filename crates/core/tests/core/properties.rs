@@ -27,6 +27,7 @@ mod plans;
 mod quantities;
 mod regions;
 pub mod remedies;
+mod rivals;
 mod rounds;
 mod trade_offs;
 mod traffic;

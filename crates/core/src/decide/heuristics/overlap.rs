@@ -1,7 +1,12 @@
 //! Overlap: Auto's single-zone hints, unless hints for several zones keep more traffic in its zone.
+//!
+//! With too many zones or endpoints for the search, PreferZone's plan takes the place of the searched one.
+
+use std::collections::BTreeSet;
 
 use super::area::{Area, Endpoint, Strategy};
 use super::auto::Auto;
+use super::prefer_zone::PreferZone;
 use crate::cluster::slice::HintSet;
 use crate::planner::counts::ROUNDING;
 use crate::planner::evaluation::Evaluation;
@@ -22,12 +27,6 @@ impl Strategy for Overlap {
         let or_evenly = |reason| Ok(vec![self.last_resort(area, reason)?; endpoints.len()]);
 
         let auto = accepted_auto(area, endpoints);
-        // A floor raises the minima, so Auto can fail at any size. Only endpoints that serve several zones can then carry uneven
-        // weights, so even a large Service needs the search.
-        let needs_search = auto.is_err() && !area.zones.floor.is_none();
-        if !overlap::can_search(endpoints.len()) && !needs_search {
-            return auto.or_else(or_evenly);
-        }
         // No search can beat a plan that keeps all traffic in its zone and changes no hint.
         if let Ok(hints) = &auto
             && in_zone(hints) > 1.0 - ROUNDING
@@ -36,7 +35,20 @@ impl Strategy for Overlap {
             return auto;
         }
 
-        let shared = search(area, endpoints).or_else(or_evenly);
+        // A floor raises the minima, so Auto can fail at any size. Only endpoints that serve several zones can then carry uneven
+        // weights, so even a large Service needs the search.
+        let needs_search = auto.is_err() && !area.zones.floor.is_none();
+        let is_small = overlap::can_search(endpoints.len());
+        let shared = if !is_small && !needs_search {
+            match own_zones(area, endpoints) {
+                Some(own) => Ok(own),
+                None => return auto.or_else(or_evenly),
+            }
+        } else if let Some(reason) = too_many_zones(area) {
+            own_zones(area, endpoints).ok_or(reason)
+        } else {
+            search(area, endpoints).or_else(or_evenly)
+        };
         let Ok(auto) = auto else {
             // The search reports the actual obstacle; Auto only reports its own requirements.
             return shared;
@@ -80,9 +92,8 @@ impl Strategy for Overlap {
         if !area.is_region {
             return Err(reason);
         }
-        let zones = area.zones.with_weight().count();
-        if zones > ZoneSet::MAX {
-            return Err(Reason::TooManyZones { zones });
+        if let Some(reason) = too_many_zones(area) {
+            return Err(reason);
         }
         Ok(area.zones.with_weight().collect())
     }
@@ -100,13 +111,58 @@ impl Strategy for Overlap {
     }
 }
 
+/// The reason if one hint can't name all zones with traffic.
+fn too_many_zones(area: &Area<'_>) -> Option<Reason> {
+    let zones = area.zones.with_weight().count();
+    if zones <= ZoneSet::MAX {
+        return None;
+    }
+    Some(Reason::TooManyZones { zones })
+}
+
 /// Auto's plan, if Overlap may take it.
 fn accepted_auto(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
     let hints = Auto.plan(area, endpoints)?;
+    // Such a region has no last resort, and a region without hints would cost all others theirs.
+    if area.is_region && too_many_zones(area).is_some() {
+        return Ok(hints);
+    }
     if !overlap::accepts_auto(&area.evaluate(endpoints, &hints), area.is_region) {
         return Err(Reason::NoBetterThanNone { zoneless: None });
     }
     Ok(hints)
+}
+
+/// PreferZone's plan, if Overlap may take it.
+fn own_zones(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Option<Vec<ZoneSet>> {
+    let hints = PreferZone.plan(area, endpoints).ok()?;
+    let evaluation = area.evaluate(endpoints, &hints);
+    if !evaluation.gains() || Overlap.check(area, &evaluation, None).is_err() {
+        return None;
+    }
+
+    // `plan::naming` adds the zones that no endpoint serves to every hint, so they must fit beside its own zone.
+    let mut added = Vec::new();
+    if area.is_named_later() {
+        let served: BTreeSet<u16> = hints.iter().filter_map(ZoneSet::only).collect();
+        added.extend((0..).take(area.zones.weights.len()));
+        added.retain(|zone| !served.contains(zone));
+    }
+    if added.len() >= ZoneSet::MAX {
+        return None;
+    }
+
+    // PreferZone overrides the hints that other slices have fixed.
+    for (endpoint, hint) in endpoints.iter().zip(&hints) {
+        let Some(fixed) = endpoint.fixed else {
+            continue;
+        };
+        let planned = fixed.zones().iter().filter(|zone| !added.contains(zone));
+        if !planned.eq(hint.zones()) {
+            return None;
+        }
+    }
+    Some(hints)
 }
 
 /// Runs the search for hints that may name several zones, starting from the stored hints.

@@ -128,12 +128,13 @@ fn prefer_zone_hints_own_zones_or_none() {
 }
 
 #[test]
-fn overlap_needs_an_auto_plan_above_eight_zones() {
+fn overlap_needs_a_plan_of_auto_or_of_prefer_zone_above_eight_zones() {
     let mut env = overlap();
     for zone in ["d", "e", "f", "g", "h", "i"] {
         env.add(node(format!("node-{zone}"), zone, 4));
     }
-    assert_eq!(env.verdict(&slice("abcdefgh")), "Strip TooManyZones");
+    assert_eq!(env.verdict(&slice("aaaaaaab")), "Strip TooManyZones");
+    assert_eq!(env.stored_hints(&slice("abc"), None), "a b c");
     assert_eq!(
         env.stored_hints(&slice("abcdefghi"), None),
         "a b c d e f g h i"
