@@ -13,9 +13,10 @@ pub(super) fn annotate(service: &str, arguments: &str) -> String {
     format!("kubectl annotate --overwrite -n {namespace} svc/{name} {arguments}")
 }
 
-/// Quotes a word for a POSIX shell. Valid names, and annotations made of them, need no quotes.
+/// Quotes a word for a POSIX shell. Valid names, percentages, and annotations made of them need no quotes.
 pub(super) fn quoted(word: &str) -> String {
-    if word.split(['/', '=', ',']).all(is_name) {
+    let names = word.strip_suffix('%').unwrap_or(word);
+    if names.split(['/', '=', ',']).all(is_name) {
         return word.to_owned();
     }
     format!("'{}'", printable(word).replace('\'', r"'\''"))

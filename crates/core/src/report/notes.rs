@@ -107,9 +107,8 @@ pub(super) fn high_threshold(threshold: Threshold) -> Option<String> {
     }
 
     let number = threshold.as_fraction();
-    let meant = Threshold::from_millionths(threshold.millionths() / 100).as_fraction();
     Some(format!(
-        "The overload threshold {number} allows {} above the average load. If you mean {number}%, write {meant} or {number}%.",
+        "The overload threshold {number} allows {} above the average load. If you mean {number} percent, write {number}%.",
         percent(threshold)
     ))
 }

@@ -43,14 +43,12 @@ fn a_caller_may_be_named_as_in_kubectl() {
 }
 
 #[test]
-fn a_threshold_of_ten_stays_ten_and_its_note_names_two_ways_to_write_a_tenth() {
+fn a_threshold_of_ten_stays_ten_and_its_note_says_how_to_write_a_tenth() {
     let input = case("threshold-10");
     let web = explained(&input);
     assert_eq!(web["threshold"], 10.0);
-    for tenth in ["0.1", "10%"] {
-        assert!(web["notes"][0].as_str().unwrap().contains(tenth));
-        let web = explained(&input.replace("'10'", &format!("'{tenth}'")));
-        assert_eq!(web["threshold"], 0.1);
-        assert!(!web["notes"].to_string().contains(tenth), "{web}");
-    }
+    assert!(web["notes"][0].as_str().unwrap().contains("write 10%"));
+    let web = explained(&input.replace("'10'", "'10%'"));
+    assert_eq!(web["threshold"], 0.1);
+    assert!(!web["notes"].to_string().contains("10%"), "{web}");
 }

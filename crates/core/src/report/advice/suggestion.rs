@@ -141,7 +141,7 @@ impl Change {
             None => {}
         }
         if let Some(threshold) = self.threshold {
-            let value = threshold.as_fraction().to_string();
+            let value = format!("{}%", words::in_percent(threshold.as_fraction()));
             values.push((OVERLOAD_THRESHOLD, Some(value)));
         }
         values
