@@ -1,28 +1,45 @@
-//! Reads the Ingresses and HTTPRoutes of a cluster. They are optional, so a list that fails only leaves out its doubts.
+//! Reads the Ingresses and Gateway routes of a cluster. They are optional, so a list that fails only leaves out its doubts.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::APIGroup;
 use kube::Client;
 use kube::api::{ApiResource, GroupVersionKind};
 
-use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::{Listed, list_kind};
+use zonewise_client::api::{ApiError, call};
 use zonewise_core::cluster::signs::{ProxiedServices, ROUTES};
 
 /// Adds the backends of the routes in all namespaces. If the user may not list those, adds those in `namespace`.
 pub(super) async fn read(client: &Client, namespace: &str, proxied: &mut ProxiedServices) {
+    let groups = call(client.list_api_groups()).await.ok();
+    let groups = groups.map(|list| list.groups);
     for (kind, group, plural) in ROUTES {
-        let version = GroupVersionKind::gvk(group, "v1", kind);
-        let resource = ApiResource::from_gvk_with_plural(&version, plural);
         let mut add = |route: &Listed| proxied.add_route(kind, &route.read());
-        let mut listed = list_kind(client, &resource, None, &mut add).await;
-        if matches!(listed, Err(ApiError::Forbidden(_))) {
-            listed = list_kind(client, &resource, Some(namespace), &mut add).await;
-        }
-        match listed {
-            // A cluster without the Gateway API has no HTTPRoutes.
-            Ok(()) | Err(ApiError::NotFound(_) | ApiError::Forbidden(_)) => {}
-            Err(error) => crate::cli::warn(&format!(
-                "the gains of their backends may be too high, because listing {plural} failed: {error}"
-            )),
+        for version in versions(groups.as_deref(), group) {
+            let version = GroupVersionKind::gvk(group, version, kind);
+            let resource = ApiResource::from_gvk_with_plural(&version, plural);
+            let mut listed = list_kind(client, &resource, None, &mut add).await;
+            if matches!(listed, Err(ApiError::Forbidden(_))) {
+                listed = list_kind(client, &resource, Some(namespace), &mut add).await;
+            }
+            match listed {
+                // Each kind of the Gateway API has its own versions, and need not be installed.
+                Err(ApiError::NotFound(_)) => continue,
+                Ok(()) | Err(ApiError::Forbidden(_)) => {}
+                Err(error) => crate::cli::warn(&format!(
+                    "the gains of their backends may be too high, because listing {plural} failed: {error}"
+                )),
+            }
+            break;
         }
     }
+}
+
+/// The versions of an API group, the preferred one first. If the cluster's `groups` are unknown, only `v1` is tried.
+fn versions<'a>(groups: Option<&'a [APIGroup]>, name: &str) -> Vec<&'a str> {
+    let Some(groups) = groups else {
+        return vec!["v1"];
+    };
+    let named = groups.iter().filter(|group| group.name == name);
+    let versions = named.flat_map(|group| &group.versions);
+    versions.map(|version| &*version.version).collect()
 }

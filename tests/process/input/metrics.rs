@@ -199,6 +199,9 @@ async fn explain_reads_the_routes_and_sidecars_that_the_user_may_list() {
     const INGRESSES: &str = "/apis/networking.k8s.io/v1/ingresses";
     const OWN_INGRESSES: &str = "/apis/networking.k8s.io/v1/namespaces/shop/ingresses";
     const ROUTES: &str = "/apis/gateway.networking.k8s.io/v1/httproutes";
+    const OLD_ROUTES: &str = "/apis/gateway.networking.k8s.io/v1alpha2/tcproutes";
+    let versions = ["v1", "v1alpha2"].map(|it| json!({"version": it, "groupVersion": it}));
+    let groups = json!({"groups": [{"name": "gateway.networking.k8s.io", "versions": versions}]});
     let metadata = json!({"name": "edge", "namespace": "shop"});
     let ingress =
         [json!({"metadata": metadata, "spec": {"defaultBackend": {"service": {"name": "web"}}}})];
@@ -226,6 +229,12 @@ async fn explain_reads_the_routes_and_sidecars_that_the_user_may_list() {
         ),
         (
             without_metrics().with_list(ROUTES, &route),
+            Some("RouteBackend"),
+        ),
+        (
+            without_metrics()
+                .with("/apis", &groups)
+                .with_list(OLD_ROUTES, &route),
             Some("RouteBackend"),
         ),
         (

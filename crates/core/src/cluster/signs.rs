@@ -8,9 +8,13 @@ use super::pod_id::PodId;
 use super::store::Bypass;
 
 /// The kinds of object that make a proxy send to a Service's pods: the kind, its API group, and its plural.
-pub const ROUTES: [(&str, &str, &str); 2] = [
+pub const ROUTES: [(&str, &str, &str); 6] = [
     ("Ingress", "networking.k8s.io", "ingresses"),
     ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
+    ("GRPCRoute", "gateway.networking.k8s.io", "grpcroutes"),
+    ("TLSRoute", "gateway.networking.k8s.io", "tlsroutes"),
+    ("TCPRoute", "gateway.networking.k8s.io", "tcproutes"),
+    ("UDPRoute", "gateway.networking.k8s.io", "udproutes"),
 ];
 
 /// The Services whose pods get traffic straight from a proxy or a load balancer.
@@ -26,8 +30,8 @@ impl ProxiedServices {
             return;
         }
 
-        // An Ingress names its Services under `defaultBackend` and `http.paths`, and an HTTPRoute under `backendRefs`. A
-        // field that the route lacks is null, and so names nothing.
+        // An Ingress names its Services under `defaultBackend` and `http.paths`, and each other route under `backendRefs`.
+        // A field that the route lacks is null, and so names nothing.
         let spec = &route["spec"];
         let mut backends = vec![&spec["defaultBackend"]["service"]];
         for rule in items(&spec["rules"]) {

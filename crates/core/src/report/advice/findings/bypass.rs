@@ -57,8 +57,8 @@ pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
         return None;
     };
     Some(format!(
-        "An {kind} sends to this Service, and most proxies pick its pods themselves. The figures hold only for clients of \
-         the cluster IP."
+        "This Service is a backend of at least one {kind}, and most proxies pick its pods themselves. The figures hold only \
+         for clients of the cluster IP."
     ))
 }
 
