@@ -33,6 +33,7 @@ pub mod summary;
 mod traffic;
 #[doc(hidden)]
 pub mod trial;
+mod unfit_nodes;
 #[doc(hidden)]
 pub mod weights;
 

@@ -42,8 +42,8 @@ pub async fn describe_shows_transitions(cluster: &Cluster) {
         "IPv4: Node n7 has no zone.",
     ];
     assert_eq!(cluster.described_service(&web).await, [enabled, disabled]);
-    let sentence = "Node n7 has no label topology.kubernetes.io/zone; zonewise needs this to compute the zones' shares. Set it, or \
-                    exclude such nodes with --capacity-node-selector.";
+    let sentence = "Node n7 has no label topology.kubernetes.io/zone; zonewise needs this to compute the zones' shares. Exclude \
+                    virtual nodes with --capacity-node-selector. On other nodes, set it or exclude them too.";
     assert_eq!(
         cluster.described(["Node", "", "n7", "n7"]).await,
         [["Warning", "InsufficientNodeInfo", CONTROLLER, sentence]]

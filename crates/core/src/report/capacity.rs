@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::isolation::{self, IsolatedZoneReport};
-use super::{Keyword, node_notes, notes};
+use super::{Keyword, node_notes, notes, unfit_nodes};
 use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::planner::capacity::{Exclusion, InsufficientNode, Measure, Zone};
 use crate::planner::counts::ratio;
@@ -109,6 +109,10 @@ impl CapacityReport {
     pub fn new(measured: &MeasuredCapacity) -> Self {
         let capacity = &measured.capacity;
         let obstacle = capacity.obstacle();
+        let mut message = obstacle.as_ref().map(Reason::message);
+        if matches!(obstacle, Some(Reason::InsufficientNodeInfo { .. })) {
+            message = unfit_nodes::message(measured).or(message);
+        }
         let total = measured.weights.iter().sum();
         let zone = |(i, zone): (usize, &Zone)| ZoneCapacityReport {
             name: zone.name.clone(),
@@ -138,7 +142,7 @@ impl CapacityReport {
             not_ready_zones: measured.facts.not_ready_zones.clone(),
             usable: obstacle.is_none(),
             reason: obstacle.as_ref().map(|reason| reason.as_str().into()),
-            message: obstacle.as_ref().map(Reason::message),
+            message,
             frozen: measured.frozen,
             isolated_zones: IsolatedZoneReport::all(&measured.isolation),
             invalid_isolation: None,

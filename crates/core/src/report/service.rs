@@ -20,7 +20,7 @@ use super::row::ServiceRow;
 use super::slices::SliceReport;
 use super::summary;
 use super::weights::WeightsReport;
-use super::{Depth, gaps, node_notes};
+use super::{Depth, gaps, node_notes, unfit_nodes};
 use crate::load::Fit;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
@@ -210,8 +210,10 @@ impl<'a> ServiceAnalysis<'a> {
         let mut cause = reason.cause();
         match reason {
             Reason::InsufficientNodeInfo { .. } => {
-                let by_nodes = node_notes::too_few_zones(run.cluster, &self.after.capacity);
-                message = by_nodes.unwrap_or(message);
+                let capacity = &self.after.capacity;
+                message = node_notes::too_few_zones(run.cluster, capacity)
+                    .or_else(|| unfit_nodes::message(capacity))
+                    .unwrap_or(message);
                 cause.clone_from(&message);
             }
             Reason::Shortfall(_) => {

@@ -213,8 +213,13 @@ impl<'a> Proposer<'a> {
         // If the zones need no more pods, or too many, the pods for the regions are tried alone.
         let extra = extra.unwrap_or_else(|| vec![0; pods.len()]);
         let more = (0..pods.len()).map(|zone| grown[zone] + extra[zone] - pods[zone]);
+        let more: Vec<u32> = more.collect();
+        // The overload then comes from a stale hint, and not from the pods.
+        if more.iter().all(|count| *count == 0) {
+            return None;
+        }
 
-        let found = self.try_out(Kind::Endpoints, Change::more_pods(vec![more.collect()]))?;
+        let found = self.try_out(Kind::Endpoints, Change::more_pods(vec![more]))?;
         if !self.keeps_ceiling(found.result()) {
             return None;
         }

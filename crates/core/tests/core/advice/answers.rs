@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
+use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::files::{FolderRules, Input, Problem, Warning};
 use zonewise_core::load::TOLERANCE;
@@ -13,8 +14,9 @@ use zonewise_core::report::{
 use zonewise_core::settings::Settings;
 use zonewise_core::words::busiest;
 
-use super::{KEY, assert_names, doubts, figures, load_steps, remedies};
-use crate::builders::{Build as _, endpoint};
+use super::scene::{Scene, Seen};
+use super::{KEY, assert_names, doubts, figures, load_steps, remedies, report_with};
+use crate::builders::{Build as _, ZONE, endpoint, zoneless_node};
 use crate::decisions::annotate;
 
 fn read(name: &str) -> Input {
@@ -256,4 +258,80 @@ fn other_real_kinds_give_no_warning() {
     let input = Input::parse(Path::new("cluster.json"), &json!(items).to_string()).unwrap();
     assert_eq!(input.warnings, []);
     assert_eq!(figures(service(&input).row.now), "100% +33%");
+}
+
+#[test]
+fn every_kind_of_gateway_route_raises_the_doubt() {
+    let text = std::fs::read_to_string("tests/cases/gateway-routes.yaml").unwrap();
+    for kind in ["TLSRoute", "HTTPRoute", "TCPRoute", "UDPRoute"] {
+        let input = Input::parse(Path::new("a"), &text.replace("TLSRoute", kind)).unwrap();
+        let [ledger, vault] = services(&input).try_into().unwrap();
+        for (service, kind) in [(ledger, "GRPCRoute"), (vault, kind)] {
+            assert_eq!(doubts(&service), ["RouteBackend"]);
+            assert!(service.row.may_bypass_hints());
+            assert_names(&service.notes.concat(), &[kind]);
+        }
+    }
+}
+
+#[test]
+fn above_eight_zones_overlap_keeps_own_zone_hints_that_are_even() {
+    let [cache, kept] = services(&read("nine-zones")).try_into().unwrap();
+    assert_eq!(figures(cache.row.now), "11% even");
+    assert_eq!(figures(cache.row.first_gain().unwrap()), "33% even");
+    assert_eq!(kept.row.category, Category::Hinted);
+    assert_eq!(figures(kept.row.after), "33% even");
+    assert!(!kept.row.changes);
+}
+
+#[test]
+fn a_virtual_node_is_to_be_excluded_and_not_labelled() {
+    let input = read("virtual-node");
+    let report = with_reporter(&input, |it| it.full(&Filter::default(), Sort::Name));
+    let (message, api) = (report.capacity.message.unwrap(), &report.services[0]);
+    assert_eq!([&api.message, &api.cause], [&message; 2]);
+    assert_names(&message, &["burst", "Exclude it", ZONE]);
+    assert!(!message.to_lowercase().contains("set "), "{message}");
+    assert_names(&api.notes.concat(), &["in zone 100%, busiest even"]);
+
+    let mut rules = StoreRules::default();
+    rules.nodes.selector = Selector::parse(ZONE).ok();
+    let excluded = report_with(&input.objects, rules);
+    assert_eq!(figures(excluded.services[0].row.after), "100% even");
+}
+
+#[test]
+fn only_a_node_that_would_distort_the_shares_is_unfit_for_a_label() {
+    let message = |cpu: &str, is_tainted: bool, other: Option<Value>| {
+        let mut input = read("virtual-node");
+        let burst = input.objects.nodes.last_mut().unwrap();
+        burst["status"]["allocatable"]["cpu"] = cpu.into();
+        if !is_tainted {
+            burst["spec"].take();
+        }
+        input.objects.nodes.extend(other);
+        service(&input).message
+    };
+    for (cpu, is_tainted, is_unfit) in [
+        ("1000", false, true),
+        ("32", true, true),
+        ("32", false, false),
+        ("1", true, false),
+    ] {
+        let message = message(cpu, is_tainted, None);
+        assert_eq!(message.contains("Exclude it"), is_unfit, "{cpu}: {message}");
+    }
+    let both = message("1000", true, Some(zoneless_node("plain", 8)));
+    assert_names(&both, &["Node burst has", "allocatable CPU of plain."]);
+}
+
+#[test]
+fn an_overload_by_a_stale_hint_needs_no_more_pods() {
+    let mut scene =
+        Scene::new(&[4, 4, 4], &[2, 2, 2], "PreferSameZone").under(&[1, 1, 1], Seen::OneSample);
+    scene.endpoints()[0]["hints"] = json!({"forZones": [{"name": "b"}]});
+    let web = scene.record();
+    assert!(web.row.is_overloaded());
+    assert!(!web.row.why.contains("more pod"), "{}", web.row.why);
+    assert!(!remedies(&web).concat().contains("Endpoints"));
 }

@@ -28,6 +28,16 @@ pub(crate) struct NodeFacts {
     pub cordoned_zones: Vec<u16>,
     /// The zones in which every node that would count is NotReady, sorted.
     pub not_ready_zones: Vec<Arc<str>>,
+    /// The counted nodes without a zone, sorted by name.
+    pub zoneless: Vec<ZonelessNode>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ZonelessNode {
+    pub name: Box<str>,
+    /// The weight that a zone label would add to its zone.
+    pub weight: u64,
+    pub tainted: bool,
 }
 
 impl NodeFacts {
@@ -91,7 +101,22 @@ impl NodeFacts {
             }
         }
         facts.note_cordons(&counted, measured);
+        facts.note_zoneless(&counted, rules.measure);
         facts
+    }
+
+    fn note_zoneless(&mut self, counted: &[&NodeRecord], measure: Measure) {
+        for record in counted {
+            let node = &record.node;
+            if node.zone.is_none() && !node.settling {
+                self.zoneless.push(ZonelessNode {
+                    name: node.name.clone(),
+                    weight: weight(node, measure),
+                    tainted: record.traits.tainted,
+                });
+            }
+        }
+        self.zoneless.sort_unstable();
     }
 
     fn note_cordons(&mut self, counted: &[&NodeRecord], measured: &MeasuredCapacity) {
@@ -123,6 +148,7 @@ impl NodeFacts {
             || self.without_tainted != before.without_tainted
             || self.with_control_plane != before.with_control_plane
             || self.cordoned_zones != before.cordoned_zones
+            || self.zoneless != before.zoneless
     }
 }
 

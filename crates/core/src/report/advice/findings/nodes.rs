@@ -1,5 +1,7 @@
 //! The findings about nodes whose capacity may not match their traffic.
 
+use std::sync::Arc;
+
 use super::figures;
 use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
@@ -9,6 +11,7 @@ use crate::report::advice::Advice;
 use crate::report::advice::demand::{nodes_left_out, ready};
 use crate::report::advice::judge::{Source, Verdict};
 use crate::report::node_notes::{self, capacity_as_weights, isolation, tainted_share, zone_names};
+use crate::report::unfit_nodes::without_unfit;
 use crate::words::short_list;
 
 pub(super) fn no_zones(advice: &Advice<'_>) -> Option<String> {
@@ -113,6 +116,20 @@ fn overloads_without_cordoned_zones(advice: &Advice<'_>) -> bool {
         return is_overload(decided.worst_overload, advice.run.threshold());
     }
     false
+}
+
+/// The result of excluding the nodes that are unfit for a zone label, if the Service then gets hints.
+pub(super) fn without_unfit_nodes(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    // Without a proposer, the files are incomplete, a zone is isolated, or the webhook does not see the Service.
+    let trial = &advice.proposer.as_ref()?.trial;
+    let capacity = without_unfit(run.snapshot.capacity())?;
+    let snapshot = run.snapshot.with_capacity(Arc::new(capacity));
+    let result = trial.in_snapshot(&snapshot).quality()?;
+    Some(format!(
+        "Once the nodes without a zone are excluded: {}.",
+        figures(result)
+    ))
 }
 
 pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {

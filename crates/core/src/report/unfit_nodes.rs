@@ -1,0 +1,86 @@
+//! Tries the remedies for nodes without a zone: to label them, or to exclude them.
+//!
+//! Example: two zones have 16 CPUs each, and a virtual node without a zone offers 1,000. A label would give its zone 98 % of
+//! the weight, although its clients send no more than before. So only excluding the node is advised.
+
+use super::figures::shares_differ;
+use crate::cluster::store::MeasuredCapacity;
+use crate::planner::capacity::ZONE_LABEL;
+use crate::words::short_list;
+
+/// A node with this many times the weight of all others together is no ordinary machine.
+const OUTWEIGHS: u64 = 3;
+
+/// The nodes that prevent hints, and whose zone label would distort the shares. Sorted by name.
+fn unfit(capacity: &MeasuredCapacity) -> Vec<&str> {
+    if capacity.capacity.culprits().is_empty() {
+        return Vec::new();
+    }
+    let zoneless = &capacity.facts.zoneless;
+    let weights = zoneless.iter().map(|node| node.weight);
+    let total = sum(weights.chain(capacity.weights.iter().copied()));
+    // Ordinary clients can't run on a tainted node, so its weight stands for no traffic.
+    let tainted = zoneless.iter().filter(|node| node.tainted);
+    let taints_matter = shifts_shares(capacity, sum(tainted.map(|node| node.weight)));
+
+    let mut names = Vec::new();
+    for node in zoneless {
+        let others = total - node.weight;
+        let is_huge = others > 0 && node.weight / OUTWEIGHS >= others;
+        if is_huge || (node.tainted && taints_matter) {
+            names.push(&*node.name);
+        }
+    }
+    names
+}
+
+fn sum(weights: impl Iterator<Item = u64>) -> u64 {
+    weights.fold(0, u64::saturating_add)
+}
+
+/// Whether `weight` can clearly change the shares. The lightest zone is the one that would gain most.
+fn shifts_shares(capacity: &MeasuredCapacity, weight: u64) -> bool {
+    let room = u64::MAX - sum(capacity.weights.iter().copied());
+    let mut labelled = capacity.weights.to_vec();
+    let Some(lightest) = labelled.iter_mut().min() else {
+        return false;
+    };
+    *lightest += weight.min(room);
+    shares_differ((capacity, &capacity.weights), (capacity, &labelled))
+}
+
+/// Replaces the message of `InsufficientNodeInfo`, which advises a label, if some nodes are [`unfit`] for one.
+pub(super) fn message(capacity: &MeasuredCapacity) -> Option<String> {
+    let unfit = unfit(capacity);
+    let (subject, them) = match unfit[..] {
+        [] => return None,
+        [only] => (format!("Node {only} has"), "it"),
+        _ => (format!("Nodes {} have", short_list(&unfit)), "them"),
+    };
+    let mut message = format!(
+        "{subject} no zone, and would distort the zones' shares with one, as a virtual node does. Exclude {them} with \
+         --capacity-node-selector; the selector {ZONE_LABEL} counts only nodes with that label."
+    );
+
+    let culprits = capacity.capacity.culprits().iter();
+    let mut others: Vec<&str> = culprits.map(|node| &*node.name).collect();
+    others.retain(|name| unfit.binary_search(name).is_err());
+    if !others.is_empty() {
+        message += " Also set the missing zone label or allocatable CPU of ";
+        message += &short_list(&others);
+        message += ".";
+    }
+    Some(message)
+}
+
+/// The capacity once the [`unfit`] nodes are excluded. `None` if there are none.
+pub(super) fn without_unfit(capacity: &MeasuredCapacity) -> Option<MeasuredCapacity> {
+    let unfit = unfit(capacity);
+    if unfit.is_empty() {
+        return None;
+    }
+    let mut changed = capacity.clone();
+    let insufficient = &mut changed.capacity.insufficient;
+    insufficient.retain(|node| unfit.binary_search(&&*node.name).is_err());
+    Some(changed)
+}
