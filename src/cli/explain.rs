@@ -12,10 +12,9 @@ mod routes;
 mod services;
 mod show;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
-
-use jiff::Timestamp;
 
 use self::fail_on::{Basis, FailOn};
 use self::input::InputReport;
@@ -35,7 +34,7 @@ use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
-use zonewise_core::files::{Input, Objects};
+use zonewise_core::files::{Detail, Input, Objects};
 use zonewise_core::report::{Depth, Reporter, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 
@@ -113,6 +112,16 @@ enum ExplainOutput {
     Patch,
 }
 
+impl ExplainArgs {
+    /// How much of the objects the output and `--fail-on` need.
+    fn detail(&self) -> Detail {
+        if self.is_list() && !self.fail_on.contains(&FailOn::Invalid) {
+            return Detail::Rows;
+        }
+        Detail::Records
+    }
+}
+
 pub(super) fn run(mut args: ExplainArgs) -> Result<(), Failure> {
     // `-f` takes several values, so in `explain -f cluster.yaml web` clap counts the Service as a file.
     let names = args.files.take_names(services::is_name);
@@ -123,6 +132,7 @@ pub(super) fn run(mut args: ExplainArgs) -> Result<(), Failure> {
             "-o patch prints the gains; add --gains, or name a Service",
         ));
     }
+    args.services.check_no_file()?;
     if args.live {
         super::block_on(live::explain(args))
     } else if args.files.is_empty() {
@@ -134,24 +144,24 @@ pub(super) fn run(mut args: ExplainArgs) -> Result<(), Failure> {
 
 async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     let sources = bytes::sources_for_files(&args.prometheus, &args.cluster).await?;
-    let input = args.files.read(args.services.namespace())?;
     let options = args
         .decisions
         .cluster_options_in(&args.replicas.zonewise_namespace);
     let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
     let mut writer = Writer::with_options(options);
-    input.objects.apply(&mut writer, Timestamp::now());
+    let namespace = args.services.namespace();
+    let mut input = args.files.load(namespace, args.detail(), &mut writer)?;
     // The writer's own tables are large, and nothing changes the cluster from here on.
     let cluster = writer.cluster();
     drop(writer);
-    let slices = input.objects.slices.iter();
+    let steady = std::mem::take(&mut input.steady);
     let view = View {
         origin: Origin::Files(&input),
         own_namespace,
         cluster,
         objects: &input.objects,
         proxied: &input.proxied,
-        steady: slices.filter_map(SteadySlice::read).collect(),
+        steady,
         settings: args.decisions.settings(),
         scopes: Vec::new(),
     };
@@ -160,7 +170,8 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
 
 /// Lists the cluster, and explains it with the installation's settings if there is one.
 async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
-    let connection = args.cluster.connect().await?;
+    let connection = args.cluster.connect().await;
+    let connection = connection.map_err(|failure| args.services.suggest_file(failure))?;
     let sources = bytes::sources(&args.prometheus, Some(&connection))?;
     let search = args.replicas.search(args.decisions.own_service());
     let discovery = Discovery::run(&connection.client, &search).await;
@@ -173,12 +184,14 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         let namespace = connection.namespace.clone();
         let known = cluster.service_names();
         match args.services.filter(Some(namespace), Some(&known)) {
-            Ok(filter) if !args.is_list(&filter) => Some(filter),
+            Ok(filter) if !args.is_list() => Some(filter),
             _ => None,
         }
     };
     let mut writer = Writer::with_options(options);
-    let mut listing = Listing::read(&connection, &mut writer, shown).await?;
+    let mut listing = Listing::read(&connection, &mut writer, args.detail(), shown).await?;
+    let cluster = writer.cluster();
+    drop(writer);
     let namespace = args.services.namespace().unwrap_or(&connection.namespace);
     routes::read(&connection.client, namespace, &mut listing.proxied).await;
     discovery.announce();
@@ -186,7 +199,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let view = View {
         origin: Origin::Cluster(&connection),
         own_namespace,
-        cluster: writer.cluster(),
+        cluster,
         objects: &listing.objects,
         proxied: &listing.proxied,
         steady: listing.steady,
@@ -244,7 +257,8 @@ async fn explain(
     // 1. Select the Services.
     let known = cluster.service_names();
     let filter = args.services.filter(default_namespace, Some(&known))?;
-    let input = files.map(|files| InputReport::announce(files, &filter, &cluster));
+    let plain = Reporter::new(&cluster, &settings, Depth::Decisions);
+    let input = files.map(|files| InputReport::announce(files, &filter, &plain));
     args.services.check_exist(&filter, &known)?;
     // 2. Read the load and the bytes.
     // `-o slices` prints only the slices, so it needs no trade-offs, and the load only for `--fail-on overload`.
@@ -278,7 +292,12 @@ async fn explain(
     let is_complete = input.as_ref().is_none_or(|input| input.complete);
     let if_empty = services::empty_message(&filter, &known, is_complete);
     let mistakes = if args.fail_on.contains(&FailOn::Invalid) {
-        invalid::find(objects, &cluster, &filter, &view.own_namespace)
+        let services: Box<dyn Iterator<Item = _>> = match files {
+            Some(input) => Box::new(input.services()),
+            None => Box::new(objects.services.iter().map(Cow::Borrowed)),
+        };
+        let namespaces = &objects.namespaces;
+        invalid::find(services, namespaces, &cluster, &filter, &view.own_namespace)
     } else {
         Vec::new()
     };

@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
+use jiff::Timestamp;
 
 use super::Failure;
-use zonewise_core::files::{FolderRules, Input, Warning};
+use zonewise_core::cluster::store::Writer;
+use zonewise_core::files::{Detail, FolderRules, Input, Skipped, Warning};
 use zonewise_core::words::printable;
 
 /// Not derived, because the derive macro can't distinguish `-f a b` from `-f a -f b`. In the first form, `b` may be the
@@ -76,26 +78,49 @@ impl FileArgs {
         names
     }
 
-    /// Reads the files, and reports on standard error what it skips.
+    /// Reads the whole objects, and reports on standard error what it skips.
     pub(super) fn read(&self, namespace: Option<&str>) -> Result<Input, Failure> {
-        let paths = self.groups.iter().flatten();
-        let paths: Vec<PathBuf> = paths.flat_map(|path| split_at_commas(path)).collect();
-        let rules = FolderRules {
-            recursive: self.recursive,
-            skip_broken: true,
-        };
-        let input = Input::read(&paths, rules, namespace)?;
-        if let Some(skipped) = input.skipped.sentence() {
-            let has_folders = !input.skipped.folders.is_empty();
-            let advice = if has_folders {
-                " -R reads subfolders."
-            } else {
-                ""
-            };
-            anstream::eprintln!("{}{advice}", printable(&skipped));
-        }
+        let input = Input::read(&self.paths(), self.rules(), namespace)?;
+        report_skipped(&input.skipped);
         Ok(input)
     }
+
+    /// Like [`Self::read`], but fills the store of `writer`, and keeps only what reports of this `detail` need.
+    pub(super) fn load(
+        &self,
+        namespace: Option<&str>,
+        detail: Detail,
+        writer: &mut Writer,
+    ) -> Result<Input, Failure> {
+        let now = Timestamp::now();
+        let input = Input::load(&self.paths(), self.rules(), namespace, detail, writer, now)?;
+        report_skipped(&input.skipped);
+        Ok(input)
+    }
+
+    fn paths(&self) -> Vec<PathBuf> {
+        let paths = self.groups.iter().flatten();
+        paths.flat_map(|path| split_at_commas(path)).collect()
+    }
+
+    fn rules(&self) -> FolderRules {
+        FolderRules {
+            recursive: self.recursive,
+            skip_broken: true,
+        }
+    }
+}
+
+fn report_skipped(skipped: &Skipped) {
+    let Some(sentence) = skipped.sentence() else {
+        return;
+    };
+    let advice = if skipped.folders.is_empty() {
+        ""
+    } else {
+        " -R reads subfolders."
+    };
+    anstream::eprintln!("{}{advice}", printable(&sentence));
 }
 
 /// `a.yaml,b.yaml` names two files, unless one file has that name.

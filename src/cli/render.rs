@@ -26,6 +26,7 @@ pub(super) use self::traffic::{how_to_get_bytes, method as traffic_method, witho
 use zonewise_core::decide::Verdict;
 use zonewise_core::planner::capacity::{Exclusion, Measure};
 use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{
     CapacityReport, Category, IgnoredNodeReport, QualityReport, Report, Savings, ServiceRow, Totals,
 };
@@ -311,6 +312,10 @@ fn regions(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
 
 /// Prints the zones' shares, the nodes without zone or CPU, and the ignored nodes.
 pub(super) fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
+    // Files without Nodes have no zones to show.
+    if capacity.reason_name() == Some(ReasonName::IncompleteInput) {
+        return Ok(());
+    }
     let measure = match capacity.measure {
         Measure::Cpu => "allocatable CPU",
         Measure::Nodes => "their nodes",
@@ -359,7 +364,10 @@ fn node_problems(
         paragraph(out, YELLOW, indent, &text)?;
     }
     if let (Some(reason), Some(message)) = (&capacity.reason, &capacity.message) {
-        paragraph(out, RED, indent, &format!("{reason}: {message}"))?;
+        // A warning about the files has already said that they lack the Nodes.
+        if capacity.reason_name() != Some(ReasonName::IncompleteInput) {
+            paragraph(out, RED, indent, &format!("{reason}: {message}"))?;
+        }
     } else if !capacity.insufficient_nodes.is_empty() {
         let nodes = capacity.insufficient_nodes.iter();
         let names: Vec<&str> = nodes.map(|node| &*node.name).collect();

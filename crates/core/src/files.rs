@@ -4,7 +4,7 @@
 //! folder ─ paths ─ decode ─ bytes ─ transcript ─ text ─ json, yaml ─ entry ─ names, repair ─ objects
 //! ```
 //!
-//! `reader` runs these steps. [`Input`] has the result with its warnings.
+//! `reader` runs these steps, and `reduced` says what stays of each object. [`Input`] has the result with its warnings.
 
 mod concatenated;
 #[doc(hidden)]
@@ -16,7 +16,9 @@ mod input;
 mod json;
 mod metrics;
 mod names;
+mod packed;
 mod reader;
+mod reduced;
 mod repair;
 mod transcript;
 mod warning;
@@ -39,9 +41,12 @@ pub use self::input::Input;
 #[doc(hidden)]
 pub use self::json::json_problem;
 use self::names::DEFAULT_NAMESPACE;
+pub(crate) use self::packed::PackedObjects;
 use self::reader::Reading;
 #[doc(hidden)]
 pub use self::reader::{FolderRules, Skipped};
+#[doc(hidden)]
+pub use self::reduced::Detail;
 #[doc(hidden)]
 pub use self::repair::written_address;
 #[doc(hidden)]
@@ -84,22 +89,19 @@ impl Objects {
     /// [`FileError::Content`].
     pub fn add_text(&mut self, path: &Path, text: &str) -> Result<(), FileError> {
         let contents = reader::read_bytes(path, text.into())?;
-        let mut objects = reader::only_objects(contents, path)?.objects;
-        for (resource, object) in &mut objects {
-            names::default_namespace(*resource, object, DEFAULT_NAMESPACE);
+        for (resource, mut object) in reader::only_objects(contents, path)?.objects {
+            names::default_namespace(resource, &mut object, DEFAULT_NAMESPACE);
+            self.add(resource, object);
         }
-        self.add(objects);
         Ok(())
     }
 
-    fn add(&mut self, objects: Vec<(Resource, Value)>) {
-        for (resource, object) in objects {
-            match resource {
-                Resource::Nodes => self.nodes.push(object),
-                Resource::Namespaces => self.namespaces.push(typed(&object)),
-                Resource::Services => self.services.push(object),
-                Resource::EndpointSlices => self.slices.push(object),
-            }
+    fn add(&mut self, resource: Resource, object: Value) {
+        match resource {
+            Resource::Nodes => self.nodes.push(object),
+            Resource::Namespaces => self.namespaces.push(typed(&object)),
+            Resource::Services => self.services.push(object),
+            Resource::EndpointSlices => self.slices.push(object),
         }
     }
 
@@ -181,29 +183,38 @@ impl LeanObjects {
 
         writer.replace_all(now, |writer| {
             for (_, object) in self.0.objects.into_iter().flatten() {
-                match object {
-                    LeanObject::Node(node) => writer.apply_hosted_node(&node, now),
-                    LeanObject::Namespace(namespace) => writer.apply_namespace(&namespace),
-                    LeanObject::Service(service) => writer.store_service(service),
-                    LeanObject::Slice(slice, _) => writer.store_slice(slice),
-                }
+                object.store(writer, now);
             }
         });
+    }
+}
+
+impl LeanObject {
+    fn read(resource: Resource, object: &Value) -> Self {
+        match resource {
+            Resource::Nodes => Self::Node(node::trimmed(typed(object)).into()),
+            Resource::Namespaces => Self::Namespace(typed(object)),
+            Resource::Services => Self::Service(ServiceUpdate::read(&typed(object))),
+            Resource::EndpointSlices => {
+                Self::Slice(SliceUpdate::read(&typed(object)), SteadySlice::read(object))
+            }
+        }
+    }
+
+    fn store(self, writer: &mut Writer, now: Timestamp) {
+        match self {
+            Self::Node(node) => writer.apply_hosted_node(&node, now),
+            Self::Namespace(namespace) => writer.apply_namespace(&namespace),
+            Self::Service(service) => writer.store_service(service),
+            Self::Slice(slice, _) => writer.store_slice(slice),
+        }
     }
 }
 
 impl FromObject for LeanObject {
     fn new(resource: Resource, mut object: Value) -> Self {
         names::default_namespace(resource, &mut object, DEFAULT_NAMESPACE);
-        match resource {
-            Resource::Nodes => Self::Node(node::trimmed(typed(&object)).into()),
-            Resource::Namespaces => Self::Namespace(typed(&object)),
-            Resource::Services => Self::Service(ServiceUpdate::read(&typed(&object))),
-            Resource::EndpointSlices => Self::Slice(
-                SliceUpdate::read(&typed(&object)),
-                SteadySlice::read(&object),
-            ),
-        }
+        Self::read(resource, &object)
     }
 }
 

@@ -240,6 +240,19 @@ impl<'a> Reporter<'a> {
         self.report(filter, sort, Self::records, |record| &record.row)
     }
 
+    /// Like [`Self::full`], without [`ServiceReport::stored`], which takes most of the memory of a record.
+    #[doc(hidden)]
+    pub fn full_without_stored(&self, filter: &Filter, sort: Sort) -> Report {
+        let build = |reporter: &Self, service: &str| {
+            let mut records = reporter.records(service);
+            for record in &mut records {
+                record.stored = Vec::new();
+            }
+            records
+        };
+        self.report(filter, sort, build, |record| &record.row)
+    }
+
     /// The patches of all matching Services.
     pub fn patch_list(&self, filter: &Filter, sort: Sort) -> Report<ServicePatch> {
         self.report(filter, sort, Self::patches, |patch| &patch.row)
@@ -268,7 +281,8 @@ impl<'a> Reporter<'a> {
                 .gaps
                 .find(run)
                 .filter(|gap| *gap != Problem::NoCallerSlices);
-            measurements.lacks_slice = gap == Some(Problem::OtherVersion);
+            measurements.lacks_slice =
+                matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
             measurements.signs = source.signs(run);
         }
         if let Some(table) = self.traffic {

@@ -3,10 +3,9 @@
 use serde::Serialize;
 
 use crate::cli::Failure;
-use zonewise_core::cluster::store::Cluster;
 use zonewise_core::files::{Input, Problem, Warning};
 use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{Filter, ServiceRow};
+use zonewise_core::report::{Filter, Reporter, ServiceRow};
 use zonewise_core::words;
 
 /// The key `input` of the JSON output.
@@ -27,10 +26,16 @@ pub(super) struct InputReport {
 
 impl InputReport {
     /// Prints the warnings, except those about Services that the filter does not select.
-    pub(super) fn announce(input: &Input, filter: &Filter, cluster: &Cluster) -> Self {
-        let is_selected = |service: String| filter.selects(cluster, &service);
-        let warnings = input.warnings.iter();
-        let warnings = warnings.filter(|warning| warning.service().is_none_or(is_selected));
+    pub(super) fn announce(input: &Input, filter: &Filter, reporter: &Reporter<'_>) -> Self {
+        let is_shown = |warning: &&Warning| {
+            let Some(service) = warning.service() else {
+                return true;
+            };
+            // The row of a Service that is opted in already says that a slice is malformed.
+            let is_in_row = warning.problem == Problem::Malformed && reporter.is_opted_in(&service);
+            filter.selects(reporter.cluster, &service) && !is_in_row
+        };
+        let warnings = input.warnings.iter().filter(is_shown);
         let warnings: Vec<Warning> = warnings.cloned().collect();
         crate::cli::files::warn(&warnings);
         Self {

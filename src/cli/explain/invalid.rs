@@ -1,8 +1,10 @@
 //! Finds the mistakes in annotations, for `--fail-on invalid`. It needs no Nodes and no slices.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 
 use serde::Deserialize as _;
+use serde_json::Value;
 
 use zonewise_core::cluster::annotations::{
     Annotations, InvalidValue, ON_NAMESPACES, ON_SERVICES, OWN_PREFIX, TOPOLOGY_AWARE_HINTS,
@@ -13,8 +15,7 @@ use zonewise_core::cluster::isolation::Isolation;
 use zonewise_core::cluster::loose::{Field as _, Pairs};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::wire::{Metadata, Service, Wire as _};
-use zonewise_core::files::Objects;
+use zonewise_core::cluster::wire::{Metadata, Namespace, Service, Wire as _};
 use zonewise_core::report::Filter;
 
 pub(super) struct Mistake {
@@ -25,15 +26,15 @@ pub(super) struct Mistake {
 
 /// The mistakes of the selected Services and of their Namespaces. A filter without names and labels also selects
 /// Namespaces that have no Service.
-pub(super) fn find(
-    objects: &Objects,
+pub(super) fn find<'a>(
+    services: impl Iterator<Item = Cow<'a, Value>>,
+    namespaces: &[Namespace<Box<str>>],
     cluster: &Cluster,
     filter: &Filter,
     own_namespace: &str,
 ) -> Vec<Mistake> {
     let mut all = Vec::new();
-    let services = objects.services.iter();
-    for service in services.flat_map(Service::<Box<str>>::deserialize) {
+    for service in services.flat_map(|service| Service::<Box<str>>::deserialize(&*service)) {
         let name = service.full_name();
         if filter.selects(cluster, &name) {
             let annotations = Annotations::read(service.metadata());
@@ -51,7 +52,7 @@ pub(super) fn find(
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
     let inheriting: HashSet<_> = selected.map(|name| split(name).0).collect();
-    for namespace in &objects.namespaces {
+    for namespace in namespaces {
         let name = namespace.full_name();
         let metadata = namespace.metadata();
         // A Namespace without a selected Service counts too, unless the filter has names or a selector, or names another

@@ -12,7 +12,7 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
-use zonewise_core::files::Objects;
+use zonewise_core::files::{Detail, Objects};
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::report::Filter;
 
@@ -22,8 +22,8 @@ type MetadataOnly = Namespace<Box<str>>;
 /// What the store does not keep.
 #[derive(Default)]
 pub(super) struct Listing {
-    /// The Nodes with an empty zone label, the Namespaces, the metadata of Services with topology annotations, and the
-    /// slices that the output shows.
+    /// The Nodes with an empty zone label, the Namespaces, and the slices that the output shows. Unless the detail is
+    /// [`Detail::Rows`], also the metadata of Services with topology annotations.
     pub objects: Objects,
     pub steady: Vec<SteadySlice>,
     pub proxied: ProxiedServices,
@@ -34,6 +34,7 @@ impl Listing {
     pub(super) async fn read(
         connection: &ApiConnection,
         writer: &mut Writer,
+        detail: Detail,
         shown: impl Fn(&Cluster) -> Option<Filter>,
     ) -> Result<Self, Failure> {
         let mut listing = Self::default();
@@ -49,18 +50,24 @@ impl Listing {
                     .as_ref()
                     .is_some_and(|filter| filter.selects(&cluster, name))
             };
-            let keep = |object: &Listed| listing.keep(resource, object, is_shown);
+            let keep = |object: &Listed| listing.keep(resource, object, detail, is_shown);
             let listed = load(&connection.client, writer, resource, None, keep).await;
             listed.map_err(|error| list_failure(connection, resource.as_str(), &error))?;
         }
         Ok(listing)
     }
 
-    fn keep(&mut self, resource: Resource, object: &Listed, is_shown: impl Fn(&str) -> bool) {
+    fn keep(
+        &mut self,
+        resource: Resource,
+        object: &Listed,
+        detail: Detail,
+        is_shown: impl Fn(&str) -> bool,
+    ) {
         match resource {
             Resource::Nodes => self.keep_node(&object.read()),
             Resource::Namespaces => self.objects.namespaces.push(object.read()),
-            Resource::Services => self.keep_service(&object.read()),
+            Resource::Services => self.keep_service(&object.read(), detail),
             Resource::EndpointSlices => self.keep_slice(object.read(), is_shown),
         }
     }
@@ -75,8 +82,11 @@ impl Listing {
         }
     }
 
-    fn keep_service(&mut self, service: &Value) {
+    fn keep_service(&mut self, service: &Value, detail: Detail) {
         self.proxied.add_service(service);
+        if detail == Detail::Rows {
+            return;
+        }
         let metadata_only = MetadataOnly::deserialize(service).unwrap_or_default();
         self.objects
             .services

@@ -72,16 +72,20 @@ async fn show(
         });
         return args.show_patch(&report, filter, if_empty, &basis);
     }
-    if !args.is_list(filter) {
+    if !args.is_list() {
         let mut records = replica.services(filter, Detail::Full).await?;
         if !args.needs_causes(filter, &records) {
             for record in &mut records {
                 explain_unmeasured(&replica.summary.totals, &mut record.row);
             }
-            let report = report(replica.summary, records, filter, args.sort(), |record| {
+            let mut report = report(replica.summary, records, filter, args.sort(), |record| {
                 &record.row
             });
-            return args.show_full(report, if_empty, basis);
+            let rest = args
+                .services
+                .cut(&mut report.services, |record| &record.row);
+            let rest: Vec<ServiceRow> = rest.into_iter().map(|record| record.row).collect();
+            return args.show_full(&report, &rest, if_empty, basis);
         }
     }
     let mut rows = replica.services(&all, Detail::Gains).await?;

@@ -1,6 +1,7 @@
 //! The arguments that select and order Services.
 
 use std::collections::HashSet;
+use std::path::Path;
 use std::sync::Arc;
 
 use clap::builder::{BoolishValueParser, PossibleValuesParser, TypedValueParser as _};
@@ -44,7 +45,31 @@ pub(super) struct ServiceArgs {
 impl ServiceArgs {
     /// Whether the user has asked for gains or named Services. Only then does a patch hold what they expect.
     pub(super) fn selects_patches(&self) -> bool {
-        self.gains || !self.names.is_empty()
+        self.gains || self.has_names()
+    }
+
+    pub(super) fn has_names(&self) -> bool {
+        !self.names.is_empty()
+    }
+
+    /// Fails if an argument can't be a Service, and is probably a file. No Service has a dot in its name.
+    pub(super) fn check_no_file(&self) -> Result<(), Failure> {
+        for name in &self.names {
+            if !is_name(name) && (split(name).1.contains('.') || Path::new(name).exists()) {
+                return Err(Failure::usage(format!(
+                    "{name} is not a valid Service name; to read a file, put -f before it"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds advice to a `failure` to connect, if a name is also that of a file or folder.
+    pub(super) fn suggest_file(&self, failure: Failure) -> Failure {
+        match self.names.iter().find(|name| Path::new(name).exists()) {
+            Some(name) => Failure::usage(format!("{failure}; to read {name}, put -f before it")),
+            None => failure,
+        }
     }
 
     pub(super) fn limit(&self) -> Option<usize> {
@@ -155,12 +180,6 @@ impl ServiceArgs {
             let (namespace, name) = split(full_name);
             if exists(known, namespace, Some(name)) {
                 continue;
-            }
-            // No Service has a dot in its name, so the user probably meant a file.
-            if name.contains('.') {
-                return Err(Failure::usage(format!(
-                    "{name} is not a valid Service name; to read a file, put -f before it"
-                )));
             }
             return Err(Failure::usage(no_match_message(
                 known,

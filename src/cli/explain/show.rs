@@ -19,9 +19,9 @@ use zonewise_core::words;
 
 impl ExplainArgs {
     /// Whether the output needs only a row for each Service, and not its full record.
-    pub(super) fn is_list(&self, filter: &Filter) -> bool {
+    pub(super) fn is_list(&self) -> bool {
         match self.output {
-            ExplainOutput::Table => filter.names.is_empty(),
+            ExplainOutput::Table => !self.services.has_names(),
             ExplainOutput::Patch => true,
             _ => false,
         }
@@ -49,14 +49,39 @@ impl ExplainArgs {
             let report = reporter.patch_list(&with_all_gains(filter), self.sort());
             return self.show_patch(&report, filter, if_empty, &basis);
         }
-        if !self.is_list(filter) {
-            let report = reporter.full(filter, self.sort());
+        if !self.is_list() {
+            let (report, rest) = self.records(reporter, filter);
             if !self.needs_causes(filter, &report.services) {
-                return self.show_full(report, if_empty, basis);
+                return self.show_full(&report, &rest, if_empty, basis);
             }
         }
         let report = reporter.list(&with_all_gains(filter), self.sort());
         self.show_list(report, filter, if_empty, reporter.settings.mode, basis)
+    }
+
+    /// Builds full records only for the Services that are printed. Also returns the rows of those that `--limit` cuts.
+    fn records(&self, reporter: &Reporter<'_>, filter: &Filter) -> (Report, Vec<ServiceRow>) {
+        let full = |filter: &Filter| match self.output {
+            ExplainOutput::Slices => reporter.full(filter, self.sort()),
+            _ => reporter.full_without_stored(filter, self.sort()),
+        };
+        if self.services.limit().is_none() {
+            return (full(filter), Vec::new());
+        }
+
+        let mut list = reporter.list(filter, self.sort());
+        let rest = self.services.cut(&mut list.services, |row| row);
+        if rest.is_empty() {
+            return (full(filter), rest);
+        }
+        // The slices without a Service have the empty name.
+        let name = |row: &ServiceRow| row.key().trim_matches('/').to_owned();
+        let mut report = full(&Filter {
+            names: list.services.iter().map(name).collect(),
+            ..filter.clone()
+        });
+        report.totals = list.totals;
+        (report, rest)
     }
 
     /// `report` has the rows of [`with_all_gains`].
@@ -133,26 +158,18 @@ impl ExplainArgs {
         printed.or_else(ignore_closed_pipe)
     }
 
-    /// Prints full records, and checks `--fail-on` for all of them, including those that `--limit` cuts.
+    /// Prints full records. Checks `--fail-on` for them, and for the `rest` that `--limit` has cut.
     pub(super) fn show_full(
         &self,
-        mut report: Report,
+        report: &Report,
+        rest: &[ServiceRow],
         if_empty: &str,
         mut basis: Basis,
     ) -> Result<(), Failure> {
-        let rest = self
-            .services
-            .cut(&mut report.services, |record| &record.row);
-        let rows = || {
-            report
-                .services
-                .iter()
-                .chain(&rest)
-                .map(|record| &record.row)
-        };
+        let rows = || report.services.iter().map(|record| &record.row).chain(rest);
         basis.add_rows(rows(), &report.totals);
 
-        print_full(&report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
+        print_full(report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
         self.show_bytes(&report.totals, basis.bytes.as_ref())?;
         let is_text = self.is_text();
         if is_text && basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {

@@ -74,7 +74,7 @@ fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
     } else if reason == Some(ReasonName::OtherHeuristic) {
         "topology-mode names another implementation"
     } else if row.ready_endpoints == 0 {
-        "no endpoint is ready"
+        "no port has a ready endpoint"
     } else if !capacity.usable {
         "the nodes allow no hints"
     } else if !capacity.isolated_zones.is_empty() {

@@ -27,14 +27,11 @@ pub(in crate::cli) fn service(
     capacity: &CapacityReport,
 ) -> io::Result<()> {
     let row = &service.row;
-    // Files can lack the Nodes and also a Service's own objects, so `IncompleteInput` is explained for each Service.
-    let is_cluster_wide = row.reason_name().is_some_and(|name| {
-        name != ReasonName::IncompleteInput && Some(name) == capacity.reason_name()
-    });
-    let reason = if is_cluster_wide {
-        "(nodes allow no hints)"
-    } else {
-        row.reason.as_deref().unwrap_or_default()
+    let is_cluster_wide = row.reason.is_some() && row.reason == capacity.reason;
+    let reason = match row.reason_name() {
+        Some(ReasonName::IncompleteInput) if is_cluster_wide => "(input lacks Nodes)",
+        _ if is_cluster_wide => "(nodes allow no hints)",
+        _ => row.reason.as_deref().unwrap_or_default(),
     };
 
     heading(out, row, reason)?;

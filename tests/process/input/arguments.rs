@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::assert_clean;
+use crate::binary::stderr;
 use crate::builders::Build as _;
 use crate::cluster::service;
 use crate::dumps::{Folder, documents, objects};
@@ -55,4 +56,38 @@ fn objects_without_a_namespace_go_into_that_of_the_flag() {
             "default"
         );
     }
+}
+
+#[test]
+fn a_file_without_its_flag_is_pointed_out_before_a_cluster_is_needed() {
+    let folder = two_files();
+    for name in [
+        "a.yaml",
+        "rest/b.yaml",
+        "rest/",
+        "./rest",
+        "rest",
+        "missing.yaml",
+    ] {
+        let output = folder.run(&format!("explain {name}"));
+        assert_eq!(output.status.code(), Some(2));
+        assert!(
+            stderr(&output).contains("put -f before it"),
+            "{}",
+            stderr(&output)
+        );
+    }
+}
+
+#[test]
+fn a_limit_cuts_full_records_but_not_their_totals() {
+    let folder = Folder::new();
+    let example = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/cluster.yaml");
+    let all = folder.report(&format!("--sort problems -f {example}"));
+    let cut = folder.report(&format!("--sort problems --limit 2 -f {example}"));
+    assert_eq!(
+        cut["services"],
+        json!(all["services"].as_array().unwrap()[..2])
+    );
+    assert_eq!(cut["totals"], all["totals"]);
 }

@@ -91,3 +91,17 @@ fn serve_follows_the_files_in_subfolders() {
             .ok_or(stored.to_string())
     });
 }
+
+#[test]
+fn a_folder_without_objects_says_so_before_it_names_a_file() {
+    let folder = Folder::with("in/a.yaml", "Some notes\n");
+    folder.add("in/b.json", "{\"name\": \"web\"}");
+    let output = folder.run("explain -f in");
+    assert_eq!(output.status.code(), Some(2));
+    let error = stderr(&output);
+    assert!(
+        error.starts_with("error: in: no Node, Service or EndpointSlice found"),
+        "{error}"
+    );
+    assert!(error.contains("in/a.yaml:1"), "{error}");
+}

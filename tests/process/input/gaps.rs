@@ -143,3 +143,19 @@ fn a_caller_without_its_slices_allows_no_decision() {
         );
     }
 }
+
+#[test]
+fn missing_nodes_are_reported_once() {
+    let folder = Folder::with("a", documents(&objects()[3..]));
+    for command in [
+        "explain",
+        "explain web",
+        "explain -o wide",
+        "explain --gains",
+        "demo --once",
+    ] {
+        let output = folder.run(&format!("{command} -f a"));
+        let text = [stdout(&output), stderr(&output)].concat();
+        assert_eq!(text.matches("has no Nodes").count(), 1, "{command}: {text}");
+    }
+}

@@ -1,22 +1,31 @@
 //! Input beyond a limit is refused within a small amount of memory.
 
 use std::fmt::Write as _;
-use std::process::Command;
+use std::process::{Command, Output};
+
+use serde_json::json;
 
 use super::assert_clean;
 use crate::binary::stderr;
+use crate::builders::{Build as _, slice};
 use crate::dumps::{Folder, documents, gzip, objects};
 use crate::program::binary;
 
-/// The error of a command that may use 600 MiB of address space.
-fn refusal(folder: &Folder, arguments: &str) -> String {
-    let output = Command::new("sh")
-        .args(["-c", "ulimit -v 614400 && exec \"$0\" \"$@\""])
+/// Runs a command that may use so many MiB of address space.
+fn within(mebibytes: u32, folder: &Folder, arguments: &str) -> Output {
+    let script = format!("ulimit -v {} && exec \"$0\" \"$@\"", mebibytes * 1024);
+    Command::new("sh")
+        .args(["-c", &script])
         .arg(binary())
         .args(arguments.split(' '))
         .current_dir(&folder.0)
         .output()
-        .unwrap();
+        .unwrap()
+}
+
+/// The error of a command that may use 600 MiB.
+fn refusal(folder: &Folder, arguments: &str) -> String {
+    let output = within(600, folder, arguments);
     assert_eq!(output.status.code(), Some(2), "{}", stderr(&output));
     stderr(&output).to_owned()
 }
@@ -85,4 +94,22 @@ fn a_file_of_tiny_values_is_refused_before_it_is_parsed() {
 fn a_large_content_of_gzip_is_refused_before_it_is_stored() {
     let folder = Folder::with("a", gzip(vec![b' '; 1 << 20]).repeat(2048));
     assert!(refusal(&folder, "explain -f a").contains("1 GiB"));
+}
+
+/// The trees of these objects would take more than 400 MiB.
+#[test]
+fn a_list_keeps_nothing_of_the_fields_that_it_does_not_need() {
+    let padding = json!(vec![json!({"f:a": {"f:b": {}}}); 300]);
+    let mut text = json!(objects()).to_string();
+    for number in 0..1000 {
+        let slice = slice(format!("s{number}"), format!("s{number}"), []);
+        text += &slice
+            .with("/metadata/managedFields", padding.clone())
+            .to_string();
+    }
+    let folder = Folder::with("a", text);
+    for arguments in ["explain -f a", "explain -f a shop/web"] {
+        let output = within(300, &folder, arguments);
+        assert!(output.status.success(), "{}", stderr(&output));
+    }
 }

@@ -27,7 +27,7 @@ pub struct Sampling {
 }
 
 /// The time from which samples describe the pods and hints of a slice.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct SteadySlice {
     service: Box<str>,
     since: Timestamp,

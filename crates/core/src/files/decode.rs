@@ -4,7 +4,7 @@
 //! reading the file again does not help.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read, Seek as _};
 use std::path::Path;
 
 use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
@@ -28,17 +28,58 @@ const BYTES_PER_ITEM: usize = 10;
 /// # Errors
 /// If the text has too many items for its size.
 pub fn check_density(text: &[u8]) -> io::Result<()> {
-    let commas = memchr::memchr_iter(b',', text).count();
-    let is_yaml_item = |at: &usize| text.get(at + 1).is_some_and(u8::is_ascii_whitespace);
-    let dashes = memchr::memchr_iter(b'-', text).filter(is_yaml_item).count();
-    let items = commas + dashes;
-    if items > FREE_ITEMS + text.len() / BYTES_PER_ITEM {
-        return Err(invalid(format!(
-            "its {items} list items exceed the limit of {FREE_ITEMS} plus one for every {BYTES_PER_ITEM} bytes; check that \
-             this is the right file"
-        )));
+    let mut density = Density::default();
+    density.add(text);
+    density.check()
+}
+
+#[derive(Default)]
+struct Density {
+    items: usize,
+    bytes: usize,
+}
+
+impl Density {
+    fn add(&mut self, text: &[u8]) {
+        let commas = memchr::memchr_iter(b',', text).count();
+        let is_yaml_item = |at: &usize| text.get(at + 1).is_some_and(u8::is_ascii_whitespace);
+        let dashes = memchr::memchr_iter(b'-', text).filter(is_yaml_item).count();
+        self.items += commas + dashes;
+        self.bytes += text.len();
     }
-    Ok(())
+
+    fn check(&self) -> io::Result<()> {
+        let items = self.items;
+        if items > FREE_ITEMS + self.bytes / BYTES_PER_ITEM {
+            return Err(invalid(format!(
+                "its {items} list items exceed the limit of {FREE_ITEMS} plus one for every {BYTES_PER_ITEM} bytes; check that \
+                 this is the right file"
+            )));
+        }
+        Ok(())
+    }
+}
+
+/// Applies [`check_density`] to the part of a text that has been read.
+pub(super) struct DensityChecked<R> {
+    text: R,
+    density: Density,
+}
+
+impl<R> DensityChecked<R> {
+    pub fn new(text: R) -> Self {
+        let density = Density::default();
+        Self { text, density }
+    }
+}
+
+impl<R: Read> Read for DensityChecked<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.text.read(buffer)?;
+        self.density.add(&buffer[..count]);
+        self.density.check()?;
+        Ok(count)
+    }
 }
 
 /// The name of a file in messages.
@@ -57,9 +98,14 @@ pub fn open(path: &Path) -> io::Result<impl BufRead + use<>> {
     let bytes: Box<dyn Read> = if path == Path::new(STANDARD_INPUT) {
         Box::new(io::stdin().lock())
     } else {
-        let file = File::open(path)?;
-        if file.metadata()?.len() > MAX_BYTES {
+        let mut file = File::open(path)?;
+        let metadata = file.metadata()?;
+        if metadata.len() > MAX_BYTES {
             return Err(too_large());
+        }
+        // A file can be opened twice, and on macOS each handle of /dev/stdin continues where the last one stopped.
+        if metadata.is_file() {
+            file.rewind()?;
         }
         Box::new(file)
     };

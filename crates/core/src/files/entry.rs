@@ -11,7 +11,8 @@ use serde_saphyr::Spanned;
 
 use super::error::{ContentError, excerpt};
 use super::metrics::{self, PodUsage};
-use super::warning::{Problem, Warning};
+use super::packed::Packed;
+use super::warning::{Problem, Subject, Warning};
 use super::{names, repair};
 use crate::cluster::loose::{Field, Loose, Shape};
 use crate::cluster::signs::{ProxiedServices, ROUTES};
@@ -71,7 +72,7 @@ pub(super) enum Entry<T> {
     Object(Resource, T, Box<[Warning]>),
     /// PodMetrics.
     Usage(Box<(PodUsage, Option<Warning>)>),
-    /// The backends of an Ingress or an HTTPRoute.
+    /// The backends of an Ingress or of a Gateway's route.
     Route(Box<ProxiedServices>),
     /// A known kind that is misspelt, or has another apiVersion.
     Skipped(Box<Warning>),
@@ -79,8 +80,8 @@ pub(super) enum Entry<T> {
     List(Box<ItemType>, Vec<Spanned<Self>>),
     /// Empty, or of a kind that is not used.
     Other,
-    /// An item that can inherit its kind from the enclosing list.
-    WithoutKind(Map<String, Value>),
+    /// An item that can inherit its kind from the enclosing list. In the API server's own lists, every item does.
+    WithoutKind(Packed),
     Scalar,
     Invalid(String),
 }
@@ -173,13 +174,14 @@ impl<T: FromObject> Entry<T> {
         let text = |field: &str| others.get(field).and_then(Value::as_str);
         let kind = text("kind").or(inherited.kind.as_deref());
         let api_version = text("apiVersion").or(inherited.api_version.as_deref());
-        let Some(kind) = kind.filter(|kind| !kind.is_empty()) else {
+        let Some(written_kind) = kind.filter(|kind| !kind.is_empty()) else {
             return match items {
                 // With an apiVersion, this is a List that is cut off: kubectl prints the kind after the items.
                 Loose::Value(items) if api_version.is_none() => Self::List(Box::default(), items),
-                _ => Self::WithoutKind(others),
+                _ => Self::WithoutKind(Packed::of(&others)),
             };
         };
+        let kind = &*repair::narrow(written_kind);
         if let Some(item_kind) = kind.strip_suffix("List") {
             return Self::list(item_kind, api_version, items);
         }
@@ -209,7 +211,7 @@ impl<T: FromObject> Entry<T> {
         };
         // Files that people write may omit the apiVersion, and zonewise reads only one version of each kind.
         let api_version = api_version.unwrap_or(known_version);
-        if (kind, api_version) == (known_kind, known_version) {
+        if (written_kind, api_version) == (known_kind, known_version) {
             return Self::object(resource, known_kind, others);
         }
 
@@ -218,9 +220,9 @@ impl<T: FromObject> Entry<T> {
         if group_of(api_version).contains('.') && resource != Resource::EndpointSlices {
             return Self::Other;
         }
-        let found = excerpt(&format!("{kind} with apiVersion {api_version}"));
-        let warning = Warning::about(Problem::OtherVersion, resource, &others.into(), found);
-        Self::Skipped(warning.into())
+        let found = excerpt(&format!("{written_kind} with apiVersion {api_version}"));
+        let subject = Subject::of(resource, &others.into());
+        Self::Skipped(subject.warning(Problem::OtherVersion, found).into())
     }
 
     fn object(resource: Resource, kind: &str, fields: Map<String, Value>) -> Self {
@@ -265,7 +267,7 @@ fn group_of(api_version: &str) -> &str {
 /// EndpointSlice.
 fn resembles(kind: &str, known: &str) -> bool {
     let edits = known.len() / 4;
-    if kind.len().abs_diff(known.len()) > edits {
+    if kind.chars().count().abs_diff(known.len()) > edits {
         return false;
     }
     kind == known || strsim::osa_distance(&kind.to_lowercase(), &known.to_lowercase()) <= edits
@@ -341,8 +343,9 @@ impl<T: FromObject> Contents<T> {
 
         // kubectl prints a list's kind after its items, so an item can inherit it only now.
         let entry = match entry {
-            Entry::WithoutKind(others) => {
+            Entry::WithoutKind(packed) => {
                 let items = Loose::Absent;
+                let others = packed.unpack();
                 Entry::new(Fields { items, others }, list)
             }
             entry => entry,
@@ -368,13 +371,13 @@ impl<T: FromObject> Contents<T> {
                     trail.pop();
                 }
             }
-            Entry::WithoutKind(fields) if is_kubectl_error(&fields) => {
+            Entry::WithoutKind(fields) if is_kubectl_error(&fields.unpack()) => {
                 return Err(error(
                     trail,
                     "this is an error of kubectl, not its output; run the command again",
                 ));
             }
-            Entry::WithoutKind(fields) if resembles_object(&fields) => {
+            Entry::WithoutKind(fields) if resembles_object(&fields.unpack()) => {
                 return Err(error(trail, &format!("{NO_KIND}; is the file cut off?")));
             }
             // The items of a Kubernetes list must be objects. Other data without a kind may be an unrelated file in a folder.

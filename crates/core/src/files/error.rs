@@ -8,6 +8,8 @@ use crate::words::{printable, truncate};
 /// The most levels of maps and lists in a document. `serde_json` has this limit built in.
 pub(super) const MAX_DEPTH: usize = 127;
 
+pub(super) const NOTHING_FOUND: &str = "no Node, Service or EndpointSlice found";
+
 /// Why objects could not be read from files.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
@@ -32,7 +34,7 @@ pub enum FileError {
         problem: String,
     },
     /// The files contain no Node, Service or EndpointSlice.
-    #[error("{files}: no Node, Service or EndpointSlice found")]
+    #[error("{files}: {NOTHING_FOUND}")]
     Empty {
         /// The paths, separated by commas.
         files: String,

@@ -1,23 +1,33 @@
-//! Complete objects from files, each once, with what is known to be missing.
+//! The objects from files, each once, with what is known to be missing.
 
-use std::collections::HashMap;
+use std::borrow::Cow;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
+use jiff::Timestamp;
 use serde_json::Value;
 
 use super::error::FileError;
+use super::packed::PackedObjects;
 use super::reader::{FolderRules, Reading, Skipped};
+use super::reduced::{Detail, Original, Parsed, Reduced};
 use super::warning::{ObjectName, Problem, Warning};
-use super::{Objects, metrics, names};
+use super::{LeanObject, Objects, metrics, names};
 use crate::cluster::sampling::{Sampling, SteadySlice};
 use crate::cluster::signs::ProxiedServices;
-use crate::cluster::store::Resource;
+use crate::cluster::store::{Resource, Writer};
+
+const NEEDED: [Resource; 3] = [
+    Resource::Nodes,
+    Resource::Services,
+    Resource::EndpointSlices,
+];
 
 /// What a set of files says about a cluster.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Input {
-    /// The objects. Of several with the same name, only the last is here.
+    /// The objects. Of several with the same name, only the last is here. [`Self::load`] leaves out most of them.
     pub objects: Objects,
     /// The samples of the PodMetrics; `None` if the files have none.
     pub sampling: Option<Sampling>,
@@ -27,6 +37,12 @@ pub struct Input {
     pub warnings: Vec<Warning>,
     /// The parts of folders that were not used.
     pub skipped: Skipped,
+    /// Since when each slice has its pods and hints, for samples from another source.
+    pub steady: Vec<SteadySlice>,
+    /// The `namespace/name` of each Service with a selector.
+    pub(crate) selecting: HashSet<String>,
+    /// The Services and slices that `objects` lacks, if they were loaded for full records.
+    pub(crate) packed: PackedObjects,
 }
 
 impl Input {
@@ -41,13 +57,39 @@ impl Input {
         namespace: Option<&str>,
     ) -> Result<Self, FileError> {
         let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
-        let needed = [
-            Resource::Nodes,
-            Resource::Services,
-            Resource::EndpointSlices,
-        ];
-        let reading = Reading::<Value>::of(paths, rules, &needed)?;
-        Ok(Self::of(reading, namespace))
+        Reading::of(paths, rules, &NEEDED).map(|reading| Self::whole(reading, namespace))
+    }
+
+    /// Like [`Self::read`], but replaces the contents of the store with the objects, and keeps only what reports of this
+    /// `detail` need besides. That takes a small part of the memory.
+    ///
+    /// # Errors
+    /// [`FileError`], with the file and the position.
+    pub fn load(
+        paths: &[PathBuf],
+        rules: FolderRules,
+        namespace: Option<&str>,
+        detail: Detail,
+        writer: &mut Writer,
+        now: Timestamp,
+    ) -> Result<Self, FileError> {
+        let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
+        let (input, records) = match detail {
+            Detail::Rows => {
+                let reading = Reading::of(paths, rules, &NEEDED)?;
+                Self::of(reading, namespace, Parsed::<false>::finish)
+            }
+            Detail::Records => {
+                let reading = Reading::of(paths, rules, &NEEDED)?;
+                Self::of(reading, namespace, Parsed::<true>::finish)
+            }
+        };
+        writer.replace_all(now, |writer| {
+            for record in records {
+                record.store(writer, now);
+            }
+        });
+        Ok(input)
     }
 
     /// Parses `text` as the only file. `path` only appears in errors.
@@ -55,61 +97,124 @@ impl Input {
     /// # Errors
     /// [`FileError`], with the position.
     pub fn parse(path: &Path, text: &str) -> Result<Self, FileError> {
-        Reading::of_text(path, text).map(|reading| Self::of(reading, names::DEFAULT_NAMESPACE))
+        Reading::of_text(path, text).map(|reading| Self::whole(reading, names::DEFAULT_NAMESPACE))
     }
 
-    /// Puts the objects that have no namespace into `namespace`, and keeps one copy of each object.
-    fn of(reading: Reading<Value>, namespace: &str) -> Self {
-        let mut warnings = reading.warnings;
+    /// Every Service, one at a time. After [`Self::load`], that needs [`Detail::Records`].
+    pub fn services(&self) -> impl Iterator<Item = Cow<'_, Value>> {
+        let whole = self.objects.services.iter().map(Cow::Borrowed);
+        let packed = self.packed.services.values();
+        whole.chain(packed.map(|service| Cow::Owned(service.unpack())))
+    }
 
-        // A later copy of an object replaces the earlier one, and takes its position.
-        let mut unique: Vec<(Resource, Value)> = Vec::new();
-        let mut indexes: HashMap<ObjectName, usize> = HashMap::new();
-        for (resource, mut object) in reading.objects.into_iter().flatten() {
+    fn whole(reading: Reading<Value>, namespace: &str) -> Self {
+        let (input, _) = Self::of(reading, namespace, |mut object, resource, namespace| {
             names::default_namespace(resource, &mut object, namespace);
-            let name = ObjectName::of(resource, &object);
-            let Some(&index) = indexes.get(&name) else {
-                indexes.insert(name, unique.len());
-                unique.push((resource, object));
-                continue;
-            };
-            let (_, earlier) = &mut unique[index];
-            if *earlier != object {
-                let problem = Problem::Repeated;
-                warnings.push(Warning::about(problem, resource, &object, String::new()));
-            }
-            *earlier = object;
-        }
-
-        // The parser's warnings were made before the objects got their namespace.
-        for warning in &mut warnings {
-            if let Some(object) = &mut warning.object
-                && object.namespace.as_deref() == Some("")
-            {
-                object.namespace = Some(namespace.to_owned());
-            }
-        }
-        // Velero can store an object in each version that the API server offers. One usable version is enough.
-        warnings.retain(|warning| match &warning.object {
-            Some(object) if warning.problem == Problem::OtherVersion => {
-                !indexes.contains_key(object)
-            }
-            _ => true,
+            Reduced::new(resource, object, None)
         });
-
-        let mut objects = Objects::default();
-        objects.add(unique);
-        let mut proxied = reading.proxied.in_namespace(namespace);
-        for service in &objects.services {
-            proxied.add_service(service);
-        }
-        let slices = objects.slices.iter().filter_map(SteadySlice::read);
-        Self {
-            proxied,
-            sampling: metrics::sampling(reading.usages, namespace, slices),
-            objects,
-            warnings,
-            skipped: reading.skipped,
-        }
+        input
     }
+
+    /// Keeps one copy of each object, and also returns its record for the cache. `reduce` puts an object that has no
+    /// namespace into `namespace`.
+    fn of<T>(
+        reading: Reading<T>,
+        namespace: &str,
+        reduce: fn(T, Resource, &str) -> Reduced,
+    ) -> (Self, Vec<LeanObject>) {
+        let mut input = Self {
+            objects: Objects::default(),
+            sampling: None,
+            proxied: reading.proxied.in_namespace(namespace),
+            warnings: reading.warnings,
+            skipped: reading.skipped,
+            steady: Vec::new(),
+            selecting: HashSet::new(),
+            packed: PackedObjects::default(),
+        };
+        // The parser's warnings were made before the objects got their namespace.
+        for warning in &mut input.warnings {
+            if let Some(subject) = &mut warning.subject
+                && subject.object.namespace.as_deref() == Some("")
+            {
+                subject.object.namespace = Some(namespace.to_owned());
+            }
+        }
+
+        let objects = reading.objects.into_iter().flatten();
+        let objects = objects.map(|(resource, object)| reduce(object, resource, namespace));
+        let unique = last_copies(objects, &mut input.warnings);
+        let records = unique.into_iter().map(|object| input.add(object)).collect();
+
+        let steady = input.steady.iter().cloned();
+        input.sampling = metrics::sampling(reading.usages, namespace, steady);
+        (input, records)
+    }
+
+    /// Takes what reports need of an object, and returns its record for the cache.
+    fn add(&mut self, mut object: Reduced) -> LeanObject {
+        match &mut object.lean {
+            LeanObject::Service(service) => {
+                if object.has_selector {
+                    self.selecting.insert(service.name.clone());
+                }
+                if let Original::Whole(whole) = &object.original {
+                    self.proxied.add_service(whole);
+                }
+            }
+            LeanObject::Slice(slice, steady) => {
+                self.steady.extend(steady.take());
+                // Labels and annotations have a warning of their own.
+                if let Some(field) = slice.record.malformed_field
+                    && !field.starts_with("metadata.")
+                {
+                    let warning = object.subject.warning(Problem::Malformed, field.to_owned());
+                    self.warnings.push(warning);
+                }
+            }
+            LeanObject::Node(_) | LeanObject::Namespace(_) => {}
+        }
+
+        match (object.original, &object.lean) {
+            (Original::Whole(whole), _) => self.objects.add(object.resource, whole),
+            (Original::Packed(packed), LeanObject::Service(service)) => {
+                self.packed.services.insert(service.name.clone(), packed);
+            }
+            (Original::Packed(packed), LeanObject::Slice(slice, _)) => {
+                self.packed.slices.insert(slice.name.clone(), packed);
+            }
+            (Original::Packed(_) | Original::Dropped, _) => {}
+        }
+        object.lean
+    }
+}
+
+/// A later copy of an object replaces the earlier one, and takes its position. Updates the `warnings` about copies.
+fn last_copies(
+    objects: impl Iterator<Item = Reduced>,
+    warnings: &mut Vec<Warning>,
+) -> Vec<Reduced> {
+    let mut unique: Vec<Reduced> = Vec::new();
+    let mut indexes: HashMap<ObjectName, usize> = HashMap::new();
+    for object in objects {
+        let Some(&index) = indexes.get(&object.subject.object) else {
+            indexes.insert(object.subject.object.clone(), unique.len());
+            unique.push(object);
+            continue;
+        };
+        if unique[index].fingerprint != object.fingerprint {
+            let subject = object.subject.clone();
+            warnings.push(subject.warning(Problem::Repeated, String::new()));
+        }
+        unique[index] = object;
+    }
+
+    // Velero can store an object in each version that the API server offers. One usable version is enough.
+    warnings.retain(|warning| match &warning.subject {
+        Some(subject) if warning.problem == Problem::OtherVersion => {
+            !indexes.contains_key(&subject.object)
+        }
+        _ => true,
+    });
+    unique
 }

@@ -1,10 +1,13 @@
 //! Reads JSON documents, one after the other, as `kubectl get -o json` writes them.
 
+use std::io::{BufRead, BufReader};
+
 use serde::Deserialize;
 use serde_json::Deserializer;
 use serde_json::value::RawValue;
 
-use super::entry::{Contents, Entry, FromObject};
+use super::decode::{DensityChecked, without_marks};
+use super::entry::{Contents, Entry, EntryError, FromObject};
 use super::error::{ContentError, quoting, too_deep};
 
 pub(super) enum JsonError {
@@ -35,6 +38,28 @@ pub(super) fn read<T: FromObject>(text: &str, item_kind: &str) -> Result<Content
         rest = &rest[entries.byte_offset()..];
     }
     Ok(contents)
+}
+
+/// Reads the documents while their text arrives, so that it is never in memory. `None` unless the text is JSON with only
+/// valid objects: it takes the whole text to skip other lines, to try YAML, or to locate an error.
+pub(super) fn stream<T: FromObject>(
+    mut text: impl BufRead,
+    item_kind: &str,
+) -> Option<Contents<T>> {
+    let head = text.fill_buf().ok()?;
+    let marks = head.len() - without_marks(head).len();
+    text.consume(marks);
+
+    let mut contents = Contents::default();
+    let text = BufReader::new(DensityChecked::new(text));
+    for entry in Deserializer::from_reader(text).into_iter::<Entry<T>>() {
+        let unlocated = |invalid: EntryError| ContentError::at("", 1, invalid.problem);
+        contents.add(entry.ok()?, item_kind, unlocated).ok()?;
+        if contents.unrelated.is_some() {
+            return None;
+        }
+    }
+    Some(contents)
 }
 
 /// The cause of a syntax error, without its position.

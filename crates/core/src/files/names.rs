@@ -25,14 +25,24 @@ fn is_missing(name: Option<&Value>) -> bool {
     name.is_none_or(|name| name.is_null() || name == "")
 }
 
+fn is_namespaced(resource: Resource) -> bool {
+    matches!(resource, Resource::Services | Resource::EndpointSlices)
+}
+
+/// Whether a Service or EndpointSlice names no namespace.
+pub(super) fn lacks_namespace(resource: Resource, object: &Value) -> bool {
+    is_namespaced(resource) && is_missing(object["metadata"].get("namespace"))
+}
+
 /// Puts a valid Service or EndpointSlice into `namespace` if it names none. Like the API server, drops the namespace of
 /// a Node or Namespace, which templates often set.
 pub(super) fn default_namespace(resource: Resource, object: &mut Value, namespace: &str) {
-    let is_namespaced = matches!(resource, Resource::Services | Resource::EndpointSlices);
-    if !is_namespaced && let Some(metadata) = object["metadata"].as_object_mut() {
-        metadata.remove("namespace");
-    } else if is_missing(object["metadata"].get("namespace")) {
+    if lacks_namespace(resource, object) {
         object["metadata"]["namespace"] = namespace.into();
+    } else if !is_namespaced(resource)
+        && let Some(metadata) = object["metadata"].as_object_mut()
+    {
+        metadata.remove("namespace");
     }
 }
 

@@ -4,7 +4,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use super::entry::{Contents, FromObject};
-use super::error::{ContentError, FileError, is_separator, unreadable};
+use super::error::{ContentError, FileError, NOTHING_FOUND, is_separator, unreadable};
 use super::folder::{self, Level, is_folder};
 use super::json::{self, JsonError};
 use super::metrics::PodUsage;
@@ -181,32 +181,32 @@ impl<T: FromObject> Reading<T> {
                 missing.push(Warning::new(problem, String::new()));
             }
         }
-        if missing.len() == NEEDED.len() {
-            return Err(self.why_empty(paths));
-        }
 
         let broken = self.broken.drain(..);
         let broken = broken.map(|error| Warning::new(Problem::BrokenFile, error.to_string()));
-        self.warnings.extend(broken.chain(missing));
+        self.warnings.extend(broken);
+        if missing.len() == NEEDED.len() {
+            return Err(self.why_empty(paths));
+        }
+        self.warnings.extend(missing);
         Ok(self)
     }
 
-    /// The most specific reason for an input without objects: a broken file, or else objects that were skipped.
-    fn why_empty(self, paths: &[&Path]) -> FileError {
-        if let Some(error) = self.broken.into_iter().next() {
-            return error;
-        }
-
+    /// Says that the input has no objects, and then what was skipped. A broken file may have nothing to do with
+    /// Kubernetes, so it is not given as the cause.
+    fn why_empty(&self, paths: &[&Path]) -> FileError {
         let files: Vec<String> = paths.iter().map(|path| decode::label(path)).collect();
         let files = files.join(", ");
         let gaps = self
             .warnings
             .iter()
             .filter(|warning| warning.problem.is_gap());
-        match Warning::sentences(gaps).pop() {
-            Some(sentence) => unreadable(Path::new(&files), decode::invalid(sentence)),
-            None => FileError::Empty { files },
+        let skipped = Warning::sentences(gaps);
+        if skipped.is_empty() {
+            return FileError::Empty { files };
         }
+        let problem = format!("{NOTHING_FOUND}. {}", skipped.join(" "));
+        unreadable(Path::new(&files), decode::invalid(problem))
     }
 }
 
@@ -222,6 +222,13 @@ pub(super) fn only_objects<T>(
 }
 
 fn read_file<T: FromObject>(path: &Path) -> Result<Contents<T>, FileError> {
+    // Unlike a pipe, a file can be read again if it is not plain JSON.
+    if path != Path::new(decode::STANDARD_INPUT) && path.is_file() {
+        let text = decode::open(path).map_err(|source| unreadable(path, source))?;
+        if let Some(contents) = json::stream(text, array_kind(path)) {
+            return Ok(contents);
+        }
+    }
     let bytes = decoded_bytes(path).map_err(|source| unreadable(path, source))?;
     read_bytes(path, bytes)
 }

@@ -1,11 +1,13 @@
-//! Handles values that occur in files, but never come from an API server: masked addresses and unquoted values.
+//! Handles values that occur in files, but never come from an API server: masked addresses, and values with too few
+//! or too many quotes.
 
+use std::borrow::Cow;
 use std::net::IpAddr;
 
 use serde_json::Value;
 
 use super::error::excerpt;
-use super::warning::{Problem, Warning};
+use super::warning::{Problem, Subject, Warning};
 use crate::cluster::selector::is_subdomain;
 use crate::cluster::store::Resource;
 
@@ -16,16 +18,25 @@ const IDENTITY: &str = " #";
 pub(super) fn apply(resource: Resource, object: &mut Value) -> Vec<Warning> {
     let mut problems = unquoted(object);
     match resource {
-        Resource::Nodes => quote_conditions(object),
+        Resource::Nodes => {
+            quote_conditions(object);
+            read_boolean(object.pointer_mut("/spec/unschedulable"));
+        }
+        Resource::Services => {
+            for port in items(object.pointer_mut("/spec/ports")) {
+                read_port(port.get_mut("nodePort"));
+            }
+        }
         Resource::EndpointSlices => {
+            unquote_slice(object);
             let has_masked = distinguish_masked(object);
             if has_masked {
                 problems.push((Problem::Masked, String::new()));
             }
         }
-        Resource::Namespaces | Resource::Services => {}
+        Resource::Namespaces => {}
     }
-    let warning = |(problem, detail)| Warning::about(problem, resource, object, detail);
+    let warning = |(problem, detail)| Subject::of(resource, object).warning(problem, detail);
     problems.into_iter().map(warning).collect()
 }
 
@@ -55,10 +66,7 @@ fn unquoted(object: &Value) -> Vec<(Problem, String)> {
 
 /// YAML reads `status: True` as a boolean, and a converter then writes `true` or `"true"`.
 fn quote_conditions(node: &mut Value) {
-    let Some(Value::Array(conditions)) = node.pointer_mut("/status/conditions") else {
-        return;
-    };
-    for condition in conditions {
+    for condition in items(node.pointer_mut("/status/conditions")) {
         let status = match &condition["status"] {
             Value::Bool(true) => "True",
             Value::Bool(false) => "False",
@@ -66,6 +74,68 @@ fn quote_conditions(node: &mut Value) {
             _ => continue,
         };
         condition["status"] = status.into();
+    }
+}
+
+/// Templates and converters put quotes around numbers and booleans.
+fn unquote_slice(slice: &mut Value) {
+    for port in items(slice.get_mut("ports")) {
+        read_port(port.get_mut("port"));
+    }
+    for endpoint in items(slice.get_mut("endpoints")) {
+        if let Some(Value::Object(conditions)) = endpoint.get_mut("conditions") {
+            for condition in conditions.values_mut() {
+                read_boolean(Some(condition));
+            }
+        }
+    }
+}
+
+/// Reads `"8080"` and `8080.0` as 8080.
+fn read_port(field: Option<&mut Value>) {
+    let Some(field) = field else {
+        return;
+    };
+    let text = match &*field {
+        Value::String(text) => narrow(text).into_owned(),
+        Value::Number(number) if number.is_f64() => number.to_string(),
+        _ => return,
+    };
+    if let Ok(port) = text.strip_suffix(".0").unwrap_or(&text).parse::<u16>() {
+        *field = port.into();
+    }
+}
+
+/// Reads `"true"` and `"False"` as booleans.
+fn read_boolean(field: Option<&mut Value>) {
+    if let Some(field) = field
+        && let Some(text) = field.as_str()
+        && let Ok(boolean) = text.trim().to_ascii_lowercase().parse::<bool>()
+    {
+        *field = boolean.into();
+    }
+}
+
+/// `text` without surrounding space, and with ASCII in place of the full-width forms that East Asian keyboards type.
+pub(super) fn narrow(text: &str) -> Cow<'_, str> {
+    /// The distance from U+FF01 to `!`.
+    const OFFSET: u32 = 0xfee0;
+    let text = text.trim();
+    if text.is_ascii() {
+        return text.into();
+    }
+    let letters = text.chars().map(|letter| match letter {
+        '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(letter) - OFFSET).unwrap_or(letter),
+        _ => letter,
+    });
+    letters.collect()
+}
+
+/// The items of a list. Any other value has none.
+fn items(list: Option<&mut Value>) -> &mut [Value] {
+    match list {
+        Some(Value::Array(items)) => items,
+        _ => &mut [],
     }
 }
 

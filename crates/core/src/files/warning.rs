@@ -33,12 +33,17 @@ pub enum Problem {
     Repeated,
     /// A PodMetrics object lacks a valid time, window or CPU usage.
     BadMetrics,
+    /// A field of an EndpointSlice has a type that the API does not allow.
+    Malformed,
 }
 
 impl Problem {
     /// Whether the input lacks something that the cluster has.
     pub fn is_gap(self) -> bool {
-        !matches!(self, Self::Unquoted | Self::Repeated | Self::BadMetrics)
+        !matches!(
+            self,
+            Self::Unquoted | Self::Repeated | Self::BadMetrics | Self::Malformed
+        )
     }
 
     /// The problem and its remedy. `subjects` lists the objects or files, if the problem has any.
@@ -72,6 +77,10 @@ impl Problem {
                 "Skipped the PodMetrics of {subjects}. Each needs a timestamp, a window, and the CPU usage of every \
                  container, as in the output of `kubectl get podmetrics -A -o yaml`."
             ),
+            Self::Malformed => format!(
+                "A value has the wrong type, such as a port that is not a number, so the figures may lack endpoints. \
+                 Correct the field {subjects}."
+            ),
             Self::Repeated => {
                 format!("The input has different copies of {subjects}. The last copy counts.")
             }
@@ -84,10 +93,38 @@ impl Problem {
 pub struct Warning {
     /// What is wrong.
     pub problem: Problem,
-    pub(super) object: Option<ObjectName>,
+    pub(super) subject: Option<Subject>,
+    detail: String,
+}
+
+/// The object that a warning is about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Subject {
+    pub object: ObjectName,
     /// The name of the Service that the object is, or belongs to.
     service: Option<String>,
-    detail: String,
+}
+
+impl Subject {
+    pub fn of(resource: Resource, object: &Value) -> Self {
+        let service = match resource {
+            Resource::Services => &object["metadata"]["name"],
+            Resource::EndpointSlices => &object["metadata"]["labels"][SERVICE_NAME_LABEL],
+            Resource::Nodes | Resource::Namespaces => &Value::Null,
+        };
+        Self {
+            object: ObjectName::of(resource, object),
+            service: service.as_str().map(str::to_owned),
+        }
+    }
+
+    pub fn warning(self, problem: Problem, detail: String) -> Warning {
+        Warning {
+            problem,
+            subject: Some(self),
+            detail,
+        }
+    }
 }
 
 /// Identifies an object.
@@ -100,7 +137,7 @@ pub(super) struct ObjectName {
 }
 
 impl ObjectName {
-    pub fn of(resource: Resource, object: &Value) -> Self {
+    fn of(resource: Resource, object: &Value) -> Self {
         let text = |field| object["metadata"][field].as_str().unwrap_or_default();
         let (kind, namespace) = match resource {
             Resource::Nodes => ("Node", None),
@@ -120,34 +157,16 @@ impl Warning {
     pub(super) fn new(problem: Problem, detail: String) -> Self {
         Self {
             problem,
-            object: None,
-            service: None,
+            subject: None,
             detail,
-        }
-    }
-
-    pub(super) fn about(
-        problem: Problem,
-        resource: Resource,
-        object: &Value,
-        detail: String,
-    ) -> Self {
-        let service = match resource {
-            Resource::Services => &object["metadata"]["name"],
-            Resource::EndpointSlices => &object["metadata"]["labels"][SERVICE_NAME_LABEL],
-            Resource::Nodes | Resource::Namespaces => &Value::Null,
-        };
-        Self {
-            object: Some(ObjectName::of(resource, object)),
-            service: service.as_str().map(str::to_owned),
-            ..Self::new(problem, detail)
         }
     }
 
     /// The `namespace/name` of the Service that the warning is about, if it is about one.
     pub fn service(&self) -> Option<String> {
-        let namespace = self.object.as_ref()?.namespace.as_ref()?;
-        Some(format!("{namespace}/{}", self.service.as_ref()?))
+        let subject = self.subject.as_ref()?;
+        let namespace = subject.object.namespace.as_ref()?;
+        Some(format!("{namespace}/{}", subject.service.as_ref()?))
     }
 
     /// One sentence for each kind of problem.
@@ -155,7 +174,7 @@ impl Warning {
         let mut subjects: BTreeMap<Problem, BTreeSet<String>> = BTreeMap::new();
         for warning in warnings {
             let all = subjects.entry(warning.problem).or_default();
-            all.insert(warning.subject());
+            all.insert(warning.list_item());
         }
         let sentence = |(problem, subjects): (Problem, BTreeSet<String>)| {
             problem.sentence(&short_list(&Vec::from_iter(subjects)))
@@ -164,8 +183,8 @@ impl Warning {
     }
 
     /// What the warning is about, as it appears in the list of a sentence.
-    fn subject(&self) -> String {
-        let Some(object) = &self.object else {
+    fn list_item(&self) -> String {
+        let Some(Subject { object, .. }) = &self.subject else {
             return self.detail.clone();
         };
         let name = match object.namespace.as_deref() {

@@ -5,8 +5,6 @@
 
 use std::collections::{HashMap, HashSet};
 
-use serde_json::Value;
-
 use super::capacity::CapacityReport;
 use super::dry_run::DryRun;
 use crate::decide::{Action, Verdict};
@@ -19,7 +17,7 @@ pub(super) struct Gaps<'a> {
     no_nodes: bool,
     no_slices: bool,
     /// The Services with a selector. Kubernetes gives each at least one slice, even without pods.
-    need_slices: HashSet<String>,
+    selecting: Option<&'a HashSet<String>>,
     /// By `namespace/name` of a Service.
     warnings: HashMap<String, Vec<&'a Warning>>,
 }
@@ -32,24 +30,17 @@ impl<'a> Gaps<'a> {
                 warnings.entry(service).or_default().push(warning);
             }
         }
-        let name_if_selecting = |service: &Value| {
-            if service["spec"]["selector"].as_object()?.is_empty() {
-                return None;
-            }
-            let text = |field| service["metadata"][field].as_str();
-            Some(format!("{}/{}", text("namespace")?, text("name")?))
-        };
+        let has = |problem| input.warnings.iter().any(|it| it.problem == problem);
         Self {
-            no_nodes: input.objects.nodes.is_empty(),
-            no_slices: input.objects.slices.is_empty(),
-            need_slices: input
-                .objects
-                .services
-                .iter()
-                .filter_map(name_if_selecting)
-                .collect(),
+            no_nodes: has(Problem::NoNodes),
+            no_slices: has(Problem::NoSlices),
+            selecting: Some(&input.selecting),
             warnings,
         }
+    }
+
+    fn needs_slices(&self, service: &str) -> bool {
+        self.selecting.is_some_and(|all| all.contains(service))
     }
 
     /// Replaces the reason of a capacity that is unusable only because the files have no Nodes.
@@ -79,11 +70,14 @@ impl<'a> Gaps<'a> {
     /// What the files lack about this Service, the most basic gap first.
     pub fn find(&self, run: &DryRun<'_>) -> Option<Problem> {
         // If the files have no slices at all, they were left out. Otherwise only a Service with a selector must have one.
-        let expects_slices = self.no_slices || self.need_slices.contains(run.service);
+        let expects_slices = self.no_slices || self.needs_slices(run.service);
         if self.no_nodes {
             Some(Problem::NoNodes)
         } else if run.record().is_some() && self.has(run.service, Problem::OtherVersion) {
             Some(Problem::OtherVersion)
+        } else if run.overall.params.is_none() && self.has(run.service, Problem::Malformed) {
+            // With an opt-in, the decision names the field.
+            Some(Problem::Malformed)
         } else if run.before.is_empty() && expects_slices {
             Some(Problem::NoSlices)
         } else if self.lacks_caller(run) {
@@ -112,7 +106,7 @@ impl<'a> Gaps<'a> {
         };
         callers.names().any(|caller| {
             self.has(caller, Problem::OtherVersion)
-                || (self.need_slices.contains(caller) && !has_slices(caller))
+                || (self.needs_slices(caller) && !has_slices(caller))
         })
     }
 

@@ -20,7 +20,7 @@ use crate::cluster::signs::{PodSign, ProxiedServices};
 use crate::cluster::slice::{SliceRecord, service_of};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Service, Wire};
-use crate::files::{Input, Objects, Problem, Warning, typed_slice, written_address};
+use crate::files::{Input, Objects, PackedObjects, Problem, Warning, typed_slice, written_address};
 
 /// The limit on misspelt annotations reported for one object.
 const MAX_MISSPELT: usize = 10;
@@ -31,6 +31,8 @@ pub struct SourceObjects<'a> {
     pub(super) objects: &'a Objects,
     /// The index of each slice, by namespace and name.
     slices: BTreeMap<(&'a str, &'a str), usize>,
+    /// The Services and slices that `objects` lacks.
+    packed: Option<&'a PackedObjects>,
     /// Notes on annotations, by a Service's `namespace/name` or a Namespace's name.
     misspelt: HashMap<String, Vec<String>>,
     pub(super) gaps: Gaps<'a>,
@@ -61,6 +63,7 @@ impl<'a> SourceObjects<'a> {
             objects,
             slices: objects.slices.iter().map(key).zip(0..).collect(),
             misspelt: services.chain(namespaces).collect(),
+            packed: None,
             gaps: Gaps::default(),
             proxied: None,
             sampling: None,
@@ -71,6 +74,7 @@ impl<'a> SourceObjects<'a> {
     /// is missing gets the reason `IncompleteInput`.
     pub fn of_files(input: &'a Input) -> Self {
         Self {
+            packed: Some(&input.packed),
             gaps: Gaps::of(input),
             ..Self::new(&input.objects).with_signs(&input.proxied, input.sampling.as_ref())
         }
@@ -127,13 +131,17 @@ impl<'a> SourceObjects<'a> {
                 "" => split(&slice.name),
                 _ => (namespace, &*slice.name),
             };
-            if let Some(&index) = self.slices.get(&key) {
-                let mut stored = self.objects.slices[index].clone();
+            let index = self.slices.get(&key).copied();
+            let original = match index {
+                Some(index) => Some(self.objects.slices[index].clone()),
+                None => self.packed.and_then(|packed| packed.slice(key.0, key.1)),
+            };
+            if let Some(mut stored) = original {
                 *slice = SliceReport::patched(&mut stored, decision.as_ref());
                 if self.gaps.has(run.service, Problem::Masked) {
                     restore_addresses(slice, &mut stored);
                 }
-                report.input_indexes.push(index);
+                report.input_indexes.extend(index);
                 report.stored.push(stored);
             }
         }
@@ -153,6 +161,12 @@ impl<'a> SourceObjects<'a> {
         report
             .notes
             .extend(notes::for_slices(cluster, &report.stored));
+        if let Some(service) = self.packed.and_then(|packed| packed.service(run.service))
+            && let Ok(service) = Service::<Box<str>>::deserialize(&service)
+        {
+            let (_, notes) = misspelt(&service, misplaced_on_service);
+            report.notes.extend(notes);
+        }
         for object in [run.service, namespace] {
             if let Some(notes) = self.misspelt.get(object) {
                 report.notes.extend_from_slice(notes);

@@ -2,6 +2,7 @@
 
 mod folders;
 mod forms;
+mod loading;
 mod metrics;
 
 use serde_json::{Value, json};

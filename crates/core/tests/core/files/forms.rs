@@ -1,7 +1,7 @@
 //! Encodings and layouts of one file.
 
 use serde_json::{Value, json};
-use zonewise_core::files::FileError;
+use zonewise_core::files::{FileError, Problem, Warning};
 
 use super::{assert_clean, read_file, report, try_read_file};
 use crate::builders::Build as _;
@@ -182,4 +182,55 @@ fn an_unquoted_annotation_is_named_and_quotes_fix_it() {
             .contains(KEY)
     );
     assert_eq!(report(json!("0.5"))["threshold"], 0.5);
+}
+
+#[test]
+fn numbers_and_booleans_are_read_however_they_are_quoted() {
+    for port in [
+        json!("8080"),
+        json!(8080.0),
+        json!(" 8080.0"),
+        json!("８０８０"),
+    ] {
+        let mut all = objects();
+        all[3]["spec"]["ports"] = json!([{"nodePort": "0"}]);
+        all[4]["ports"][0]["port"] = port.clone();
+        all[4]["endpoints"][0]["conditions"] = json!({"ready": "True", "terminating": "false"});
+        assert_clean(&read_file(json!(all).to_string()), &port.to_string());
+    }
+}
+
+#[test]
+fn a_port_that_is_no_number_is_named() {
+    for port in [json!("http"), json!(80.5), json!("8,080")] {
+        let mut all = objects();
+        all[4]["ports"][0]["port"] = port;
+        let sentences = Warning::sentences(&read_file(json!(all).to_string()).warnings);
+        assert!(
+            sentences[0].ends_with("ports of EndpointSlice shop/web-1."),
+            "{sentences:?}"
+        );
+    }
+}
+
+#[test]
+fn a_kind_in_other_letters_is_not_skipped_silently() {
+    // The third starts with a Cyrillic letter.
+    for kind in [
+        "Ｓｅｒｖｉｃｅ",
+        "Ｓｅｒｖｃｉｅ",
+        "Ѕervice",
+        "Service\u{3000}",
+    ] {
+        let mut all = objects();
+        all.push(
+            all[3]
+                .clone()
+                .with("/metadata/name", "api")
+                .with("/kind", kind),
+        );
+        let input = read_file(list("Ｌｉｓｔ", &all).to_string());
+        let problems: Vec<_> = input.warnings.iter().map(|it| it.problem).collect();
+        assert_eq!(problems, [Problem::OtherVersion], "{kind}");
+    }
 }
