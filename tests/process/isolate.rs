@@ -367,3 +367,14 @@ fn no_opt_in_is_advised_during_an_isolation() {
     assert!(gains("zone-c until 2001-01-01T00:00:00Z"));
     assert!(!gains("zone-c until 2999-01-01T00:00:00Z"));
 }
+
+#[test]
+fn a_service_that_only_loses_stale_hints_is_not_listed_as_changed() {
+    let mut objects = sample();
+    objects.extend(service("shop/legacy", Some("Disabled"), "aa bb cc"));
+    let output = on_files("isolate zone-c --dry-run", &objects);
+    let (changed, others) = stdout(&output).split_once("keep using").unwrap();
+    assert!(changed.contains("changes 1 Service\n"), "{changed}");
+    assert!(!changed.contains("shop/legacy"), "{changed}");
+    assert!(others.contains("shop/legacy"), "{others}");
+}

@@ -16,9 +16,7 @@ const MAX_NAMES: usize = 20;
 /// The worst case, who borrows from the zone, the loads afterwards, and the Services that hints can't help.
 pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
-    // A Service with an obstacle is in the table too if some of its slices change.
-    let is_helped = |service: &&Exposure| service.obstacle.is_none() || service.writes > 0;
-    let helped: Vec<_> = preview.services.iter().filter(is_helped).collect();
+    let helped: Vec<_> = preview.services.iter().filter(|it| is_helped(it)).collect();
     worst_case(out, preview)?;
     if preview.services.is_empty() {
         wrapped(
@@ -39,6 +37,16 @@ pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     obstacles(out, preview)?;
     reservations(out, preview)?;
     writes(out, preview)
+}
+
+/// Whether the isolation keeps other zones away from the Service's endpoints in the zone, at least in part. A slice can
+/// also change for a reason of its own, such as an opt-out.
+fn is_helped(service: &Exposure) -> bool {
+    let Some(obstacle) = &service.obstacle else {
+        return true;
+    };
+    // The Service has hints, and only one of its ports or regions has no endpoint elsewhere.
+    obstacle.reason == "NoEndpointElsewhere" && !is_confined(service) && service.writes > 0
 }
 
 /// Prints the Services that fail with the zone, and the highest load outside it afterwards.
@@ -62,7 +70,9 @@ fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
         ));
     }
     // The Services are sorted by their load outside the zone, so the first one that changes has the highest.
-    if let Some(service) = others.iter().find(|service| service.writes > 0)
+    if let Some(service) = others
+        .iter()
+        .find(|service| is_helped(service) && service.writes > 0)
         && let Some(overload) = service.after.overload_outside
     {
         let name = name(service);
