@@ -407,6 +407,10 @@ fn rows(measurements: &Measurements) -> Vec<(&'static str, String)> {
             "traffic in its zone, mean",
             percent(measurements.mean_in_zone_share, 2),
         ),
+        (
+            "  without hints",
+            percent(measurements.mean_in_zone_share_without_hints, 2),
+        ),
     ];
     if let Some(share) = measurements.mean_in_region_share {
         rows.push(("traffic in its region, mean", percent(share, 2)));

@@ -281,3 +281,19 @@ fn true_demand_is_played_with_weights_from_capacity_and_from_load() {
     assert!(refused(&["--idle", "0.5"]).contains("--demand"));
     assert!(refused(&["--demand", "cpu", "--seeds", "2"]).contains("--seeds"));
 }
+
+#[test]
+fn the_share_without_hints_is_the_same_for_all_heuristics_and_lower() {
+    let arguments = ["--events", "30", "--heuristic", "Auto,Overlap"];
+    let outcome = measured(&arguments);
+    let [auto, overlap] = [0, 1].map(|index| &outcome["heuristics"][index]);
+    let without = auto["meanInZoneShareWithoutHints"].as_f64().unwrap();
+    assert_eq!(overlap["meanInZoneShareWithoutHints"], without);
+    assert!((0.2..auto["meanInZoneShare"].as_f64().unwrap()).contains(&without));
+    let table = succeeded(&arguments);
+    let row = table
+        .lines()
+        .find(|it| it.contains("without hints"))
+        .unwrap();
+    assert!(row.ends_with(&format!("{:.2}%", 100.0 * without)), "{row}");
+}

@@ -51,6 +51,8 @@ pub(crate) struct MeasuredState {
     pub worst_overload: Option<f64>,
     /// The fraction of traffic that stays in its zone. `None` without endpoints or clients.
     pub in_zone_share: Option<f64>,
+    /// The same if the endpoints had no hints.
+    in_zone_without_hints: Option<f64>,
     /// The fraction of traffic that stays in its region. `None` without endpoints, clients or regions.
     pub in_region_share: Option<f64>,
     /// Whether kube-proxy follows hints that break the [`Guarantee`].
@@ -100,6 +102,7 @@ impl MeasuredState {
             is_hinted,
             worst_overload: None,
             in_zone_share: None,
+            in_zone_without_hints: None,
             in_region_share: None,
             is_violation: is_hinted && !guarantee.holds(&zones, regions, &routed),
         };
@@ -116,6 +119,12 @@ impl MeasuredState {
             // If only one region is left, all traffic stays in it.
             state.in_region_share = Some(traffic.in_region_share.unwrap_or(1.0));
         }
+
+        for endpoint in &mut routed {
+            endpoint.hinted = false;
+            endpoint.hints.clear();
+        }
+        state.in_zone_without_hints = Traffic::follow(&sent, regions, &routed).in_zone_share;
         state
     }
 
@@ -195,6 +204,8 @@ pub struct Measurements {
     pub mean_overload: f64,
     /// The in-zone fraction of traffic, averaged over all states.
     pub mean_in_zone_share: f64,
+    /// The same if the Service never had hints.
+    pub mean_in_zone_share_without_hints: f64,
     /// The in-region fraction of traffic, averaged over the states of traces with regions.
     pub mean_in_region_share: Option<f64>,
     /// Slices that the EndpointSlice controller wrote or deleted.
@@ -205,6 +216,8 @@ pub struct Measurements {
     pub by_event: BTreeMap<&'static str, EventCounts>,
     #[serde(skip)]
     in_zone: RunningMean,
+    #[serde(skip)]
+    in_zone_without_hints: RunningMean,
     #[serde(skip)]
     in_region: RunningMean,
     #[serde(skip)]
@@ -237,6 +250,10 @@ impl Measurements {
         if let Some(share) = after.in_zone_share {
             self.in_zone.push(share);
             self.mean_in_zone_share = self.in_zone.mean();
+        }
+        if let Some(share) = after.in_zone_without_hints {
+            self.in_zone_without_hints.push(share);
+            self.mean_in_zone_share_without_hints = self.in_zone_without_hints.mean();
         }
         if let Some(share) = after.in_region_share {
             self.in_region.push(share);
