@@ -3,8 +3,8 @@
 use zonewise_core::report::Stages;
 
 /// As in `44% now, 82% possible; 71% as decided; 35% without hints`. Leaves out a stage that reads like an earlier one.
-/// `None` if the present figure is unknown.
-pub(super) fn stages(figures: Stages, format: fn(f64) -> String) -> Option<String> {
+/// `advised` names the stage with every gain. `None` if the present figure is unknown.
+pub(super) fn stages(figures: Stages, advised: &str, format: fn(f64) -> String) -> Option<String> {
     let now = format(figures.now?);
     let mut text = format!("{now} now");
     let mut shown = vec![now];
@@ -16,7 +16,7 @@ pub(super) fn stages(figures: Stages, format: fn(f64) -> String) -> Option<Strin
     }
 
     for (figure, separator, when) in [
-        (possible, ",", "possible"),
+        (possible, ",", advised),
         (decided, ";", "as decided"),
         (figures.without_hints.map(format), ";", "without hints"),
     ] {
@@ -59,7 +59,10 @@ mod tests {
                 "40% now, 80% possible; 70% as decided",
             ),
         ] {
-            assert_eq!(stages(of(figures), |it| share(Some(it))).unwrap(), expected);
+            assert_eq!(
+                stages(of(figures), "possible", |it| share(Some(it))).unwrap(),
+                expected
+            );
         }
     }
 }

@@ -57,7 +57,7 @@ fn headline(
 fn in_zone(totals: &Totals) -> Option<String> {
     let format = |fraction| share(Some(fraction));
     if let Some(traffic) = totals.traffic
-        && let Some(shares) = stages(traffic.in_zone_share, format)
+        && let Some(shares) = stages(traffic.in_zone_share, "possible", format)
     {
         return Some(format!("Traffic in zone, by bytes: {shares}"));
     }
@@ -68,7 +68,7 @@ fn in_zone(totals: &Totals) -> Option<String> {
         with_overlap: totals.with_overlap.in_zone_share,
         possible: totals.possible.in_zone_share,
     };
-    let shares = stages(by_endpoints, format)?;
+    let shares = stages(by_endpoints, "possible", format)?;
     Some(format!("Traffic in zone: {shares}"))
 }
 
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_headline_has_no_zero() {
+    fn the_headline_has_no_saving_of_zero() {
         let totals = Totals {
             measured: Some(MeasuredTotals {
                 services: 2,
@@ -152,7 +152,7 @@ mod tests {
             anstream::adapter::strip_str(&text).to_string(),
             "Traffic in zone, by bytes: 100% now\n\
              Measured overloads: none of 2 Services, in the last window\n\
-             Cost a month: none now\n"
+             Cost a month: $0 now\n"
         );
     }
 }

@@ -154,8 +154,10 @@ pub(super) fn amount(figure: Option<f64>) -> Option<String> {
 }
 
 fn cost_line(costs: Stages) -> Option<String> {
-    let format = |cost| amount(Some(cost)).unwrap_or_else(|| "none".to_owned());
-    Some(format!("Cost a month: {}", stages(costs, format)?))
+    let format = |cost| amount(Some(cost)).unwrap_or_else(|| "$0".to_owned());
+    // A cost that is called possible would read as a saving.
+    let costs = stages(costs, "after all steps", format)?;
+    Some(format!("Cost a month: {costs}"))
 }
 
 /// The fall of the cost from now, and the part of it that needs moved pods. `None` unless it falls.

@@ -6,7 +6,7 @@ import { bar, card, count, notice, number, setting, share } from "./parts.js";
 const MAX_NAMES = 20;
 
 const MODES = {
-  Observe: "zonewise decides, but writes no hints. The figures “as decided” show what mode Active would give.",
+  Observe: "zonewise writes no hints. The page shows what it would do in mode Active.",
   Off: "zonewise leaves EndpointSlices unchanged.",
 };
 

@@ -85,7 +85,7 @@ const isSomething = (amount) => Math.abs(amount ?? 0) >= 0.005;
 const COST = "Cost a month";
 
 /** @param {number | null | undefined} amount */
-const cost = (amount) => (isSomething(amount) ? dollars(amount) : "none");
+const cost = (amount) => (isSomething(amount) ? dollars(amount) : "$0");
 
 /**
  * What traffic between zones costs, and what hints save.
@@ -94,18 +94,25 @@ const cost = (amount) => (isSomething(amount) ? dollars(amount) : "none");
  * @param {number | null} [byZonewise] the saving against Kubernetes' own hints
  */
 function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...stages } }, source, byZonewise) {
-  if (pricePerGb === 0) return figure(COST, "None", "Traffic between zones is free.");
+  if (pricePerGb === 0) return figure(COST, "$0", "Traffic between zones is free.");
   const saved = (withoutHints ?? 0) - (stages.now ?? 0);
   const isAllOwn = isSomething(saved) && dollars(saved) === dollars(byZonewise);
-  const label = [
-    COST, " ",
-    source?.state === "Sample" && h("span.badge.warn", "Sample data"), " ",
-    upperBound && h("span.badge.quiet", "Estimate"),
-  ];
-  return figure(label, isSomething(stages.now) ? dollars(stages.now) : "None",
-    h("p", otherStages(stages, cost)),
+  const label = h("span.labelled",
+    h("span", COST), " ",
+    h("span.badges",
+      source?.state === "Sample" && h("span.badge.warn", "Sample data"), " ",
+      upperBound && h("span.badge.quiet", "Estimate")));
+  return figure(label, cost(stages.now),
+    // A cost that is called possible would read as a saving.
+    h("p", otherStages(stages, cost, "after all steps")),
     isSomething(saved) && h("p", `Present hints ${saved < 0 ? "add" : "save"} ${dollars(Math.abs(saved))} against no hints${isAllOwn ? ", all of it due to zonewise" : ""}.`),
-    isSomething(byZonewise) && !isAllOwn && h("p", `zonewise saves ${dollars(byZonewise)} against Kubernetes' own hints.`));
+    isSomething(byZonewise) && !isAllOwn && h("p", againstKubernetes(byZonewise ?? 0)));
+}
+
+/** @param {number} saved negative if the ceiling costs more than zonewise saves elsewhere */
+function againstKubernetes(saved) {
+  if (saved < 0) return `Kubernetes' own hints would cost ${dollars(-saved)} less, but can overload pods.`;
+  return `zonewise saves ${dollars(saved)} against Kubernetes' own hints.`;
 }
 
 /** @param {Traffic} traffic */
@@ -185,7 +192,7 @@ export function saving({ traffic, gain }) {
   const first = traffic.monthlySavingFromNow - further;
   if (!isSomething(traffic.monthlySaving)) return h("p.hint.saving", `Moves ${bytes}`);
   return h("p.hint.saving",
-    "Saves ", h("b", isSomething(first) ? dollars(first) : "$0"), ` a month, at ${bytes}`,
+    "Saves ", h("b", cost(first)), ` a month, at ${bytes}`,
     isSomething(further) && `; moving pods adds ${dollars(further)}`);
 }
 

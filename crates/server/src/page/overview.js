@@ -29,10 +29,24 @@ const COLUMNS = [
   ["Busiest", "busiest"], ["Why"],
 ];
 
-const LEGEND = "No hints: opted in, but gets none. Stripped: also loses those that it has. " +
-  "Kept: no decision is possible, so the stored hints stay. " +
-  "Measured, Busiest: the busiest pod's measured and planned load above the average. " +
-  "An arrow means: with the stored hints → as zonewise decides.";
+/**
+ * Explains only the terms that these rows show.
+ * @param {{category: string, changes: boolean, now: object, after: object}[]} rows
+ * @param {boolean} isMeasured
+ */
+function legend(rows, isMeasured) {
+  const stripped = rows.filter((it) => it.category === "Stripped");
+  const hasArrow = rows.some((it) => decidedChanges(it).some(Array.isArray));
+  const loads = isMeasured ? "Measured, Busiest: the busiest pod's measured and planned" : "Busiest: the busiest pod's planned";
+  const sentences = [
+    stripped.some((it) => !it.changes) && "No hints: opted in, but gets none.",
+    stripped.some((it) => it.changes) && "Stripped: opted in, but loses its hints.",
+    rows.some((it) => it.category === "Kept") && "Kept: no decision is possible, so the stored hints stay.",
+    `${loads} load above the average.`,
+    hasArrow && "An arrow means: with the stored hints → as zonewise decides.",
+  ];
+  return h("p.hint.legend", sentences.filter(Boolean).join(" "));
+}
 
 export const overview = {
   // Pass the page's URL parameters on to the API.
@@ -107,7 +121,8 @@ function results(app, page) {
   const table = h("table.rows.services", { "aria-label": "Services" },
     h("thead", h("tr", columns.map((column) => heading(app, column)))),
     h("tbody", page.services.map((service) => row(service, isMeasured))));
-  return [page.services.length > 0 ? table : empty("No Service matches", showAll), pager(app, page), h("p.hint", LEGEND)];
+  const hasRows = page.services.length > 0;
+  return [hasRows ? table : empty("No Service matches", showAll), pager(app, page), hasRows && legend(page.services, isMeasured)];
 }
 
 function heading(app, [label, sort]) {
@@ -185,7 +200,10 @@ function gains({ answers, summary }) {
       service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap: the Service's view has the command.`),
       service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further step: " : ""}${service.placement.summary}`)),
       service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Note: ${doubt.summary}.`)));
-  return card("Would gain most", `From Overlap, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}. “Possible” leaves out gains whose traffic may bypass hints.`,
+  const doubted = services.some((it) => it.doubts?.some((doubt) => !isAboutThreshold(doubt)))
+    ? " The totals leave out gains whose traffic may bypass hints."
+    : "";
+  return card("Would gain most", `From Overlap, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}.${doubted}`,
     services.length > 0 && h("ol.items.gains", services.map(item)),
     pendingGains > 0 ? h("p.muted", pending(pendingGains)) : total === 0 && h("p", `No Service would gain: ${whyNoGain(summary)}.`),
     withheld > 0 && h("p.hint.withheld", `No advice for ${count(withheld, "Service")}, because the figures are in doubt. The list says why.`),
