@@ -1,5 +1,9 @@
-# The cluster of `zonewise demo`, before its first opt-in. It is sample data, not a real measurement.
+# The cluster of `zonewise demo`. It is sample data, not a real measurement.
 #   zonewise explain -f examples/demo.yaml --gains
+#
+# search, web  PreferSameZone would overload a pod, and Kubernetes' Auto sets no hints. Overlap helps both.
+# payments     PreferSameZone overloads two pods.
+# cart         64 % of its clients are in zone-a. The load loop has learned that, so zone-a borrows pods.
 apiVersion: v1
 kind: Node
 metadata: {name: node-a, labels: {topology.kubernetes.io/zone: zone-a}}
@@ -30,6 +34,7 @@ addressType: IPv4
 ports: [{name: http, port: 8080}]
 endpoints:
 - {addresses: [10.1.0.1], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: web-7d4b9c8f6d-tgddb}}
+- {addresses: [10.1.0.4], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: web-7d4b9c8f6d-h5x2n}}
 - {addresses: [10.1.0.2], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: web-7d4b9c8f6d-qwm87}}
 - {addresses: [10.1.0.3], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: web-7d4b9c8f6d-ckvwp}}
 ---
@@ -74,6 +79,37 @@ endpoints:
 - {addresses: [10.1.2.5], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: payments-6d9f7c5b8-98cdc}, hints: {forZones: [{name: zone-b}]}}
 - {addresses: [10.1.2.6], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: payments-6d9f7c5b8-s2lvw}, hints: {forZones: [{name: zone-c}]}}
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  name: cart
+  namespace: shop
+  annotations: {service.kubernetes.io/topology-mode: Auto, zonewise.dev/heuristic: Overlap, zonewise.dev/weights-from: load}
+spec: {clusterIP: 10.96.0.13, ports: [{name: http, port: 80}]}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: cart-r4x8b
+  namespace: shop
+  labels: {kubernetes.io/service-name: cart, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}
+  annotations: {zonewise.dev/weights: "2026-01-05T11:40:00Z zone-a=64.2,zone-b=17.9,zone-c=17.9"}
+addressType: IPv4
+ports: [{name: http, port: 8080}]
+endpoints:
+- {addresses: [10.1.3.1], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: cart-8f5b6d9c7-w7j4k},
+  hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.3.2], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: cart-8f5b6d9c7-b2s9d},
+  hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.3.3], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: cart-8f5b6d9c7-n6f8q},
+  hints: {forZones: [{name: zone-a}, {name: zone-b}]}}
+- {addresses: [10.1.3.4], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: cart-8f5b6d9c7-z4c5r},
+  hints: {forZones: [{name: zone-a}, {name: zone-b}]}}
+- {addresses: [10.1.3.5], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: cart-8f5b6d9c7-g9t2m},
+  hints: {forZones: [{name: zone-a}, {name: zone-c}]}}
+- {addresses: [10.1.3.6], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: cart-8f5b6d9c7-x8v6p},
+  hints: {forZones: [{name: zone-a}, {name: zone-c}]}}
+---
 apiVersion: metrics.k8s.io/v1beta1
 kind: PodMetricsList
 items:
@@ -101,3 +137,27 @@ items:
   timestamp: "2026-01-05T12:00:00Z"
   window: 15s
   containers: [{name: app, usage: {cpu: 403m}}]
+- metadata: {name: cart-8f5b6d9c7-w7j4k, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 131m}}]
+- metadata: {name: cart-8f5b6d9c7-b2s9d, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 127m}}]
+- metadata: {name: cart-8f5b6d9c7-n6f8q, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 236m}}]
+- metadata: {name: cart-8f5b6d9c7-z4c5r, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 233m}}]
+- metadata: {name: cart-8f5b6d9c7-g9t2m, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 238m}}]
+- metadata: {name: cart-8f5b6d9c7-x8v6p, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 235m}}]

@@ -1,5 +1,6 @@
 //! `zonewise demo`.
 
+mod comparison;
 mod sample_bytes;
 mod server;
 
@@ -30,8 +31,8 @@ use zonewise_server::status::StatusState;
 
 /// Run a demo without a cluster
 ///
-/// Shows a sample cluster before its first opt-in, and what its Services would gain. Then opts them in, starts the
-/// webhook on loopback, and sends it each EndpointSlice as an API server would. Serves the status page until Ctrl-C.
+/// Shows a sample cluster, and what its Services would gain. Then opts them in, starts the webhook on loopback, and
+/// sends it each EndpointSlice as an API server would. Serves the status page until Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise demo
@@ -73,7 +74,8 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     } else {
         None
     };
-    let before = report(input, traffic.as_ref());
+    let settings = preview_settings(is_sample);
+    let before = report(input, &settings, traffic.as_ref());
 
     // 2. Opt in those Services of the sample that would gain. A user's files keep their own annotations.
     let mut objects = input.objects.clone();
@@ -83,7 +85,7 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
 
     // 3. Send each slice to the webhook.
     let mut writer = objects.load(StoreRules::default(), Timestamp::now());
-    let demo = DemoServer::start(page_state(input, traffic), &writer, args.port)?;
+    let demo = DemoServer::start(page_state(input, settings, traffic), &writer, args.port)?;
     let patched = submit_all(&objects, &demo, &mut writer).await?;
 
     // 4. Print the results.
@@ -94,7 +96,10 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     }
     show_cluster(out, &before, is_sample).or_else(super::ignore_closed_pipe)?;
     if is_sample {
-        show_patches(out, &patched).or_else(super::ignore_closed_pipe)?;
+        let settings = Settings::default();
+        let after = Report::new(&writer.cluster(), &settings, &objects, &Filter::default());
+        comparison::show(out, &after.services).or_else(super::ignore_closed_pipe)?;
+        show_patch(out, patched.first()).or_else(super::ignore_closed_pipe)?;
     }
     show_proof(out, objects.slices.len(), &demo).or_else(super::ignore_closed_pipe)?;
     if !args.once {
@@ -108,33 +113,45 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The printed report and the status page both show the unpatched objects, as a new installation in mode Observe does.
-fn preview_settings() -> Settings {
+/// The printed report and the status page both show the unpatched objects. zonewise runs in the sample cluster already.
+/// A user's files appear as a new installation in mode Observe would show them.
+fn preview_settings(is_sample: bool) -> Settings {
     Settings {
         replica: "demo".to_owned(),
-        mode: Mode::Observe,
+        mode: if is_sample {
+            Mode::Active
+        } else {
+            Mode::Observe
+        },
         ..Settings::default()
     }
 }
 
-fn report(input: &Input, traffic: Option<&TrafficTable>) -> Report<ServicePatch> {
+fn report(
+    input: &Input,
+    settings: &Settings,
+    traffic: Option<&TrafficTable>,
+) -> Report<ServicePatch> {
     let writer = input.objects.load(StoreRules::default(), Timestamp::now());
     let cluster = writer.cluster();
-    let settings = preview_settings();
-    let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
+    let loads = measure_once(&cluster, settings, input.sampling.as_ref());
     let reporter = Reporter {
         source: Some(&SourceObjects::of_files(input)),
         loads: &|service| loads.get(service).cloned(),
         traffic,
-        ..Reporter::new(&cluster, &settings, Depth::Remedies)
+        ..Reporter::new(&cluster, settings, Depth::Remedies)
     };
     reporter.patch_list(&Filter::default(), Sort::Problems)
 }
 
 /// The state of the status page. It has a cache of its own, which the webhook's patches do not reach.
-fn page_state(input: &Input, traffic: Option<TrafficTable>) -> Arc<StatusState> {
+fn page_state(
+    input: &Input,
+    settings: Settings,
+    traffic: Option<TrafficTable>,
+) -> Arc<StatusState> {
     let unpatched = input.objects.load(StoreRules::default(), Timestamp::now());
-    let state = StatusState::new(unpatched.cluster(), Arc::new(preview_settings()));
+    let state = StatusState::new(unpatched.cluster(), Arc::new(settings));
     file_sync::measure(&state, input.sampling.as_ref());
     if let Some(traffic) = traffic {
         state.set_sample_traffic(traffic);
@@ -245,8 +262,10 @@ fn show_cluster(
         .map(|patch| patch.row.clone())
         .collect();
     if is_sample {
-        let text = "A cluster with three equal zones, before its first opt-in. Its load and bytes are sample data.";
+        let text = "A cluster with three equal zones. Its load, weights and bytes are sample data.";
         render::wrapped(out, render::BOLD, text)?;
+        // The sample leads with the Services that only zonewise helps.
+        rows.sort_by(|a, b| Sort::Gain.compare(a, b));
     } else {
         render::capacity(out, &report.capacity)?;
     }
@@ -266,17 +285,18 @@ fn show_cluster(
     render::gain_rows(out, &rows, render::width())
 }
 
-fn show_patches(out: &mut impl Write, patched: &[Patched<'_>]) -> io::Result<()> {
+/// Prints one patch as an example.
+fn show_patch(out: &mut impl Write, patched: Option<&Patched<'_>>) -> io::Result<()> {
+    let Some(Patched { slice, patch }) = patched else {
+        return Ok(());
+    };
     writeln!(out)?;
-    let text = "After these commands, the webhook patches each slice with these hints:";
-    render::wrapped(out, render::BOLD, text)?;
-    for Patched { slice, patch } in patched {
-        writeln!(out, "{}", slice_name(slice))?;
-        for operation in json!(patch).as_array().into_iter().flatten() {
-            let op = operation["op"].as_str().unwrap_or_default();
-            let path = operation["path"].as_str().unwrap_or_default();
-            writeln!(out, "  {op} {path} {}", operation["value"])?;
-        }
+    let text = format!("The webhook's patch for the slice {}:", slice_name(slice));
+    render::wrapped(out, render::BOLD, &text)?;
+    for operation in json!(patch).as_array().into_iter().flatten() {
+        let op = operation["op"].as_str().unwrap_or_default();
+        let path = operation["path"].as_str().unwrap_or_default();
+        writeln!(out, "  {op} {path} {}", operation["value"])?;
     }
     Ok(())
 }

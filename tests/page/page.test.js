@@ -81,8 +81,10 @@ test("the demo's page has the figures that it prints", async () => {
   const [, inZone, shares] = printed.match(/by bytes: (\d+%) now, (.*?) Measured/);
   const [, cost, costs, saved] = printed.match(/Cost a month: (\S+) now, (.*?); present hints save (\S+)/);
   await shows(".totals .value", [inZone, "1", cost]);
-  await shows(".totals p", [shares, "of 1 measured Service, in one sample", "The busiest pod is 102% above average.", costs, `Present hints save ${saved} against no hints.`]);
-  await shows(".gains a", ["shop/web", "shop/search"]);
+  await shows(".totals p", [shares, "of 2 measured Services, in one sample", "The busiest pod is 102% above average.", costs, `Present hints save ${saved} against no hints.`,
+    "Kubernetes' own hints would cost $135 less, but can overload pods."]);
+  await shows(".gains a", ["shop/search", "shop/web"]);
+  await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average."]);
   await audit();
   await click("shop/payments");
   await shows(".card h2", /Where the pods run\nWhat to do/);
@@ -96,6 +98,7 @@ test("the list shows problems first, the zones and who would gain", async () => 
   await shows(".services tbody tr:is(:nth-child(2), :nth-child(3)) .decision", ["Would be stripped zonewise's Auto", "No hints zonewise's Auto"]);
   await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even needs 2 more pods, or Overlap \(65% in zone\)$/);
   await shows(".gains a", /^shop\/search\nshop\/web\nshop\/blog\n/);
+  await shows(".legend", /^No hints: .* Stripped: .* An arrow means/);
   await shows(".zones li:first-child", ["zone-a 16 CPU · 2 nodes 50%"]);
   await click("5 nodes left out");
   await shows("details li", /^Not ready: worker-c3$/m);
@@ -130,7 +133,7 @@ test("the keyboard reaches a Service, tries a threshold, copies its command and 
   await press(Key.TAB, Key.ENTER);
   await shows(".toast", ["Copied the command."]);
   await browser.setPermission("clipboard-read", "granted");
-  const command = "kubectl annotate --overwrite -n shop svc/checkout zonewise.dev/overload-threshold=0.25";
+  const command = "kubectl annotate --overwrite -n shop svc/checkout zonewise.dev/overload-threshold=25%";
   assert.equal(await inPage(() => navigator.clipboard.readText()), command);
   await audit();
   await browser.navigate().back();
@@ -281,7 +284,7 @@ test("equal figures and zeros are left out, and the page says why nothing would 
   const stages = (figure) => ({ withoutHints: figure, now: figure, after: figure, possible: figure });
   const traffic = { ...totals.traffic, inZoneShare: stages(1), monthlyCost: stages(0), monthlySavingFromNow: 0, placementSaving: 0 };
   await answerWith({ totals: { ...totals, traffic, measured: { ...totals.measured, overloaded: 0 } }, traffic: { state: "Ok" } });
-  await shows(".totals .value", ["100%", "None", "None"]);
+  await shows(".totals .value", ["100%", "None", "$0"]);
   assert.doesNotMatch((await texts(".totals, .basis")).join(), /\$0\.00|as decided|[Pp]ossible|without hints/);
 });
 
@@ -390,7 +393,7 @@ test("a Service shows its bytes, what limits them, and the demand of each zone",
   await open(sample);
   await answerWith({ services: [{ ...record, traffic, demand }] });
   await click("shop/payments");
-  await shows(".figures > :nth-child(3)", /Estimate \$1,500 \$266 possible Present hints save \$500 against no hints\.$/);
+  await shows(".figures > :nth-child(3)", /Estimate \$1,500 \$266 after all steps Present hints save \$500 against no hints\.$/);
   await shows(".basis", /\$1,234 a month, \$0\.42 of it.*6 of 8.*<i>.*12\.3 MB\/s/);
   await shows(".clients tbody tr", ["zone-a 50% 70%"]);
   await shows(".clients code", remedy.commands);

@@ -11,7 +11,12 @@ use zonewise_core::files::Objects;
 use zonewise_core::report::{Price, TrafficTable};
 
 /// MB a second of each pod, by the start of its name.
-const MEGABYTES: [(&str, f64); 3] = [("web-", 20.0), ("search-", 5.0), ("payments-", 1.0)];
+const MEGABYTES: [(&str, f64); 4] = [
+    ("search-", 12.0),
+    ("web-", 5.0),
+    ("cart-", 2.0),
+    ("payments-", 1.0),
+];
 
 pub(super) fn table(sample: &Objects) -> TrafficTable {
     let mut rates = BTreeMap::new();

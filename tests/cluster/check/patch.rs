@@ -94,10 +94,10 @@ fn a_file_that_is_written_again_keeps_its_services_and_is_never_empty() {
     // Each round reads what the last one has built, and its patch applies to the original manifests. With the default
     // mode, nothing gains.
     for (selection, opted_in) in [
-        ("--default-mode Overlap", [false, false, false]),
-        ("shop/web", [false, false, true]),
-        ("-A", [false, true, true]),
-        ("-A", [false, true, true]),
+        ("--default-mode Overlap", [true, false, false, false]),
+        ("shop/web", [true, false, false, true]),
+        ("-A", [true, false, true, true]),
+        ("-A", [true, false, true, true]),
     ] {
         let patch = explain(dir, &format!("--gains -o patch {selection} -f built.yaml"));
         write("hints.yaml", &patch);
