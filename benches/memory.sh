@@ -2,11 +2,12 @@
 # Measures the memory and CPU of a replica on a large cluster, at rest and under churn. The baseline is a Go
 # program (peers/) that holds Nodes, Services and EndpointSlices in controller-runtime's caches. Both watch realistic
 # objects on a real API server. Also compares a leader whose Services all follow their load with one that does not.
-# Then measures larger clusters from files. Writes memory.md and memory.svg to target/bench.
+# Then measures larger clusters from files, and `explain`. Writes memory.md and memory.svg to target/bench.
 #
 # Environment variables: NODES (5000), SERVICES (10000, of 10 endpoints each), SETTLE and DURATION in seconds (150 and
 # 30), PORT (18453: the first of three loopback ports), BINARY (a zonewise to use instead of the release build).
-# ONLY=load runs only the comparison of the two leaders, and writes load-memory.md.
+# ONLY=load runs only the comparison of the two leaders, and writes load-memory.md. ONLY=explain measures only `explain`,
+# and writes explain-memory.md.
 set -eu
 
 nodes=${NODES:-5000} services=${SERVICES:-10000}
@@ -18,6 +19,7 @@ record_bytes=56
 
 cd "$(dirname "$0")/.."
 . benches/common.sh
+[ "${ONLY:-}" = load ] || [ -x /usr/bin/time ] || fail 'GNU time is missing: apt-get install -y time'
 
 # Sleeps in steps of a second, because the shell handles signals only between commands.
 pause() {
@@ -138,6 +140,64 @@ measure_files() {
   rm -rf "$bench/cluster"
 }
 
+# time_explain NAME SERVICES ARGUMENT…: records the peak memory and the CPU time of an `explain` that lists SERVICES.
+time_explain() {
+  name=explain-$1 listed=$2
+  shift 2
+  say "zonewise explain $* …"
+  /usr/bin/time -o "$bench/$name.time" -f '%M %U %S' "$zonewise" explain "$@" >"$bench/$name.log" 2>&1 ||
+    fail "$name: $(tail -n 3 "$bench/$name.log")"
+  [ "$(grep -c '/service-[0-9]* .* Hints' "$bench/$name.log")" -eq "$listed" ] || fail "$name does not show $listed Services with hints"
+  awk '{printf "%.0f", $1 / 1024}' "$bench/$name.time" >"$bench/$name.peak"
+  awk '{printf "%.1f", $2 + $3}' "$bench/$name.time" >"$bench/$name.cpu"
+}
+
+# write_list FORMAT SERVICES: sets $list to a file with the whole cluster, and records its size.
+write_list() {
+  rm -rf "$bench/cluster"
+  "$peers" files --dir "$bench/cluster" --nodes "$nodes" --services "$2" --single "$1"
+  list=$bench/cluster/cluster.$1
+  calc 0 "$(wc -c <"$list") / 2 ^ 20" >"$bench/$1-$2.size"
+}
+
+explain_cluster() {
+  time_explain cluster "$services" -A --kubeconfig "$kubeconfig"
+}
+
+explain_files() {
+  write_list json "$services"
+  time_explain json "$services" -A -f "$list"
+  time_explain input "$services" -A -f - <"$list"
+  time_explain named 1 service-00000 -f "$list"
+  write_list yaml "$services"
+  time_explain yaml "$services" -A -f "$list"
+  write_list json $((10 * services))
+  time_explain large $((10 * services)) -A -f "$list"
+  rm -rf "$bench/cluster"
+}
+
+# explain_row NAME LABEL SERVICES [FORMAT]
+explain_row() {
+  size=
+  [ $# -lt 4 ] || size=$(figure "$4-$3" size)
+  row "$2" "$3" "$size" "$(figure "explain-$1" peak)" "$(figure "explain-$1" cpu)"
+}
+
+explain_table() {
+  header '`explain` reads' Services 'MiB of text' 'peak MiB' 'CPU seconds'
+  explain_row cluster 'a cluster' "$services"
+  explain_row json 'a JSON file' "$services" json
+  explain_row large 'a JSON file' $((10 * services)) json
+  explain_row named 'a JSON file, for the long form of one Service' "$services" json
+  explain_row input 'JSON from standard input' "$services" json
+  explain_row yaml 'a YAML file' "$services" yaml
+}
+
+explain_verdicts() {
+  verdict "explain with $services Services from JSON, MiB" "$(figure explain-json peak)" 'at most' 120
+  verdict "… with $((10 * services))" "$(figure explain-large peak)" 'at most' 700
+}
+
 program_row() {
   row "$2" $(for name in rest anonymous churn rest-cpu churn-cpu; do figure "$1" $name; echo; done)
 }
@@ -164,6 +224,8 @@ From files, in MiB:
 
 $(growth)
 
+$(explain_table)
+
 $(header '' target measured met)
 $(verdict 'a leader at rest, MiB' "$(figure zonewise rest)" 'at most' 40)
 $(verdict "… relative to controller-runtime's caches" "$(calc 3 "$(figure zonewise rest) / $(figure caches rest)")" 'at most' 0.167)
@@ -171,6 +233,7 @@ $(load_verdict)
 $(verdict '20,000 Services from files at rest, MiB' "$(figure 20000 rest)" 'at most' 80)
 $(verdict '100,000 Services from files at the peak, MiB' "$(figure 100000 peak)" 'at most' 450)
 $(verdict '… seconds until ready' "$(figure 100000 ready)" 'at most' 15)
+$(explain_verdicts)
 
 $(machine)
 END
@@ -178,6 +241,20 @@ END
 
 build
 fill_cluster
+if [ "${ONLY:-}" = explain ]; then
+  explain_cluster
+  stop_all
+  explain_files
+  report() {
+    explain_table
+    echo
+    header '' target measured met
+    explain_verdicts
+    printf '\n%s\n' "$nodes nodes, and Services of 10 endpoints. $(machine)"
+  }
+  publish explain-memory.md
+  exit
+fi
 measure_load
 if [ "${ONLY:-}" = load ]; then
   report() {
@@ -188,8 +265,10 @@ if [ "${ONLY:-}" = load ]; then
   publish load-memory.md
   exit
 fi
+explain_cluster
 measure_cluster
 for size in $sizes; do measure_files "$size"; done
+explain_files
 growth | awk -f benches/plot.awk -v title='Resident memory with a cluster from files' -v unit=MiB >"$bench/memory.svg"
 publish memory.md
 say "These tables are in $bench/memory.md, and the plot is in memory.svg."

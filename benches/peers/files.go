@@ -6,10 +6,13 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 )
 
 // runFiles writes the cluster of runFill as JSON Lists: one for the Nodes, and one for each namespace.
@@ -18,11 +21,15 @@ func runFiles(_ context.Context, args []string, _ io.Writer) error {
 	dir := flags.String("dir", "", "`directory` to create")
 	nodes := flags.Int("nodes", 5000, "how many Nodes")
 	services := flags.Int("services", 10000, "how many Services")
+	single := flags.String("single", "", "write all objects as one List in this `format`, json or yaml, to cluster.FORMAT")
 	if err := parse(flags, args); err != nil {
 		return err
 	}
 	if *nodes < len(filledZones) {
 		return fmt.Errorf("files: --nodes is at least %d", len(filledZones))
+	}
+	if *single != "" && *single != "json" && *single != "yaml" {
+		return fmt.Errorf("files: --single is json or yaml, not %q", *single)
 	}
 	if err := os.Mkdir(*dir, 0o755); err != nil {
 		return err
@@ -40,6 +47,9 @@ func runFiles(_ context.Context, args []string, _ io.Writer) error {
 		slice.Kind = "EndpointSlice"
 		lists[service.Namespace] = append(lists[service.Namespace], service, slice)
 	}
+	if *single != "" {
+		return writeSingleList(filepath.Join(*dir, "cluster."+*single), lists, *single == "yaml")
+	}
 	for name, items := range lists {
 		text, err := json.Marshal(map[string]any{"kind": "List", "items": items})
 		if err != nil {
@@ -50,4 +60,34 @@ func runFiles(_ context.Context, args []string, _ io.Writer) error {
 		}
 	}
 	return nil
+}
+
+// writeSingleList writes the items of all lists as one List. As in kubectl's output, the kind follows the items.
+func writeSingleList(path string, lists map[string][]any, isYAML bool) error {
+	start, separator, end := `{"apiVersion":"v1","items":[`, ",", `],"kind":"List"}`
+	if isYAML {
+		start, separator, end = "apiVersion: v1\nitems:\n", "", "kind: List\n"
+	}
+	text := []byte(start)
+	for _, name := range slices.Sorted(maps.Keys(lists)) {
+		for _, item := range lists[name] {
+			encoded, err := listItem(item, isYAML)
+			if err != nil {
+				return err
+			}
+			if len(text) > len(start) {
+				text = append(text, separator...)
+			}
+			text = append(text, encoded...)
+		}
+	}
+	return os.WriteFile(path, append(text, end...), 0o644)
+}
+
+func listItem(item any, isYAML bool) ([]byte, error) {
+	if isYAML {
+		// A list of one item has the dash and the indentation.
+		return yaml.Marshal([]any{item})
+	}
+	return json.Marshal(item)
 }
