@@ -62,7 +62,6 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
         return super::block_on(run_demo(args, &input));
     }
     let input = args.files.read(None)?;
-    files::warn(&input.warnings);
     super::block_on(run_demo(args, &input))
 }
 
@@ -127,6 +126,7 @@ fn preview_settings(is_sample: bool) -> Settings {
     }
 }
 
+/// Also prints the warnings about the input that the report does not repeat.
 fn report(
     input: &Input,
     settings: &Settings,
@@ -141,6 +141,9 @@ fn report(
         traffic,
         ..Reporter::new(&cluster, settings, Depth::Remedies)
     };
+    let mut warnings = input.warnings.clone();
+    warnings.retain(|warning| !files::is_in_report(warning, &reporter));
+    files::warn(&warnings);
     reporter.patch_list(&Filter::default(), Sort::Problems)
 }
 

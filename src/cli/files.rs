@@ -7,7 +7,8 @@ use jiff::Timestamp;
 
 use super::Failure;
 use zonewise_core::cluster::store::Writer;
-use zonewise_core::files::{Detail, FolderRules, Input, Skipped, Warning};
+use zonewise_core::files::{Detail, FolderRules, Input, Problem, Skipped, Warning};
+use zonewise_core::report::Reporter;
 use zonewise_core::words::printable;
 
 /// Not derived, because the derive macro can't distinguish `-f a b` from `-f a -f b`. In the first form, `b` may be the
@@ -129,6 +130,14 @@ fn split_at_commas(path: &Path) -> Vec<PathBuf> {
         Some(list) if !path.exists() => list.split(',').map(PathBuf::from).collect(),
         _ => vec![path.to_owned()],
     }
+}
+
+/// Whether the report says the same as `warning`. The decision for a Service that is opted in names a malformed slice.
+pub(super) fn is_in_report(warning: &Warning, reporter: &Reporter<'_>) -> bool {
+    warning.problem == Problem::Malformed
+        && warning
+            .service()
+            .is_some_and(|service| reporter.is_opted_in(&service))
 }
 
 /// Prints one line for each kind of problem on standard error.

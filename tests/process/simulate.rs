@@ -289,7 +289,7 @@ fn the_share_without_hints_is_the_same_for_all_heuristics_and_lower() {
     let [auto, overlap] = [0, 1].map(|index| &outcome["heuristics"][index]);
     let without = auto["meanInZoneShareWithoutHints"].as_f64().unwrap();
     assert_eq!(overlap["meanInZoneShareWithoutHints"], without);
-    assert!((0.2..auto["meanInZoneShare"].as_f64().unwrap()).contains(&without));
+    assert!((0.2..overlap["meanInZoneShare"].as_f64().unwrap()).contains(&without));
     let table = succeeded(&arguments);
     let row = table
         .lines()

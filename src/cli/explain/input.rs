@@ -27,16 +27,10 @@ pub(super) struct InputReport {
 impl InputReport {
     /// Prints the warnings, except those about Services that the filter does not select.
     pub(super) fn announce(input: &Input, filter: &Filter, reporter: &Reporter<'_>) -> Self {
-        let is_shown = |warning: &&Warning| {
-            let Some(service) = warning.service() else {
-                return true;
-            };
-            // The row of a Service that is opted in already says that a slice is malformed.
-            let is_in_row = warning.problem == Problem::Malformed && reporter.is_opted_in(&service);
-            filter.selects(reporter.cluster, &service) && !is_in_row
-        };
-        let warnings = input.warnings.iter().filter(is_shown);
-        let warnings: Vec<Warning> = warnings.cloned().collect();
+        let is_selected = |service: String| filter.selects(reporter.cluster, &service);
+        let mut warnings = input.warnings.clone();
+        warnings.retain(|warning| warning.service().is_none_or(is_selected));
+        warnings.retain(|warning| !crate::cli::files::is_in_report(warning, reporter));
         crate::cli::files::warn(&warnings);
         Self {
             complete: !warnings.iter().any(|warning| warning.problem.is_gap()),

@@ -214,6 +214,13 @@ fn present_saving(totals: &TrafficTotals, savings: Savings) -> String {
         // The amounts are compared as they are printed, so that the line never repeats a figure.
         if by_zonewise == by_all_hints {
             clauses.push(", all of it due to zonewise".to_owned());
+        } else if let Some(saved) = savings.monthly_saved_by_zonewise
+            && saved < 0.0
+        {
+            let less = dollars(-saved);
+            clauses.push(format!(
+                "; Kubernetes' own hints would cost {less} less, but can overload pods"
+            ));
         } else {
             clauses.push(format!(
                 "; zonewise saves {own} against Kubernetes' own hints"
