@@ -133,9 +133,9 @@ pub(super) fn narrow(text: &str) -> Cow<'_, str> {
 
 /// The items of a list. Any other value has none.
 fn items(list: Option<&mut Value>) -> &mut [Value] {
-    match list {
-        Some(Value::Array(items)) => items,
-        _ => &mut [],
+    match list.and_then(Value::as_array_mut) {
+        Some(items) => items,
+        None => &mut [],
     }
 }
 
