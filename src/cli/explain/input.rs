@@ -3,10 +3,9 @@
 use serde::Serialize;
 
 use crate::cli::Failure;
-use zonewise_core::cluster::store::Cluster;
 use zonewise_core::files::{Input, Problem, Warning};
 use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{Filter, ServiceRow};
+use zonewise_core::report::{Filter, Reporter, ServiceRow};
 use zonewise_core::words;
 
 /// The key `input` of the JSON output.
@@ -27,11 +26,11 @@ pub(super) struct InputReport {
 
 impl InputReport {
     /// Prints the warnings, except those about Services that the filter does not select.
-    pub(super) fn announce(input: &Input, filter: &Filter, cluster: &Cluster) -> Self {
-        let is_selected = |service: String| filter.selects(cluster, &service);
-        let warnings = input.warnings.iter();
-        let warnings = warnings.filter(|warning| warning.service().is_none_or(is_selected));
-        let warnings: Vec<Warning> = warnings.cloned().collect();
+    pub(super) fn announce(input: &Input, filter: &Filter, reporter: &Reporter<'_>) -> Self {
+        let is_selected = |service: String| filter.selects(reporter.cluster, &service);
+        let mut warnings = input.warnings.clone();
+        warnings.retain(|warning| warning.service().is_none_or(is_selected));
+        warnings.retain(|warning| !crate::cli::files::is_in_report(warning, reporter));
         crate::cli::files::warn(&warnings);
         Self {
             complete: !warnings.iter().any(|warning| warning.problem.is_gap()),

@@ -154,8 +154,10 @@ pub(super) fn amount(figure: Option<f64>) -> Option<String> {
 }
 
 fn cost_line(costs: Stages) -> Option<String> {
-    let format = |cost| amount(Some(cost)).unwrap_or_else(|| "none".to_owned());
-    Some(format!("Cost a month: {}", stages(costs, format)?))
+    let format = |cost| amount(Some(cost)).unwrap_or_else(|| "$0".to_owned());
+    // A cost that is called possible would read as a saving.
+    let costs = stages(costs, "after all steps", format)?;
+    Some(format!("Cost a month: {costs}"))
 }
 
 /// The fall of the cost from now, and the part of it that needs moved pods. `None` unless it falls.
@@ -212,6 +214,13 @@ fn present_saving(totals: &TrafficTotals, savings: Savings) -> String {
         // The amounts are compared as they are printed, so that the line never repeats a figure.
         if by_zonewise == by_all_hints {
             clauses.push(", all of it due to zonewise".to_owned());
+        } else if let Some(saved) = savings.monthly_saved_by_zonewise
+            && saved < 0.0
+        {
+            let less = dollars(-saved);
+            clauses.push(format!(
+                "; Kubernetes' own hints would cost {less} less, but can overload pods"
+            ));
         } else {
             clauses.push(format!(
                 "; zonewise saves {own} against Kubernetes' own hints"
