@@ -115,6 +115,16 @@ weightsFrom: auto
 # @section -- Behavior
 loadWindowSeconds: 60
 
+# -- Let the leader get pods, to read their CPU limits and requests. Busy pods then get help in seconds. **The permission reveals the
+# environment values of every pod.** Without it, only `zonewise.dev/cpu-capacity` tells what a pod can take.
+# @section -- Behavior
+readPodResources: true
+
+# -- The default of `zonewise.dev/target-cpu-utilization`, such as `80%`. The load loop then raises a Service's threshold while its busiest
+# pod would stay below this share of its CPU request.
+# @section -- Behavior
+targetCpuUtilization: none
+
 controller:
   # -- Run the controller: one replica leads, resubmits drifted slices and posts events on Services and nodes. Without it, hints follow
   # nodes only when slices are written, and the chart grants none of its permissions. Self-managed certificates need it.

@@ -1,11 +1,14 @@
-//! Checks the source of load, failing zones, held weights and lasting overloads, as the leader sees them.
+//! Checks the source of load, failing zones, held weights, busy pods and lasting overloads, as the leader sees them.
 
 use std::fmt::Display;
+use std::time::Duration;
 
 use super::report::{Finding, ok, warning};
+use zonewise_client::duration::HumanDuration;
 use zonewise_client::samples::source::Cause;
-use zonewise_client::status_api::load::{Held, LoadState, LoadSummary, Overloaded};
-use zonewise_core::cluster::annotations::WEIGHTS_FROM;
+use zonewise_client::status_api::load::{BusyService, Held, LoadState, LoadSummary, Overloaded};
+use zonewise_core::cluster::annotations::{CPU_CAPACITY, WEIGHTS_FROM};
+use zonewise_core::load::{WINDOWS, windows_per_sample};
 use zonewise_core::report::LOOP_VALUES;
 use zonewise_core::words;
 
@@ -47,6 +50,9 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     // Only a pause has a known end.
     let (paused, held): (Vec<_>, Vec<_>) = load.holds.iter().partition(|hold| hold.until.is_some());
 
+    for problem in short_of_cpu(load) {
+        finding = finding.and(problem);
+    }
     if let Some(problem) = source(load) {
         finding = finding.and(problem);
     }
@@ -54,7 +60,10 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     if let Some(problem) = failing_zone(load) {
         finding = finding.and(problem);
     } else if let Some(message) = describe(&held, "held") {
-        finding = finding.and(warning(message, "a hold ends with its cause"));
+        finding = finding.and(warning(
+            message,
+            "a hold ends with its cause, and that of a NotReady zone also after 15 windows",
+        ));
     }
     if let Some(problem) = overloads(load) {
         finding = finding.and(problem);
@@ -63,7 +72,76 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     if let Some(remark) = describe(&paused, "paused") {
         finding = finding.noting(&remark);
     }
+    for remark in [unknown_capacity(load), long_samples(load)]
+        .iter()
+        .flatten()
+    {
+        finding = finding.noting(remark);
+    }
     Some(finding)
+}
+
+/// The warnings about pods that stay busy while others have room, and about Services whose pods are all full.
+fn short_of_cpu(load: &LoadSummary) -> Vec<Finding> {
+    let list = |all_full: bool| {
+        let describe = |it: &BusyService| {
+            let share = words::share(Some(it.utilization));
+            format!("{} ({share} of a pod's CPU capacity)", it.service)
+        };
+        let services = load.busy.iter().filter(|it| it.all_full == all_full);
+        services.map(describe).collect::<Vec<_>>()
+    };
+    let mut warnings = Vec::new();
+    let busy = list(false);
+    if !busy.is_empty() {
+        warnings.push(warning(
+            format!("pods stay busy while others have room: {}", words::short_list(&busy)),
+            "see zonewise explain --live for each Service; if it spreads the traffic already, make the clients reconnect",
+        ));
+    }
+    let full = list(true);
+    if !full.is_empty() {
+        warnings.push(warning(
+            format!("all pods are nearly full: {}", words::short_list(&full)),
+            "hints can't help; add pods or CPU",
+        ));
+    }
+    warnings
+}
+
+/// Without a capacity, the loop works by relative load alone. That is no problem, but users must know.
+fn unknown_capacity(load: &LoadSummary) -> Option<String> {
+    const EFFECT: &str = "so busy pods get no quick help";
+    if let Some(problem) = &load.capacity_problem {
+        return Some(format!(
+            "the CPU capacity of pods is unknown, {EFFECT}: {problem}"
+        ));
+    }
+    let unknown = load.measured.saturating_sub(load.with_capacity?);
+    // Loads from files have no window, and no pods to read.
+    if unknown == 0 || load.window_seconds.is_none() {
+        return None;
+    }
+    Some(format!(
+        "the pods of {} have no known CPU limit or request, {EFFECT}; set one, or {CPU_CAPACITY}",
+        words::count(unknown, "Service")
+    ))
+}
+
+/// prometheus-adapter averages over five minutes, and the loop counts no time twice.
+fn long_samples(load: &LoadSummary) -> Option<String> {
+    let length = Duration::try_from_secs_f64(load.sample_seconds?.round()).ok()?;
+    let window = Duration::try_from_secs_f64(load.window_seconds?).ok()?;
+    let windows = windows_per_sample(length, window);
+    if windows == 1 {
+        return None;
+    }
+    let wait = window.checked_mul(windows.checked_mul(u32::try_from(WINDOWS).ok()?)?)?;
+    Some(format!(
+        "each sample covers {}, so only one window in {windows} counts, and the first correction takes about {}",
+        HumanDuration(length),
+        HumanDuration(wait)
+    ))
 }
 
 /// Without measured load, zonewise works by its weights. That is no problem, but users must know.
@@ -203,6 +281,44 @@ mod tests {
         let summary = serde_json::from_value(summary).unwrap();
         let message = of_replica(Some(&summary), 1).unwrap().message;
         assert!(message.contains("after an opt-in"), "{message}");
+    }
+
+    #[test]
+    fn busy_and_full_pods_are_warnings_with_their_own_advice() {
+        for (all_full, advice) in [(false, "reconnect"), (true, "hints can't help")] {
+            let busy = json!({"service": "shop/web", "utilization": 0.97, "allFull": all_full});
+            let finding = finding(&json!({"busy": [busy]})).unwrap();
+            assert_eq!(finding.status, Status::Warning);
+            assert!(
+                finding.message.contains("shop/web (97%"),
+                "{}",
+                finding.message
+            );
+            assert!(finding.advice.unwrap().contains(advice));
+        }
+    }
+
+    #[test]
+    fn what_slows_the_loop_down_is_named_without_a_warning() {
+        let forbidden = json!({"cause": "Forbidden", "message": "symptom", "remedy": "remedy"});
+        for (mut changes, part) in [
+            (json!({"capacityProblem": forbidden}), "symptom; remedy"),
+            (json!({"withCapacity": 1}), "the pods of 1 Service have no"),
+            (
+                json!({"sampleSeconds": 300}),
+                "one window in 4 counts, and the first correction takes about 20m",
+            ),
+        ] {
+            changes["windowSeconds"] = 60.into();
+            let finding = finding(&changes).unwrap();
+            assert_eq!(finding.status, Status::Ok);
+            assert!(finding.message.contains(part), "{}", finding.message);
+        }
+        let usual = json!({"withCapacity": 2, "sampleSeconds": 62, "windowSeconds": 60});
+        assert_eq!(
+            finding(&usual).unwrap().message,
+            finding(&json!({})).unwrap().message
+        );
     }
 
     #[test]

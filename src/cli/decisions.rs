@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::traffic_distribution::TrafficDistribution;
 use super::values;
+use zonewise_core::cluster::cpu_annotations::CpuTarget;
 use zonewise_core::cluster::node::{CONTROL_PLANE_LABELS, NodeRules};
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::ClusterOptions;
@@ -47,6 +48,10 @@ pub(super) struct DecisionArgs {
     /// load
     #[arg(long, default_value = "capacity", value_parser = values::weights_from, value_name = "capacity|load")]
     weights_from: WeightsFrom,
+    /// Default of zonewise.dev/target-cpu-utilization: the load loop raises the threshold while the busiest pod would stay
+    /// below this share of its CPU request, such as 80%
+    #[arg(long, default_value = "none", value_parser = values::cpu_target, allow_negative_numbers = true, value_name = "PERCENT|none")]
+    target_cpu_utilization: CpuTarget,
     /// Allow zonewise.dev/callers to name Services in other Namespaces. If false, such callers are ignored
     #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
     callers_across_namespaces: bool,
@@ -160,6 +165,7 @@ impl DecisionArgs {
     pub(super) fn cluster_options(&self) -> ClusterOptions {
         let mut options = self.plans.cluster_options();
         options.store.own_namespace = self.settings().own_namespace().map(str::to_owned);
+        options.cpu_target = self.target_cpu_utilization;
         options.store.nodes = NodeRules {
             excluded_labels: without_empty(&self.excluded_node_labels),
             selector: self.capacity_node_selector.clone(),

@@ -7,6 +7,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, T
 
 use zonewise_client::duration::HumanDuration;
 use zonewise_client::prometheus::load_query;
+use zonewise_core::cluster::cpu_annotations::CpuTarget;
 use zonewise_core::cluster::selector::{self, Selector};
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::planner::capacity::Measure;
@@ -254,6 +255,17 @@ pub(super) fn tolerance(text: &str) -> Result<u32> {
 
 pub(super) fn threshold(text: &str) -> Result<Threshold> {
     Threshold::parse(text).with_context(|| format!("{text:?} is not a {}", Threshold::FORM))
+}
+
+pub(super) fn cpu_target(text: &str) -> Result<CpuTarget> {
+    CpuTarget::parse(text).with_context(|| format!("{text:?} is not a {}", CpuTarget::FORM))
+}
+
+/// A [`fraction`] that leaves a finite limit.
+pub(super) fn share_of_limit(text: &str) -> Result<f64> {
+    let share = fraction(text)?;
+    ensure!(share >= 0.01, "{text} is below 0.01");
+    Ok(share)
 }
 
 /// A Service as `namespace/name`.

@@ -237,6 +237,7 @@ fn edges() -> Vec<Value> {
     edges.extend(each("callersAcrossNamespaces", [false]));
     edges.extend(each("callersSettleSeconds", [0, 600]));
     edges.extend(each("measureLoad", [false]));
+    edges.extend(each("targetCpuUtilization", ["1%", "100%", "0.01", "None"]));
     edges.extend(each("weightsFrom", ["capacity", "load"]));
     edges.extend(each("loadWindowSeconds", [1, 3600]));
     edges.extend(each("nodeInfoTolerance", [0.0, 0.000_001, 0.05, 1.0]));

@@ -72,6 +72,7 @@ fn each_part_of_the_replicas_adds_its_documented_rules() {
         "The webhook",
         "The controller",
         "Measured load",
+        "Pods' CPU capacity",
         "Self-managed certificates",
     ];
     let off = json!({"controller": {"enabled": false}});
@@ -81,8 +82,15 @@ fn each_part_of_the_replicas_adds_its_documented_rules() {
             merged(&certificates("provided"), &json!({"measureLoad": false})),
             2,
         ),
-        (certificates("cert-manager"), 3),
-        (json!({}), 4),
+        (
+            merged(
+                &certificates("provided"),
+                &json!({"readPodResources": false}),
+            ),
+            3,
+        ),
+        (certificates("cert-manager"), 4),
+        (json!({}), 5),
     ] {
         let objects = rendered(&values);
         let roles = [objects.all("ClusterRole"), objects.all("Role")].concat();

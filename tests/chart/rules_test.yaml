@@ -490,6 +490,25 @@ tests:
               description: 'Either the zone weights do not match the demand, or the load does not follow the hints. zonewise explain --live says which.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisemeasuredoverload'
 
+  - name: pods are busy for a moment, and later for long, while those of another Service are all full
+    interval: 1m
+    input_series:
+      - {series: 'zonewise_load_busy_services{namespace="zonewise",job="zonewise",pod="a",pods="Some"}', values: '0 1 0x10 2x10'}
+      - {series: 'zonewise_load_busy_services{namespace="zonewise",job="zonewise",pod="a",pods="All"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: ZonewisePodsBusy
+      - eval_time: 20m
+        alertname: ZonewisePodsBusy
+        exp_alerts:
+          - exp_labels:
+              namespace: 'zonewise'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'In 2 Services, some pods stay busy while others have room.'
+              description: 'These pods use over 80% of their CPU capacity, so requests may be slow or fail. zonewise check names the Services.'
+              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisepodsbusy'
+
   - name: metrics-server restarts, and then the permission is missing
     interval: 1m
     input_series:

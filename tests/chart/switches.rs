@@ -146,6 +146,11 @@ fn decisions() -> Vec<Switch> {
             &json!({"weightsFrom": "load"}),
         ),
         switch("loadWindowSeconds", json!(30)),
+        given(
+            switch("readPodResources", json!(false)),
+            &json!({"measureLoad": true}),
+        ),
+        switch("targetCpuUtilization", json!("80%")),
         switch("overloadThreshold", json!(0.35)),
         switch("regionLabel", json!("example.com/site")),
         switch("regionOverload", json!(0.5)),

@@ -1,6 +1,8 @@
 //! The leader's load loop against a scripted metrics API, and against Prometheus. Each Service has four pods in each of
 //! three zones, and each pod is hinted for its own zone.
 
+pub mod busy;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -265,7 +267,7 @@ async fn a_pause_says_why_and_until_when() {
     until("one Event", || events(&api).len(), 1).await;
     assert_eq!(
         (&*events(&api)[0].0, weights(&api, "shop/web")),
-        ("Normal ZoneWeightsHeld", None)
+        ("Warning ZoneWeightsHeld", None)
     );
 }
 
@@ -321,7 +323,7 @@ async fn a_cordoned_zone_holds_the_weights_with_one_event_once_they_would_burden
     shows(&serve, "summary", why, json!("ZoneCordoned")).await;
     more_lists(&api, 3).await;
     let kinds: Vec<_> = events(&api).into_iter().map(|(kind, _)| kind).collect();
-    assert_eq!(kinds, ["Normal ZoneWeightsHeld"]);
+    assert_eq!(kinds, ["Warning ZoneWeightsHeld"]);
     assert_eq!(weights(&api, "shop/web"), None);
 }
 

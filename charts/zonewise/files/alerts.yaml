@@ -159,6 +159,15 @@
       the average.
     description: >-
       Either the zone weights do not match the demand, or the load does not follow the hints. zonewise explain --live says which.
+- alert: ZonewisePodsBusy
+  controller: true
+  expr: max by (namespace) (zonewise_load_busy_services{SELECTOR,pods="Some"}) > 0
+  for: 2m
+  labels: {severity: warning}
+  annotations:
+    summary: In {{ $value }} Services, some pods stay busy while others have room.
+    description: >-
+      These pods use over 80% of their CPU capacity, so requests may be slow or fail. zonewise check names the Services.
 - alert: ZonewiseZoneFailing
   controller: true
   expr: max by (namespace, zone) (zonewise_load_failing_zone{SELECTOR}) == 1

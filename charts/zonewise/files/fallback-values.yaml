@@ -21,6 +21,8 @@ callersSettleSeconds: 60
 measureLoad: false
 weightsFrom: capacity
 loadWindowSeconds: 60
+readPodResources: true
+targetCpuUtilization: none
 controller:
   enabled: true
 log:

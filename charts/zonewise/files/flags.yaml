@@ -68,6 +68,7 @@
 - --shutdown-delay-duration
 - --status-api
 - --status-bind-address
+- --target-cpu-utilization
 - --tls-cert-file
 - --tls-private-key-file
 - --token

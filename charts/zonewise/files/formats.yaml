@@ -26,6 +26,9 @@
 - values: [overloadThreshold, regionOverload]
   pattern: '^(10(\.0{1,6})?|[0-9]|[0-9]?\.[0-9]{1,6}|(1000|[0-9]{1,3}(\.[0-9]{1,4})?)%)$'
   remedy: set it to a decimal from 0 to 10 with at most six decimal places, such as 0.2, or to a percentage such as 20%.
+- values: [targetCpuUtilization]
+  pattern: '^(none|None|1|0?\.(0[1-9]|[1-9])[0-9]{0,4}|(100|[1-9][0-9]?(\.[0-9]{1,4})?)%)$'
+  remedy: set it to a percentage from 1% to 100%, such as 80%, or to none.
 - values: [freezeNotReady]
   pattern: '^(1(\.0+)?|0|0?\.[0-9]+|(100|[0-9]{1,2}(\.[0-9]{1,4})?)%)$'
   remedy: set it to a decimal from 0 to 1, such as 0.55, or to a percentage such as 55%.

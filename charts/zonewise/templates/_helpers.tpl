@@ -249,6 +249,9 @@ Flags that affect decisions. --excluded-node-labels is passed even if empty, bec
 - --node-info-tolerance={{ include "zonewise.decimal" .Values.nodeInfoTolerance }}
 - --callers-across-namespaces={{ .Values.callersAcrossNamespaces }}
 - --weights-from={{ include "zonewise.weightsFrom" . }}
+{{- if ne (lower (toString .Values.targetCpuUtilization)) "none" }}
+- --target-cpu-utilization={{ .Values.targetCpuUtilization }}
+{{- end }}
 - --own-service={{ include "zonewise.namespace" . }}/{{ include "zonewise.fullname" . }}
 {{- end }}
 

@@ -31,6 +31,12 @@ rules:
   - apiGroups: [metrics.k8s.io]
     resources: [pods]
     verbs: [list]
+  {{- if .Values.readPodResources }}
+  # The CPU limits and requests of one pod of each workload.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
+  {{- end }}
   {{- end }}
   {{- end }}
   # Read the selectors and verify the CA bundle. With self-managed certificates, also set the bundle.

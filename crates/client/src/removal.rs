@@ -8,7 +8,7 @@ use kube::api::{ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use crate::api::{ApiError, call, objects};
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::cluster::wire::{EndpointSlice, Wire as _};
 use zonewise_core::decide::Decision;
 use zonewise_core::patch::patch;
@@ -24,8 +24,10 @@ pub struct Removal {
     hints: Option<Vec<u8>>,
     /// How many endpoints lose a hint.
     pub hinted: usize,
-    /// Whether the slice loses [`WEIGHTS`].
+    /// Whether the slice loses its weights, and the tuning that belongs to them.
     pub weights: bool,
+    /// The annotations that store these.
+    keys: Vec<&'static str>,
 }
 
 impl Removal {
@@ -38,17 +40,22 @@ impl Removal {
             hints: Some(patch.finish()?),
             hinted,
             weights: false,
+            keys: stored_keys(slice),
         })
     }
 
     /// Builds the patch that removes only the weights, even malformed ones. Returns `None` if the slice has none.
     pub fn of_weights(slice: &StoredSlice) -> Option<Self> {
-        slice.metadata()?.annotation(WEIGHTS)?;
+        let keys = stored_keys(slice);
+        if keys.is_empty() {
+            return None;
+        }
         Some(Self {
             version: version_of(slice).to_owned(),
             hints: None,
             hinted: 0,
             weights: true,
+            keys,
         })
     }
 
@@ -61,9 +68,11 @@ impl Removal {
             operations.extend(hints);
         }
         if self.weights {
-            // In a JSON pointer, `~1` stands for a slash (RFC 6901).
-            let path = format!("/metadata/annotations/{}", WEIGHTS.replace('/', "~1"));
-            operations.push(json!({"op": "remove", "path": path}));
+            for key in &self.keys {
+                // In a JSON pointer, `~1` stands for a slash (RFC 6901).
+                let path = format!("/metadata/annotations/{}", key.replace('/', "~1"));
+                operations.push(json!({"op": "remove", "path": path}));
+            }
         }
         Value::Array(operations)
     }
@@ -94,6 +103,14 @@ impl Removal {
         let patched = call(slices.patch(name, &parameters, &patch)).await?;
         Ok(patched.wire)
     }
+}
+
+fn stored_keys(slice: &StoredSlice) -> Vec<&'static str> {
+    let mut keys = StoredWeights::annotations(None)
+        .map(|(key, _)| key)
+        .to_vec();
+    keys.retain(|key| slice.metadata().and_then(|it| it.annotation(key)).is_some());
+    keys
 }
 
 /// Reads a slice with a `list` call, so that the `get` permission is not needed.
@@ -142,6 +159,23 @@ mod tests {
                 {"op": "remove", "path": "/endpoints/2/hints"},
             ])
         );
+    }
+
+    #[test]
+    fn the_tuning_goes_with_the_weights_or_alone() {
+        for keys in [&["weights", "tuning"][..], &["weights"], &["tuning"]] {
+            let mut slice =
+                json!({"metadata": {"resourceVersion": "7", "annotations": {"other": "stays"}}});
+            let clean = slice.clone();
+            for key in keys {
+                slice["metadata"]["annotations"][format!("zonewise.dev/{key}")] = "any".into();
+            }
+            let removal = Removal::of_weights(&serde_json::from_value(slice.clone()).unwrap());
+            let patch: json_patch::Patch =
+                serde_json::from_value(removal.unwrap().operations()).unwrap();
+            json_patch::patch(&mut slice, &patch).unwrap();
+            assert_eq!(slice, clean);
+        }
     }
 
     #[test]

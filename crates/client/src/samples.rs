@@ -2,4 +2,5 @@
 
 mod item_stream;
 pub mod metrics_api;
+pub mod pods;
 pub mod source;

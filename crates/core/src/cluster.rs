@@ -19,6 +19,8 @@ pub mod callers;
 #[doc(hidden)]
 pub mod changes;
 #[doc(hidden)]
+pub mod cpu_annotations;
+#[doc(hidden)]
 pub mod freeze;
 #[doc(hidden)]
 pub mod interner;
@@ -35,6 +37,8 @@ pub mod node;
 pub mod pod_id;
 #[doc(hidden)]
 pub mod pod_metrics;
+#[doc(hidden)]
+pub mod pod_resources;
 #[doc(hidden)]
 pub mod provider;
 #[doc(hidden)]
@@ -53,6 +57,10 @@ pub mod slice;
 #[doc(hidden)]
 pub mod slices;
 pub mod store;
+#[doc(hidden)]
+pub mod tuning;
+#[doc(hidden)]
+pub mod utilization;
 #[doc(hidden)]
 pub mod weights;
 pub mod wire;

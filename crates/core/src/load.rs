@@ -5,18 +5,26 @@
 //!
 //! 1. `routing` finds the zones that each pod serves, and `sampling` selects their current samples.
 //! 2. `measurement` reports the samples, and has `estimator` fit the demand to them, without `outliers`.
-//! 3. `response` checks that the load follows the hints. `baseline` and `failing` find a zone whose load dropped.
+//! 3. `response` checks that the load follows the hints, and `arrival` waits while it is on its way. `baseline` and
+//!    `failing` find a zone whose load dropped.
 //! 4. `demand` carries an estimate from window to window, `learning` decides when it becomes weights, and `change` which.
-//! 5. `lasting` tells an overload that deserves an alert from noise.
+//! 5. `busy` compares the pods' CPU with their capacity. `spread` lends pods while the estimate can't be trusted, and
+//!    `headroom` raises the threshold while pods have CPU to spare.
+//! 6. `lasting` tells an overload that deserves an alert from noise.
 //!
 //! [`NamespaceLoad`] runs steps 1 and 2, and a [`Tracker`] adds the others for each window. Nothing here reads a clock.
 
+mod arrival;
 mod baseline;
+mod busy;
+mod cause;
 mod change;
 mod demand;
 mod estimator;
 mod failing;
+mod headroom;
 mod hold;
+mod hold_clock;
 mod lasting;
 mod learning;
 mod measurement;
@@ -28,18 +36,24 @@ mod routing;
 mod sampling;
 mod shares;
 mod silence;
+mod spread;
+mod stance;
 mod tracker;
 mod zone_means;
 
+pub(crate) use self::busy::{BUSY, would_be_busy};
+pub use self::cause::ChangeCause;
 pub use self::change::Change;
 pub use self::failing::{FailingZone, ZoneWatch};
+pub(crate) use self::headroom::RISE_WINDOWS;
 pub use self::hold::Hold;
 pub use self::lasting::WINDOWS;
-pub use self::learning::{Stance, TOLERANCE};
+pub use self::learning::TOLERANCE;
 pub(crate) use self::measurement::is_overload;
 pub use self::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};
 pub use self::namespace::NamespaceLoad;
-pub use self::sampling::Moment;
-pub(crate) use self::shares::suggested_weights;
+pub use self::sampling::{Moment, windows_per_sample};
+pub(crate) use self::shares::{learnable, learned_weights, suggested_weights};
 pub use self::silence::Silence;
+pub use self::stance::Stance;
 pub use self::tracker::{Observation, Tracker, respect_holds};

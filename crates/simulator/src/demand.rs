@@ -68,6 +68,9 @@ pub struct Model {
     /// How many minutes a connection lasts; `None` for the scenario's default.
     #[serde(rename = "connectionMinutes")]
     pub connection_minutes: Option<usize>,
+    /// The pods' CPU limit, as a multiple of their usual CPU. Without it, their capacity is unknown.
+    #[serde(rename = "cpuLimit")]
+    pub cpu_limit: Option<f64>,
     /// Whether to fill [`Outcome::windows`].
     #[serde(skip)]
     pub lists_windows: bool,
@@ -141,7 +144,7 @@ fn play_cluster(
             let readings = chain.play(scenario, window, model.windows);
             if config.settings.weights_from == WeightsFrom::Load {
                 for (service, readings) in chain.services.iter_mut().zip(readings) {
-                    service.observe(&readings, &zones, now);
+                    service.observe(&readings, model.cpu_limit, &zones, now);
                 }
             }
         }
@@ -245,6 +248,7 @@ mod tests {
             bias: 0.05,
             noise: 0.1,
             connection_minutes: None,
+            cpu_limit: None,
             lists_windows: false,
         }
     }

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use zonewise_core::cluster::loose::{FirstItem, Loose};
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
+use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::cluster::wire;
 
 pub(crate) const NAMESPACE: &str = "simulated";
@@ -72,7 +72,11 @@ pub(crate) fn to_wire(
 ) -> wire::EndpointSlice<Box<str>> {
     let pairs = |json| Loose::Value(serde_json::from_value(json).expect("it is an object"));
     let annotations = match weights {
-        Some(weights) => pairs(json!({WEIGHTS: weights.as_str()})),
+        Some(_) => {
+            let mut stored = BTreeMap::from(StoredWeights::annotations(weights));
+            stored.retain(|_, value| value.is_some());
+            pairs(json!(stored))
+        }
         None => Loose::Absent,
     };
     let endpoints = endpoints.iter().map(SliceEndpoint::to_wire);

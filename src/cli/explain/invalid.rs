@@ -7,10 +7,11 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use zonewise_core::cluster::annotations::{
-    Annotations, InvalidValue, ON_NAMESPACES, ON_SERVICES, OWN_PREFIX, TOPOLOGY_AWARE_HINTS,
-    TOPOLOGY_MODE, TopologyMode, misplaced_on_namespace, misplaced_on_own_namespace,
-    misplaced_on_service,
+    Annotations, InvalidValue, OWN_PREFIX, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode,
+    misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service, on_namespaces,
+    on_services,
 };
+use zonewise_core::cluster::cpu_annotations::CpuAnnotations;
 use zonewise_core::cluster::isolation::Isolation;
 use zonewise_core::cluster::loose::{Field as _, Pairs};
 use zonewise_core::cluster::split;
@@ -38,9 +39,10 @@ pub(super) fn find<'a>(
         let name = service.full_name();
         if filter.selects(cluster, &name) {
             let annotations = Annotations::read(service.metadata());
+            let cpu = CpuAnnotations::read(service.metadata());
             for problem in mistakes(
                 service.metadata(),
-                annotations.errors(),
+                annotations.errors().chain(cpu.errors()),
                 misplaced_on_service,
             ) {
                 let object = name.clone();
@@ -64,6 +66,7 @@ pub(super) fn find<'a>(
         }
         let annotations = Annotations::read(metadata);
         let errors = annotations.errors_on_namespace();
+        let errors = errors.chain(CpuAnnotations::read(metadata).errors_on_namespace());
         let found = if name == own_namespace {
             // Only zonewise's own Namespace holds isolations.
             let isolation = Isolation::read(metadata).err().map(|error| *error);
@@ -130,7 +133,7 @@ pub(super) fn is_about_topology(key: &str) -> bool {
 fn meant_key(key: &str) -> Option<&'static str> {
     const MAX_EDITS: usize = 3;
     let known = [TOPOLOGY_MODE, TOPOLOGY_AWARE_HINTS].into_iter();
-    let mut known = known.chain(ON_SERVICES).chain(ON_NAMESPACES);
+    let mut known = known.chain(on_services()).chain(on_namespaces());
     // The distance is at least the difference in length, which is cheaper to compute.
     known.find(|known| {
         known.len().abs_diff(key.len()) <= MAX_EDITS

@@ -1,10 +1,12 @@
 //! Reads one sample of each pod from the cluster. If that fails, `explain` says why and works without it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
 
+use zonewise_client::samples::pods::WantedPods;
 use zonewise_client::samples::source::{SampleSource, SamplesByNamespace};
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
@@ -13,6 +15,9 @@ use zonewise_core::report::Filter;
 
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;
+
+/// For more Services, no pods are read: that takes a call for each workload.
+const MAX_WITH_RESOURCES: usize = 50;
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
 pub(super) async fn read(
@@ -24,7 +29,8 @@ pub(super) async fn read(
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
     let measurable = selected.filter(|name| has_pods_or_hints(cluster, name));
-    let needed: BTreeSet<&str> = measurable.map(|name| split(name).0).collect();
+    let measurable: Vec<&Arc<str>> = measurable.collect();
+    let needed: BTreeSet<&str> = measurable.iter().map(|name| split(name).0).collect();
     if needed.is_empty() {
         return None;
     }
@@ -38,7 +44,10 @@ pub(super) async fn read(
     let lists = try_join_all(scopes.into_iter().map(|scope| source.read(scope))).await;
     let samples = lists.map(|lists| lists.into_iter().flatten().collect::<SamplesByNamespace>());
     let problem = match samples {
-        Ok(samples) if !samples.is_empty() => {
+        Ok(mut samples) if !samples.is_empty() => {
+            if measurable.len() <= MAX_WITH_RESOURCES {
+                add_resources(source, cluster, &measurable, &mut samples).await;
+            }
             return Some(Sampling::new(samples, Timestamp::now(), slices));
         }
         Ok(_) => "the metrics API lists no pods; if metrics-server has just started, try again in a minute".into(),
@@ -46,6 +55,33 @@ pub(super) async fn read(
     };
     crate::cli::warn(&format!("no load is measured: {problem}"));
     None
+}
+
+/// Adds the requests and limits of the pods of `services`, which are sorted.
+async fn add_resources(
+    source: &dyn SampleSource,
+    cluster: &Cluster,
+    services: &[&Arc<str>],
+    all: &mut SamplesByNamespace,
+) {
+    for services in services.chunk_by(|one, other| split(one).0 == split(other).0) {
+        let (namespace, _) = split(services[0]);
+        let Some(samples) = all.get_mut(namespace) else {
+            continue;
+        };
+        let mut wanted = WantedPods::default();
+        for service in services {
+            wanted.add(cluster, service, samples, false);
+        }
+        // Many users may not read pods. The report then only lacks the pods' share of their capacity.
+        if source
+            .add_resources(namespace, &wanted, samples)
+            .await
+            .is_err()
+        {
+            return;
+        }
+    }
 }
 
 fn has_pods_or_hints(cluster: &Cluster, service: &str) -> bool {

@@ -79,7 +79,12 @@ impl ControllerEnv {
 
     /// Grants exactly the documented permissions. The Role is in the test namespace.
     async fn permit(&self) {
-        let parts = ["The webhook", "The controller", "Measured load"];
+        let parts = [
+            "The webhook",
+            "The controller",
+            "Measured load",
+            "Pods' CPU capacity",
+        ];
         let [role, own_role] = ["ClusterRole", "Role"].map(|kind| documented::role(kind, &parts));
         let binding = |kind: &str| {
             json!({

@@ -1,4 +1,4 @@
-//! All that a leader calls beyond lists and watches: the Lease, Events, patches of slices, and the metrics API.
+//! All that a leader calls beyond lists and watches: the Lease, Events, patches of slices, the metrics API and pods.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -19,6 +19,10 @@ type Metrics = Box<dyn Fn(&str) -> Fault + Send>;
 pub struct Calls {
     /// The namespace of each list of PodMetrics.
     pub metrics_lists: Vec<String>,
+    /// The `namespace/name` of each pod that was read.
+    pub pod_reads: Vec<String>,
+    /// The answer for every pod. Without it, no pod exists.
+    pub pod: Option<Fault>,
     pub events: Vec<Value>,
     /// How many of the next patches fail.
     pub failing_patches: usize,
@@ -62,6 +66,12 @@ impl LeaderApi {
                 let mut calls = self.calls();
                 calls.metrics_lists.push(namespace.to_owned());
                 let fault = calls.metrics.as_ref()?(namespace);
+                return Some(fault.apply(|| refusal(404, "NotFound")).boxed());
+            }
+            ["v1", "namespaces", namespace, "pods", name] => {
+                let mut calls = self.calls();
+                calls.pod_reads.push(format!("{namespace}/{name}"));
+                let fault = calls.pod.clone()?;
                 return Some(fault.apply(|| refusal(404, "NotFound")).boxed());
             }
             ["coordination.k8s.io", ..] => self.lease.answer(request.method(), request.body()),

@@ -19,6 +19,7 @@ use super::lookback;
 use super::query::{Query, WINDOW};
 use super::{Labels, Prometheus};
 use crate::duration::HumanDuration;
+use crate::samples::pods::WantedPods;
 use crate::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use zonewise_core::cluster::samples::{Sample, Samples};
 use zonewise_core::words::for_log;
@@ -163,6 +164,20 @@ impl SampleSource for LoadQuery {
         _: Option<&'a str>,
     ) -> BoxFuture<'a, Result<SamplesByNamespace, SourceError>> {
         self.read_all().boxed()
+    }
+
+    fn add_resources<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a WantedPods,
+        _: &'a mut Samples,
+    ) -> BoxFuture<'a, Result<(), SourceError>> {
+        let error = SourceError::new(
+            Cause::Absent,
+            "the load comes from --load-query, which need not be CPU",
+            "use the metrics API",
+        );
+        Box::pin(std::future::ready(Err(error)))
     }
 
     fn reads_by_namespace(&self) -> bool {

@@ -14,12 +14,14 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::item_stream;
+use super::pods::{PodReader, WantedPods};
 use super::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use crate::api::ApiError;
 use crate::duration::HumanDuration;
-use zonewise_core::cluster::pod_metrics::{self, Usages};
+use zonewise_core::cluster::pod_metrics::{PodSample, Usages};
+use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::signs::PodSign;
-use zonewise_core::cluster::wire::{PodMetrics, Wire as _};
+use zonewise_core::cluster::wire::{NamedPodMetrics, Wire as _};
 use zonewise_core::words::{for_log, with_causes};
 
 /// Twice the pods that Kubernetes supports.
@@ -35,10 +37,11 @@ const V1_BETA_1: &str = "v1beta1";
 /// How long the older version is asked first once it had to answer. This saves a failed request for each namespace.
 const FALLBACK_LASTS: Duration = Duration::from_mins(10);
 
-type Item = PodMetrics<Box<str>>;
+type Item = NamedPodMetrics<Box<str>>;
 
 pub struct MetricsApi {
     client: Client,
+    pods: PodReader,
     timeout: Duration,
     reads_signs: bool,
     fell_back_at: Mutex<Option<Instant>>,
@@ -47,6 +50,7 @@ pub struct MetricsApi {
 impl MetricsApi {
     pub fn new(client: Client, timeout: Duration) -> Self {
         Self {
+            pods: PodReader::new(client.clone()),
             client,
             timeout,
             reads_signs: false,
@@ -132,6 +136,15 @@ impl SampleSource for MetricsApi {
         list.map(move |answer| answer.map_err(|_| late())?).boxed()
     }
 
+    fn add_resources<'a>(
+        &'a self,
+        namespace: &'a str,
+        wanted: &'a WantedPods,
+        samples: &'a mut Samples,
+    ) -> BoxFuture<'a, Result<(), SourceError>> {
+        self.pods.complete(namespace, wanted, samples).boxed()
+    }
+
     fn reads_by_namespace(&self) -> bool {
         true
     }
@@ -164,11 +177,11 @@ impl Found {
         }
         if let Some(metadata) = item.metadata()
             && let Some(namespace) = metadata.namespace.text()
-            && let Some(sample) = pod_metrics::sample(&item)
-            && namespace.len().max(sample.pod.len()) <= MAX_NAME_BYTES
+            && let Some(pod) = PodSample::read(&item)
+            && namespace.len().max(pod.sample.pod.len()) <= MAX_NAME_BYTES
         {
             let usages = self.by_namespace.entry(namespace.into()).or_default();
-            usages.samples.push(sample);
+            usages.add(pod);
         }
         Ok(())
     }

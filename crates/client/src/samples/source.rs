@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
 
+use super::pods::WantedPods;
 use zonewise_core::cluster::samples::Samples;
 
 /// The samples of each namespace that has any.
@@ -19,6 +20,15 @@ pub trait SampleSource: Send + Sync {
         &'a self,
         namespace: Option<&'a str>,
     ) -> BoxFuture<'a, Result<SamplesByNamespace, SourceError>>;
+
+    /// Adds the requests and limits of the `wanted` pods to the `samples` of a namespace. The call has a time limit. An
+    /// error says why some are missing.
+    fn add_resources<'a>(
+        &'a self,
+        namespace: &'a str,
+        wanted: &'a WantedPods,
+        samples: &'a mut Samples,
+    ) -> BoxFuture<'a, Result<(), SourceError>>;
 
     /// Whether reading one namespace costs less than reading all. If not, callers read all of them once.
     fn reads_by_namespace(&self) -> bool;

@@ -29,6 +29,28 @@ pub struct LoadSummary {
     pub overloaded: Vec<Overloaded>,
     /// The holds and pauses. Those of a failing zone come first.
     pub holds: Vec<Held>,
+    /// The longest time that the usual sample of a namespace covers.
+    #[serde(default)]
+    pub sample_seconds: Option<f64>,
+    /// For how many Services the CPU capacity of the pods is known.
+    #[serde(default)]
+    pub with_capacity: Option<usize>,
+    /// Why the requests and limits of some pods can't be read.
+    #[serde(default)]
+    pub capacity_problem: Option<SourceError>,
+    /// The Services whose pods have been short of CPU for three windows, the fullest first.
+    #[serde(default)]
+    pub busy: Vec<BusyService>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BusyService {
+    pub service: Arc<str>,
+    /// The share of its CPU capacity that the busiest pod uses.
+    pub utilization: f64,
+    /// Whether no pod has room, so that hints can't help.
+    pub all_full: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -26,12 +26,16 @@ pub const ZONE_WEIGHTS: &str = "zonewise.dev/zone-weights";
 pub const CALLERS: &str = "zonewise.dev/callers";
 /// `load` lets measured load replace the zone weights, and `capacity` does not.
 pub const WEIGHTS_FROM: &str = "zonewise.dev/weights-from";
+/// The CPU that one pod of a Service can take, as a quantity. It replaces the pod's limit and request.
+pub const CPU_CAPACITY: &str = "zonewise.dev/cpu-capacity";
+/// The share of its CPU request up to which the busiest pod may be loaded by a raised threshold.
+pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
 /// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
 pub const MODE: &str = "zonewise.dev/mode";
 /// The isolated zones and their expiries. It counts only on zonewise's own Namespace.
 pub const ISOLATE: &str = "zonewise.dev/isolate";
 
-/// The zonewise annotations that are valid on a Service.
+/// The zonewise annotations that [`Annotations`] reads on a Service. [`on_services`] has all.
 pub const ON_SERVICES: [&str; 5] = [
     HEURISTIC,
     OVERLOAD_THRESHOLD,
@@ -39,7 +43,7 @@ pub const ON_SERVICES: [&str; 5] = [
     CALLERS,
     WEIGHTS_FROM,
 ];
-/// The zonewise annotations that are valid on a Namespace.
+/// The zonewise annotations that [`Annotations`] reads on a Namespace. [`on_namespaces`] has all.
 pub const ON_NAMESPACES: [&str; 5] = [
     HEURISTIC,
     OVERLOAD_THRESHOLD,
@@ -47,6 +51,16 @@ pub const ON_NAMESPACES: [&str; 5] = [
     MODE,
     WEIGHTS_FROM,
 ];
+
+/// The zonewise annotations that are valid on a Service.
+pub fn on_services() -> Vec<&'static str> {
+    [&ON_SERVICES[..], &[CPU_CAPACITY, TARGET_CPU]].concat()
+}
+
+/// The zonewise annotations that are valid on a Namespace.
+pub fn on_namespaces() -> Vec<&'static str> {
+    [&ON_NAMESPACES[..], &[TARGET_CPU]].concat()
+}
 
 /// The prefix of zonewise's annotation keys and topology modes.
 pub const OWN_PREFIX: &str = "zonewise.dev/";
@@ -67,24 +81,24 @@ pub fn misplaced_on_service(key: &str) -> Option<String> {
             "{MODE} applies to Namespaces and has no effect on a Service"
         ));
     }
-    misplaced(key, &ON_SERVICES)
+    misplaced(key, &on_services())
 }
 
 /// Like [`misplaced_on_service`], for a Namespace other than zonewise's own.
 pub fn misplaced_on_namespace(key: &str) -> Option<String> {
-    if key == CALLERS {
+    if key == CALLERS || key == CPU_CAPACITY {
         return Some(format!(
-            "{CALLERS} applies to Services and has no effect on a Namespace"
+            "{key} applies to Services and has no effect on a Namespace"
         ));
     }
-    misplaced(key, &ON_NAMESPACES)
+    misplaced(key, &on_namespaces())
 }
 
 /// Like [`misplaced_on_service`], for zonewise's own Namespace.
 pub fn misplaced_on_own_namespace(key: &str) -> Option<String> {
     match key {
-        CALLERS => misplaced_on_namespace(key),
-        _ => unknown(key, &[&ON_NAMESPACES[..], &[ISOLATE]].concat()),
+        CALLERS | CPU_CAPACITY => misplaced_on_namespace(key),
+        _ => unknown(key, &[on_namespaces(), vec![ISOLATE]].concat()),
     }
 }
 
@@ -283,7 +297,7 @@ impl Annotations {
     }
 }
 
-fn error<T>(parsed: Option<&ParseResult<T>>) -> Option<InvalidValue> {
+pub(super) fn error<T>(parsed: Option<&ParseResult<T>>) -> Option<InvalidValue> {
     let error = parsed?.as_ref().err()?;
     Some(InvalidValue::clone(error))
 }

@@ -1,12 +1,15 @@
 //! Reads samples of CPU usage from the PodMetrics of `metrics.k8s.io`.
 
+use std::collections::BTreeMap;
+
 use jiff::{SignedDuration, Timestamp};
 
-use super::loose::WireText;
+use super::loose::{Loose, WireText};
+use super::name_hash::NameHash;
 use super::pod_id::PodId;
 use super::samples::{Revision, Sample, Samples};
 use super::signs::PodSign;
-use super::wire::{Metadata, PodMetrics, Wire as _};
+use super::wire::{Metadata, NamedPodMetrics, PodMetrics, Resources};
 use crate::planner::quantity::parse_cores;
 
 /// Below 5 millicores, probes and runtimes use as much CPU as requests do.
@@ -19,39 +22,129 @@ pub const IDLE_CORES: f64 = 0.005;
 pub struct Usages {
     pub samples: Vec<Sample>,
     pub signs: Vec<(PodId, PodSign)>,
+    /// The containers of each of the first `samples`.
+    containers: Vec<Containers>,
+}
+
+/// The cores that each container of a pod uses.
+type Containers = Vec<(NameHash, f64)>;
+
+/// What one PodMetrics says.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct PodSample {
+    /// The CPU of all containers.
+    pub sample: Sample,
+    containers: Containers,
+}
+
+impl PodSample {
+    /// `None` if a field is absent or invalid: after a counter falls, metrics-server 0.8 sends no containers and no
+    /// timestamp.
+    pub fn read<T: WireText>(wire: &NamedPodMetrics<T>) -> Option<Self> {
+        let mut containers = Vec::new();
+        for container in wire.containers.items() {
+            let container = container.get()?;
+            let name = NameHash::of(container.name.text().unwrap_or_default());
+            containers.push((name, cores(&container.usage)?));
+        }
+        let cores = containers.iter().map(|(_, cores)| Some(*cores));
+        let sample = sum(&wire.metadata, &wire.timestamp, &wire.window, cores)?;
+        Some(Self { sample, containers })
+    }
+}
+
+impl Usages {
+    /// Adds the sample of a pod.
+    pub fn add(&mut self, usage: PodSample) {
+        self.containers.resize(self.samples.len(), Vec::new());
+        self.samples.push(usage.sample);
+        self.containers.push(usage.containers);
+    }
+
+    /// The container that uses the most CPU in each revision, among those that at least half of its pods report.
+    fn main_containers(&self) -> BTreeMap<Revision, NameHash> {
+        let mut pods: BTreeMap<Revision, usize> = BTreeMap::new();
+        // For each container: how many pods report it, and its cores in all of them.
+        let mut totals: BTreeMap<(Revision, NameHash), (usize, f64)> = BTreeMap::new();
+        for (sample, containers) in self.samples.iter().zip(&self.containers) {
+            let Some(revision) = sample.revision else {
+                continue;
+            };
+            *pods.entry(revision).or_default() += 1;
+            for (name, cores) in containers {
+                let (reports, total) = totals.entry((revision, *name)).or_default();
+                *reports += 1;
+                *total += cores;
+            }
+        }
+
+        let mut common: Vec<_> = totals.into_iter().collect();
+        common.retain(|((revision, _), (reports, _))| 2 * reports >= pods[revision]);
+        // The map keeps the last item of each revision.
+        common.sort_by(|(_, (_, one)), (_, (_, other))| one.total_cmp(other));
+        common.into_iter().map(|(container, _)| container).collect()
+    }
 }
 
 impl From<Usages> for Samples {
-    fn from(usages: Usages) -> Self {
-        Self::new(usages.samples, IDLE_CORES).with_signs(usages.signs)
+    /// Leaves out a pod that lacks its main container. metrics-server 0.9 omits a container whose counter fell, so a pod
+    /// with a sidecar would look idle.
+    fn from(mut usages: Usages) -> Self {
+        let main = usages.main_containers();
+        usages.containers.resize(usages.samples.len(), Vec::new());
+
+        let mut samples = Vec::with_capacity(usages.samples.len());
+        let mut by_container = Vec::new();
+        for (sample, containers) in usages.samples.into_iter().zip(usages.containers) {
+            if let Some(main) = sample.revision.and_then(|revision| main.get(&revision))
+                && containers.iter().all(|(name, _)| name != main)
+            {
+                continue;
+            }
+            let pod = PodId::of(&sample.pod);
+            by_container.extend(containers.iter().map(|(name, cores)| (pod, *name, *cores)));
+            samples.push(sample);
+        }
+        Self::new(samples, IDLE_CORES)
+            .with_signs(usages.signs)
+            .with_containers(by_container)
     }
 }
 
-/// The CPU cores that all containers of the pod use. `None` if a field is absent or invalid: after a counter falls,
-/// metrics-server sends no containers and no timestamp.
+/// The sample of [`PodSample::read`], for an item without the names of its containers.
 pub fn sample<T: WireText>(wire: &PodMetrics<T>) -> Option<Sample> {
-    let metadata = wire.metadata()?;
-    let pod = metadata.name.text()?;
-    let to: Timestamp = wire.timestamp.text()?.parse().ok()?;
-    let window: SignedDuration = wire.window.text()?.parse().ok()?;
+    let containers = wire.containers.items().iter();
+    let cores = containers.map(|container| cores(&container.get()?.usage));
+    sum(&wire.metadata, &wire.timestamp, &wire.window, cores)
+}
 
-    let containers = wire.containers.items();
-    if containers.is_empty() {
+fn cores(usage: &Loose<Resources>) -> Option<f64> {
+    let cpu = usage.get()?.cpu.text()?;
+    // `parse_cores` reads a negative quantity as zero, which would pass for an idle container.
+    if cpu.trim().starts_with('-') {
         return None;
     }
-    let mut cores = 0.0;
-    for container in containers {
-        let cpu = container.get()?.usage.get()?.cpu.text()?;
-        // `parse_cores` reads a negative quantity as zero, which would pass for an idle container.
-        if cpu.trim().starts_with('-') {
-            return None;
-        }
-        cores += parse_cores(cpu).ok()?;
-    }
+    parse_cores(cpu).ok()
+}
 
+/// The sample of a pod, given the cores of each of its containers.
+fn sum<T: WireText>(
+    metadata: &Loose<Metadata<T>>,
+    timestamp: &Loose<T>,
+    window: &Loose<T>,
+    containers: impl ExactSizeIterator<Item = Option<f64>>,
+) -> Option<Sample> {
+    if containers.len() == 0 {
+        return None;
+    }
+    let metadata = metadata.get()?;
+    let pod = metadata.name.text()?;
+    let to: Timestamp = timestamp.text()?.parse().ok()?;
+    let window: SignedDuration = window.text()?.parse().ok()?;
     Some(Sample {
         pod: pod.into(),
-        load: cores,
+        load: containers.sum::<Option<f64>>()?,
         from: to.checked_sub(window.unsigned_abs()).ok()?,
         to,
         revision: revision(pod, metadata),
@@ -127,6 +220,36 @@ mod tests {
         ] {
             assert_eq!(read("web", &json!({}), &changes), None, "{changes}");
         }
+    }
+
+    /// The pods that keep their sample. Each lists its containers, whose names give their millicores.
+    fn sampled(pods: &[&[&str]]) -> Vec<String> {
+        let mut usages = Usages::default();
+        for (number, names) in pods.iter().enumerate() {
+            let container = |name: &&str| json!({"name": name, "usage": {"cpu": name}});
+            let item = json!({
+                "metadata": {"name": format!("web-1f-{number}"), "labels": {"pod-template-hash": "1f"}},
+                "timestamp": "2026-01-01T00:01:00Z",
+                "window": "15s",
+                "containers": names.iter().map(container).collect::<Vec<_>>(),
+            });
+            usages
+                .add(PodSample::read::<Box<str>>(&serde_json::from_value(item).unwrap()).unwrap());
+        }
+        let samples = Samples::from(usages);
+        let mut pods: Vec<String> = samples.iter().map(|it| it.pod[7..].to_owned()).collect();
+        pods.sort();
+        pods
+    }
+
+    #[test]
+    fn a_pod_that_reports_only_its_sidecar_has_no_sample() {
+        assert_eq!(sampled(&[&["300m", "5m"], &["5m"]]), ["0"]);
+        // Only some pods have a sidecar, or a debug container.
+        let injected: [&[&str]; 3] = [&["300m", "5m"], &["300m", "5m"], &["300m"]];
+        assert_eq!(sampled(&injected), ["0", "1", "2"]);
+        let debugged: [&[&str]; 3] = [&["300m", "4"], &["300m"], &["300m"]];
+        assert_eq!(sampled(&debugged), ["0", "1", "2"]);
     }
 
     #[test]

@@ -1,10 +1,14 @@
 //! Samples of the pods' load, independent of their source.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::name_hash::NameHash;
 use super::pod_id::PodId;
+use super::pod_resources::PodResources;
 use super::signs::PodSign;
 
 /// The load of one pod during an interval.
@@ -20,6 +24,14 @@ pub struct Sample {
     pub to: Timestamp,
     /// The pod's template, if the source knows it.
     pub revision: Option<Revision>,
+}
+
+impl Sample {
+    /// Equal for pods with the same resources. A pod without a revision is a template of its own.
+    pub fn template(&self) -> Revision {
+        self.revision
+            .unwrap_or_else(|| Revision::new(&self.pod, ""))
+    }
 }
 
 /// One pod template of a workload. Two revisions of one workload run during a rollout.
@@ -55,6 +67,10 @@ pub struct Samples {
     by_pod: Box<[(PodId, Sample)]>,
     /// Sorted.
     signs: Box<[(PodId, PodSign)]>,
+    /// The cores that each container uses, sorted by pod.
+    containers: Box<[(PodId, NameHash, f64)]>,
+    /// By [`Sample::template`].
+    resources: BTreeMap<Revision, Arc<PodResources>>,
     /// Pods with a lower average load are nearly idle. It is 0 if the load is pure work, such as requests, and not CPU.
     pub idle_below: f64,
 }
@@ -75,8 +91,8 @@ impl Samples {
         by_pod.dedup_by_key(|(id, _)| *id);
         Self {
             by_pod: by_pod.into(),
-            signs: Box::default(),
             idle_below,
+            ..Self::default()
         }
     }
 
@@ -86,6 +102,43 @@ impl Samples {
         signs.sort_unstable();
         self.signs = signs.into();
         self
+    }
+
+    pub(super) fn with_containers(mut self, mut containers: Vec<(PodId, NameHash, f64)>) -> Self {
+        containers.sort_unstable_by_key(|(pod, ..)| *pod);
+        self.containers = containers.into();
+        self
+    }
+
+    /// The cores that each container of a pod uses, if the source knows them.
+    pub(crate) fn containers(&self, pod: PodId) -> impl Iterator<Item = (NameHash, f64)> {
+        let first = self.containers.partition_point(|(other, ..)| *other < pod);
+        let own = self.containers[first..]
+            .iter()
+            .take_while(move |(other, ..)| *other == pod);
+        own.map(|(_, name, cores)| (*name, *cores))
+    }
+
+    /// Records the requests and limits of the pods with this [`Sample::template`].
+    pub fn set_resources(&mut self, template: Revision, resources: Arc<PodResources>) {
+        self.resources.insert(template, resources);
+    }
+
+    pub(crate) fn resources(&self, sample: &Sample) -> Option<&PodResources> {
+        Some(self.resources.get(&sample.template())?)
+    }
+
+    /// Whether the load is CPU. Only CPU has an idle level, and only CPU can be compared with a pod's capacity.
+    pub(crate) fn is_cpu(&self) -> bool {
+        self.idle_below > 0.0
+    }
+
+    /// The median length of the samples. A source has new ones about this often.
+    pub fn usual_length(&self) -> Option<Duration> {
+        let length = |sample: &Sample| sample.to.duration_since(sample.from).unsigned_abs();
+        let mut lengths: Vec<Duration> = self.iter().map(length).collect();
+        lengths.sort_unstable();
+        lengths.get(lengths.len() / 2).copied()
     }
 
     pub(crate) fn has_sign(&self, pod: PodId, sign: PodSign) -> bool {

@@ -21,14 +21,17 @@ pub use self::options::{ClusterOptions, StoreRules};
 pub use self::service_state::ServiceState;
 pub(crate) use self::update::{ServiceUpdate, SliceUpdate};
 pub use self::writer::Writer;
-use super::annotations::InvalidValue;
+use super::annotations::{InvalidValue, ParseResult};
 use super::changes::Changes;
+use super::cpu_annotations::CpuTarget;
 use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
 use super::provider::Provider;
 use super::rewrites::{KubernetesCapacity, ServiceRewrites};
 use super::selector::{HashedLabels, Selector};
 use super::slice::Address;
+use super::split;
+use super::utilization::Utilizations;
 use crate::planner::capacity::CapacityNode;
 
 type FastMap<K, V> = papaya::HashMap<K, V, foldhash::fast::RandomState>;
@@ -89,6 +92,8 @@ pub struct Cluster {
     /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
     namespace_labels: FastMap<NameHash, HashedLabels>,
+    /// The Namespaces that have `zonewise.dev/target-cpu-utilization`.
+    cpu_targets: FastMap<Box<str>, ParseResult<CpuTarget>>,
     zones_of_nodes: FastMap<NameHash, NameHash>,
     /// Sorted.
     node_addresses: ArcSwap<Vec<Address>>,
@@ -96,6 +101,7 @@ pub struct Cluster {
     synced: [AtomicBool; Resource::ALL.len()],
     unreadable: [AtomicU64; Resource::ALL.len()],
     changes: Changes,
+    utilizations: Utilizations,
 }
 
 impl Cluster {
@@ -161,6 +167,26 @@ impl Cluster {
     /// The settings of a Namespace, if it has any.
     pub fn namespace(&self, name: &str) -> Option<Arc<NamespaceRecord>> {
         self.namespaces.pin().get(name).cloned()
+    }
+
+    /// The CPU target of the Service `namespace/name`: its own, else its Namespace's, else that of the options.
+    pub(crate) fn cpu_target(&self, service: &str) -> ParseResult<CpuTarget> {
+        if let Some(state) = self.service(service)
+            && let Some(cpu) = &state.cpu
+            && let Some(own) = &cpu.target
+        {
+            return own.clone();
+        }
+        match self.cpu_targets.pin().get(split(service).0) {
+            Some(inherited) => inherited.clone(),
+            None => Ok(self.options.cpu_target),
+        }
+    }
+
+    /// How much of their CPU capacity the pods of each measured Service use.
+    #[doc(hidden)]
+    pub fn utilizations(&self) -> &Utilizations {
+        &self.utilizations
     }
 
     /// The labels of a Namespace, if it exists.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::loose::WireText;
+use super::tuning::{TUNING, Tuning};
 use super::wire::{EndpointSlice, Wire as _};
 use crate::planner::capacity::MAX_ZONES;
 use crate::planner::decimal;
@@ -28,10 +29,10 @@ const MAX_BYTES: usize = 82 * MAX_ZONES;
 /// Valid times end here, in the year 6325. A value with the latest possible time could never be replaced.
 const MAX_SECOND: i64 = 1 << 37;
 
-/// A valid value of [`WEIGHTS`]. The time has a fixed format, so comparing values as text orders them by time, then by
-/// weights.
+/// A valid value of [`WEIGHTS`], with the [`Tuning`] that belongs to it. The time has a fixed format, so comparing values
+/// as text orders them by time, then by weights. Of two equal texts, the one that has not lost its tuning is the newer.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StoredWeights(Arc<str>);
+pub struct StoredWeights(Arc<str>, Tuning);
 
 impl StoredWeights {
     /// Returns `None` for a malformed value, which then counts as absent.
@@ -39,7 +40,7 @@ impl StoredWeights {
         if text.len() > MAX_BYTES {
             return None;
         }
-        let value = Self(text.into());
+        let value = Self(text.into(), Tuning::default());
 
         let second = value.second()?;
         if !(0..MAX_SECOND).contains(&second) {
@@ -62,12 +63,37 @@ impl StoredWeights {
         Some(value)
     }
 
-    /// Reads the annotation of a slice.
+    /// Reads the annotations of a slice.
     pub fn read<T: WireText>(slice: &EndpointSlice<T>) -> Option<Self> {
-        Self::parse(slice.metadata()?.annotation(WEIGHTS)?)
+        let metadata = slice.metadata()?;
+        let weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
+        let text = metadata.annotation(TUNING);
+        let tuning = text.and_then(|text| Tuning::parse(text, weights.time()));
+        Some(weights.with_tuning(tuning.unwrap_or_default()))
     }
 
-    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`.
+    /// The annotations of a slice that stores `weights`, or none. A key without a value must be absent.
+    pub fn annotations(weights: Option<&Self>) -> [(&'static str, Option<String>); 2] {
+        let mut tuning = None;
+        if let Some(weights) = weights
+            && weights.tuning() != Tuning::default()
+        {
+            tuning = Some(format!("{} {}", weights.time(), weights.tuning()));
+        }
+        let weights = weights.map(|weights| weights.as_str().to_owned());
+        [(WEIGHTS, weights), (TUNING, tuning)]
+    }
+
+    /// What the load loop asks of the plan besides the weights.
+    pub fn tuning(&self) -> Tuning {
+        self.1
+    }
+
+    pub(crate) fn with_tuning(self, tuning: Tuning) -> Self {
+        Self(self.0, tuning)
+    }
+
+    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. The tuning stays.
     pub(crate) fn after(
         previous: Option<&Self>,
         now: Timestamp,
@@ -79,7 +105,8 @@ impl StoredWeights {
             None => 0,
         };
         let time = Timestamp::from_second(now.as_second().max(earliest)).ok()?;
-        Self::parse(format!("{time} {weights}").trim_end())
+        let value = Self::parse(format!("{time} {weights}").trim_end())?;
+        Some(value.with_tuning(previous.map(Self::tuning).unwrap_or_default()))
     }
 
     /// Stops a client from storing the last valid time, which the leader could never replace. A time beyond `MAX_SECOND

@@ -197,6 +197,24 @@ wire! {
     ContainerMetrics {
         usage: Resources,
     }
+
+    /// A [`PodMetrics`] with the names of its containers.
+    #[doc(hidden)]
+    #[non_exhaustive]
+    NamedPodMetrics<T> {
+        metadata: Metadata<T> = "metadata",
+        timestamp: T,
+        window: T,
+        containers: Vec<Loose<NamedContainerMetrics<T>>>,
+    }
+
+    /// The name and the usage of a container.
+    #[doc(hidden)]
+    #[non_exhaustive]
+    NamedContainerMetrics<T> {
+        name: T,
+        usage: Resources,
+    }
 }
 
 impl<T: WireText> Metadata<T> {
@@ -271,6 +289,18 @@ impl<T: WireText> Wire for PodMetrics<T> {
     const VERSION: &'static str = "v1beta1";
     const KIND: &'static str = "PodMetrics";
     const PLURAL: &'static str = "pods";
+
+    fn metadata(&self) -> Option<&Metadata<T>> {
+        self.metadata.get()
+    }
+}
+
+impl<T: WireText> Wire for NamedPodMetrics<T> {
+    type Text = T;
+    const GROUP: &'static str = PodMetrics::<T>::GROUP;
+    const VERSION: &'static str = PodMetrics::<T>::VERSION;
+    const KIND: &'static str = PodMetrics::<T>::KIND;
+    const PLURAL: &'static str = PodMetrics::<T>::PLURAL;
 
     fn metadata(&self) -> Option<&Metadata<T>> {
         self.metadata.get()

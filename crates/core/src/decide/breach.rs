@@ -78,7 +78,7 @@ impl Breach {
         params: &PlanParams,
         settings: &Settings,
     ) -> Option<Self> {
-        let zones = usable_zones(snapshot, slices, params).ok()?;
+        let zones = usable_zones(snapshot, slices, params, settings).ok()?;
         let rules = params.rules(settings);
         let among = |slices: &[&SliceRecord]| {
             Self::in_plan(&Merged::new(snapshot, &zones, rules, slices).ok()?)

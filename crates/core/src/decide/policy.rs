@@ -88,7 +88,7 @@ impl Policy {
         }
     }
 
-    /// Like [`Self::resolve`], but also applies the stored weights or those of the callers, and checks that the zones in
+    /// Like [`Self::resolve`], but also applies what is stored or the weights of the callers, and checks that the zones in
     /// `zone-weights` exist. An unknown Service is treated as one without annotations.
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
@@ -100,7 +100,8 @@ impl Policy {
         let policy = Self::resolve(name, service, snapshot.namespace(), settings);
         let params = policy
             .params
-            .and_then(|params| with_current_weights(params, snapshot, name, settings));
+            .and_then(|params| with_current_weights(params, snapshot, name, settings))
+            .map(|params| with_raised_threshold(params, snapshot, name));
         Self { params, ..policy }
     }
 
@@ -150,6 +151,42 @@ fn with_current_weights(
         None
     };
     Ok(params)
+}
+
+/// Gives `params` the threshold that the load loop has stored, while the Service still asks for one.
+fn with_raised_threshold(
+    mut params: PlanParams,
+    snapshot: &Snapshot<'_>,
+    name: &str,
+) -> PlanParams {
+    let Some(stored) = &snapshot.weights else {
+        return params;
+    };
+    let raised = stored.tuning().raised_threshold();
+    if raised > params.threshold && params.learns() && snapshot.cpu_target(name).is_some() {
+        params.threshold = raised;
+    }
+    params
+}
+
+/// The threshold from the annotations or the settings, whatever the load loop has stored.
+pub(crate) fn configured_threshold(snapshot: &Snapshot<'_>, settings: &Settings) -> Threshold {
+    let service = snapshot.service().and_then(|it| it.service.as_deref());
+    let read = |service| read_threshold(service, snapshot.namespace(), settings).ok();
+    service.and_then(read).unwrap_or(settings.threshold)
+}
+
+fn read_threshold(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> Result<Threshold, AnnotationError> {
+    let inherited = namespace.and_then(|namespace| namespace.annotations.threshold.as_ref());
+    let annotated = first_set([
+        (Owner::Service, service.annotations.threshold.as_ref()),
+        (Owner::Namespace, inherited),
+    ])?;
+    Ok(annotated.map_or(settings.threshold, |(_, threshold)| *threshold))
 }
 
 /// The mode for a Namespace. Its annotation overrides the global mode, except that a global `Off` always wins.
@@ -468,13 +505,7 @@ fn merge_params(
 ) -> Result<PlanParams, AnnotationError> {
     let own = &record.annotations;
     let inherited = namespace.map(|namespace| &namespace.annotations);
-    let threshold = first_set([
-        (Owner::Service, own.threshold.as_ref()),
-        (
-            Owner::Namespace,
-            inherited.and_then(|a| a.threshold.as_ref()),
-        ),
-    ])?;
+    let threshold = read_threshold(record, namespace, settings)?;
     let weights_from = first_set([
         (Owner::Service, own.weights_from.as_ref()),
         (
@@ -509,7 +540,7 @@ fn merge_params(
     Ok(PlanParams {
         source,
         heuristic,
-        threshold: threshold.map_or(settings.threshold, |(_, threshold)| *threshold),
+        threshold,
         zone_weights: zone_weights.map(|(owner, weights)| (owner, weights.clone())),
         callers: callers.map(|(_, callers)| callers.clone()),
         names_every_zone: own.says_auto(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::decision::{Action, Decision};
 use super::kept::KeptHints;
 use super::merge::{self, Merged};
-use super::policy::{OptInSource, PlanParams, Policy};
+use super::policy::{OptInSource, PlanParams, Policy, configured_threshold};
 use super::siblings::{is_ignored, with_siblings};
 use super::snapshot::Snapshot;
 use super::stored::StoredHints;
@@ -189,7 +189,7 @@ fn plan_one(
     settings: &Settings,
 ) -> Planned {
     let slices = with_siblings(state, slice, settings);
-    let zones = usable_zones(snapshot, &slices, params)?;
+    let zones = usable_zones(snapshot, &slices, params, settings)?;
     let groups = merge::groups(&slices, params.heuristic).map_err(NoPlan::strip)?;
     let cached = state.slices.get(&slice.name);
     let changes_endpoints = cached.is_none_or(|cached| !has_same_endpoints(cached, slice));
@@ -207,7 +207,7 @@ fn plan_all<'a>(
     params: &PlanParams,
     settings: &Settings,
 ) -> Result<Vec<(&'a str, Planned)>, NoPlan> {
-    let zones = usable_zones(snapshot, slices, params)?;
+    let zones = usable_zones(snapshot, slices, params, settings)?;
     let mut planned = Vec::with_capacity(slices.len());
     for group in merge::groups(slices, params.heuristic).map_err(NoPlan::strip)? {
         let merged = Merged::new(snapshot, &zones, params.rules(settings), &group);
@@ -248,6 +248,7 @@ pub(super) fn usable_zones<'a>(
     snapshot: &'a Snapshot<'_>,
     slices: &[&SliceRecord],
     params: &PlanParams,
+    settings: &Settings,
 ) -> Result<Zones<'a>, NoPlan> {
     // A malformed slice has unknown endpoints, so no plan for its siblings could be trusted either.
     for slice in slices {
@@ -273,10 +274,13 @@ pub(super) fn usable_zones<'a>(
     if zones.weights.iter().all(|weight| *weight == 0) {
         return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
     }
-    let stored = snapshot.weights.as_ref();
-    // Learned weights describe the past, so a floor limits the overload when clients move.
-    if stored.is_some_and(|stored| params.has_learned(stored)) {
-        return Ok(zones.with_floor(params.threshold));
+    // Learned weights describe the past, so a floor limits the overload when clients move. A raised threshold must not
+    // lower it.
+    if let Some(stored) = &snapshot.weights
+        && params.has_learned(stored)
+    {
+        let threshold = configured_threshold(snapshot, settings);
+        return Ok(zones.with_floor(threshold, stored.tuning().spread));
     }
     Ok(zones)
 }

@@ -106,6 +106,11 @@ impl<'a> Snapshot<'a> {
         self.service.as_ref()
     }
 
+    /// The share of their CPU request that the pods of the Service `namespace/name` may use, if it has a valid target.
+    pub(crate) fn cpu_target(&self, name: &str) -> Option<f64> {
+        self.cluster.cpu_target(name).ok()?.share()
+    }
+
     /// The zone capacity at the time of the snapshot.
     pub fn capacity(&self) -> &Arc<MeasuredCapacity> {
         &self.capacity

@@ -54,10 +54,10 @@ impl<'a> Zones<'a> {
         }
     }
 
-    /// Adds the floor that learned weights need.
-    pub(super) fn with_floor(mut self, threshold: Threshold) -> Self {
+    /// Adds the floor that learned weights need. `spread` is in percent.
+    pub(super) fn with_floor(mut self, threshold: Threshold, spread: u8) -> Self {
         let capacity = &self.capacity.weights;
-        self.floor = Floor::new(capacity, self.regions(), threshold);
+        self.floor = Floor::new(capacity, self.regions(), threshold).with_spread(spread);
         // A zone can be newer than the weights. It then uses all endpoints, which is safe in one region. With several, it
         // needs some weight to be planned within its region.
         if self.regions().is_some() {

@@ -9,13 +9,12 @@ use serde_json::Value;
 use super::error::excerpt;
 use super::warning::{Problem, Warning};
 use crate::cluster::pod_id::PodId;
-use crate::cluster::pod_metrics::{self, Usages};
-use crate::cluster::samples::Sample;
+use crate::cluster::pod_metrics::{PodSample, Usages};
 use crate::cluster::sampling::{Sampling, SteadySlice};
 use crate::cluster::signs::PodSign;
-use crate::cluster::wire::{PodMetrics, Wire};
+use crate::cluster::wire::{NamedPodMetrics, Wire};
 
-type Item = PodMetrics<Box<str>>;
+type Item = NamedPodMetrics<Box<str>>;
 
 pub(super) const KIND: &str = Item::KIND;
 
@@ -29,7 +28,7 @@ pub(super) fn is_version(api_version: &str) -> bool {
 #[derive(Debug)]
 pub(super) struct PodUsage {
     namespace: Option<Box<str>>,
-    sample: Option<Sample>,
+    sample: Option<PodSample>,
     signs: Vec<(PodId, PodSign)>,
 }
 
@@ -38,7 +37,7 @@ impl PodUsage {
     /// without a sample gives a warning.
     pub fn read(object: &Value) -> (Self, Option<Warning>) {
         let item = Item::deserialize(object).unwrap_or_default();
-        let sample = pod_metrics::sample(&item);
+        let sample = PodSample::read(&item);
 
         let mut warning = None;
         if sample.is_none() && object["containers"] != Value::Array(Vec::new()) {
@@ -70,14 +69,16 @@ pub(super) fn sampling(
         return None;
     }
     let samples = usages.iter().filter_map(|usage| usage.sample.as_ref());
-    let newest = samples.map(|sample| sample.to).max();
+    let newest = samples.map(|usage| usage.sample.to).max();
     let now = newest.unwrap_or(Timestamp::UNIX_EPOCH);
 
     let mut found: BTreeMap<Box<str>, Usages> = BTreeMap::new();
     for usage in usages {
         let namespace = usage.namespace.unwrap_or_else(|| default_namespace.into());
         let usages = found.entry(namespace).or_default();
-        usages.samples.extend(usage.sample);
+        if let Some(sample) = usage.sample {
+            usages.add(sample);
+        }
         usages.signs.extend(usage.signs);
     }
     let samples = found.into_iter();

@@ -59,6 +59,11 @@ impl Baseline {
         load_drop
     }
 
+    /// Whether [`Self::observe`] would find a drop.
+    pub(super) fn has_drop(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> bool {
+        self.find_drop(service, &zone_means(pod_loads)).is_some()
+    }
+
     fn find_drop(&self, service: &CachedService<'_>, means: &[ZoneMean]) -> Option<LoadDrop> {
         let (quietest, remaining) = quietest(means)?;
         let zone = service.zones()[quietest.zone].name.clone();

@@ -1,18 +1,20 @@
 //! Turns an estimate of the demand into new weights, without sending more traffic to a zone that is cordoned or may fail.
 //!
-//! Such a zone is called *protected* here.
+//! Such a zone is called *protected* here. Learned weights always have a plan.
 
+use super::cause::ChangeCause;
 use super::hold::Hold;
 use super::namespace::CachedService;
 use super::prediction::Prediction;
-use super::shares::{in_percent, normalize};
+use super::shares::{in_percent, learnable, normalize};
+use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
 
-/// Weights that were adjusted for a protected zone are not the best. They must still lower the busiest pod's overload by
-/// this much.
+/// Weights that were adjusted for a protected zone or for a plan are not the best. They must still lower the busiest pod's
+/// overload by this much.
 const MIN_IMPROVEMENT: f64 = 0.1;
 
 /// Each attempt raises the share of a protected zone by about this much.
@@ -36,16 +38,19 @@ pub(super) struct WeightsUpdate {
     pub stored: StoredWeights,
     /// False for a return to the starting weights.
     pub is_learned: bool,
+    pub cause: ChangeCause,
 }
 
 /// An update, no update, or the hold that forbids one.
-pub(super) type Outcome = Result<Option<WeightsUpdate>, Hold>;
+pub(super) type Review = Result<Option<WeightsUpdate>, Hold>;
 
 /// Compares weights by what their hints would do under one demand.
 pub(super) struct Comparison<'a> {
     service: &'a CachedService<'a>,
     demand: &'a [f64],
     present: Prediction<'a>,
+    /// What new weights are stored with. It begins as the present one.
+    tuning: Tuning,
 }
 
 impl<'a> Comparison<'a> {
@@ -54,8 +59,19 @@ impl<'a> Comparison<'a> {
         Self {
             service,
             demand,
-            present: Prediction::of(&service.snapshot, demand),
+            present: Prediction::of(&service.snapshot, demand, !service.lacks_hints()),
+            tuning: service.tuning(),
         }
+    }
+
+    pub(super) fn with_spread(mut self, spread: u8) -> Self {
+        self.tuning.spread = spread;
+        self
+    }
+
+    pub(super) fn with_threshold(mut self, threshold: u8) -> Self {
+        self.tuning.threshold = threshold;
+        self
     }
 
     /// What the stored hints do.
@@ -65,21 +81,52 @@ impl<'a> Comparison<'a> {
 
     /// What the hints would do with these shares as weights, or with the starting weights.
     pub(super) fn with(&self, shares: Option<&[f64]>) -> Option<Prediction<'a>> {
-        let planned = self.service.planned_with(self.service.to_store(shares)?);
-        Some(Prediction::of(&planned, self.demand))
+        Some(self.predict(self.service.to_store(shares, self.tuning)?))
     }
 
-    /// Changes the weights to `target`, or to the starting weights. If that would send more traffic to a protected zone,
-    /// that zone gets a higher share, so that its own clients keep its pods.
-    pub(super) fn change_to(&self, target: Option<&[f64]>) -> Outcome {
+    /// What the hints would do with this stored value.
+    pub(super) fn predict(&self, stored: StoredWeights) -> Prediction<'a> {
+        let (planned, has_plan) = self.service.planned_with(stored);
+        Prediction::of(&planned, self.demand, has_plan)
+    }
+
+    /// The shares nearest to `target` that give the Service hints.
+    pub(super) fn nearest_with_plan(&self, target: &[f64]) -> Option<Vec<f64>> {
+        let capacity = self.service.snapshot.capacity();
+        learnable(target, &self.service.starting, capacity)
+            .find(|shares| self.with(Some(shares)).is_some_and(|it| it.has_plan))
+    }
+
+    /// The update for busy pods, unless it would send more traffic to a failing zone. The pods of a cordoned zone still
+    /// work, so they help too.
+    pub(super) fn lend(&self, target: &[f64]) -> Option<WeightsUpdate> {
+        let shares = self.nearest_with_plan(target)?;
+        let prediction = self.with(Some(&shares))?;
+        if self
+            .protected_zone_with_more_traffic(&prediction, false)
+            .is_some()
+        {
+            return None;
+        }
+        self.update_to(Some(&shares), ChangeCause::Busy)
+    }
+
+    /// Changes the weights to `target` or the nearest with a plan, or to the starting weights. If that would send more
+    /// traffic to a protected zone, that zone gets a higher share, so that its own clients keep its pods.
+    pub(super) fn change_to(&self, target: Option<&[f64]>, cause: ChangeCause) -> Review {
         let Some(prediction) = self.with(target) else {
             // The weights have no valid value to store, so nothing changes.
             return Ok(None);
         };
+        if let Some(target) = target
+            && !prediction.has_plan
+        {
+            return self.change_to_nearest(target, cause);
+        }
         let is_learned = target.is_some();
         let Some((mut zone, hold)) = self.protected_zone_with_more_traffic(&prediction, is_learned)
         else {
-            return Ok(self.update_to(target));
+            return Ok(self.update_to(target, cause));
         };
         // The starting weights are given, so they can't be adjusted.
         let Some(target) = target else {
@@ -100,11 +147,25 @@ impl<'a> Comparison<'a> {
             // later step can give a better plan.
             if let Some((next_zone, _)) = self.protected_zone_with_more_traffic(&prediction, true) {
                 zone = next_zone;
-            } else if self.improves_enough(&prediction) {
-                return Ok(self.update_to(Some(&shares)));
+            } else if prediction.has_plan && self.improves_enough(&prediction) {
+                return Ok(self.update_to(Some(&shares), cause));
             }
         }
         Err(hold)
+    }
+
+    /// The nearest weights may not end the overload. Unless they help, they would be stored again in every window.
+    fn change_to_nearest(&self, target: &[f64], cause: ChangeCause) -> Review {
+        let Some(shares) = self.nearest_with_plan(target) else {
+            return Ok(None);
+        };
+        let helps = self
+            .with(Some(&shares))
+            .is_some_and(|it| self.improves_enough(&it));
+        if !helps && self.tuning == self.service.tuning() {
+            return Ok(None);
+        }
+        self.change_to(Some(&shares), cause)
     }
 
     /// The first protected zone whose pods would get more traffic. Only learned weights protect a cordoned zone: without
@@ -112,13 +173,15 @@ impl<'a> Comparison<'a> {
     fn protected_zone_with_more_traffic(
         &self,
         prediction: &Prediction<'_>,
-        is_learned: bool,
+        protects_cordoned: bool,
     ) -> Option<(usize, Hold)> {
         let cordoned = &self.service.snapshot.capacity().facts.cordoned_zones;
         for (number, zone) in self.service.zones().iter().enumerate() {
             let hold = if let Some(failing) = self.service.failing(&zone.name) {
                 failing.hold()
-            } else if is_learned && cordoned.iter().any(|other| usize::from(*other) == number) {
+            } else if protects_cordoned
+                && cordoned.iter().any(|other| usize::from(*other) == number)
+            {
                 Hold::ZoneCordoned(zone.name.clone())
             } else {
                 continue;
@@ -138,15 +201,20 @@ impl<'a> Comparison<'a> {
     }
 
     /// The update to these shares, or to the starting weights, whatever it does to protected zones. `None` if the
-    /// starting weights are wanted and already apply.
-    pub(super) fn update_to(&self, shares: Option<&[f64]>) -> Option<WeightsUpdate> {
+    /// starting weights are wanted and already apply, with this threshold.
+    pub(super) fn update_to(
+        &self,
+        shares: Option<&[f64]>,
+        cause: ChangeCause,
+    ) -> Option<WeightsUpdate> {
         let service = self.service;
         let capacity = service.snapshot.capacity();
-        if shares.is_none() && !service.is_learned() {
+        let has_same_threshold = self.tuning.threshold == service.tuning().threshold;
+        if shares.is_none() && !service.is_learned() && has_same_threshold {
             return None;
         }
 
-        let stored = service.to_store(shares)?;
+        let stored = service.to_store(shares, self.tuning)?;
         // Learned weights are shown as they are stored, which can differ from the shares in the last digit.
         let weights = match shares {
             Some(_) => stored.zones().collect(),
@@ -166,6 +234,7 @@ impl<'a> Comparison<'a> {
             change,
             stored,
             is_learned: shares.is_some(),
+            cause,
         })
     }
 }

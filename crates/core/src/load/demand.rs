@@ -23,6 +23,10 @@ const MAX_RESIDUAL: f64 = 0.5;
 /// for a demand that never existed.
 const PRIOR_PODS_AFTER_MOVE: f64 = 0.1;
 
+/// Under a spread, the pods' loads differ little whatever the demand is. The usual weight would drown these differences,
+/// and the spread would end before the estimate is right.
+const PRIOR_PODS_UNDER_SPREAD: f64 = 0.3;
+
 /// The estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
 pub(super) const NEAR: f64 = 0.1;
 
@@ -38,18 +42,18 @@ const IDLE_FRACTION: f64 = 0.4;
 const MIN_SHARE: f64 = 1e-6;
 
 /// Each zone's estimated share of the traffic, in zone order.
-#[derive(Debug, Default)]
-pub(super) struct Demand(Box<[ZoneShare]>);
+#[derive(Debug, Clone, Default)]
+pub(super) struct DemandEstimate(Box<[ZoneShare]>);
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct ZoneShare {
     name: Arc<str>,
-    /// The zone's share of the starting weights, as of the last [`Demand::rebase`].
+    /// The zone's share of the starting weights, as of the last [`DemandEstimate::rebase`].
     starting: f64,
     share: f64,
 }
 
-impl Demand {
+impl DemandEstimate {
     /// Begins with `shares`. Both slices are in zone order.
     pub(super) fn new(zones: &[Zone], starting: &[f64], shares: &[f64]) -> Self {
         let zones = zones.iter().zip(starting).zip(shares);
@@ -120,13 +124,15 @@ impl Demand {
     }
 
     /// Takes one damped least-squares step. With ten pods in each zone, it goes four fifths of the way.
-    pub(super) fn learn(&mut self, pod_loads: &PodLoads<'_>) {
+    pub(super) fn learn(&mut self, pod_loads: &PodLoads<'_>, has_spread: bool) {
         let routing = pod_loads.routing;
         let shares = self.shares();
         let loads = without_idle_cpu(pod_loads);
 
         let prior_pods = if largest_residual(routing, &loads, &shares) > MAX_RESIDUAL {
             PRIOR_PODS_AFTER_MOVE
+        } else if has_spread {
+            PRIOR_PODS_UNDER_SPREAD
         } else {
             PRIOR_PODS
         };

@@ -32,16 +32,23 @@ pub enum Hold {
 }
 
 impl Hold {
-    /// The hold that the nodes or an isolation cause for all Services. A cordon holds only single changes.
+    /// The hold that the nodes or an isolation can cause. A NotReady zone holds only the Services that have pods there, and
+    /// only for a time. A cordon holds only single changes.
     pub fn of_cluster(capacity: &MeasuredCapacity) -> Option<Self> {
-        if capacity.frozen {
-            return Some(Self::Freeze);
-        }
-        if let Some((zone, _)) = capacity.isolation.zones().next() {
-            return Some(Self::ZoneIsolated(zone.into()));
+        if let Some(hold) = Self::of_all_services(capacity) {
+            return Some(hold);
         }
         let not_ready = capacity.facts.not_ready_zones.first()?;
         Some(Self::ZoneNotReady(not_ready.clone()))
+    }
+
+    /// The hold that applies to every Service, for as long as its cause does.
+    pub(super) fn of_all_services(capacity: &MeasuredCapacity) -> Option<Self> {
+        if capacity.frozen {
+            return Some(Self::Freeze);
+        }
+        let (zone, _) = capacity.isolation.zones().next()?;
+        Some(Self::ZoneIsolated(zone.into()))
     }
 
     /// The name used in JSON and metrics.

@@ -1,360 +1,226 @@
-//! The rules that change the weights of a Service. Nothing here needs a human: every state ends by itself.
+//! The load loop of one Service: all that the leader remembers about it, and the order of its rules.
 //!
-//! In each window:
-//!
-//! 1. The estimate of the demand fades toward the starting weights.
-//! 2. If the load does not follow the hints, the window teaches nothing. If that lasts, the Service returns to its starting
-//!    weights and pauses.
-//! 3. Any other window moves the estimate by one step.
-//! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
+//! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks their result, and can also
+//! happen between two windows. If nothing else changes, the Service may keep more traffic in its zone again. Both of these
+//! are in `tuning`.
 
-use std::sync::Arc;
+mod tuning;
+mod weights;
 
-use super::change::{Comparison, Outcome};
-use super::demand::Demand;
+use self::weights::Evidence;
+pub use self::weights::TOLERANCE;
+use super::arrival::Arrival;
+use super::baseline::Baseline;
+use super::busy::BusyWatch;
+use super::cause::ChangeCause;
+use super::change::{Review, WeightsUpdate};
+use super::demand::DemandEstimate;
+use super::failing::ServiceReport;
+use super::headroom::Rise;
 use super::hold::Hold;
-use super::lasting::WINDOWS;
-use super::measurement::{MARGIN, PodLoads};
+use super::hold_clock::HoldClock;
+use super::measurement::PodLoads;
 use super::namespace::CachedService;
-use super::response::{self, Lag, StepTest};
-use crate::planner::keep::Quality;
+use super::response::StepTest;
+use super::spread::Narrowing;
+use super::stance::Stance;
 
-/// The loop leaves the starting weights once an overload lasts more than this above the threshold.
-pub const TOLERANCE: f64 = 0.15;
-
-/// Learned weights are replaced after so many windows in which the estimate would keep this much more traffic in its zone.
-/// They end after as many windows in which the estimate is near the starting weights.
-const GAIN: f64 = 0.1;
-const GAIN_WINDOWS: usize = 10;
-
-/// The loop pauses when [`Learner::lag_count`] reaches this.
-const MAX_LAG_COUNT: usize = 7;
-
-/// A window does not add to that count if the pods that lag have gained this fraction of the others' load since the last.
-const MIN_PROGRESS: f64 = 0.05;
-
-/// The first learned weights begin with this count, so that one lucky window does not pass their [`StepTest`].
-const INITIAL_LAG_COUNT: usize = 2;
-
-/// The length of a pause.
-const PAUSE_WINDOWS: usize = 120;
-
-/// During a hold, learned weights end if the callers move more than this share of their pods.
-const MAX_CALLER_SHIFT: f64 = 0.1;
-
-/// What the loop does about a Service whose weights follow its load.
-#[derive(Debug, Clone, Default, PartialEq)]
-#[non_exhaustive]
-pub enum Stance {
-    /// The estimate of the demand is within the tolerance.
-    #[default]
-    Content,
-    /// The weights change, or will if the next windows agree.
-    Correcting,
-    /// The last window taught nothing, because the load does not follow the hints.
-    #[non_exhaustive]
-    Doubting {
-        /// The zone whose pods have the least load. It may well be healthy.
-        zone: Arc<str>,
-        /// The load of its pods, as a fraction of that of the others.
-        remaining: f64,
-    },
-    /// That lasted, so the starting weights apply.
-    #[non_exhaustive]
-    Paused {
-        /// The zone whose pods had the least load.
-        zone: Arc<str>,
-        /// Their load, as a fraction of that of the others.
-        remaining: f64,
-        /// The length of the whole pause.
-        windows: usize,
-    },
-}
-
-impl Stance {
-    /// Whether the load follows the hints, as far as the loop knows.
-    pub(super) fn follows_hints(&self) -> bool {
-        !matches!(self, Self::Doubting { .. } | Self::Paused { .. })
-    }
-
-    /// The zone with the least load while the load does not follow the hints. Use only the fields of the result: one Service
-    /// can't show that a zone fails, so its text is wrong here.
-    pub fn suspicion(&self) -> Option<Hold> {
-        match self {
-            Self::Doubting { zone, remaining }
-            | Self::Paused {
-                zone, remaining, ..
-            } => Some(Hold::ZoneCollapsed {
-                zone: zone.clone(),
-                remaining: *remaining,
-            }),
-            Self::Content | Self::Correcting => None,
-        }
-    }
-}
-
-/// What one window brings.
+/// What one read of the source shows about a Service.
 #[derive(Clone, Copy)]
-pub(super) enum Window<'a> {
-    /// No usable samples.
-    Unmeasured,
-    /// The samples mostly cover time that was already counted.
-    Repeated,
-    /// The load fell in a zone that fails in the whole cluster, so the samples show only a passing demand.
-    ZoneFails(&'a PodLoads<'a>),
-    Measured(&'a PodLoads<'a>),
+pub(super) struct Reading<'a> {
+    /// `None` if the samples can't be used to estimate the demand.
+    pub pod_loads: Option<&'a PodLoads<'a>>,
+    /// Whether they cover time that no window has counted.
+    pub is_new: bool,
+    pub pods: &'a BusyWatch,
 }
 
 /// What the leader remembers about a Service whose weights follow its load.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Learner {
+    config_hash: u64,
     pub stance: Stance,
-    demand: Demand,
-    /// The windows in which the load did not follow the hints, minus those in which it did.
-    lag_count: usize,
-    step_test: Option<StepTest>,
+    /// Whether the Service has learned weights, once the last change is stored.
+    pub is_learned: bool,
+    /// The same for a raised threshold.
+    pub has_raised_threshold: bool,
+    pub last_cause: Option<ChangeCause>,
+
+    demand: DemandEstimate,
+    /// The windows since a sample last moved the estimate.
+    gap: usize,
     /// The windows in a row with an overload.
     overloaded_windows: usize,
     /// The windows in a row in which the learned weights were not worth keeping.
     suboptimal_windows: usize,
-    /// The windows that remain of a pause.
-    pause_left: usize,
     /// Whether learned weights are still stored although they no longer apply, for example because the callers changed.
     is_dropping: bool,
+
+    /// The windows in which the load did not follow the hints, minus those in which it did.
+    lag_count: usize,
+    step_test: Option<StepTest>,
+    /// Set from a change until the load has followed it, or has stopped doing so.
+    arrival: Option<Arrival>,
+    /// The windows that remain of a pause.
+    pause_left: usize,
+    /// The spread that the last pause ended.
+    paused_under: u8,
+
+    holds: HoldClock,
+    /// The cordon that held the last change that was due.
+    cordon: Option<Hold>,
+    baseline: Baseline,
+    /// `None` if the last window was not measured.
+    pub last_report: Option<ServiceReport>,
+    /// The windows in a row in which the load of a zone had dropped.
+    drop_windows: usize,
+
+    narrowing: Narrowing,
+    rise: Rise,
 }
 
 impl Learner {
     /// Continues from the stored weights, as a new leader does.
-    pub(super) fn new(service: &CachedService<'_>) -> Self {
+    pub(super) fn new(service: &CachedService<'_>, config_hash: u64) -> Self {
         Self {
-            stance: Stance::Content,
-            demand: Demand::new(service.zones(), &service.starting, &service.present),
-            lag_count: 0,
-            step_test: None,
-            overloaded_windows: 0,
-            suboptimal_windows: 0,
-            pause_left: 0,
-            is_dropping: false,
+            config_hash,
+            demand: DemandEstimate::new(service.zones(), &service.starting, &service.present),
+            ..Self::default()
         }
     }
 
-    /// Returns to the starting weights, whatever holds them.
-    pub(super) fn drop_weights(&mut self) {
-        self.forget();
-        self.is_dropping = true;
-    }
-
-    fn forget(&mut self) {
-        self.demand.forget();
-        self.lag_count = 0;
-        self.step_test = None;
-        self.overloaded_windows = 0;
-        self.suboptimal_windows = 0;
-    }
-
-    /// A window in which the cluster holds all weights. Callers would act without the loop, so if they have moved far, the
-    /// Service returns to their weights.
-    pub(super) fn observe_hold(&mut self, service: &CachedService<'_>, hold: Hold) -> Outcome {
-        let has_moved =
-            self.demand.start_moved(service.zones(), &service.starting) > MAX_CALLER_SHIFT;
-        if service.has_callers() && has_moved {
+    /// Ends a window. `config_hash` is that of the Service.
+    pub(super) fn observe(
+        &mut self,
+        service: &CachedService<'_>,
+        config_hash: u64,
+        reading: Reading<'_>,
+    ) -> Review {
+        // New callers or zone-weights replace the old assumption, and what was learned about its error.
+        if self.config_hash != config_hash {
+            *self = Self::new(service, config_hash);
             self.drop_weights();
         }
-        if self.is_dropping && service.is_learned() {
-            return Ok(Comparison::new(service, &service.present).update_to(None));
+        self.is_learned = service.is_learned();
+        self.has_raised_threshold = service.tuning().threshold > 0;
+        self.holds.count_window(service);
+        if reading.pods.is_busy() {
+            self.keep_lending(reading.pods.needs_help());
         }
-        Err(hold)
+
+        let mut review = self.review(service, reading);
+        let rise = self.count_rise(service, reading);
+        if let Some(urgent) = self.react_in_window(service, reading) {
+            review = Ok(Some(urgent));
+        } else if matches!(review, Ok(None)) {
+            review = Ok(rise.or_else(|| self.narrow(service, reading)));
+        }
+        if let Ok(Some(update)) = &review {
+            self.note(service, update, reading);
+        }
+        review
     }
 
-    /// A window without a hold on the whole cluster. The numbers are those of the rules at the top of this file.
-    pub(super) fn observe(&mut self, service: &CachedService<'_>, window: Window<'_>) -> Outcome {
-        let callers_moved =
-            self.demand
-                .rebase(service.zones(), &service.starting, service.has_callers());
-
-        // The write of a return may fail, so it is proposed until it is stored.
-        if self.is_dropping && service.is_learned() {
-            return Ok(Comparison::new(service, &service.present).update_to(None));
+    /// A reading between two windows. It counts toward no rule that needs several windows.
+    pub(super) fn glance(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: Reading<'_>,
+    ) -> Option<WeightsUpdate> {
+        // The next window adopts other annotations.
+        if service.config_hash() != Some(self.config_hash) {
+            return None;
         }
-        self.is_dropping = false;
-
-        // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
-        if self.pause_left > 0 {
-            self.pause_left -= 1;
-            return return_to_start(service);
-        }
-        if matches!(self.stance, Stance::Paused { .. }) {
-            self.stance = Stance::Content;
-        }
-
-        // 1. Fade.
-        if !matches!(window, Window::Repeated) {
-            self.demand.fade();
-        }
-
-        // 2. Check that the load follows the hints.
-        if let Window::Measured(pod_loads) = window {
-            if let Some(lag) = self.find_lag(service, pod_loads) {
-                return self.count_lag(service, lag);
-            }
-            self.lag_count = self.lag_count.saturating_sub(1);
-            self.stance = Stance::Content;
-        }
-
-        // 3 and 4. Learn, and review the weights. If there is nothing to learn, only learned weights can need a change.
-        match window {
-            Window::Measured(pod_loads) if pod_loads.fit.reveals_demand => {
-                self.demand.learn(pod_loads);
-                let outcome = self.review_weights(service, true);
-                self.update_step_test(service, pod_loads, &outcome);
-                outcome
-            }
-            Window::Measured(_) | Window::Unmeasured if service.is_learned() => {
-                self.review_weights(service, callers_moved)
-            }
-            Window::Repeated if service.is_learned() && callers_moved => {
-                self.review_weights(service, true)
-            }
-            // Pods of the failing zone serve other zones and do no work, so the loop does not wait for the lag to end.
-            Window::ZoneFails(pod_loads) if response::find_lag(pod_loads).is_some() => {
-                self.forget();
-                return_to_start(service)
-            }
-            _ => Ok(None),
-        }
+        let update = self.react_between_windows(service, reading)?;
+        self.note(service, &update, reading);
+        Some(update)
     }
 
-    /// Looks for load that does not follow the hints: by the step test while that runs, and then by comparing zones.
-    fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
-        if let Some(test) = &self.step_test
-            && service.is_learned()
-            && let Some(lag) = test.find_lag(pod_loads, &service.present)
-        {
-            return Some(lag);
-        }
-        response::find_lag(pod_loads)
-    }
-
-    /// Rule 2, for a window in which the load does not follow the hints.
-    fn count_lag(&mut self, service: &CachedService<'_>, lag: Lag) -> Outcome {
-        let zone = service.zones()[lag.zone].name.clone();
-        let remaining = lag.remaining;
-
-        // While pools recycle their connections, the gap closes from window to window. Waiting is then all that it takes.
-        let is_closing = match self.stance {
-            Stance::Doubting {
-                remaining: before, ..
-            } => remaining > before + MIN_PROGRESS,
-            _ => false,
+    /// Classifies the window and reviews the weights. A hold comes first.
+    fn review(&mut self, service: &CachedService<'_>, reading: Reading<'_>) -> Review {
+        self.last_report = None;
+        let review = if let Some(hold) = self.holds.hold(service) {
+            self.observe_hold(service, hold)
+        } else if let Some(pod_loads) = reading.pod_loads {
+            self.review_samples(service, pod_loads, reading.is_new)
+        } else {
+            self.observe_load(service, Evidence::Unmeasured)
         };
-        if !is_closing {
-            self.lag_count += 1;
-        }
-        if self.lag_count < MAX_LAG_COUNT {
-            self.stance = Stance::Doubting { zone, remaining };
-            return Ok(None);
-        }
 
-        self.pause_left = PAUSE_WINDOWS;
-        self.forget();
-        self.stance = Stance::Paused {
-            zone,
-            remaining,
-            windows: PAUSE_WINDOWS,
-        };
-        return_to_start(service)
+        // Only a window with new samples reviews the weights. In between, a cordon goes on holding them.
+        let cordoned = &service.snapshot.capacity().facts.cordoned_zones;
+        match &review {
+            Err(hold @ Hold::ZoneCordoned(_)) => self.cordon = Some(hold.clone()),
+            Ok(None) if !reading.is_new && !cordoned.is_empty() => {
+                if let Some(hold) = &self.cordon {
+                    return Err(hold.clone());
+                }
+            }
+            _ => self.cordon = None,
+        }
+        review
     }
 
-    /// The step test records the overloaded windows under the starting weights. It ends when the overload does, or when the
-    /// lag count under the learned weights is back at zero.
-    fn update_step_test(
+    fn review_samples(
         &mut self,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
-        outcome: &Outcome,
-    ) {
-        if !service.is_learned() && self.overloaded_windows > 0 {
-            let test = self.step_test.get_or_insert_default();
-            test.record(
-                pod_loads,
-                &self.demand.shares(),
-                // The cap keeps the mean recent if a hold delays the change.
-                self.overloaded_windows.min(WINDOWS),
-            );
-            let weights_change = matches!(outcome, Ok(Some(_)));
-            if weights_change {
-                self.lag_count = INITIAL_LAG_COUNT;
-            }
-        } else if !service.is_learned() || self.lag_count == 0 {
-            self.step_test = None;
-        }
-    }
-
-    /// Rule 4. `has_new_data` says that samples or callers moved the estimate. If it only faded, it shows no overload.
-    fn review_weights(&mut self, service: &CachedService<'_>, has_new_data: bool) -> Outcome {
-        let demand = self.demand.shares();
-        let comparison = Comparison::new(service, &demand);
-        let Some(now) = comparison.now() else {
-            return Ok(None);
-        };
-
-        // Learned weights have proved that the load follows the hints, so they change sooner.
-        let is_learned = service.is_learned();
-        let tolerance = if is_learned { MARGIN } else { TOLERANCE };
-        let needed_windows = if is_learned { 1 } else { WINDOWS };
-
-        let limit = service.threshold().as_fraction() + tolerance;
-        let is_overloaded = has_new_data && now.worst_overload > limit;
-        let is_near_start = self.demand.is_near_start();
-        let is_suboptimal = is_learned
-            && !is_overloaded
-            && (is_near_start || keeps_more_in_zone(&comparison, now, &demand));
-        if is_overloaded {
-            self.overloaded_windows += 1;
-            self.suboptimal_windows = 0;
-            self.stance = Stance::Correcting;
-        } else if is_suboptimal {
-            self.overloaded_windows = 0;
-            self.suboptimal_windows += 1;
-            self.stance = Stance::Correcting;
+        is_new: bool,
+    ) -> Review {
+        // A failing zone spoils the window only if its load has dropped in this Service too.
+        let load_drop = self.baseline.observe(service, pod_loads);
+        let mut failing = None;
+        if let Some(load_drop) = &load_drop {
+            failing = service.failing(&load_drop.zone);
+            self.drop_windows += 1;
         } else {
-            self.overloaded_windows = 0;
-            self.suboptimal_windows = 0;
-            self.stance = Stance::Content;
+            self.drop_windows = 0;
         }
-        if self.overloaded_windows < needed_windows && self.suboptimal_windows < GAIN_WINDOWS {
-            return Ok(None);
+        self.last_report = Some(ServiceReport {
+            pod_set: pod_loads.routing.pod_set(service.namespace()),
+            load_drop,
+        });
+
+        let evidence = if !is_new {
+            Evidence::Repeated
+        } else if failing.is_some() {
+            Evidence::ZoneFails(pod_loads)
+        } else {
+            Evidence::Measured(pod_loads)
+        };
+        let update = self.observe_load(service, evidence)?;
+        // The failing zone is reported as the reason why the weights stay, so only a window without an update has this hold.
+        if update.is_none()
+            && let Some(failing) = failing
+        {
+            return Err(failing.hold());
+        }
+        Ok(update)
+    }
+
+    /// Takes note of the update that the Service is about to get.
+    fn note(&mut self, service: &CachedService<'_>, update: &WeightsUpdate, reading: Reading<'_>) {
+        self.is_learned = update.is_learned;
+        self.has_raised_threshold = update.stored.tuning().threshold > 0;
+        self.last_cause = Some(update.cause);
+        // Only under a spread can the loop afford to wait for the load.
+        self.arrival = None;
+        if let Some(pod_loads) = reading.pod_loads
+            && update.stored.tuning().spread > 0
+        {
+            self.arrival = Some(Arrival::new(pod_loads, &service.present));
+        }
+        if update.cause != ChangeCause::Overload {
+            self.narrowing.restart();
         }
 
-        self.suboptimal_windows = 0;
-        // Slow pools lag after each change. That must not add up to a pause.
-        self.lag_count = self.lag_count.min(INITIAL_LAG_COUNT);
-        // An overload never leads back to the starting weights. While clients move, the estimate can pass near them, and
-        // leaving them again would take another five windows.
-        if is_suboptimal && is_near_start {
-            return comparison.change_to(None);
+        // New hints move the load, which must not count as a drop, so the baseline starts again. A drop that has already
+        // begun needs the old baseline to go on. Help for busy pods evens the load out, so it causes no drop, and it may
+        // come before any window has seen one.
+        let report = self.last_report.as_ref();
+        let has_drop = report.is_some_and(|report| report.load_drop.is_some());
+        if !has_drop && update.cause != ChangeCause::Busy {
+            self.baseline = Baseline::default();
         }
-        comparison.change_to(Some(&demand))
     }
-}
-
-fn return_to_start(service: &CachedService<'_>) -> Outcome {
-    if !service.is_learned() {
-        return Ok(None);
-    }
-    Comparison::new(service, &service.present).change_to(None)
-}
-
-/// Whether `demand`, used as weights, would keep much more traffic in its zone than the stored hints do.
-fn keeps_more_in_zone(comparison: &Comparison<'_>, now: Quality, demand: &[f64]) -> bool {
-    // Planning is the costly part of a window, so skip it if no plan could gain enough.
-    if now.in_zone > 1.0 - GAIN {
-        return false;
-    }
-    let Some(prediction) = comparison.with(Some(demand)) else {
-        return false;
-    };
-    prediction
-        .quality()
-        .is_some_and(|then| then.in_zone - now.in_zone > GAIN)
 }

@@ -121,7 +121,7 @@ pub(super) fn measure<'a>(
 ) -> Result<PodLoads<'a>, Silence> {
     let results = routings.iter().map(|routing| {
         let current = current_samples(routing, samples, moment)?;
-        measure_routing(routing, capacity, present, &current, samples.idle_below)
+        measure_routing(routing, capacity, present, &current, samples)
     });
     let error = |result: &Result<PodLoads<'_>, Silence>| match result {
         Ok(pod_loads) => pod_loads.error,
@@ -131,14 +131,15 @@ pub(super) fn measure<'a>(
     best.unwrap_or(Err(Silence::NoEndpoints))
 }
 
-/// `samples` has an item for each pod. Pods with a mean load under `idle_below` are idle.
+/// `samples` has an item for each pod, out of `all`.
 fn measure_routing<'a>(
     routing: &'a Routing,
     capacity: &MeasuredCapacity,
     present: &[f64],
     samples: &[Option<&Sample>],
-    idle_below: f64,
+    all: &Samples,
 ) -> Result<PodLoads<'a>, Silence> {
+    let idle_below = all.idle_below;
     let loads: Vec<Option<f64>> = samples
         .iter()
         .map(|sample| sample.map(|sample| sample.load))
@@ -209,8 +210,7 @@ fn measure_routing<'a>(
         by_pod: loads,
         overloads,
         span: oldest.from..oldest.to,
-        // Only CPU has an idle level. A source of pure work, such as requests, sets it to 0.
-        is_cpu: idle_below > 0.0,
+        is_cpu: all.is_cpu(),
         peers,
         fit,
         error,

@@ -9,14 +9,17 @@ use super::failing::{FailingZone, ZoneWatch};
 use super::measurement::{self, Measurement, PodLoads};
 use super::routing::Routing;
 use super::sampling::Moment;
-use super::shares::in_percent;
+use super::shares::learned_weights;
 use super::silence::Silence;
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::samples::Samples;
+use crate::cluster::slice::{EndpointRecord, Location};
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
+use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
-use crate::decide::policy::PlanParams;
-use crate::decide::{Snapshot, decide_all, params_for};
+use crate::decide::policy::{PlanParams, configured_threshold};
+use crate::decide::{Snapshot, Verdict, decide_all, params_for};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
@@ -28,7 +31,7 @@ pub struct NamespaceLoad<'a> {
     cluster: &'a Cluster,
     settings: &'a Settings,
     samples: &'a Samples,
-    failing: &'a [FailingZone],
+    zones: Option<&'a ZoneWatch>,
 }
 
 /// A Service as it is in the cache.
@@ -60,15 +63,15 @@ impl<'a> NamespaceLoad<'a> {
             cluster,
             settings,
             samples,
-            failing: &[],
+            zones: None,
         }
     }
 
     /// Keeps new weights from sending more traffic into the zones that fail.
     #[must_use]
     pub fn avoiding(self, zones: &'a ZoneWatch) -> Self {
-        let failing = zones.failing();
-        Self { failing, ..self }
+        let zones = Some(zones);
+        Self { zones, ..self }
     }
 
     /// Measures the Service `namespace/name` from one sample, under its stored hints, whichever program wrote them.
@@ -78,7 +81,7 @@ impl<'a> NamespaceLoad<'a> {
     pub fn measure(&self, name: &str, moment: Moment) -> Measurement {
         let service = self.service(name, moment.now);
         // Terminating pods distort a sample. The loop corrects that in later windows, but here there are none.
-        if service.routings.is_ok() && service.has_terminating_endpoints() {
+        if service.routings.is_ok() && service.endpoints().any(|it| it.terminating) {
             return Err(Silence::Rollout);
         }
         Ok(service.pod_loads(moment.steady_since)?.fit)
@@ -164,12 +167,59 @@ impl<'a> CachedService<'a> {
 
     /// The zone with this name, if it fails.
     pub(super) fn failing(&self, zone: &str) -> Option<&'a FailingZone> {
-        self.load
-            .failing
-            .iter()
-            .find(|failing| *failing.zone == *zone)
+        let all = self.load.zones?.failing();
+        all.iter().find(|failing| *failing.zone == *zone)
     }
 
+    pub(super) fn can_notice_failing_zones(&self) -> bool {
+        self.load.zones.is_some_and(ZoneWatch::has_enough_services)
+    }
+
+    pub(super) fn is_isolated(&self, zone: u16) -> bool {
+        let name = &self.zones()[usize::from(zone)].name;
+        self.snapshot.capacity().isolation.until(name).is_some()
+    }
+
+    pub(super) fn samples(&self) -> &'a Samples {
+        self.load.samples
+    }
+
+    /// The endpoints of all slices, ready or not.
+    pub(super) fn endpoints(&self) -> impl Iterator<Item = &EndpointRecord> {
+        let state = self.snapshot.service().into_iter();
+        let slices = state.flat_map(|state| state.slices.iter());
+        slices.flat_map(|slice| &slice.endpoints)
+    }
+
+    pub(super) fn has_endpoint_in(&self, zone: &str) -> bool {
+        let zone = NameHash::of(zone);
+        self.endpoints().any(|endpoint| match endpoint.location() {
+            Location::Zone(own) => own == zone,
+            Location::Node(node) => self.load.cluster.zone_of_node(node) == Some(zone),
+            Location::Unknown => false,
+        })
+    }
+
+    /// Whether kube-proxy follows no hints.
+    pub(super) fn lacks_hints(&self) -> bool {
+        self.routings == Err(Silence::NoHints)
+    }
+
+    pub(super) fn cpu_target(&self) -> Option<f64> {
+        self.snapshot.cpu_target(self.name)
+    }
+
+    /// What is stored beside the weights.
+    pub(super) fn tuning(&self) -> Tuning {
+        let stored = self.stored.as_ref();
+        stored.map(StoredWeights::tuning).unwrap_or_default()
+    }
+
+    pub(super) fn configured_threshold(&self) -> Threshold {
+        configured_threshold(&self.snapshot, self.load.settings)
+    }
+
+    /// The threshold in force, which the loop may have raised.
     pub(super) fn threshold(&self) -> Threshold {
         match &self.params {
             Some(params) => params.threshold,
@@ -191,14 +241,30 @@ impl<'a> CachedService<'a> {
         }
     }
 
-    /// The value of `zonewise.dev/weights` for these shares, or for the starting weights.
-    pub(super) fn to_store(&self, shares: Option<&[f64]>) -> Option<StoredWeights> {
-        let stored = self.stored.as_ref();
-        if let Some(shares) = shares {
-            let weights = in_percent(shares, self.snapshot.capacity());
-            return StoredWeights::learned(stored, self.now, &weights);
+    /// The present shares, if they are learned.
+    pub(super) fn learned_shares(&self) -> Option<&[f64]> {
+        if self.is_learned() {
+            return Some(&self.present);
         }
+        None
+    }
 
+    /// What to store for these shares, or for the starting weights. Those have no floor, and so no spread.
+    pub(super) fn to_store(&self, shares: Option<&[f64]>, tuning: Tuning) -> Option<StoredWeights> {
+        let Some(shares) = shares else {
+            let tuning = Tuning {
+                spread: 0,
+                ..tuning
+            };
+            return Some(self.starting_value()?.with_tuning(tuning));
+        };
+        let capacity = self.snapshot.capacity();
+        let weights = learned_weights(shares, capacity, self.stored.as_ref(), self.now)?;
+        Some(weights.with_tuning(tuning))
+    }
+
+    fn starting_value(&self) -> Option<StoredWeights> {
+        let stored = self.stored.as_ref();
         // The counts of callers are stored. For any other starting weights, the value is a time without weights.
         match &self.starting_params.as_ref()?.zone_weights {
             Some((_, weights)) if self.has_callers() => {
@@ -208,26 +274,19 @@ impl<'a> CachedService<'a> {
         }
     }
 
-    /// The Service with the hints that it would get from these weights.
-    pub(super) fn planned_with(&self, stored: StoredWeights) -> Snapshot<'a> {
+    /// The Service with the hints that it would get from these weights, and whether zonewise would set any.
+    pub(super) fn planned_with(&self, stored: StoredWeights) -> (Snapshot<'a>, bool) {
         let snapshot = self.snapshot.with_stored(Some(stored));
         let decisions = decide_all(&snapshot, Some(self.name), self.load.settings);
         let slices = snapshot
             .service()
             .into_iter()
             .flat_map(|state| state.slices.iter());
+        let has_plan = decisions.iter().any(|it| it.verdict() == Verdict::Hints);
         let mut planned = Vec::new();
         for (slice, decision) in slices.zip(decisions) {
             planned.push(Arc::new(decision.apply(slice)));
         }
-        snapshot.with_slices(planned)
-    }
-
-    fn has_terminating_endpoints(&self) -> bool {
-        let Some(state) = self.snapshot.service() else {
-            return false;
-        };
-        let mut endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
-        endpoints.any(|endpoint| endpoint.terminating)
+        (snapshot.with_slices(planned), has_plan)
     }
 }

@@ -9,11 +9,13 @@ use crate::planner::keep::Quality;
 pub(super) struct Prediction<'a> {
     demand: &'a [f64],
     ports: Vec<PortTraffic>,
+    /// Whether zonewise sets hints at all.
+    pub has_plan: bool,
 }
 
 impl<'a> Prediction<'a> {
     /// `demand` has each zone's share.
-    pub(super) fn of(snapshot: &Snapshot<'_>, demand: &'a [f64]) -> Self {
+    pub(super) fn of(snapshot: &Snapshot<'_>, demand: &'a [f64], has_plan: bool) -> Self {
         // The planner takes integer weights, so the shares become millionths.
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
         let weights: Vec<u64> = demand.iter().map(|share| (share * 1e6) as u64).collect();
@@ -24,6 +26,7 @@ impl<'a> Prediction<'a> {
         Self {
             demand,
             ports: all_ports,
+            has_plan,
         }
     }
 

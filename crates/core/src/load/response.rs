@@ -92,9 +92,9 @@ pub(super) struct StepTest {
 
 /// A pod's load, as multiples of the average.
 #[derive(Debug, Clone, Copy)]
-struct Load {
-    measured: f64,
-    planned: f64,
+pub(super) struct Load {
+    pub measured: f64,
+    pub planned: f64,
 }
 
 impl StepTest {
@@ -153,7 +153,7 @@ impl StepTest {
 }
 
 /// The sampled pods, sorted. Their planned load follows from `demand`.
-fn relative_loads(pod_loads: &PodLoads<'_>, demand: &[f64]) -> Vec<(PodId, Load)> {
+pub(super) fn relative_loads(pod_loads: &PodLoads<'_>, demand: &[f64]) -> Vec<(PodId, Load)> {
     let routing = pod_loads.routing;
     let average = mean(pod_loads.by_pod.iter().flatten().copied());
     let shares = routing.loads(demand);

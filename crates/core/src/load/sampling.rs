@@ -1,5 +1,8 @@
 //! Selects the samples that describe a Service's present pods and hints.
 
+use std::ops::Range;
+use std::time::Duration;
+
 use jiff::Timestamp;
 
 use super::routing::Routing;
@@ -8,6 +11,10 @@ use crate::cluster::samples::{Revision, Sample, Samples};
 
 /// At most one pod in this many may lack a current sample.
 const PODS_PER_GAP: usize = 5;
+
+/// A sample is new if at most one part in this many of its interval was counted before. Some overlap must pass, because
+/// scrapes and reads are never quite regular.
+const OVERLAP: i32 = 4;
 
 /// The times that decide which samples count.
 #[derive(Debug, Clone, Copy)]
@@ -38,11 +45,9 @@ pub(super) fn current_samples<'a>(
         return Err(Silence::Rollout);
     }
 
-    if let Ok(oldest) = moment.now.checked_sub(Samples::MAX_AGE) {
-        for slot in &mut found {
-            if slot.is_some_and(|sample| sample.to < oldest) {
-                *slot = None;
-            }
+    for slot in &mut found {
+        if slot.is_some_and(|sample| !is_current(sample, moment.now)) {
+            *slot = None;
         }
     }
     // Enough samples existed above, so only their age can be the cause now.
@@ -56,6 +61,40 @@ pub(super) fn current_samples<'a>(
         return Err(Silence::RecentChange);
     }
     Ok(found)
+}
+
+/// Whether the sample is not stale.
+pub(super) fn is_current(sample: &Sample, now: Timestamp) -> bool {
+    match now.checked_sub(Samples::MAX_AGE) {
+        Ok(oldest) => sample.to >= oldest,
+        Err(_) => true,
+    }
+}
+
+/// A source may repeat its samples, or average over several windows. One burst must count once.
+///
+/// Example: the last sample that counted ended at 60 s. A sample from 50 s to 110 s is new, because only a sixth of it
+/// was counted. One from 30 s to 90 s is not.
+pub(super) fn is_new(span: &Range<Timestamp>, counted_until: Option<Timestamp>) -> bool {
+    let Some(counted_until) = counted_until else {
+        return true;
+    };
+    let from = span.start;
+    let to = span.end;
+
+    // After the source's clock is set back, no sample would count until it has caught up.
+    let clock_fell_back = to
+        .checked_add(Samples::MAX_AGE)
+        .is_ok_and(|stale_at| stale_at < counted_until);
+    let overlaps = counted_until.duration_since(from) > to.duration_since(from) / OVERLAP;
+    clock_fell_back || (to > counted_until && !overlaps)
+}
+
+/// Of how many windows only one has a new sample, if each sample covers `length`.
+pub fn windows_per_sample(length: Duration, window: Duration) -> u32 {
+    let new_part = length - length / OVERLAP.unsigned_abs();
+    let windows = new_part.as_millis().div_ceil(window.as_millis().max(1));
+    u32::try_from(windows).unwrap_or(u32::MAX).max(1)
 }
 
 /// Whether few samples are missing, and each set of hints has one.

@@ -1,6 +1,9 @@
 //! Turns shares of the demand into zone weights.
 
+use jiff::Timestamp;
+
 use crate::cluster::store::MeasuredCapacity;
+use crate::cluster::weights::StoredWeights;
 use crate::planner::zone_weights::ZoneWeights;
 
 /// The least share that counts in fixed weights, among so many zones. They have no floor, so a zone with a tiny weight
@@ -56,6 +59,50 @@ pub(super) fn in_percent(shares: &[f64], capacity: &MeasuredCapacity) -> ZoneWei
     zones
         .map(|(zone, share)| (&*zone.name, weight(*share)))
         .collect()
+}
+
+/// The value of `zonewise.dev/weights` that the loop stores for these shares.
+pub(crate) fn learned_weights(
+    shares: &[f64],
+    capacity: &MeasuredCapacity,
+    previous: Option<&StoredWeights>,
+    now: Timestamp,
+) -> Option<StoredWeights> {
+    StoredWeights::learned(previous, now, &in_percent(shares, capacity))
+}
+
+/// The shares that the loop may learn for `demand`, the nearest first. It takes the first that have a plan.
+///
+/// They approach the `starting` shares. With several regions, only a region's total can rule out a plan, so the zones of a
+/// region keep their proportions. Example: a region has two zones and a third of the pods, so its limit is 2/3 of the
+/// traffic. Of a demand of 56 % and 14 %, the loop learns 53 % and 13 %.
+pub(crate) fn learnable<'a>(
+    demand: &'a [f64],
+    starting: &[f64],
+    capacity: &MeasuredCapacity,
+) -> impl Iterator<Item = Vec<f64>> + use<'a> {
+    const STEPS: u8 = 20;
+    let mut farthest = starting.to_vec();
+    if let Some(regions) = capacity.regions() {
+        let mut totals = vec![(0.0, 0.0); regions.names.len()];
+        for (zone, region) in regions.by_zone.iter().enumerate() {
+            let (of_demand, of_start) = &mut totals[usize::from(*region)];
+            *of_demand += demand[zone];
+            *of_start += starting[zone];
+        }
+        for (zone, region) in regions.by_zone.iter().enumerate() {
+            let (of_demand, of_start) = totals[usize::from(*region)];
+            if of_demand > 0.0 {
+                farthest[zone] = demand[zone] * of_start / of_demand;
+            }
+        }
+    }
+
+    (0..=STEPS).map(move |step| {
+        let way = f64::from(step) / f64::from(STEPS);
+        let zones = demand.iter().zip(&farthest);
+        zones.map(|(from, to)| from + way * (to - from)).collect()
+    })
 }
 
 /// The value of `zonewise.dev/zone-weights` for these shares of the demand, which are in zone order.

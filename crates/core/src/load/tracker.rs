@@ -7,29 +7,28 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::baseline::Baseline;
-use super::change::{Change, Outcome};
-use super::failing::{ServiceReport, ZoneWatch};
+use super::busy::BusyWatch;
+use super::cause::ChangeCause;
+use super::change::Change;
+use super::failing::ZoneWatch;
 use super::hold::Hold;
 use super::lasting::OverloadedPods;
-use super::learning::{Learner, Stance, Window};
-use super::measurement::{Measurement, PodLoads};
+use super::learning::{Learner, Reading};
+use super::measurement::Measurement;
 use super::namespace::{CachedService, NamespaceLoad};
-use crate::cluster::samples::Samples;
+use super::sampling::is_new;
+use super::stance::Stance;
+use crate::cluster::utilization::{Pressure, Utilization};
 use crate::cluster::weights::StoredWeights;
-
-/// A sample is new if at most one part in this many of its interval was counted before. Some overlap must pass, because
-/// scrapes and reads are never quite regular.
-const OVERLAP: i32 = 4;
 
 /// The leader's history of one Service.
 #[derive(Debug, Default)]
 pub struct Tracker {
-    /// The time of the last window.
+    /// The time of the last reading.
     observed_at: Option<Timestamp>,
-    /// A hash of the pods and hints in the last window.
+    /// A hash of the pods and hints in the last reading.
     fingerprint: u64,
-    /// The stored weights in the last window.
+    /// The stored weights in the last reading.
     weights: Option<StoredWeights>,
     /// When new weights last changed the hints. A sample that began earlier says nothing about them.
     replanned_at: Option<Timestamp>,
@@ -37,20 +36,9 @@ pub struct Tracker {
     counted_until: Option<Timestamp>,
     has_new_samples: bool,
     overloaded: OverloadedPods,
-    loop_state: Option<Box<LoopState>>,
-}
-
-/// The state of the load loop. Only a Service whose weights follow its load has one.
-#[derive(Debug)]
-struct LoopState {
-    config_hash: u64,
-    learner: Learner,
-    baseline: Baseline,
-    /// `None` if the last window was not measured.
-    last_report: Option<ServiceReport>,
-    is_learned: bool,
-    /// The cordon that held the last change that was due.
-    cordon: Option<Hold>,
+    pods: BusyWatch,
+    /// Only a Service whose weights follow its load has one.
+    learner: Option<Box<Learner>>,
 }
 
 /// The result of one window.
@@ -79,7 +67,7 @@ impl Tracker {
 
         let pod_loads = service.pod_loads(self.replanned_at);
         if let Ok(pod_loads) = &pod_loads {
-            self.has_new_samples = self.is_new(pod_loads);
+            self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
             if self.has_new_samples {
                 self.counted_until = Some(pod_loads.span.end);
             }
@@ -90,7 +78,22 @@ impl Tracker {
             self.overloaded.skip();
         }
 
-        let outcome = self.run_loop(&service, pod_loads.as_ref().ok());
+        self.pods.observe(&service);
+        self.pods.end_window();
+
+        let mut review = Ok(None);
+        if let Some(config_hash) = service.config_hash() {
+            let reading = Reading {
+                pod_loads: pod_loads.as_ref().ok(),
+                is_new: self.has_new_samples,
+                pods: &self.pods,
+            };
+            let start = || Box::new(Learner::new(&service, config_hash));
+            let learner = self.learner.get_or_insert_with(start);
+            review = learner.observe(&service, config_hash, reading);
+        } else {
+            self.learner = None;
+        }
 
         let mut measurement = pod_loads.map(|pod_loads| pod_loads.fit);
         // The fit would take pods that do no work for spare capacity, and so would advice that relies on it.
@@ -106,7 +109,7 @@ impl Tracker {
             change: None,
             writes: Vec::new(),
         };
-        match outcome {
+        match review {
             Ok(Some(update)) => {
                 observation.change = Some(update.change);
                 observation.writes.push((name.clone(), update.stored));
@@ -115,6 +118,48 @@ impl Tracker {
             Err(hold) => observation.hold = Some(hold),
         }
         observation
+    }
+
+    /// Looks at new samples between two windows, and returns a change that can't wait for the next, with its value.
+    pub fn glance(
+        &mut self,
+        load: &NamespaceLoad<'_>,
+        name: &str,
+        now: Timestamp,
+    ) -> Option<(Change, StoredWeights)> {
+        let service = load.service(name, now);
+        self.notice_weights(&service);
+        self.pods.observe(&service);
+
+        let pod_loads = service.pod_loads(self.replanned_at).ok();
+        let reading = Reading {
+            pod_loads: pod_loads.as_ref(),
+            is_new: false,
+            pods: &self.pods,
+        };
+        let update = self.learner.as_mut()?.glance(&service, reading)?;
+        Some((update.change, update.stored))
+    }
+
+    /// Whether the Service needs a [`Self::glance`] at each new sample, because its pods could fill up within a window.
+    pub fn needs_glances(&self) -> bool {
+        let learner = self.learner.as_ref();
+        learner.is_some_and(|learner| learner.has_raised_threshold || self.pods.is_at_risk())
+    }
+
+    /// How much of their capacity the pods used in the last reading, if it is known.
+    pub fn utilization(&self) -> Option<Utilization> {
+        self.pods.utilization
+    }
+
+    /// Whether pods have been short of CPU for longer than new hints need to work.
+    pub fn lasting_pressure(&self) -> Option<Pressure> {
+        self.pods.lasting_pressure()
+    }
+
+    /// The reason for the last change that this tracker returned.
+    pub fn last_cause(&self) -> Option<ChangeCause> {
+        self.learner.as_ref()?.last_cause
     }
 
     /// Whether the last window had samples that did not mostly repeat earlier ones.
@@ -130,14 +175,12 @@ impl Tracker {
 
     /// What the loop does; `None` unless the weights follow the load.
     pub fn stance(&self) -> Option<&Stance> {
-        Some(&self.loop_state.as_ref()?.learner.stance)
+        Some(&self.learner.as_ref()?.stance)
     }
 
     /// Whether the Service has learned weights, once the change of the last window is stored.
     pub fn has_learned(&self) -> bool {
-        self.loop_state
-            .as_ref()
-            .is_some_and(|state| state.is_learned)
+        self.learner.as_ref().is_some_and(|it| it.is_learned)
     }
 
     /// Records when new weights changed the hints. Other changes of pods or hints do not make the loop skip samples.
@@ -155,135 +198,12 @@ impl Tracker {
         self.fingerprint = fingerprint;
         self.observed_at = Some(service.now);
     }
-
-    /// A source may repeat its samples, or average over several windows. One burst must count once.
-    ///
-    /// Example: the last sample that counted ended at 60 s. A sample from 50 s to 110 s is new, because only a sixth of it
-    /// was counted. One from 30 s to 90 s is not.
-    fn is_new(&self, pod_loads: &PodLoads<'_>) -> bool {
-        let Some(counted_until) = self.counted_until else {
-            return true;
-        };
-        let from = pod_loads.span.start;
-        let to = pod_loads.span.end;
-
-        // After the source's clock is set back, no sample would count until it has caught up.
-        let clock_fell_back = to
-            .checked_add(Samples::MAX_AGE)
-            .is_ok_and(|stale_at| stale_at < counted_until);
-        let overlaps = counted_until.duration_since(from) > to.duration_since(from) / OVERLAP;
-        clock_fell_back || (to > counted_until && !overlaps)
-    }
-
-    /// Runs one window of the load loop, if the Service's weights follow its load.
-    fn run_loop(
-        &mut self,
-        service: &CachedService<'_>,
-        pod_loads: Option<&PodLoads<'_>>,
-    ) -> Outcome {
-        let Some(config_hash) = service.config_hash() else {
-            self.loop_state = None;
-            return Ok(None);
-        };
-        let state = self.loop_state.get_or_insert_with(|| {
-            Box::new(LoopState {
-                config_hash,
-                learner: Learner::new(service),
-                baseline: Baseline::default(),
-                last_report: None,
-                is_learned: false,
-                cordon: None,
-            })
-        });
-        state.is_learned = service.is_learned();
-
-        // New callers or zone-weights replace the old assumption, and what was learned about its error.
-        if state.config_hash != config_hash {
-            state.config_hash = config_hash;
-            state.learner = Learner::new(service);
-            state.learner.drop_weights();
-        }
-
-        let outcome = state.observe(service, pod_loads, self.has_new_samples);
-
-        // Only a window with new samples reviews the weights. In between, a cordon goes on holding them.
-        let cordoned = &service.snapshot.capacity().facts.cordoned_zones;
-        match &outcome {
-            Err(hold @ Hold::ZoneCordoned(_)) => state.cordon = Some(hold.clone()),
-            Ok(None) if !self.has_new_samples && !cordoned.is_empty() => {
-                if let Some(hold) = &state.cordon {
-                    return Err(hold.clone());
-                }
-            }
-            _ => state.cordon = None,
-        }
-
-        if let Ok(Some(update)) = &outcome {
-            state.is_learned = update.is_learned;
-            // New hints move the load, which must not count as a drop, so the baseline starts again. A drop that has
-            // already begun needs the old baseline to go on.
-            let has_drop = state
-                .last_report
-                .as_ref()
-                .is_some_and(|report| report.load_drop.is_some());
-            if !has_drop {
-                state.baseline = Baseline::default();
-            }
-        }
-        outcome
-    }
-}
-
-impl LoopState {
-    /// Classifies the window and passes it to the learner. A hold on the whole cluster comes first.
-    fn observe(
-        &mut self,
-        service: &CachedService<'_>,
-        pod_loads: Option<&PodLoads<'_>>,
-        is_new: bool,
-    ) -> Outcome {
-        self.last_report = None;
-        if let Some(hold) = Hold::of_cluster(service.snapshot.capacity()) {
-            return self.learner.observe_hold(service, hold);
-        }
-        let Some(pod_loads) = pod_loads else {
-            return self.learner.observe(service, Window::Unmeasured);
-        };
-
-        // A failing zone spoils the window only if its load has dropped in this Service too.
-        let load_drop = self.baseline.observe(service, pod_loads);
-        let failing = match &load_drop {
-            Some(load_drop) => service.failing(&load_drop.zone),
-            None => None,
-        };
-        self.last_report = Some(ServiceReport {
-            pod_set: pod_loads.routing.pod_set(service.namespace()),
-            load_drop,
-        });
-
-        let window = if !is_new {
-            Window::Repeated
-        } else if failing.is_some() {
-            Window::ZoneFails(pod_loads)
-        } else {
-            Window::Measured(pod_loads)
-        };
-        let update = self.learner.observe(service, window)?;
-        // The failing zone is reported as the reason why the weights stay, so only a window without an update has this hold.
-        if update.is_none()
-            && let Some(failing) = failing
-        {
-            return Err(failing.hold());
-        }
-        Ok(update)
-    }
 }
 
 impl ZoneWatch {
     /// Ends a window. `trackers` are those of all Services in the cluster.
     pub fn observe<'a>(&mut self, trackers: impl Iterator<Item = &'a Tracker>, now: Timestamp) {
-        let reports =
-            trackers.filter_map(|tracker| tracker.loop_state.as_ref()?.last_report.as_ref());
+        let reports = trackers.filter_map(|tracker| tracker.learner.as_ref()?.last_report.as_ref());
         self.update(reports, now);
     }
 }

@@ -7,6 +7,9 @@
 //!
 //! Example: three equal zones and nine endpoints. Each zone keeps `⌈9 / 3 / 1.2⌉ = 3` endpoints. If one zone suddenly sends
 //! all traffic, they carry three times the average. A single endpoint would carry nine times.
+//!
+//! The load loop can raise the floor with a *spread*: each zone is then served by at least that percentage of its region's
+//! endpoints. With 80 %, no demand loads an endpoint above 1.25 times the average.
 
 use super::allocation::{Threshold, minimum};
 use super::evaluation::Evaluation;
@@ -17,6 +20,8 @@ use super::regions::Regions;
 pub(crate) struct Floor {
     zones: Vec<ZoneShare>,
     threshold: Threshold,
+    /// In percent.
+    spread: u8,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -45,7 +50,17 @@ impl Floor {
         Self {
             zones: (0..capacity.len()).map(share).collect(),
             threshold,
+            spread: 0,
         }
+    }
+
+    /// Raises each zone's floor to this percentage of its region's endpoints.
+    pub(crate) fn with_spread(self, spread: u8) -> Self {
+        Self { spread, ..self }
+    }
+
+    pub(crate) fn has_spread(&self) -> bool {
+        self.spread > 0
     }
 
     /// Whether it demands nothing.
@@ -57,7 +72,7 @@ impl Floor {
     pub(crate) fn without(&self, is_dropped: &[bool], regions: Option<&Regions>) -> Self {
         let zones = self.zones.iter().zip(is_dropped);
         let capacity = zones.map(|(zone, is_dropped)| if *is_dropped { 0 } else { zone.capacity });
-        Self::new(&capacity.collect::<Vec<_>>(), regions, self.threshold)
+        Self::new(&capacity.collect::<Vec<_>>(), regions, self.threshold).with_spread(self.spread)
     }
 
     /// The floor of these zones alone, numbered from 0.
@@ -67,7 +82,7 @@ impl Floor {
             .filter_map(|zone| self.zones.get(usize::from(*zone)));
         Self {
             zones: zones.copied().collect(),
-            threshold: self.threshold,
+            ..*self
         }
     }
 
@@ -76,12 +91,17 @@ impl Floor {
         let Some(zone) = self.zones.get(zone) else {
             return 0;
         };
-        minimum(
+        if zone.capacity == 0 {
+            return 0;
+        }
+        let by_capacity = minimum(
             zone.capacity,
             zone.region_capacity,
             endpoints,
             self.threshold,
-        )
+        );
+        let by_spread = (u64::from(endpoints) * u64::from(self.spread)).div_ceil(100);
+        by_capacity.max(by_spread.try_into().unwrap_or(endpoints))
     }
 
     /// Whether the hints of one region's endpoints give each zone its floor.

@@ -38,7 +38,9 @@ use super::figures::ServiceFigures;
 use super::measured::Measured;
 use crate::cluster::byte_rates::ServiceRate;
 use crate::cluster::store::Bypass;
-use crate::load::is_overload;
+use crate::cluster::utilization::Utilization;
+use crate::load::{is_overload, would_be_busy};
+use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
 
@@ -72,6 +74,9 @@ pub(super) struct Advice<'a> {
     /// The zone whose load fell in many Services. The load then shows no demand.
     failing_zone: Option<Arc<str>>,
     is_one_sample: bool,
+    utilization: Option<Utilization>,
+    /// Whether a suggestion was dropped because it would make pods busy.
+    withholds_for_busy_pods: bool,
     signs: ServiceSigns,
     /// A sign that the traffic may not pass kube-proxy.
     bypass: Option<Bypass>,
@@ -108,6 +113,8 @@ impl<'a> Advice<'a> {
             overloaded_region: None,
             failing_zone: load.and_then(|it| it.failing_zone.clone()),
             is_one_sample: load.is_some_and(|it| it.report.one_sample),
+            utilization: run.cluster.utilizations().get(run.service),
+            withholds_for_busy_pods: false,
             signs: measurements.signs.clone(),
             bypass: None,
             clients: measurements.clients.map(|rate| Clients::new(run, rate)),
@@ -166,10 +173,23 @@ impl<'a> Advice<'a> {
         for suggestion in self.propose() {
             if suggestion.is_rejected() {
                 self.rejected.push(suggestion);
+            } else if self.takes_spare_cpu(&suggestion) {
+                self.withholds_for_busy_pods = true;
             } else {
                 self.suggestions.push(suggestion);
             }
         }
+    }
+
+    /// Whether the suggestion raises the threshold or takes pods from a zone, and would so make pods busy.
+    fn takes_spare_cpu(&self, suggestion: &Suggestion) -> bool {
+        let is_risky = matches!(suggestion.kind, Kind::Threshold | Kind::Move | Kind::Spread);
+        is_risky && self.makes_pods_busy(suggestion.result())
+    }
+
+    fn makes_pods_busy(&self, planned: Quality) -> bool {
+        self.utilization
+            .is_some_and(|pods| would_be_busy(&pods, planned.worst_overload))
     }
 
     /// Collects the demands that a suggestion must hold under. The measured ones come first, so a rejection names them first.
@@ -280,6 +300,7 @@ impl<'a> Advice<'a> {
         if let Some(proposer) = &self.proposer {
             if let Some(moved) = self.suggestion(Kind::Move) {
                 let spread = proposer.spread(moved, self.listed_gain());
+                let spread = spread.filter(|it| !self.takes_spare_cpu(it));
                 self.suggestions.extend(spread);
             }
 
@@ -425,7 +446,8 @@ impl<'a> Advice<'a> {
             Some(reason) if may_have_remedy(reason) && !self.is_futile() => None,
             Some(_) => return (Vec::new(), None),
         };
-        let points = remedy::trade_offs(&proposer.trial, current, threshold);
+        let mut points = remedy::trade_offs(&proposer.trial, current, threshold);
+        points.retain(|it| it.threshold <= threshold || !self.makes_pods_busy(it.quality));
         (points, current)
     }
 

@@ -15,6 +15,8 @@ use crate::settings::Settings;
 pub type ServiceLoads = BTreeMap<Arc<str>, ServiceLoad>;
 
 /// Measures every Service under its stored hints. The result is empty without a `sampling`.
+///
+/// It also records in `cluster` how much of their capacity the pods use.
 pub fn measure_once(
     cluster: &Cluster,
     settings: &Settings,
@@ -42,6 +44,8 @@ pub fn measure_once(
                 hold: None,
                 is_one_sample: true,
             };
+            let utilization = namespace.utilization(service, sampling.now);
+            cluster.utilizations().set(service, utilization);
             loads.insert(service.clone(), load);
         }
     }

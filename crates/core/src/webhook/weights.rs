@@ -1,12 +1,14 @@
-//! Patches `zonewise.dev/weights`, the annotation with the zone weights from callers or measured load. Restores it if a
-//! write drops it, and removes it once it no longer applies.
+//! Patches `zonewise.dev/weights`, the annotation with the zone weights from callers or measured load, and the
+//! `zonewise.dev/tuning` that belongs to it. Restores them if a write drops them, and removes them once they no longer apply.
+
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::json;
 
 use super::review::Request;
 use crate::cluster::loose::{Pairs, Text};
-use crate::cluster::weights::{StoredWeights, WEIGHTS};
+use crate::cluster::weights::StoredWeights;
 use crate::cluster::wire::{EndpointSlice, Metadata, Wire as _};
 use crate::decide::stored::StoredHints;
 use crate::decide::weights::WeightsAction;
@@ -16,37 +18,47 @@ use crate::settings::FIELD_MANAGER;
 /// The API server rejects larger annotations (k8s.io/apimachinery `TotalAnnotationSizeLimitB`).
 const MAX_ANNOTATION_BYTES: usize = 256 << 10;
 
-/// The annotation as a JSON pointer, in which `~1` stands for a slash.
-const PATH: &str = "/metadata/annotations/zonewise.dev~1weights";
+/// A key, and its value unless it must be absent.
+type Annotation = (&'static str, Option<String>);
 
-/// Adds the operations for `action` to the patch. Returns whether they change the annotation.
+/// Adds the operations for `action` to the patch. Returns whether they change an annotation.
 pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Request<'_>) -> bool {
     let metadata = request.slice().and_then(EndpointSlice::metadata);
-    let (WeightsAction::Set(desired), Some(metadata)) = (action, metadata) else {
+    let (WeightsAction::Set(weights), Some(metadata)) = (action, metadata) else {
         return false;
     };
-    let sent = metadata.annotation(WEIGHTS);
-    let desired = desired.map(StoredWeights::as_str);
+    let desired = StoredWeights::annotations(weights);
 
-    // New weights normally come from the leader, whose write adds an entry to `managedFields`.
-    if sent.is_some() && sent != request.stored().and_then(annotation) {
+    // New values normally come from the leader, whose write adds an entry to `managedFields`.
+    let stored = request.stored().and_then(EndpointSlice::metadata);
+    let is_new = |key: &str| {
+        let sent = metadata.annotation(key);
+        sent.is_some() && sent != stored.and_then(|stored| stored.annotation(key))
+    };
+    if desired.iter().any(|(key, _)| is_new(key)) {
         drop_own_manager(patch, request);
     }
 
-    if sent == desired || metadata.annotations.is_malformed() {
+    let differs = |(key, value): &&Annotation| metadata.annotation(key) != value.as_deref();
+    let changes: Vec<&Annotation> = desired.iter().filter(differs).collect();
+    // Oversized annotations would make the API server reject the whole write.
+    if changes.is_empty() || metadata.annotations.is_malformed() || !fits(metadata, &desired) {
         return false;
     }
-    match desired {
-        None => patch.add("remove", PATH, None),
-        // Oversized annotations would make the API server reject the whole write.
-        Some(value) if !fits(metadata, value) => return false,
-        Some(value) if metadata.annotations.get().is_some() => {
-            patch.add("add", PATH, Some(&json!(value).to_string()));
-        }
-        // A JSON patch can't add a key to a map that does not exist.
-        Some(value) => {
-            let annotations = json!({WEIGHTS: value}).to_string();
-            patch.add("add", "/metadata/annotations", Some(&annotations));
+
+    // A JSON patch can't add a key to a map that does not exist.
+    if metadata.annotations.get().is_none() {
+        let all: BTreeMap<_, _> = changes.into_iter().cloned().collect();
+        let annotations = json!(all).to_string();
+        patch.add("add", "/metadata/annotations", Some(&annotations));
+        return true;
+    }
+    for (key, value) in changes {
+        // In a JSON pointer, `~1` stands for a slash.
+        let path = format!("/metadata/annotations/{}", key.replace('/', "~1"));
+        match value {
+            Some(value) => patch.add("add", &path, Some(&json!(value).to_string())),
+            None => patch.add("remove", &path, None),
         }
     }
     true
@@ -74,17 +86,20 @@ pub(super) fn restore_order(patch: &mut Patch, stored: &StoredHints) {
     }
 }
 
-fn fits(metadata: &Metadata<Text<'_>>, weights: &str) -> bool {
+/// Whether the annotations stay within their limit with the `desired` ones. A removal always fits.
+fn fits(metadata: &Metadata<Text<'_>>, desired: &[Annotation]) -> bool {
+    let mut own_bytes = 0;
+    for (key, value) in desired {
+        if let Some(value) = value {
+            own_bytes += key.len() + value.len();
+        }
+    }
     let all = metadata.annotations.get().into_iter().flat_map(Pairs::iter);
-    let others = all.filter(|(key, _)| *key != WEIGHTS);
-    let bytes: usize = others
+    let others = all.filter(|(key, _)| desired.iter().all(|(own, _)| own != key));
+    let other_bytes: usize = others
         .map(|(key, value)| key.len() + value.map_or(0, str::len))
         .sum();
-    bytes + WEIGHTS.len() + weights.len() <= MAX_ANNOTATION_BYTES
-}
-
-fn annotation<'a>(slice: &'a EndpointSlice<Text<'_>>) -> Option<&'a str> {
-    slice.metadata()?.annotation(WEIGHTS)
+    own_bytes == 0 || own_bytes + other_bytes <= MAX_ANNOTATION_BYTES
 }
 
 /// Removes zonewise's managedFields entry, which appears when the leader writes the weights.

@@ -8,6 +8,7 @@ mod patches;
 mod placement;
 mod scene;
 mod situations;
+mod spare_cpu;
 mod totals;
 mod windows;
 

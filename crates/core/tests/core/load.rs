@@ -1,6 +1,9 @@
 //! Tests measured load: what samples say, when they say nothing, and when the weights change.
 
+mod busy;
 mod failing;
+mod harmless;
+mod headroom;
 mod learning;
 mod response;
 mod world;

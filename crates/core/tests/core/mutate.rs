@@ -319,3 +319,62 @@ fn a_dry_run_is_answered_like_any_write() {
     let dry = review("CREATE", &slice, None).with("/request/dryRun", json!(true));
     assert_eq!(webhook.admit(&dry, &slice).stored, hinted(&slice, &ZONES));
 }
+
+const WEIGHTS: &str = "zonewise.dev/weights";
+const TUNING: &str = "zonewise.dev/tuning";
+
+/// A webhook whose Service `shop/web` follows its load, and a slice of it that stores these values.
+fn with_stored(weights: &str, tuning: &str) -> (Webhook, Value) {
+    let mut webhook = Webhook::sample();
+    let service = crate::builders::service("web")
+        .annotated("zonewise.dev/heuristic", "Overlap")
+        .annotated("zonewise.dev/weights-from", "load");
+    webhook
+        .0
+        .apply_service(&serde_json::from_value(service).unwrap());
+    let slice = balanced()
+        .annotated(WEIGHTS, weights)
+        .annotated(TUNING, tuning);
+    (webhook, slice)
+}
+
+fn hints_of_each(slice: &Value) -> Vec<usize> {
+    let endpoints = slice["endpoints"].as_array().unwrap().iter();
+    let zones = endpoints.map(|it| it["hints"]["forZones"].as_array().unwrap().len());
+    zones.collect()
+}
+
+#[test]
+fn a_spread_adds_zones_to_the_hints_and_survives_a_write_that_drops_it() {
+    let weights = "2026-01-01T00:00:00Z zone-a=33.33,zone-b=33.33,zone-c=33.33";
+    let (webhook, slice) = with_stored(weights, "2026-01-01T00:00:00Z spread=100");
+    let stored = webhook.create(&slice).stored;
+    assert_eq!(hints_of_each(&stored), [3; 3]);
+    assert_eq!(webhook.update(&stored, &stored).patch, None);
+
+    let without_tuning = balanced().annotated(WEIGHTS, weights);
+    let mut without_annotations = balanced();
+    let metadata = without_annotations["metadata"].as_object_mut().unwrap();
+    metadata.remove("annotations");
+    for sent in [without_tuning, balanced(), without_annotations] {
+        let restored = webhook.update(&sent, &stored).stored;
+        assert_eq!(hints_of_each(&restored), [3; 3]);
+        for key in [WEIGHTS, TUNING] {
+            let value = |slice: &Value| slice["metadata"]["annotations"][key].clone();
+            assert_eq!(value(&restored), value(&slice));
+        }
+    }
+}
+
+#[test]
+fn newer_weights_of_a_release_that_knows_no_tuning_end_it() {
+    let weights = "2026-01-01T00:05:00Z zone-a=33.33,zone-b=33.33,zone-c=33.33";
+    let (webhook, slice) = with_stored(weights, "2026-01-01T00:00:00Z spread=100");
+    let stored = webhook.create(&slice).stored;
+    assert_eq!(hints_of_each(&stored), [1; 3]);
+    let annotations = &stored["metadata"]["annotations"];
+    assert_eq!(
+        (&annotations[WEIGHTS], annotations.get(TUNING)),
+        (&json!(weights), None)
+    );
+}

@@ -1,5 +1,6 @@
 //! The drift controller's API calls: write a slice, read the webhook configuration.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kube::Client;
@@ -13,7 +14,7 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{self, Kind};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::split;
-use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
+use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::Decision;
 use zonewise_core::decide::drift::SliceWrite;
 use zonewise_core::settings::FIELD_MANAGER;
@@ -33,8 +34,8 @@ pub(super) async fn write(
         // An empty patch changes nothing by itself, but the API server still calls the webhook.
         SliceWrite::Resubmit => merge(client, namespace, slice, json!({})).await,
         SliceWrite::Weights(weights) => {
-            let value = weights.as_ref().map(StoredWeights::as_str);
-            let patch = json!({"metadata": {"annotations": {WEIGHTS: value}}});
+            let annotations = BTreeMap::from(StoredWeights::annotations(weights.as_ref()));
+            let patch = json!({"metadata": {"annotations": annotations}});
             merge(client, namespace, slice, patch).await
         }
         SliceWrite::Remove(strip) => remove_hints(client, namespace, slice, strip, version).await,

@@ -94,6 +94,8 @@ pub enum EventState {
     WeightsChanged(Box<str>),
     /// The weights stay. Holds the name of the reason.
     WeightsHeld(Cow<'static, str>),
+    /// Some pods stay busy while others have room.
+    PodsBusy,
     /// This zone seems to fail as a whole.
     ZoneCollapsed(Arc<str>),
     /// This zone is isolated until this time.

@@ -1,5 +1,5 @@
 //! The load loop (docs/load.md). In each window, the leader reads the samples of every namespace that needs them, and
-//! measures its Services.
+//! measures its Services. Where pods could fill up, `glances` reads more often.
 //!
 //! ```text
 //! source ─▶ history ─▶ store ─▶ status API, metrics
@@ -7,6 +7,7 @@
 //! ```
 
 mod gaps;
+mod glances;
 mod history;
 pub(crate) mod metrics;
 mod notices;
@@ -18,21 +19,22 @@ mod targets;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep_until};
 
-use self::history::{NamespaceHistory, Outcome, Window};
+use self::history::{NamespaceHistory, Read, ServiceWindow};
 use self::proposals::Proposals;
-use self::store::LoadStore;
+use self::store::{LoadStore, SourceReport};
 use self::targets::NamespaceTargets;
 use super::events::Events;
 use super::lease::Leadership;
 use crate::change_log::ChangeLog;
 use crate::log;
+use zonewise_client::samples::pods::WantedPods;
 use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::store::Cluster;
@@ -70,15 +72,17 @@ pub(crate) struct LoadLoop {
     pub loads: Arc<LoadStore>,
 }
 
-type Histories = BTreeMap<Arc<str>, NamespaceHistory>;
-
-/// What a leader remembers.
+/// What a leader remembers. Windows and glances run on one thread, and neither holds the lock while it waits.
 #[derive(Default)]
 struct Term {
-    histories: Histories,
+    histories: BTreeMap<Arc<str>, NamespaceHistory>,
     zones: ZoneWatch,
     windows: usize,
     log: ChangeLog,
+}
+
+fn lock(term: &Mutex<Term>) -> MutexGuard<'_, Term> {
+    term.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl LoadLoop {
@@ -89,14 +93,17 @@ impl LoadLoop {
     pub(crate) async fn run(self) {
         let mut leadership = self.leadership.clone();
         loop {
+            let term = Mutex::default();
             tokio::select! {
                 biased;
                 () = leadership.changed() => {}
-                () = self.run_term() => {}
+                () = self.run_windows(&term) => {}
+                () = self.run_glances(&term) => {}
             }
             // Another leader may change the weights meanwhile.
             self.proposals.clear();
             self.loads.clear();
+            self.cluster.utilizations().keep_only(std::iter::empty());
         }
     }
 
@@ -105,26 +112,29 @@ impl LoadLoop {
     }
 
     /// Runs one window after another until `run` cancels it. A follower only counts the Services that a leader would measure.
-    async fn run_term(&self) {
-        let mut term = Term::default();
+    async fn run_windows(&self, term: &Mutex<Term>) {
         loop {
             let end = Instant::now() + self.window();
             let targets = targets::find(&self.cluster, &self.decisions, self.settings.measure_all);
             let wanted = targets.iter().map(|namespace| namespace.wanted.len()).sum();
             self.loads.begin_window(self.window(), wanted);
             if self.leadership.is_leader() {
-                self.run_window(&targets, &mut term).await;
+                self.run_window(&targets, term).await;
             }
             sleep_until(end).await;
         }
     }
 
     /// Measures all `targets` once, and then looks for failing zones.
-    async fn run_window(&self, targets: &[NamespaceTargets], term: &mut Term) {
-        term.windows += 1;
-        let missing = self.missing_source(targets, term.windows).await;
+    async fn run_window(&self, targets: &[NamespaceTargets], term: &Mutex<Term>) {
+        let window = {
+            let mut term = lock(term);
+            term.windows += 1;
+            term.windows
+        };
+        let missing = self.missing_source(targets, window).await;
         // The error can differ from one namespace to the next, so only its presence counts as a change.
-        let is_new = term
+        let is_new = lock(term)
             .log
             .is_new("the source", missing.as_ref().map(|_| "missing"));
         if is_new && let Some(why) = &missing {
@@ -134,10 +144,16 @@ impl LoadLoop {
             .retain(|service| missing.is_none() && targets::includes(targets, service));
         self.loads.set_unavailable(missing.clone());
 
-        let before = std::mem::take(&mut term.histories);
-        term.histories = self
-            .measure_all(targets, before, &term.zones, missing.is_some())
-            .await;
+        let services = targets.iter().flat_map(|namespace| &namespace.wanted);
+        self.cluster
+            .utilizations()
+            .keep_only(services.map(|name| &**name));
+        lock(term)
+            .histories
+            .retain(|namespace, _| targets::of(targets, namespace).is_some());
+
+        self.measure_all(targets, term, missing.is_some()).await;
+        let term = &mut *lock(term);
         self.watch_zones(term);
 
         let problem = self.loads.read(store::Loads::problem);
@@ -201,10 +217,9 @@ impl LoadLoop {
     async fn measure_all(
         &self,
         targets: &[NamespaceTargets],
-        mut before: Histories,
-        zones: &ZoneWatch,
+        term: &Mutex<Term>,
         lacks_source: bool,
-    ) -> Histories {
+    ) {
         let namespaces_per_read = if self.source.reads_by_namespace() {
             1
         } else {
@@ -217,30 +232,23 @@ impl LoadLoop {
 
         let mut turns = Vec::new();
         for (covered, turn) in reads.zip(0..) {
-            let histories: Vec<_> = covered
-                .iter()
-                .map(|targets| before.remove(&targets.namespace).unwrap_or_default())
-                .collect();
             turns.push(async move {
                 sleep_until(began + interval * turn).await;
-                self.measure_some(covered, histories, zones, lacks_source)
-                    .await
+                self.measure_some(covered, term, lacks_source).await;
             });
         }
-
         let turns = stream::iter(turns).buffer_unordered(MAX_READS);
-        turns.flat_map(stream::iter).collect().await
+        turns.collect::<()>().await;
     }
 
-    /// Reads once, and measures the namespaces of `covered`. `histories` has an item for each.
+    /// Reads once, and measures the namespaces of `covered`.
     async fn measure_some(
         &self,
         covered: &[NamespaceTargets],
-        histories: Vec<NamespaceHistory>,
-        zones: &ZoneWatch,
+        term: &Mutex<Term>,
         lacks_source: bool,
-    ) -> Vec<(Arc<str>, NamespaceHistory)> {
-        let read = if lacks_source {
+    ) {
+        let mut read = if lacks_source {
             None
         } else if let [only] = covered {
             Some(self.read(Some(&only.namespace)).await)
@@ -248,81 +256,140 @@ impl LoadLoop {
             Some(self.read(None).await)
         };
 
-        let mut measured = Vec::new();
-        for (targets, history) in covered.iter().zip(histories) {
-            let history = self.measure(targets, history, zones, read.as_ref());
-            measured.push((targets.namespace.clone(), history));
+        for targets in covered {
+            let samples = read.as_mut().map(|read| match read {
+                Ok(all) => Ok(all.remove(&*targets.namespace).unwrap_or_default()),
+                Err(error) => Err(error.clone()),
+            });
+            self.measure(targets, term, samples).await;
             // Yielding lets `run` notice a change of leader, and abandon the window.
             tokio::task::yield_now().await;
         }
-        measured
     }
 
-    /// Measures one namespace, and returns its updated history. `read` is `None` if the cluster has no source: the weights
-    /// can then still fade, but the status API gets no measurement.
-    fn measure(
+    /// Measures one namespace. `read` is `None` if the cluster has no source: the weights can then still fade, but the
+    /// status API gets no measurement.
+    async fn measure(
         &self,
-        targets: &NamespaceTargets,
-        mut history: NamespaceHistory,
-        zones: &ZoneWatch,
-        read: Option<&Result<SamplesByNamespace, SourceError>>,
-    ) -> NamespaceHistory {
-        let namespace = targets.namespace.clone();
-        let no_samples = Samples::default();
-        let samples = match read {
-            Some(Ok(all)) => all.get(&*namespace).unwrap_or(&no_samples),
-            Some(Err(_)) | None => &no_samples,
+        NamespaceTargets {
+            namespace, wanted, ..
+        }: &NamespaceTargets,
+        term: &Mutex<Term>,
+        read: Option<Result<Samples, SourceError>>,
+    ) {
+        let has_source = read.is_some();
+        let (mut samples, error) = match read {
+            Some(Ok(samples)) => (samples, None),
+            Some(Err(error)) => (Samples::default(), Some(error)),
+            None => (Samples::default(), None),
         };
-        let window = Window {
+        let resources = self
+            .add_resources(namespace, wanted, &mut samples, term)
+            .await;
+
+        let observe = |history: &mut NamespaceHistory, read: &Read<'_>| {
+            let windows = history.observe(wanted, read);
+            (windows, history.defect(self.source.gap_remedy()))
+        };
+        let Some((windows, defect)) = self.with_history(namespace, &samples, term, observe) else {
+            return;
+        };
+        for window in windows {
+            self.act(&window);
+            if has_source {
+                self.loads.set_entry(&window.service, window.entry);
+            }
+        }
+
+        if has_source {
+            let report = SourceReport {
+                problem: error.or(defect).map(Box::new),
+                capacity_problem: resources.err().map(Box::new),
+                sample_length: samples.usual_length(),
+            };
+            self.loads.set_source_report(namespace.clone(), report);
+        }
+    }
+
+    /// Adds the requests and limits of the pods of `services` to the samples of their namespace.
+    async fn add_resources(
+        &self,
+        namespace: &str,
+        services: &[Arc<str>],
+        samples: &mut Samples,
+        term: &Mutex<Term>,
+    ) -> Result<(), SourceError> {
+        let mut wanted = WantedPods::default();
+        for service in services {
+            wanted.add(&self.cluster, service, samples, false);
+        }
+        if let Some(history) = lock(term).histories.get(namespace) {
+            for service in history.at_risk() {
+                wanted.add(&self.cluster, service, samples, true);
+            }
+        }
+        self.source.add_resources(namespace, &wanted, samples).await
+    }
+
+    /// Shows new samples to the history of a namespace, and schedules its next glance. `None` after a panic.
+    fn with_history<T>(
+        &self,
+        namespace: &Arc<str>,
+        samples: &Samples,
+        term: &Mutex<Term>,
+        observe: impl FnOnce(&mut NamespaceHistory, &Read<'_>) -> T,
+    ) -> Option<T> {
+        let Term {
+            histories, zones, ..
+        } = &mut *lock(term);
+        let history = histories.entry(namespace.clone()).or_default();
+        let read = Read {
             cluster: &self.cluster,
             settings: &self.decisions,
             samples,
             zones,
             now: Timestamp::now(),
-            length: self.window(),
+            window: self.window(),
         };
-
-        let observe = || history.observe(&targets.wanted, &window);
-        let Ok(outcomes) = catch_unwind(AssertUnwindSafe(observe)) else {
+        let Ok(result) = catch_unwind(AssertUnwindSafe(|| observe(history, &read))) else {
             log::warn!(
-                namespace = &*namespace,
+                namespace = &**namespace,
                 "measuring load panicked, which is a bug; the weights in this namespace stay"
             );
             // The panic may have left the history half updated.
-            return NamespaceHistory::default();
+            *history = NamespaceHistory::default();
+            return None;
         };
 
-        for outcome in outcomes {
-            self.act(&outcome);
-            if read.is_some() {
-                self.loads.set_entry(&outcome.service, outcome.entry);
-            }
+        history.next_glance = None;
+        if history.at_risk().next().is_some()
+            && self.source.reads_by_namespace()
+            && let Some(interval) = glances::interval(samples, self.window())
+        {
+            history.next_glance = Some(Instant::now() + interval);
         }
-
-        if let Some(read) = read {
-            let problem = match read {
-                Ok(_) => history.defect(self.source.gap_remedy()),
-                Err(error) => Some(error.clone()),
-            };
-            self.loads.set_problem(namespace, problem);
-        }
-        history
+        Some(result)
     }
 
-    /// Hands new weights to the drift controller, and queues the Event of a hold.
-    fn act(&self, outcome: &Outcome) {
-        let Outcome { service, entry, .. } = outcome;
-        if let Some(proposal) = &outcome.proposal {
+    /// Hands new weights to the drift controller, and queues the Events of a hold and of busy pods.
+    fn act(&self, window: &ServiceWindow) {
+        let ServiceWindow { service, entry, .. } = window;
+        if let Some(proposal) = &window.proposal {
             self.proposals.add(service.clone(), proposal.clone());
         } else if entry.load.hold.is_some() {
             // Weights that were proposed before the hold must not be written during it.
             self.proposals.withdraw(service);
         }
 
-        if outcome.announces_hold
+        if window.announces_hold
             && let Some(reason) = entry.hold_reason()
         {
             notices::hold(&self.events, &self.cluster, service, reason.report());
+        }
+        if window.announces_busy_pods
+            && let Some(pods) = self.cluster.utilizations().get(service)
+        {
+            notices::busy_pods(&self.events, &self.cluster, service, pods);
         }
     }
 }

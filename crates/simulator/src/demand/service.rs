@@ -1,8 +1,10 @@
 //! One Service under true demand. The leader's rules see only the CPU of its pods.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
 
 use super::connections::{Connections, Split};
 use super::float;
@@ -13,6 +15,7 @@ use crate::simulator::Simulator;
 use crate::slices::SliceEndpoint;
 use crate::trace::{Header, Trace, VERSION};
 use zonewise_core::cluster::pod_metrics::IDLE_CORES;
+use zonewise_core::cluster::pod_resources::PodResources;
 use zonewise_core::cluster::samples::{Revision, Sample, Samples};
 use zonewise_core::load::{Stance, Tracker, ZoneWatch};
 use zonewise_core::planner::heuristic::Heuristic;
@@ -166,16 +169,31 @@ impl SimulatedService {
         self.connections.open_at(float(minute) + middle_of_sample)
     }
 
-    /// Ends the window at `now`, as the leader would.
-    pub(super) fn observe(&mut self, readings: &[Reading], zones: &ZoneWatch, now: Timestamp) {
+    /// Ends the window at `now`, as the leader would. No pod can use more CPU than its `limit`.
+    pub(super) fn observe(
+        &mut self,
+        readings: &[Reading],
+        limit: Option<f64>,
+        zones: &ZoneWatch,
+        now: Timestamp,
+    ) {
         let samples = readings.iter().map(|reading| Sample {
             pod: name(self.id, reading.pod).into(),
-            load: CORES * reading.cpu,
+            load: CORES * reading.cpu.min(limit.unwrap_or(f64::INFINITY)),
             from: now - SAMPLE_AGE - SAMPLE,
             to: now - SAMPLE_AGE,
             revision: Some(Revision::new("pod", &reading.template.to_string())),
         });
-        let samples = Samples::new(samples, IDLE_CORES);
+        let mut samples = Samples::new(samples, IDLE_CORES);
+        if let Some(limit) = limit {
+            let limits = json!({"cpu": (CORES * limit).to_string()});
+            let pod = json!({"spec": {"resources": {"limits": limits}}});
+            let resources = Arc::new(PodResources::read(&pod));
+            let templates: BTreeSet<Revision> = samples.iter().map(Sample::template).collect();
+            for template in templates {
+                samples.set_resources(template, resources.clone());
+            }
+        }
         let observation = self
             .simulator
             .observe_load(&mut self.tracker, &samples, zones, now);

@@ -1,10 +1,11 @@
 //! The table of the annotations and labels that zonewise reads or writes.
 
 use zonewise_core::cluster::annotations::{
-    CALLERS, HEURISTIC, ISOLATE, MODE, ON_NAMESPACES, ON_SERVICES, OVERLOAD_THRESHOLD, OWN_PREFIX,
-    TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
+    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, OWN_PREFIX, TARGET_CPU,
+    TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS, on_namespaces, on_services,
 };
 use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, SERVICE_NAME_LABEL, TRIGGER_TIME};
+use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::planner::regions::REGION_LABEL;
@@ -48,6 +49,18 @@ const KEYS: &[[&str; 4]] = &[
         "Replaces `--weights-from`",
     ],
     [
+        CPU_CAPACITY,
+        VALIDATED,
+        "`500m`, `2`: above 0, up to 1024",
+        "[The CPU that one pod can take](load.md#busy-pods), in place of its limit and request",
+    ],
+    [
+        TARGET_CPU,
+        VALIDATED,
+        "1% to 100%, or `none`",
+        "Replaces `--target-cpu-utilization`",
+    ],
+    [
         MODE,
         VALIDATED,
         "`Active`, `Observe`, `Off`",
@@ -64,6 +77,12 @@ const KEYS: &[[&str; 4]] = &[
         "EndpointSlice",
         "`2026-01-01T00:00:00Z zone-a=5,zone-b=7`",
         "The weights from callers or measured load. The leader writes it; a time alone means capacity",
+    ],
+    [
+        TUNING,
+        "EndpointSlice",
+        "`2026-01-01T00:00:00Z spread=80` or `threshold=100`, in percent",
+        "The load loop's spread or raised threshold. It counts only beside weights of the same time",
     ],
     [
         "zonewise.dev/webhook-selectors",
@@ -140,7 +159,7 @@ const KEYS: &[[&str; 4]] = &[
 ];
 
 fn row(&[key, objects, values, meaning]: &[&str; 4]) -> [String; 4] {
-    let lists = [("Service", &ON_SERVICES[..]), ("Namespace", &ON_NAMESPACES)];
+    let lists = [("Service", on_services()), ("Namespace", on_namespaces())];
     let accepting = lists.iter().filter(|(_, keys)| keys.contains(&key));
     let objects = match objects {
         VALIDATED => accepting.map(|(kind, _)| *kind).collect(),

@@ -20,6 +20,7 @@ use crate::{cluster, load};
 async fn leader(api: &LeaderApi, prometheus: &str) -> Serve {
     load::add(api, "shop/web", "Auto", "load");
     load::report(api, load::SKEWED);
+    load::busy::set_limit(api, "1");
     let opt_in = json!({"metadata": {"annotations": {"zonewise.dev/heuristic": "Overlap"}}});
     let misplaced = slice("cart", "cart", &endpoints(100, &["a"; 6]));
     api.objects.put(Resource::EndpointSlices, misplaced);

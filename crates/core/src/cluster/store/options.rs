@@ -1,5 +1,6 @@
 //! The settings that a cache is created with.
 
+use crate::cluster::cpu_annotations::CpuTarget;
 use crate::cluster::node::NodeRules;
 
 /// The settings of a [`Cluster`](super::Cluster). Every decision and report has the cluster at hand, and can read them.
@@ -11,6 +12,8 @@ use crate::cluster::node::NodeRules;
 pub struct ClusterOptions {
     /// How capacity is computed.
     pub store: StoreRules,
+    /// The default of `zonewise.dev/target-cpu-utilization`.
+    pub cpu_target: CpuTarget,
 }
 
 impl ClusterOptions {

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use super::capacity::MeasuredCapacity;
 use crate::cluster::annotations::ParseResult;
 use crate::cluster::callers::{self, CallerSpread, Callers};
+use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slices::Slices;
 use crate::cluster::weights::StoredWeights;
@@ -25,6 +26,8 @@ pub struct ServiceState {
     pub(crate) spread: OnceLock<CallerSpread>,
     /// Whether a load balancer sends to the pods' addresses.
     pub(crate) has_pod_targets: bool,
+    /// `None` for the many Services that have neither annotation.
+    pub(crate) cpu: Option<Arc<CpuAnnotations>>,
 }
 
 impl ServiceState {
@@ -40,6 +43,7 @@ impl ServiceState {
             // The counts depend on the slices, so they are computed again.
             spread: OnceLock::new(),
             has_pod_targets: self.has_pod_targets,
+            cpu: self.cpu.clone(),
         }
     }
 
@@ -61,6 +65,12 @@ impl ServiceState {
         callers::spread(&self.slices, |node| {
             node.is_some_and(|node| windows.contains(&node))
         })
+    }
+
+    /// The cores in a valid `zonewise.dev/cpu-capacity`.
+    #[doc(hidden)]
+    pub fn cpu_capacity(&self) -> Option<f64> {
+        self.cpu.as_ref()?.capacity.clone()?.ok()
     }
 
     pub(crate) fn callers(&self) -> Option<&ParseResult<Callers>> {

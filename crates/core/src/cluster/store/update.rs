@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::bypass::has_pod_targets;
+use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::selector::HashedLabels;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{self, SliceRecord};
@@ -16,12 +17,16 @@ pub(crate) struct ServiceUpdate {
     pub labels: HashedLabels,
     pub record: Arc<ServiceRecord>,
     pub has_pod_targets: bool,
+    pub cpu: Option<Arc<CpuAnnotations>>,
 }
 
 impl ServiceUpdate {
     pub fn read(wire: &Service<Box<str>>) -> Self {
         let uid = wire.metadata().and_then(|m| m.uid.text());
+        let cpu = CpuAnnotations::read(wire.metadata());
+        let has_cpu = cpu != CpuAnnotations::default();
         Self {
+            cpu: if has_cpu { Some(cpu.into()) } else { None },
             uid: uid.unwrap_or_default().into(),
             name: wire.full_name(),
             labels: HashedLabels::read(wire.metadata().and_then(|m| m.labels.get())),

@@ -87,10 +87,15 @@ impl Strategy for Overlap {
         }
     }
 
-    /// In a region, each endpoint serves all zones. That keeps the traffic in the region.
+    /// In a region, each endpoint serves all zones. That keeps the traffic in the region. A spread gets the same hints, so
+    /// that it never removes them.
     fn last_resort(&self, area: &Area<'_>, reason: Reason) -> Result<ZoneSet, Reason> {
         if !area.is_region {
-            return Err(reason);
+            if !area.zones.floor.has_spread() {
+                return Err(reason);
+            }
+            // The zones that do not fit into a hint use all endpoints too, because no hint names them.
+            return Ok(area.zones.with_weight().take(ZoneSet::MAX).collect());
         }
         if let Some(reason) = too_many_zones(area) {
             return Err(reason);

@@ -168,7 +168,7 @@ impl Demand {
     }
 }
 
-fn fractions(weights: &[u64]) -> Vec<f64> {
+pub(super) fn fractions(weights: &[u64]) -> Vec<f64> {
     let total = weights.iter().sum();
     weights.iter().map(|weight| ratio(*weight, total)).collect()
 }

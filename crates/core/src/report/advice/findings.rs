@@ -2,6 +2,7 @@
 //! changes a decision. To add a kind, add its entry to [`RULES`].
 
 mod bypass;
+mod cpu;
 mod nodes;
 
 use super::Advice;
@@ -95,6 +96,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "BothPoliciesLocal", "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
+    rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
     rule(Futile, "OnePod", "hints can't help one pod", one_pod),
     rule(Futile, "StatefulSetInOneZone", "hints can't help pods in one zone", stateful_set_in_one_zone),
     Rule {
@@ -107,6 +109,7 @@ pub(super) static RULES: &[Rule] = {
         ..rule(Doubt, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
     },
     rule(Doubt, "HighThreshold", "the threshold is 200% or more", high_threshold),
+    rule(Doubt, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::would_be_busy),
     rule(Objection, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
     rule(Objection, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_with_demand),
     rule(Objection, "TaintedNodes", "tainted nodes skew the shares: see --capacity-node-selector", nodes::tainted_nodes),
@@ -122,6 +125,9 @@ pub(super) static RULES: &[Rule] = {
     rule(Doubt, "StickyClients", "changed hints move sticky clients", sticky_clients),
     rule(Caveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
     rule(Caveat, "LoopOff", LOOP_IS_OFF, loop_off),
+    rule(Note, "Utilization", "", cpu::utilization),
+    rule(Note, "CpuTarget", "", cpu::target),
+    rule(Note, "InvalidCpuAnnotation", "", cpu::invalid_annotation),
     rule(Note, "Planned", "", only_planned),
     rule(Note, "UnfitNodes", "", nodes::without_unfit_nodes),
     rule(Note, "WindowsNodes", "", nodes::windows_nodes),
@@ -265,6 +271,9 @@ fn high_threshold_without_endpoints(advice: &Advice<'_>) -> Option<String> {
 }
 
 fn high_threshold(advice: &Advice<'_>) -> Option<String> {
+    if cpu::is_raised(advice) {
+        return None;
+    }
     notes::high_threshold(advice.run.threshold())
 }
 

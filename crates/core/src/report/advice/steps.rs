@@ -6,15 +6,13 @@
 
 use jiff::Timestamp;
 
-use super::demand::Demand;
+use super::demand::{Demand, fractions};
 use super::placement::more_for_own_zones;
 use super::propose::Proposer;
 use super::suggestion::{Change, Weights, in_zones};
 use crate::cluster::annotations::{Annotations, CALLERS};
-use crate::cluster::weights::StoredWeights;
 use crate::decide::policy::PlanParams;
-use crate::load::TOLERANCE;
-use crate::load::is_overload;
+use crate::load::{TOLERANCE, is_overload, learnable, learned_weights};
 use crate::planner::keep::Quality;
 use crate::report::command::quoted;
 use crate::settings::WeightsFrom;
@@ -178,12 +176,18 @@ impl Proposer<'_> {
             return None;
         }
 
-        // The trial stores the weights as learned ones. Fixed weights would plan without the floor, and promise too
+        // The trial stores the weights that the loop would. Fixed weights would plan without the floor, and promise too
         // much traffic in zone.
-        let learned = StoredWeights::learned(None, Timestamp::UNIX_EPOCH, &load.weights());
-        let snapshot = self.run.snapshot.with_stored(learned);
-        let hints = self.settle(&trial.in_snapshot(&snapshot))?;
-        load.outcome(self.run, &hints.slices)
+        let capacity = self.run.snapshot.capacity();
+        for shares in learnable(&load.shares, &fractions(&self.run.weights()), capacity) {
+            let learned = learned_weights(&shares, capacity, None, Timestamp::UNIX_EPOCH);
+            let snapshot = self.run.snapshot.with_stored(learned);
+            let hints = self.settle(&trial.in_snapshot(&snapshot))?;
+            if hints.has_hints {
+                return load.outcome(self.run, &hints.slices);
+            }
+        }
+        None
     }
 
     /// zonewise does not know the callers, so this step has no command and no figure.

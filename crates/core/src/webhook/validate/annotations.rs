@@ -1,7 +1,9 @@
 //! Annotation checks that Services and Namespaces share.
 
 use super::Fault;
-use crate::cluster::annotations::{Annotations, CALLERS, ISOLATE, InvalidValue, MODE, own_keys};
+use crate::cluster::annotations::{
+    Annotations, CALLERS, CPU_CAPACITY, ISOLATE, InvalidValue, MODE, own_keys,
+};
 use crate::cluster::wire::Metadata;
 use crate::planner::reason::ReasonName;
 use crate::words;
@@ -27,7 +29,7 @@ pub(super) fn annotation_faults(
     let misplaced = own_keys(object).filter_map(|key| Some((key, misplaced(key)?)));
     faults.extend(misplaced.take(MAX_REPORTED).map(|(key, sentence)| Fault {
         // Only these keys are valid on some objects and not on others.
-        reason: if [MODE, CALLERS, ISOLATE].contains(&key) {
+        reason: if [MODE, CALLERS, CPU_CAPACITY, ISOLATE].contains(&key) {
             "MisplacedAnnotation"
         } else {
             "UnknownAnnotation"

@@ -3,6 +3,7 @@
 use super::annotations::{annotation_faults, padded_mode};
 use super::{Fault, SkipReason, isolation};
 use crate::cluster::annotations::{misplaced_on_namespace, misplaced_on_own_namespace};
+use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::isolation::Isolation;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
@@ -35,6 +36,7 @@ pub(super) fn faults(
 
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors_on_namespace();
+    let errors = errors.chain(CpuAnnotations::read(object.metadata()).errors_on_namespace());
     let written = [object.metadata(), stored];
     let mut faults = if is_own {
         // Only zonewise's own Namespace can request an isolation.

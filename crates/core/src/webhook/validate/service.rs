@@ -3,6 +3,7 @@
 use super::annotations::{annotation_faults, padded_mode, unusable, value};
 use super::{Fault, SkipReason, snapshot};
 use crate::cluster::annotations::{OWN_PREFIX, misplaced_on_service, own_keys};
+use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
@@ -29,6 +30,7 @@ pub(super) fn faults(
     let record = ServiceRecord::read(&object);
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
+    let errors = errors.chain(CpuAnnotations::read(object.metadata()).errors());
     let written = [object.metadata(), stored];
     let mut faults = annotation_faults(errors, misplaced_on_service, written);
     faults.extend(padded_mode(&record.annotations));

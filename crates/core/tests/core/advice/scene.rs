@@ -8,11 +8,14 @@ use serde_json::{Value, json};
 use zonewise_core::cluster::byte_rates::{ByteRates, ServiceRate};
 use zonewise_core::cluster::pod_metrics::IDLE_CORES;
 use zonewise_core::cluster::samples::{Sample, Samples};
+use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
+use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::files::Objects;
 use zonewise_core::load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
 use zonewise_core::report::{
     Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, TrafficTable,
+    measure_once,
 };
 use zonewise_core::settings::{Settings, WeightsFrom};
 
@@ -250,6 +253,11 @@ impl Scene {
         let names = cluster.service_names();
         let namespace = NamespaceLoad::new(&cluster, &self.settings, &names, &samples);
         let has_load = !matches!(self.seen, Seen::Never | Seen::Bytes);
+        if has_load {
+            // This records how much of their capacity the pods use.
+            let sampling = Sampling::new([("shop".into(), samples.clone())].into(), now, []);
+            measure_once(&cluster, &self.settings, Some(&sampling));
+        }
         let load = has_load.then(|| ServiceLoad {
             measurement: namespace.measure(
                 WEB,
@@ -297,11 +305,9 @@ impl Scene {
             let (samples, names) = (self.samples(now), cluster.service_names());
             let load = NamespaceLoad::new(&cluster, &self.settings, &names, &samples);
             if let Some((_, weights)) = tracker.observe(&load, &service, now).writes.pop() {
-                annotate(
-                    &mut self.objects.slices[0],
-                    "zonewise.dev/weights",
-                    weights.as_str(),
-                );
+                for (key, value) in StoredWeights::annotations(Some(&weights)) {
+                    self.objects.slices[0]["metadata"]["annotations"][key] = value.into();
+                }
                 self = self.decided();
                 cluster = self.cluster();
             }

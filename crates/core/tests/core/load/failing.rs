@@ -14,14 +14,7 @@ struct Cluster {
 impl Cluster {
     /// Each Service has pods of its own.
     fn of(services: usize, pods: &str) -> Self {
-        let services = (0..services).map(|number| {
-            let mut world = World::new(pods);
-            for endpoint in world.scene.slices[0]["endpoints"].as_array_mut().unwrap() {
-                let name = &mut endpoint["targetRef"]["name"];
-                *name = format!("{}-{number}", name.as_str().unwrap()).into();
-            }
-            world
-        });
+        let services = (0..services).map(|number| World::with_own_pods(pods, number));
         Self {
             services: services.collect(),
             zones: ZoneWatch::default(),

@@ -175,11 +175,6 @@ fn a_canary_is_no_demand() {
     assert_eq!(world.last().measurement, Err(Silence::Rollout));
 }
 
-fn isolate_c(scene: &mut Scene) {
-    annotations(&mut scene.namespace)["zonewise.dev/isolate"] =
-        "c until 2026-01-02T00:00:00Z".into();
-}
-
 fn cordon_c(scene: &mut Scene) {
     scene.nodes[2]["spec"] = json!({"unschedulable": true});
 }
@@ -209,7 +204,7 @@ fn learned_weights_move_with_the_callers_at_once_and_without_samples() {
 fn callers_that_move_during_a_hold_end_learned_weights() {
     let mut world = with_callers("a a a b b c");
     world.play(20, &[7., 1.5, 1.5]);
-    isolate_c(&mut world.scene);
+    world.isolate('c');
     assert_eq!(world.play(5, &[7., 1.5, 1.5]), 0);
     world.scene.slices[1] = slice("front", "IPv4", "a a a b b b");
     assert_eq!(world.play(5, &[1., 1., 0.]), 1);
@@ -221,7 +216,7 @@ fn other_callers_during_a_hold_drop_what_was_learned() {
     let mut world = with_callers("a a a b b c");
     world.scene.add("batch", "a a a b b c");
     world.play(20, &[7., 1.5, 1.5]);
-    isolate_c(&mut world.scene);
+    world.isolate('c');
     annotations(&mut world.scene.services[0])["zonewise.dev/callers"] = "batch".into();
     assert_eq!(world.play(5, &[7., 1.5, 1.5]), 1);
     assert_eq!(world.stored().unwrap(), "a=3,b=2,c=1");
@@ -276,19 +271,6 @@ fn each_region_learns_by_its_own_mean_and_no_zone_loses_its_weight() {
     let shares = world.shares();
     assert!(shares[0] > 3.0 * shares[1] && shares[1] > 0.0, "{shares:?}");
     assert!((shares[2] / shares[3] - 1.0).abs() < 0.05, "{shares:?}");
-}
-
-#[test]
-fn a_zone_that_is_not_ready_or_isolated_holds_the_weights() {
-    let hold = |change: fn(&mut Scene)| {
-        let mut world = World::new("a a b b");
-        change(&mut world.scene);
-        assert_eq!(world.play(10, &[5., 1., 0.]), 0);
-        world.last().hold.clone()
-    };
-    let not_ready = hold(|it| it.nodes[2]["status"]["conditions"][0]["status"] = "Unknown".into());
-    assert_eq!(not_ready, Some(Hold::ZoneNotReady("c".into())));
-    assert_eq!(hold(isolate_c), Some(Hold::ZoneIsolated("c".into())));
 }
 
 #[test]

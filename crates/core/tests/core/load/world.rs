@@ -1,11 +1,14 @@
 //! Plays the Service shop/web under true demand. The real planner sets its hints, its pods' load follows them, and a
 //! leader sees only that load.
 
-use jiff::Timestamp;
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use zonewise_core::cluster::pod_metrics::IDLE_CORES;
+use zonewise_core::cluster::pod_resources::PodResources;
 use zonewise_core::cluster::samples::{Revision, Sample, Samples};
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::decide::{EndpointHints, Snapshot, decide_all};
 use zonewise_core::load::{NamespaceLoad, Observation, Stance, Tracker, ZoneWatch};
 use zonewise_core::settings::Settings;
@@ -33,6 +36,9 @@ pub struct World {
     pub connection_minutes: usize,
     /// The factor on the load of each of the first pods.
     pub bias: Vec<f64>,
+    /// The pods' CPU limit and request, in the unit of the load. No sample exceeds the limit.
+    pub limit: Option<f64>,
+    pub request: Option<f64>,
     /// In each window, each pod's share of each zone's new connections.
     splits: Vec<Vec<Vec<f64>>>,
     /// Each pod's load in each window.
@@ -64,6 +70,8 @@ impl World {
             sample_minutes: 1,
             connection_minutes: 1,
             bias: Vec::new(),
+            limit: None,
+            request: None,
             splits: Vec::new(),
             loads: Vec::new(),
             demand: Vec::new(),
@@ -72,13 +80,33 @@ impl World {
         }
     }
 
+    /// The pods differ from those of any other `number`.
+    pub fn with_own_pods(pods: &str, number: usize) -> Self {
+        let mut world = Self::new(pods);
+        for endpoint in world.scene.slices[0]["endpoints"].as_array_mut().unwrap() {
+            let name = &mut endpoint["targetRef"]["name"];
+            *name = format!("{}-{number}", name.as_str().unwrap()).into();
+        }
+        world
+    }
+
     pub fn set_pods(&mut self, pods: &str) {
         self.scene.slices[0]["endpoints"] = slice("web", "IPv4", pods)["endpoints"].take();
         self.splits.clear();
+        self.loads.clear();
     }
 
     pub fn change_leader(&mut self) {
         self.tracker = Tracker::default();
+    }
+
+    pub fn isolate(&mut self, zone: char) {
+        let value = format!("{zone} until 2026-01-02T00:00:00Z");
+        annotations(&mut self.scene.namespace)["zonewise.dev/isolate"] = value.into();
+    }
+
+    pub fn end_isolation(&mut self) {
+        annotations(&mut self.scene.namespace)["zonewise.dev/isolate"].take();
     }
 
     /// Returns how often the weights changed.
@@ -91,15 +119,54 @@ impl World {
         self.plan();
         self.demand = demand.to_vec();
         self.now += MINUTE;
-        let (cluster, settings, samples) =
-            (self.scene.cluster(), Settings::default(), self.sample());
+        let (cluster, settings, samples) = (
+            self.scene.cluster(),
+            Settings::default(),
+            self.sample(MINUTE),
+        );
         let load = NamespaceLoad::new(&cluster, &settings, &[], &samples).avoiding(zones);
         let observation = self.tracker.observe(&load, &"shop/web".into(), self.now);
         for (_, weights) in &observation.writes {
-            annotations(&mut self.scene.slices[0])[WEIGHTS] = weights.as_str().into();
-            self.plan();
+            self.store(weights);
         }
         self.last.insert(observation).writes.len()
+    }
+
+    /// Plays 15 s, and lets the leader look between two windows. Returns how often the weights changed.
+    pub fn glance(&mut self, demand: &[f64]) -> usize {
+        self.glance_beside(demand, &ZoneWatch::default())
+    }
+
+    pub fn glance_beside(&mut self, demand: &[f64], zones: &ZoneWatch) -> usize {
+        self.plan();
+        self.demand = demand.to_vec();
+        self.now += MINUTE / 4;
+        let samples = self.sample(MINUTE / 4);
+        let (cluster, settings) = (self.scene.cluster(), Settings::default());
+        let load = NamespaceLoad::new(&cluster, &settings, &[], &samples).avoiding(zones);
+        let Some((_, weights)) = self.tracker.glance(&load, "shop/web", self.now) else {
+            return 0;
+        };
+        self.store(&weights);
+        1
+    }
+
+    fn store(&mut self, weights: &StoredWeights) {
+        for (key, value) in StoredWeights::annotations(Some(weights)) {
+            annotations(&mut self.scene.slices[0])[key] = value.into();
+        }
+        self.plan();
+    }
+
+    /// The stored spread, in percent.
+    pub fn spread(&self) -> u8 {
+        let stored = self
+            .scene
+            .cluster()
+            .service("shop/web")
+            .unwrap()
+            .stored_weights();
+        stored.map_or(0, |stored| stored.tuning().spread)
     }
 
     fn plan(&mut self) {
@@ -143,7 +210,7 @@ impl World {
         (0..pods).map(load).collect()
     }
 
-    fn sample(&mut self) -> Samples {
+    fn sample(&mut self, length: SignedDuration) -> Samples {
         let loads = self.load();
         self.loads.push(loads);
         let recent = &self.loads[self.loads.len().saturating_sub(self.sample_minutes)..];
@@ -152,10 +219,12 @@ impl World {
             .iter()
             .enumerate()
             .filter(|_| self.is_sampled);
+        let limit = self.limit.unwrap_or(f64::INFINITY);
         let samples = pods.map(|(index, endpoint)| Sample {
             pod: endpoint["targetRef"]["name"].as_str().unwrap().into(),
-            load: recent.iter().map(|loads| loads[index]).sum::<f64>() / float(recent.len()),
-            from: self.now - MINUTE * i32::try_from(self.sample_minutes).unwrap(),
+            load: limit
+                .min(recent.iter().map(|loads| loads[index]).sum::<f64>() / float(recent.len())),
+            from: self.now - length * i32::try_from(self.sample_minutes).unwrap(),
             to: self.now,
             revision: Some(Revision::new(
                 "web",
@@ -166,7 +235,16 @@ impl World {
                 },
             )),
         });
-        Samples::new(samples, if self.is_cpu { IDLE_CORES } else { 0.0 })
+        let mut samples = Samples::new(samples, if self.is_cpu { IDLE_CORES } else { 0.0 });
+
+        let cpu = |cores: Option<f64>| json!({"cpu": cores.map(|it| it.to_string())});
+        let resources = json!({"limits": cpu(self.limit), "requests": cpu(self.request)});
+        let pod = json!({"spec": {"containers": [{"name": "app", "resources": resources}]}});
+        samples.set_resources(
+            Revision::new("web", "old"),
+            Arc::new(PodResources::read(&pod)),
+        );
+        samples
     }
 
     fn endpoints(&self) -> &[Value] {
@@ -210,6 +288,18 @@ impl World {
         let pods = self.endpoints().len();
         let shares = (0..pods).map(|index| self.share(|pod, _| pod == index));
         shares.fold(0.0, f64::max) * float(pods) - 1.0
+    }
+
+    /// The overload in the last window, in which old connections still followed earlier hints.
+    pub fn overload_of_open_connections(&self) -> f64 {
+        let loads = self.loads.last().unwrap();
+        let mean = loads.iter().sum::<f64>() / float(loads.len());
+        loads.iter().copied().fold(0.0, f64::max) / mean - 1.0
+    }
+
+    pub fn has_hints(&self) -> bool {
+        let mut endpoints = self.endpoints().iter();
+        endpoints.all(|it| it["hints"]["forZones"] != json!([]))
     }
 
     pub fn in_zone(&self) -> f64 {

@@ -50,13 +50,16 @@ impl DriftController {
             return false;
         }
         // A hold may have begun since the proposal. It still allows a return to the starting weights.
-        !proposal.is_learned || Hold::of_cluster(&self.deps.cluster.capacity()).is_none()
+        let hold = Hold::of_cluster(&self.deps.cluster.capacity());
+        !proposal.is_learned || hold.is_none() || hold == proposal.cluster_hold
     }
 
-    /// Logs and counts a proposal that a slice has stored, and queues its Event.
+    /// Logs, counts and keeps a proposal that a slice has stored, and queues its Event.
     fn report_stored(&self, name: &str, uid: &str, proposal: &Proposal) {
         let message = proposal.message.clone();
         log::info!(service = name, "{message}");
+        let last_change = format!("Last change, at {}: {message}.", proposal.weights.time());
+        self.deps.state.loads.set_last_change(name, last_change);
         if proposal.needs_event {
             let state = EventState::WeightsChanged(proposal.weights.as_str().into());
             self.deps.events.announce(name, uid, state, message);

@@ -31,7 +31,8 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
         (_, EventState::Enabled) => ("Normal", "TopologyAwareHintsEnabled", "AddHints"),
         (_, EventState::InvalidAnnotation(_)) => ("Warning", "InvalidAnnotation", "KeepHints"),
         (_, EventState::WeightsChanged(_)) => ("Normal", "ZoneWeightsChanged", "StoreWeights"),
-        (_, EventState::WeightsHeld(_)) => ("Normal", "ZoneWeightsHeld", "KeepWeights"),
+        (_, EventState::WeightsHeld(_)) => ("Warning", "ZoneWeightsHeld", "KeepWeights"),
+        (_, EventState::PodsBusy) => ("Warning", "PodsBusy", "MeasureLoad"),
         (_, EventState::ZoneCollapsed(_)) => ("Warning", "ZoneLoadCollapsed", "KeepWeights"),
         _ => ("Warning", "TopologyAwareHintsDisabled", "RemoveHints"),
     };

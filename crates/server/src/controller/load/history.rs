@@ -1,30 +1,40 @@
-//! What the leader remembers about the Services of one namespace. It reads no clock and makes no API calls.
+//! What the leader remembers about the Services of one namespace. The rules are in each Service's [`Tracker`]; this
+//! file adds what has been reported. It reads no clock and makes no API calls.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use tokio::time::Instant;
 
 use super::gaps::Gaps;
 use super::notices;
 use super::proposals::Proposal;
-use super::state::{HoldReason, LoopState};
+use super::state::{HoldReason, LoopStatus};
 use super::store::Entry;
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::decide::policy::Policy;
-use zonewise_core::load::{Hold, NamespaceLoad, Stance, TOLERANCE, Tracker, ZoneWatch};
+use zonewise_core::cluster::utilization::Pressure;
+use zonewise_core::cluster::weights::StoredWeights;
+use zonewise_core::decide::policy::{PlanParams, Policy};
+use zonewise_core::decide::{Snapshot, params_for};
+use zonewise_core::load::{
+    Change, ChangeCause, Hold, NamespaceLoad, Stance, TOLERANCE, Tracker, ZoneWatch,
+};
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::report::ServiceLoad;
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
 
-/// Sorted by name. A map would take twice the memory.
 #[derive(Debug, Default)]
-pub(super) struct NamespaceHistory(Vec<ServiceHistory>);
+pub(super) struct NamespaceHistory {
+    /// Sorted by name. A map would take twice the memory.
+    services: Vec<ServiceHistory>,
+    /// When to read the namespace again, if that can't wait for the next window.
+    pub next_glance: Option<Instant>,
+}
 
 #[derive(Debug, Default)]
 struct ServiceHistory {
@@ -38,65 +48,96 @@ struct ServiceHistory {
     paused_until: Option<Timestamp>,
     /// The name of the present hold or pause, once it has an Event.
     announced: Option<&'static str>,
+    /// Whether the mode allowed writes in the last window.
+    is_active: bool,
 }
 
-/// The end of a window, in one namespace.
-pub(super) struct Window<'a> {
+/// One read of the source, in one namespace.
+pub(super) struct Read<'a> {
     pub cluster: &'a Cluster,
     pub settings: &'a Settings,
     pub samples: &'a Samples,
     pub zones: &'a ZoneWatch,
     pub now: Timestamp,
-    pub length: Duration,
+    pub window: Duration,
 }
 
 /// One window of one Service.
-pub(super) struct Outcome {
+pub(super) struct ServiceWindow {
     pub service: Arc<str>,
     pub entry: Entry,
     pub proposal: Option<Proposal>,
     /// Whether the hold or pause needs an Event.
     pub announces_hold: bool,
+    /// Whether pods have just been busy for long enough to need one.
+    pub announces_busy_pods: bool,
 }
 
 impl NamespaceHistory {
     /// `wanted` is sorted.
-    pub(super) fn observe(&mut self, wanted: &[Arc<str>], window: &Window<'_>) -> Vec<Outcome> {
+    pub(super) fn observe(&mut self, wanted: &[Arc<str>], read: &Read<'_>) -> Vec<ServiceWindow> {
         self.keep_only(wanted);
-        let load = NamespaceLoad::new(window.cluster, window.settings, wanted, window.samples);
-        let load = load.avoiding(window.zones);
-        self.0
+        let load = NamespaceLoad::new(read.cluster, read.settings, wanted, read.samples);
+        let load = load.avoiding(read.zones);
+        self.services
             .iter_mut()
-            .map(|service| service.observe(&load, window))
+            .map(|service| service.observe(&load, read))
             .collect()
     }
 
+    /// Looks at the Services that can't wait for the next window, and returns the changes that they need.
+    pub(super) fn glance(&mut self, read: &Read<'_>) -> Vec<(Arc<str>, Proposal)> {
+        let load = NamespaceLoad::new(read.cluster, read.settings, &[], read.samples);
+        let load = load.avoiding(read.zones);
+        let mut proposals = Vec::new();
+        for service in self.services.iter_mut().filter(|it| it.needs_glances()) {
+            let change = service.tracker.glance(&load, &service.name, read.now);
+            service.share_utilization(read.cluster);
+            if let Some((change, weights)) = change
+                && let Some(proposal) = service.propose(&change, weights, read)
+            {
+                proposals.push((service.name.clone(), proposal));
+            }
+        }
+        proposals
+    }
+
+    pub(super) fn names(&self) -> Vec<Arc<str>> {
+        self.services.iter().map(|it| it.name.clone()).collect()
+    }
+
+    /// The Services whose pods could fill up before the next window, sorted.
+    pub(super) fn at_risk(&self) -> impl Iterator<Item = &Arc<str>> {
+        let at_risk = self.services.iter().filter(|it| it.needs_glances());
+        at_risk.map(|service| &service.name)
+    }
+
     pub(super) fn trackers(&self) -> impl Iterator<Item = &Tracker> {
-        self.0.iter().map(|service| &service.tracker)
+        self.services.iter().map(|service| &service.tracker)
     }
 
     /// Adds the new Services of `wanted`, and drops all others.
     fn keep_only(&mut self, wanted: &[Arc<str>]) {
-        if self.0.iter().map(|service| &service.name).eq(wanted) {
+        if self.services.iter().map(|service| &service.name).eq(wanted) {
             return;
         }
 
         // Both lists are sorted, so one pass merges them.
-        let mut before = std::mem::take(&mut self.0).into_iter().peekable();
-        self.0.reserve_exact(wanted.len());
+        let mut before = std::mem::take(&mut self.services).into_iter().peekable();
+        self.services.reserve_exact(wanted.len());
         for name in wanted {
             while before.next_if(|old| old.name < *name).is_some() {}
             let history = match before.next_if(|old| old.name == *name) {
                 Some(known) => known,
                 None => ServiceHistory::new(name.clone(), None),
             };
-            self.0.push(history);
+            self.services.push(history);
         }
     }
 
     /// What the samples reveal about their source. `remedy` is its advice for missing or stale samples.
     pub(super) fn defect(&self, remedy: &str) -> Option<SourceError> {
-        let with_pods = || self.0.iter().filter(|service| service.has_pods);
+        let with_pods = || self.services.iter().filter(|service| service.has_pods);
         // Causes sort by severity, the worst first.
         let cause = with_pods()
             .filter_map(|service| service.gaps.defect())
@@ -129,8 +170,8 @@ impl ServiceHistory {
     }
 
     /// Measures the Service for one window, and returns its entry for the status API and any new weights.
-    fn observe(&mut self, load: &NamespaceLoad<'_>, window: &Window<'_>) -> Outcome {
-        let snapshot = Snapshot::take(window.cluster, Some(&self.name));
+    fn observe(&mut self, load: &NamespaceLoad<'_>, read: &Read<'_>) -> ServiceWindow {
+        let snapshot = Snapshot::take(read.cluster, Some(&self.name));
         let state = snapshot.service();
         let uid = NameHash::of_present(state.and_then(|state| state.uid.as_deref()));
         if uid != self.uid {
@@ -139,20 +180,20 @@ impl ServiceHistory {
         let mut slices = state.into_iter().flat_map(|state| state.slices.iter());
         self.has_pods = slices.any(|slice| slice.endpoints.iter().any(|it| it.pod.is_some()));
 
-        let policy = Policy::of(&snapshot, &self.name, window.settings);
+        let policy = Policy::of(&snapshot, &self.name, read.settings);
         let is_active = policy.mode == Mode::Active;
         let params = policy.params();
-        let stored = state.and_then(|state| state.stored_weights());
-        let had_learned = match (&params, &stored) {
-            (Some(params), Some(stored)) => params.has_learned(stored),
-            _ => false,
-        };
+        let had_learned = has_learned(&snapshot, params.as_ref());
         let threshold = match params {
             Some(params) => params.threshold,
-            None => window.settings.threshold,
+            None => read.settings.threshold,
         };
 
-        let observation = self.tracker.observe(load, &self.name, window.now);
+        self.is_active = is_active;
+        let was_busy = self.tracker.lasting_pressure() == Some(Pressure::Busy);
+        let observation = self.tracker.observe(load, &self.name, read.now);
+        self.share_utilization(read.cluster);
+        let lasting_pressure = self.tracker.lasting_pressure();
         self.gaps.observe(&observation.measurement);
         let is_overloaded = matches!(&observation.measurement, Ok(fit) if fit.exceeds(threshold));
         // Only mode Active stores what the tracker learns. In the other modes, the stored weights stay in force.
@@ -167,16 +208,10 @@ impl ServiceHistory {
             && let Some(change) = &observation.change
             && let Some((_, weights)) = observation.writes.into_iter().next()
         {
-            // Only leaving the starting weights, or returning to them, gets an Event. The steps in between are only logged.
-            proposal = Some(Proposal {
-                weights,
-                is_learned,
-                message: notices::describe(change, is_learned),
-                needs_event: is_learned != had_learned,
-            });
+            proposal = self.propose(change, weights, read);
         }
 
-        let paused_until = self.update_pause(window);
+        let paused_until = self.update_pause(read);
         let own_reason = match paused_until {
             Some(until) => Some(HoldReason::Paused(until)),
             None if is_overloaded => self.why_overload_stays(threshold, is_active),
@@ -195,7 +230,7 @@ impl ServiceHistory {
         // Only a Service whose weights follow its load has a stance.
         let mut state = None;
         if self.tracker.stance().is_some() {
-            state = Some(LoopState { is_learned, reason });
+            state = Some(LoopStatus { is_learned, reason });
         }
         let entry = Entry {
             load: ServiceLoad {
@@ -205,24 +240,66 @@ impl ServiceHistory {
             },
             is_lasting,
             state,
+            busiest_share: self.tracker.utilization().map(|pods| pods.busiest),
+            lasting_pressure,
         };
-        Outcome {
+        ServiceWindow {
             service: self.name.clone(),
             announces_hold,
+            announces_busy_pods: is_active && !was_busy && lasting_pressure == Some(Pressure::Busy),
             entry,
             proposal,
         }
     }
 
+    fn needs_glances(&self) -> bool {
+        self.is_active && self.tracker.needs_glances()
+    }
+
+    /// Lets reports and advice know how full the pods are.
+    fn share_utilization(&self, cluster: &Cluster) {
+        cluster
+            .utilizations()
+            .set(&self.name, self.tracker.utilization());
+    }
+
+    /// The proposal for the change that the tracker has just returned.
+    fn propose(
+        &self,
+        change: &Change,
+        weights: StoredWeights,
+        read: &Read<'_>,
+    ) -> Option<Proposal> {
+        let cause = self.tracker.last_cause()?;
+        let snapshot = Snapshot::take(read.cluster, Some(&self.name));
+        let params = params_for(&snapshot, &self.name, read.settings);
+        let replaces = snapshot.service()?.stored_weights();
+        let old_tuning = replaces.as_ref().map(StoredWeights::tuning);
+        let tunings = [old_tuning.unwrap_or_default(), weights.tuning()];
+
+        // The small steps between these changes are only logged.
+        let is_learned = self.tracker.has_learned();
+        let needs_event = is_learned != has_learned(&snapshot, params.as_ref())
+            || matches!(cause, ChangeCause::Busy | ChangeCause::Move);
+        Some(Proposal {
+            message: notices::describe(change, cause, is_learned, tunings),
+            cluster_hold: Hold::of_cluster(snapshot.capacity()),
+            weights,
+            replaces,
+            is_learned,
+            needs_event,
+        })
+    }
+
     /// Returns the end of the present pause, which is fixed when the pause begins.
-    fn update_pause(&mut self, window: &Window<'_>) -> Option<Timestamp> {
+    fn update_pause(&mut self, read: &Read<'_>) -> Option<Timestamp> {
         let Some(Stance::Paused { windows, .. }) = self.tracker.stance() else {
             self.paused_until = None;
             return None;
         };
         if self.paused_until.is_none() {
-            let length = window.length * u32::try_from(*windows).ok()?;
-            self.paused_until = window.now.checked_add(length).ok();
+            let length = read.window * u32::try_from(*windows).ok()?;
+            self.paused_until = read.now.checked_add(length).ok();
         }
         self.paused_until
     }
@@ -266,5 +343,14 @@ impl ServiceHistory {
         }
         self.announced = name;
         true
+    }
+}
+
+/// Whether the slices store learned weights.
+fn has_learned(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> bool {
+    let stored = snapshot.service().and_then(|state| state.stored_weights());
+    match (params, &stored) {
+        (Some(params), Some(stored)) => params.has_learned(stored),
+        _ => false,
     }
 }

@@ -17,6 +17,7 @@ use crate::admin::{Descriptor, gauge, gauges, number};
 use zonewise_client::samples::source::Cause;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
+use zonewise_core::cluster::utilization::Pressure;
 
 #[derive(Debug)]
 pub(crate) struct LoadCollector {
@@ -29,7 +30,8 @@ impl Collector for LoadCollector {
         self.loads.read(|loads| {
             encode_counts(&mut encoder, loads)?;
             encode_zones(&mut encoder, loads, &self.cluster)?;
-            encode_overloads(&mut encoder, &loads.overloaded())
+            encode_overloads(&mut encoder, &loads.overloaded())?;
+            encode_utilization(&mut encoder, loads)
         })
     }
 }
@@ -105,13 +107,40 @@ fn encode_overloads(encoder: &mut DescriptorEncoder<'_>, all: &[(&Arc<str>, f64)
     };
     gauge(encoder, count, number(all.len() as u64))?;
 
-    let name = "zonewise_service_measured_overload_ratio";
-    let help = "Measured load of the busiest endpoint above the average, for the 100 worst lasting overloads";
+    let overloads = Descriptor {
+        name: "zonewise_service_measured_overload_ratio",
+        help: "Measured load of the busiest endpoint above the average, for the 100 worst lasting overloads",
+    };
+    by_service(encoder, overloads, all)
+}
+
+fn encode_utilization(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Result {
+    let short_of_cpu = Descriptor {
+        name: "zonewise_load_busy_services",
+        help: "Services whose pods have been short of CPU for three windows: Some while others have room, or All",
+    };
+    let pressures = loads.services.values().filter_map(|it| it.lasting_pressure);
+    let names = pressures.map(|it| if it == Pressure::Full { "All" } else { "Some" });
+    gauges(encoder, short_of_cpu, "pods", count(names, "Some"))?;
+
+    let shares = Descriptor {
+        name: "zonewise_service_cpu_utilization_ratio",
+        help: "Share of its CPU capacity that the busiest pod uses, for the 100 Services where it is highest",
+    };
+    by_service(encoder, shares, &loads.by_utilization())
+}
+
+/// Encodes a series for each of the first Services.
+fn by_service(
+    encoder: &mut DescriptorEncoder<'_>,
+    Descriptor { name, help }: Descriptor,
+    values: &[(&Arc<str>, f64)],
+) -> fmt::Result {
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-    for (service, overload) in all.iter().take(MAX_LISTED) {
+    for (service, value) in values.iter().take(MAX_LISTED) {
         let (namespace, name) = split(service);
         let labels = [("service_namespace", namespace), ("service_name", name)];
-        ConstGauge::new(*overload).encode(family.encode_family(&labels)?)?;
+        ConstGauge::new(*value).encode(family.encode_family(&labels)?)?;
     }
     Ok(())
 }

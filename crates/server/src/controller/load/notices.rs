@@ -1,33 +1,87 @@
-//! The Events about weights that follow the load. They report changes of state, not each step.
+//! The log lines and Events of the load loop. Events report changes of state, not each step.
 
 use crate::log;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::load::{Change, FailingZone};
+use zonewise_core::cluster::tuning::Tuning;
+use zonewise_core::cluster::utilization::Utilization;
+use zonewise_core::load::{Change, ChangeCause, FailingZone};
 use zonewise_core::report::HoldReport;
 use zonewise_core::words;
 
 use crate::controller::events::{EventState, Events};
 
-pub(super) fn describe(change: &Change, is_learned: bool) -> String {
+/// Says what changes and why. `tunings` are those before and after the change.
+pub(super) fn describe(
+    change: &Change,
+    cause: ChangeCause,
+    is_learned: bool,
+    [old, new]: [Tuning; 2],
+) -> String {
     let Change {
         weights, before, ..
     } = change;
-    if is_learned {
-        let overload = words::busiest(Some(change.overload));
-        format!(
-            "The zone weights changed from {before} to {weights}. Busiest pod before, by the estimated demand: {overload}"
-        )
-    } else {
-        format!("The zone weights returned from {before} to the starting weights {weights}")
+    let mut changes = Vec::new();
+    if is_learned && weights != before {
+        changes.push(format!(
+            "the zone weights changed from {before} to {weights}"
+        ));
+    } else if weights != before {
+        changes.push(format!(
+            "the zone weights returned from {before} to the starting weights {weights}"
+        ));
     }
+    if new.spread > 0 && new.spread != old.spread {
+        changes.push(format!(
+            "each zone now uses at least {}% of the pods",
+            new.spread
+        ));
+    } else if new.spread != old.spread {
+        changes.push("the usual plan applies again".to_owned());
+    }
+    if new.threshold > 0 && new.threshold != old.threshold {
+        changes.push(format!("the threshold is now {}%", new.threshold));
+    } else if new.threshold != old.threshold {
+        changes.push("the configured threshold applies again".to_owned());
+    }
+    if changes.is_empty() {
+        changes.push(format!("the zone weights are {weights}"));
+    }
+
+    let mut message = format!("Because {cause}, {}", changes.join(", and "));
+    if matches!(cause, ChangeCause::Overload | ChangeCause::Move) {
+        let overload = words::busiest(Some(change.overload));
+        message = format!("{message}. Busiest pod before, by the estimated demand: {overload}");
+    }
+    message
 }
 
 pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: HoldReport) {
     let message = format!("The zone weights stay, because {}.", hold.message);
-    if let Some(state) = cluster.service(service)
-        && let Some(uid) = &state.uid
+    announce(
+        events,
+        cluster,
+        service,
+        EventState::WeightsHeld(hold.reason),
+        message,
+    );
+}
+
+pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods: Utilization) {
+    let message = format!(
+        "Some pods stay busy while others have room. The busiest uses {} of its CPU capacity, and the average pod {}. Run \
+         `zonewise explain --live` for this Service.",
+        words::share(Some(pods.busiest)),
+        words::share(Some(pods.mean)),
+    );
+    log::warn!(service, "{message}");
+    announce(events, cluster, service, EventState::PodsBusy, message);
+}
+
+fn announce(events: &Events, cluster: &Cluster, service: &str, state: EventState, message: String) {
+    if let Some(known) = cluster.service(service)
+        && let Some(uid) = &known.uid
     {
-        events.announce(service, uid, EventState::WeightsHeld(hold.reason), message);
+        events.announce(service, uid, state, message);
     }
 }
 

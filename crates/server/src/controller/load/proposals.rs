@@ -6,15 +6,19 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
 use zonewise_core::cluster::weights::StoredWeights;
+use zonewise_core::load::Hold;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Proposal {
     pub weights: StoredWeights,
+    /// What the slices stored when the loop made the proposal.
+    pub replaces: Option<StoredWeights>,
+    /// The state of the cluster then, which the loop has taken into account.
+    pub cluster_hold: Option<Hold>,
     /// False for a return to the starting weights.
     pub is_learned: bool,
     /// What to log once the weights are stored.
     pub message: String,
-    /// Whether the Service leaves its starting weights, or returns to them.
     pub needs_event: bool,
 }
 
@@ -28,25 +32,19 @@ pub(crate) struct Proposals {
 
 #[derive(Debug, Default)]
 struct State {
-    pending: BTreeMap<Arc<str>, Proposal>,
+    /// The oldest first. All but the last are stored, and only wait to be reported.
+    pending: BTreeMap<Arc<str>, Vec<Proposal>>,
     changed: BTreeSet<Arc<str>>,
 }
 
 impl Proposals {
     /// Replaces the Service's pending proposal, if it has one.
-    pub(crate) fn add(&self, service: Arc<str>, mut proposal: Proposal) {
+    pub(crate) fn add(&self, service: Arc<str>, proposal: Proposal) {
         let mut state = self.state();
-        // The load loop can see the earlier weights on a slice before the drift controller has reported them. It then takes
-        // its next step for one that needs no Event, so that step inherits the Event.
-        if let Some(earlier) = state.pending.remove(&service)
-            && earlier.needs_event
-            && earlier.is_learned == proposal.is_learned
-            && !proposal.needs_event
-        {
-            proposal.needs_event = true;
-            proposal.message = earlier.message;
-        }
-        state.pending.insert(service.clone(), proposal);
+        let pending = state.pending.entry(service.clone()).or_default();
+        // The load loop can see earlier weights on a slice before the drift controller has reported them.
+        pending.retain(|earlier| Some(&earlier.weights) == proposal.replaces.as_ref());
+        pending.push(proposal);
         state.changed.insert(service);
         self.changed.notify_one();
     }
@@ -69,13 +67,14 @@ impl Proposals {
         std::mem::take(&mut self.state().changed)
     }
 
-    /// Removes the Service's proposal, unless `keep` returns true.
-    pub(crate) fn review(&self, service: &str, keep: impl FnOnce(&Proposal) -> bool) {
+    /// Removes the Service's proposals, except those for which `keep` returns true.
+    pub(crate) fn review(&self, service: &str, keep: impl FnMut(&Proposal) -> bool) {
         let mut state = self.state();
-        if let Some(proposal) = state.pending.get(service)
-            && !keep(proposal)
-        {
-            state.pending.remove(service);
+        if let Some(pending) = state.pending.get_mut(service) {
+            pending.retain(keep);
+            if pending.is_empty() {
+                state.pending.remove(service);
+            }
         }
     }
 
@@ -88,41 +87,39 @@ impl Proposals {
 mod tests {
     use super::*;
 
-    fn proposal(message: &str, is_learned: bool, needs_event: bool) -> Proposal {
-        Proposal {
-            weights: StoredWeights::parse("2026-01-01T00:00:00Z a=2,b=1").unwrap(),
-            is_learned,
-            message: message.to_owned(),
-            needs_event,
-        }
+    fn weights(second: u8) -> StoredWeights {
+        StoredWeights::parse(&format!("2026-01-01T00:00:0{second}Z a=2,b=1")).unwrap()
     }
 
-    /// The message of the Event that is due once `next` has replaced the first learned weights.
-    fn event_after(next: Proposal) -> Option<String> {
+    /// The proposals that the drift controller sees, if the second was made while the slices had `stored`.
+    fn reviewed(stored: Option<StoredWeights>) -> Vec<StoredWeights> {
         let proposals = Proposals::default();
-        proposals.add("shop/web".into(), proposal("first", true, true));
-        proposals.add("shop/web".into(), next);
-        let mut event = None;
-        proposals.review("shop/web", |pending| {
-            if pending.needs_event {
-                event = Some(pending.message.clone());
-            }
+        for (weights, replaces) in [(weights(1), None), (weights(2), stored)] {
+            let proposal = Proposal {
+                weights,
+                replaces,
+                cluster_hold: None,
+                is_learned: true,
+                message: String::new(),
+                needs_event: true,
+            };
+            proposals.add("shop/web".into(), proposal);
+        }
+        let mut seen = Vec::new();
+        proposals.review("shop/web", |proposal| {
+            seen.push(proposal.weights.clone());
             false
         });
-        event
+        seen
     }
 
     #[test]
-    fn the_next_step_inherits_an_event_that_is_not_reported_yet() {
-        let next_step = proposal("next", true, false);
-        assert_eq!(event_after(next_step).as_deref(), Some("first"));
+    fn stored_weights_are_reported_although_the_next_have_been_proposed() {
+        assert_eq!(reviewed(Some(weights(1))), [weights(1), weights(2)]);
     }
 
     #[test]
-    fn weights_that_were_never_stored_get_no_event() {
-        let another_start = proposal("next", true, true);
-        assert_eq!(event_after(another_start).as_deref(), Some("next"));
-        let back_to_the_start = proposal("next", false, false);
-        assert_eq!(event_after(back_to_the_start), None);
+    fn weights_that_were_never_stored_are_replaced() {
+        assert_eq!(reviewed(None), [weights(2)]);
     }
 }

@@ -7,9 +7,9 @@ use jiff::Timestamp;
 use zonewise_core::load::Hold;
 use zonewise_core::report::HoldReport;
 
-/// The state of a Service whose weights follow its load.
+/// What is reported about a Service whose weights follow its load.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct LoopState {
+pub(super) struct LoopStatus {
     pub is_learned: bool,
     pub reason: Option<HoldReason>,
 }

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use super::state::{HoldReason, LoopState};
+use super::state::{HoldReason, LoopStatus};
 use zonewise_client::samples::source::SourceError;
 use zonewise_core::cluster::split;
+use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
 use zonewise_core::report::{ServiceLoad, ServiceRow};
 
@@ -26,8 +27,10 @@ pub(super) struct Loads {
     /// How many Services the leader measures. Followers count them too.
     pub wanted: usize,
     pub services: BTreeMap<Arc<str>, Box<Entry>>,
-    /// Each namespace that was read, with the problem of the source there.
-    pub namespaces: BTreeMap<Arc<str>, Option<SourceError>>,
+    /// The last change that this leader has stored for each Service, as a sentence.
+    last_changes: BTreeMap<Box<str>, Box<str>>,
+    /// Each namespace that was read.
+    pub namespaces: BTreeMap<Arc<str>, SourceReport>,
     /// Why the cluster has no source of load, if no Service asks for one.
     pub unavailable: Option<SourceError>,
     pub failing_zones: Vec<FailingZone>,
@@ -37,14 +40,26 @@ pub(super) struct Loads {
     outdated: BTreeSet<Arc<str>>,
 }
 
+/// How the source worked for a namespace in the last window.
+#[derive(Debug)]
+pub(super) struct SourceReport {
+    pub problem: Option<Box<SourceError>>,
+    /// Why the requests and limits of some pods are unknown.
+    pub capacity_problem: Option<Box<SourceError>>,
+    pub sample_length: Option<Duration>,
+}
+
 /// The last window of a Service.
 #[derive(Debug, PartialEq)]
 pub(super) struct Entry {
     pub load: ServiceLoad,
     /// `None` unless the weights follow the load.
-    pub state: Option<LoopState>,
+    pub state: Option<LoopStatus>,
     /// Whether the window shows an overload that lasts.
     pub is_lasting: bool,
+    /// The share of its CPU capacity that the busiest pod uses.
+    pub busiest_share: Option<f64>,
+    pub lasting_pressure: Option<Pressure>,
 }
 
 impl Entry {
@@ -96,6 +111,15 @@ impl LoadStore {
             .is_some_and(|entry| entry.is_lasting)
     }
 
+    pub(crate) fn set_last_change(&self, service: &str, sentence: String) {
+        let last_changes = &mut self.loads().last_changes;
+        last_changes.insert(service.into(), sentence.into());
+    }
+
+    pub(crate) fn last_change(&self, service: &str) -> Option<String> {
+        Some(self.loads().last_changes.get(service)?.to_string())
+    }
+
     /// Adds why the weights stay. [`ServiceLoad`] has only some of the reasons.
     pub(crate) fn complete(&self, row: &mut ServiceRow) {
         let report = match self.loads().services.get(&*row.key()) {
@@ -115,6 +139,8 @@ impl LoadStore {
             load,
             state: None,
             is_lasting: false,
+            busiest_share: None,
+            lasting_pressure: None,
         };
         self.set_entry(service, entry);
     }
@@ -142,6 +168,7 @@ impl LoadStore {
         let loads = &mut *self.loads();
         let gone = loads.services.extract_if(.., |name, _| !keep(name));
         loads.outdated.extend(gone.map(|(name, _)| name));
+        loads.last_changes.retain(|name, _| keep(name));
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
         loads.namespaces.retain(|name, _| left.contains(&**name));
@@ -168,8 +195,8 @@ impl LoadStore {
         self.set_failing(Vec::new());
     }
 
-    pub(super) fn set_problem(&self, namespace: Arc<str>, problem: Option<SourceError>) {
-        self.loads().namespaces.insert(namespace, problem);
+    pub(super) fn set_source_report(&self, namespace: Arc<str>, report: SourceReport) {
+        self.loads().namespaces.insert(namespace, report);
     }
 
     pub(super) fn set_unavailable(&self, why: Option<SourceError>) {
@@ -199,12 +226,22 @@ impl LoadStore {
 
 impl Loads {
     pub(super) fn problems(&self) -> impl Iterator<Item = &SourceError> {
-        self.namespaces.values().flatten()
+        let reports = self.namespaces.values();
+        reports.filter_map(|report| report.problem.as_deref())
     }
 
     /// The most severe problem of the source.
     pub(super) fn problem(&self) -> Option<SourceError> {
         self.problems().min_by_key(|problem| problem.cause).cloned()
+    }
+
+    /// The Services whose pods' capacity is known, with the share that the busiest pod uses. The fullest come first.
+    pub(super) fn by_utilization(&self) -> Vec<(&Arc<str>, f64)> {
+        let services = self.services.iter();
+        let known = services.filter_map(|(name, entry)| Some((name, entry.busiest_share?)));
+        let mut all: Vec<_> = known.collect();
+        all.sort_by(|(_, one), (_, other)| other.total_cmp(one));
+        all
     }
 
     /// The lasting overloads, the worst first.

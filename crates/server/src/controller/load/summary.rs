@@ -5,7 +5,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use super::state::HoldReason;
 use super::store::{LoadStore, Loads};
 use crate::controller::lease::Leadership;
-use zonewise_client::status_api::load::{FailingZone, Held, LoadState, LoadSummary, Overloaded};
+use zonewise_client::status_api::load::{
+    BusyService, FailingZone, Held, LoadState, LoadSummary, Overloaded,
+};
+use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::load::Hold;
 use zonewise_core::report::HoldReport;
 
@@ -50,6 +53,10 @@ impl LoadStore {
                 message: failing.hold().to_string(),
             });
 
+            let sources = || loads.namespaces.values();
+            let sample_length = sources().filter_map(|it| it.sample_length).max();
+            let capacity_problem = sources().find_map(|it| it.capacity_problem.as_deref());
+
             Some(LoadSummary {
                 state,
                 problem,
@@ -62,9 +69,25 @@ impl LoadStore {
                 measured: measured.count(),
                 overloaded: overloaded.collect(),
                 holds: holds(loads),
+                sample_seconds: sample_length.map(|it| it.as_secs_f64()),
+                with_capacity: Some(loads.by_utilization().len()),
+                capacity_problem: capacity_problem.cloned(),
+                busy: busy(loads),
             })
         })
     }
+}
+
+fn busy(loads: &Loads) -> Vec<BusyService> {
+    let services = loads.by_utilization().into_iter();
+    let short_of_cpu = services.filter_map(|(service, utilization)| {
+        Some(BusyService {
+            service: service.clone(),
+            utilization,
+            all_full: loads.services[service].lasting_pressure? == Pressure::Full,
+        })
+    });
+    short_of_cpu.take(MAX_LISTED).collect()
 }
 
 /// The Services whose weights are held or paused.

@@ -92,12 +92,19 @@ fn find_in_namespace(
     }
 }
 
-/// Whether `service` is among `targets`, as [`find`] returns them.
+/// The item for `namespace` in `targets`, as [`find`] returns them.
+pub(super) fn of<'a>(
+    targets: &'a [NamespaceTargets],
+    namespace: &str,
+) -> Option<&'a NamespaceTargets> {
+    let index = targets.binary_search_by_key(&namespace, |targets| &targets.namespace);
+    Some(&targets[index.ok()?])
+}
+
+/// Whether `service` is among `targets`.
 pub(super) fn includes(targets: &[NamespaceTargets], service: &str) -> bool {
-    let (namespace, _) = split(service);
-    let Ok(index) = targets.binary_search_by_key(&namespace, |targets| &targets.namespace) else {
+    let Some(NamespaceTargets { wanted, .. }) = of(targets, split(service).0) else {
         return false;
     };
-    let wanted = &targets[index].wanted;
     wanted.binary_search_by_key(&service, |name| name).is_ok()
 }

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use super::Writer;
+use crate::cluster::annotations::ParseResult;
+use crate::cluster::cpu_annotations::{CpuAnnotations, CpuTarget};
 use crate::cluster::isolation::Isolation;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
@@ -17,6 +19,7 @@ impl Writer {
         self.report_malformed(Resource::Namespaces, &name, wire.malformed_field());
         self.namespaces.insert(name.as_str().into(), ());
         self.update_namespace(&name, NamespaceRecord::read(wire));
+        self.update_cpu_target(&name, CpuAnnotations::read(wire.metadata()).target);
         if self.is_own_namespace(&name) {
             self.request_isolation(Isolation::read(wire.metadata()));
         }
@@ -39,6 +42,7 @@ impl Writer {
             .pin()
             .remove(&NameHash::of(name));
         self.update_namespace(name, NamespaceRecord::default());
+        self.update_cpu_target(name, None);
         if self.is_own_namespace(name) {
             self.request_isolation(Ok(Isolation::default()));
         }
@@ -60,6 +64,18 @@ impl Writer {
         } else {
             namespaces.insert(name.into(), Arc::new(record));
         }
+        self.note_services_in(name);
+    }
+
+    fn update_cpu_target(&mut self, name: &str, target: Option<ParseResult<CpuTarget>>) {
+        let targets = self.cluster.cpu_targets.pin();
+        if targets.get(name) == target.as_ref() {
+            return;
+        }
+        match target {
+            Some(target) => targets.insert(name.into(), target),
+            None => targets.remove(name),
+        };
         self.note_services_in(name);
     }
 

@@ -31,6 +31,7 @@ impl Writer {
             if state.service.as_ref() == Some(&record)
                 && state.uid.as_ref() == Some(&update.uid)
                 && state.has_pod_targets == update.has_pod_targets
+                && state.cpu == update.cpu
             {
                 return None;
             }
@@ -38,6 +39,7 @@ impl Writer {
                 service: Some(record),
                 uid: Some(update.uid),
                 has_pod_targets: update.has_pod_targets,
+                cpu: update.cpu,
                 ..state.clone()
             })
         });

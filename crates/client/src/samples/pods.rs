@@ -1,0 +1,219 @@
+//! Reads the CPU requests and limits of pods: one pod of each template, by name. It neither lists nor watches pods.
+//!
+//! A pod's answer has its environment values. Only the CPU figures are kept, and nothing of it is logged.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::{StreamExt as _, stream};
+use kube::Client;
+use kube::api::GetParams;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value;
+use tokio::time::{Instant, timeout_at};
+
+use super::source::{Cause, SourceError};
+use crate::api::{ApiError, call};
+use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::cluster::pod_resources::PodResources;
+use zonewise_core::cluster::samples::{Revision, Samples};
+use zonewise_core::cluster::store::Cluster;
+
+/// The pods that are not read within this time wait for the next call, so that the samples stay fresh.
+const BUDGET: Duration = Duration::from_secs(2);
+
+const CONCURRENT_READS: usize = 4;
+
+/// After this time, a refused namespace is tried again. The figures of pods that may be short of CPU are then read again
+/// too, because a pod can be resized in place.
+const RETRY: Duration = Duration::from_mins(10);
+
+/// The figures of a namespace that nobody has asked about for this long are dropped.
+const UNUSED: Duration = Duration::from_hours(2);
+
+const UNSAFE_IN_NAMES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.');
+
+/// The pods whose figures are wanted.
+#[derive(Debug, Default)]
+pub struct WantedPods {
+    /// The name of one pod of each template.
+    by_template: BTreeMap<Revision, Box<str>>,
+    /// The templates whose figures must be recent.
+    recent: BTreeSet<Revision>,
+}
+
+impl WantedPods {
+    /// Adds the ready pods of the Service `namespace/name` that have a sample, unless an annotation gives their capacity.
+    pub fn add(
+        &mut self,
+        cluster: &Cluster,
+        service: &str,
+        samples: &Samples,
+        must_be_recent: bool,
+    ) {
+        let Some(state) = cluster.service(service) else {
+            return;
+        };
+        if state.cpu_capacity().is_some() {
+            return;
+        }
+        let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
+        let ready = endpoints.filter(|endpoint| endpoint.ready);
+        for sample in ready.filter_map(|endpoint| samples.of(endpoint.pod?)) {
+            let template = sample.template();
+            self.by_template
+                .entry(template)
+                .or_insert_with(|| sample.pod.clone());
+            if must_be_recent {
+                self.recent.insert(template);
+            }
+        }
+    }
+}
+
+/// What is known about the pods of one namespace.
+#[derive(Clone)]
+struct Known {
+    /// The figures of each template, and when they were read.
+    templates: Vec<(Revision, Arc<PodResources>, Instant)>,
+    used_at: Instant,
+}
+
+pub(super) struct PodReader {
+    client: Client,
+    namespaces: Mutex<BTreeMap<NameHash, Known>>,
+    /// When the API server last refused a read. The chart grants the permission for all namespaces or none.
+    refused_at: Mutex<Option<Instant>>,
+}
+
+impl PodReader {
+    pub(super) fn new(client: Client) -> Self {
+        Self {
+            client,
+            namespaces: Mutex::default(),
+            refused_at: Mutex::default(),
+        }
+    }
+
+    /// Adds the figures of the `wanted` pods to `samples`, and reads those that it does not know. After an error, the
+    /// figures that are known still apply.
+    pub(super) async fn complete(
+        &self,
+        namespace: &str,
+        wanted: &WantedPods,
+        samples: &mut Samples,
+    ) -> Result<(), SourceError> {
+        let key = NameHash::of(namespace);
+        let known = lock(&self.namespaces).get(&key).cloned();
+        let mut templates = BTreeMap::new();
+        for (template, resources, read_at) in known.into_iter().flat_map(|it| it.templates) {
+            if wanted.by_template.contains_key(&template) {
+                templates.insert(template, (resources, read_at));
+            }
+        }
+
+        let mut due = Vec::new();
+        for (template, pod) in &wanted.by_template {
+            let is_due = templates.get(template).is_none_or(|(_, read_at)| {
+                wanted.recent.contains(template) && read_at.elapsed() > RETRY
+            });
+            if is_due {
+                due.push((*template, pod.clone()));
+            }
+        }
+        let result = self.read_all(namespace, due, &mut templates).await;
+
+        let mut kept = Vec::with_capacity(templates.len());
+        for (template, (resources, read_at)) in templates {
+            samples.set_resources(template, resources.clone());
+            kept.push((template, resources, read_at));
+        }
+        // A read without samples says nothing about which templates are gone.
+        if !wanted.by_template.is_empty() {
+            self.remember(key, kept);
+        }
+        result
+    }
+
+    fn remember(
+        &self,
+        namespace: NameHash,
+        templates: Vec<(Revision, Arc<PodResources>, Instant)>,
+    ) {
+        let used_at = Instant::now();
+        let mut namespaces = lock(&self.namespaces);
+        let before = namespaces.insert(namespace, Known { templates, used_at });
+        if before.is_none() {
+            namespaces.retain(|_, known| known.used_at.elapsed() < UNUSED);
+        }
+    }
+
+    /// Stops at the first error, so that a failing API server gets few calls.
+    async fn read_all(
+        &self,
+        namespace: &str,
+        due: Vec<(Revision, Box<str>)>,
+        templates: &mut BTreeMap<Revision, (Arc<PodResources>, Instant)>,
+    ) -> Result<(), SourceError> {
+        if due.is_empty() {
+            return Ok(());
+        }
+        if lock(&self.refused_at).is_some_and(|at| at.elapsed() < RETRY) {
+            return Err(forbidden());
+        }
+
+        let deadline = Instant::now() + BUDGET;
+        let reads = stream::iter(due).map(|(template, pod)| async move {
+            let result = self.read(namespace, &pod).await;
+            (template, result)
+        });
+        let mut reads = reads.buffer_unordered(CONCURRENT_READS);
+        while let Ok(Some((template, result))) = timeout_at(deadline, reads.next()).await {
+            match result {
+                Ok(resources) => {
+                    templates.insert(template, (resources.into(), Instant::now()));
+                }
+                // The pod has just ended. The next call picks another.
+                Err(ApiError::NotFound(_)) => {}
+                Err(ApiError::Forbidden(_)) => {
+                    *lock(&self.refused_at) = Some(Instant::now());
+                    return Err(forbidden());
+                }
+                Err(error) => {
+                    let message = format!("reading a pod failed: {error}");
+                    return Err(SourceError::new(
+                        Cause::Failed,
+                        message,
+                        "check the API server",
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn read(&self, namespace: &str, pod: &str) -> Result<PodResources, ApiError> {
+        // The name comes from the metrics API, so it must not be able to name another path.
+        let name = utf8_percent_encode(pod, UNSAFE_IN_NAMES).to_string();
+        let pods = kube::core::Request::new(format!("/api/v1/namespaces/{namespace}/pods"));
+        let request = pods.get(&name, &GetParams::default());
+        let request = request.map_err(kube::Error::BuildRequest)?;
+        let text = call(self.client.request_text(request)).await?;
+        // kube would log an answer that it can't parse. Such a pod has no figures.
+        let pod: Value = serde_json::from_str(&text).unwrap_or_default();
+        Ok(PodResources::read(&pod))
+    }
+}
+
+fn forbidden() -> SourceError {
+    SourceError::new(
+        Cause::Forbidden,
+        "reading pods is forbidden",
+        "grant get on pods, as the chart's readPodResources does, or set zonewise.dev/cpu-capacity",
+    )
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,110 @@
+//! The annotations that say how much CPU a Service's pods can take, and how much of it they may use.
+//!
+//! The released [`Annotations`](super::annotations::Annotations) can't grow, so these are read and cached beside it. An
+//! invalid value is reported, and leaves the Service with its pods' own figures and its configured threshold.
+
+use super::annotations::{CPU_CAPACITY, InvalidValue, ParseResult, TARGET_CPU, error, invalid};
+use super::loose::WireText;
+use super::wire::Metadata;
+use crate::planner::decimal;
+use crate::planner::quantity::parse_cores;
+
+/// The share of its CPU request that the busiest pod may use before its Service's traffic has to cross zones.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct CpuTarget(Option<f64>);
+
+impl CpuTarget {
+    /// Describes the valid format, for error messages.
+    pub const FORM: &str = "percentage from 1% to 100%, such as 80%, or none";
+
+    /// Parses `80%`, `0.8` or `none`.
+    pub fn parse(text: &str) -> Option<Self> {
+        if text.trim().eq_ignore_ascii_case("none") {
+            return Some(Self(None));
+        }
+        let millionths = u32::try_from(decimal::typed(text, 1)?).ok()?;
+        if millionths < 10_000 {
+            return None;
+        }
+        Some(Self(Some(f64::from(millionths) / 1e6)))
+    }
+
+    /// The target as a fraction; `None` if the threshold stays as it is configured.
+    pub fn share(self) -> Option<f64> {
+        self.0
+    }
+}
+
+/// The parsed annotations of a Service or a Namespace.
+#[derive(Debug, Clone, Default, PartialEq)]
+#[non_exhaustive]
+pub struct CpuAnnotations {
+    /// [`CPU_CAPACITY`], in cores. It counts only on a Service.
+    pub capacity: Option<ParseResult<f64>>,
+    /// [`TARGET_CPU`].
+    pub target: Option<ParseResult<CpuTarget>>,
+}
+
+impl CpuAnnotations {
+    /// Reads the annotations of an object.
+    pub fn read<T: WireText>(metadata: Option<&Metadata<T>>) -> Self {
+        let annotation = |key: &str| metadata?.annotation(key);
+        Self {
+            capacity: annotation(CPU_CAPACITY).map(read_capacity),
+            target: annotation(TARGET_CPU).map(read_target),
+        }
+    }
+
+    /// The invalid annotations of a Service.
+    pub fn errors(&self) -> impl Iterator<Item = InvalidValue> + use<> {
+        let capacity = error(self.capacity.as_ref());
+        capacity.into_iter().chain(self.errors_on_namespace())
+    }
+
+    /// The invalid annotations of a Namespace.
+    pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> + use<> {
+        error(self.target.as_ref()).into_iter()
+    }
+}
+
+fn read_capacity(value: &str) -> ParseResult<f64> {
+    /// No pod has this many cores, so such a value is a mistake, as `500M` is for `500m`.
+    const MAX_CORES: f64 = 1024.0;
+    match parse_cores(value.trim()) {
+        Ok(cores) if cores > 0.0 && cores <= MAX_CORES => Ok(cores),
+        _ => {
+            let problem = "not a CPU quantity above 0 and up to 1024 cores, such as 500m or 2";
+            Err(invalid(CPU_CAPACITY, value, problem).into())
+        }
+    }
+}
+
+fn read_target(value: &str) -> ParseResult<CpuTarget> {
+    let problem = || format!("not a {}", CpuTarget::FORM);
+    CpuTarget::parse(value).ok_or_else(|| invalid(TARGET_CPU, value, problem()).into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_target_is_a_share_or_none() {
+        for text in ["80%", " 80 % ", "0.8", ".8"] {
+            assert_eq!(read_target(text).unwrap().share(), Some(0.8), "{text}");
+        }
+        assert_eq!(read_target("None").unwrap().share(), None);
+        for text in ["", "80", "0", "0.8%", "101%", "-80%", "much"] {
+            assert!(read_target(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_capacity_is_a_quantity_that_a_pod_can_have() {
+        assert_eq!(read_capacity(" 500m "), Ok(0.5));
+        assert_eq!(read_capacity("2"), Ok(2.0));
+        for text in ["", "0", "-1", "500M", "80%", "1 core"] {
+            assert!(read_capacity(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! What the load loop asks of a plan besides its weights. It is stored on the slices, so that all replicas plan alike.
+//!
+//! The annotation repeats the time of `zonewise.dev/weights`, and counts only beside weights with that time. So a
+//! release that does not know it ends it with its next weights.
+
+use std::fmt;
+
+use crate::planner::allocation::Threshold;
+
+/// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=80`.
+pub const TUNING: &str = "zonewise.dev/tuning";
+
+/// The loop's demands on the plan of one Service. The default demands nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct Tuning {
+    /// Each zone is served by at least this percentage of its region's endpoints.
+    pub spread: u8,
+    /// A threshold in percent, which applies if it is above the configured one.
+    pub threshold: u8,
+}
+
+impl Tuning {
+    /// Reads the annotation beside weights of this `time`. A malformed value counts as absent.
+    pub(super) fn parse(text: &str, time: &str) -> Option<Self> {
+        let mut tuning = Self::default();
+        for item in text.strip_prefix(time)?.strip_prefix(' ')?.split(',') {
+            match item.split_once('=')? {
+                ("spread", value) => tuning.spread = value.parse().ok()?,
+                ("threshold", value) => tuning.threshold = value.parse().ok()?,
+                // A later release may store more.
+                _ => {}
+            }
+        }
+        if tuning.spread > 100 {
+            return None;
+        }
+        Some(tuning)
+    }
+
+    /// [`Self::threshold`] in the planner's form.
+    pub(crate) fn raised_threshold(self) -> Threshold {
+        Threshold::from_millionths(u32::from(self.threshold) * 10_000)
+    }
+}
+
+impl fmt::Display for Tuning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { spread, threshold } = self;
+        match (spread, threshold) {
+            (_, 0) => write!(f, "spread={spread}"),
+            (0, _) => write!(f, "threshold={threshold}"),
+            _ => write!(f, "spread={spread},threshold={threshold}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIME: &str = "2026-01-01T00:00:00Z";
+
+    #[test]
+    fn a_value_reads_as_it_was_written() {
+        for (spread, threshold) in [(100, 0), (0, 200), (65, 35)] {
+            let tuning = Tuning { spread, threshold };
+            let text = format!("{TIME} {tuning},later=1");
+            assert_eq!(Tuning::parse(&text, TIME), Some(tuning));
+        }
+    }
+
+    #[test]
+    fn a_malformed_value_or_one_of_other_weights_counts_as_absent() {
+        for rest in [
+            "",
+            " ",
+            " spread",
+            " spread=101",
+            " spread=-1",
+            " threshold=1000",
+        ] {
+            assert_eq!(
+                Tuning::parse(&format!("{TIME}{rest}"), TIME),
+                None,
+                "{rest}"
+            );
+        }
+        assert_eq!(Tuning::parse("2025-01-01T00:00:00Z spread=80", TIME), None);
+    }
+}

@@ -1,0 +1,71 @@
+//! How much of their CPU capacity the pods of each Service use. It informs reports and advice, and changes no decision.
+
+use std::collections::HashSet;
+
+use super::name_hash::NameHash;
+
+/// Where a pod's CPU capacity comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Basis {
+    /// `zonewise.dev/cpu-capacity`.
+    Annotation,
+    /// The limit of the pod or of a container.
+    Limit,
+    /// The request. A pod can use more than that.
+    Request,
+}
+
+/// Whether pods are short of CPU.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Pressure {
+    /// Some pods are busy while others have room.
+    Busy,
+    /// No pod has room, so hints can't help.
+    Full,
+}
+
+/// What one reading shows about the pods of a Service. Shares are fractions of a pod's capacity.
+#[derive(Debug, Clone, Copy, PartialEq)]
+#[non_exhaustive]
+pub struct Utilization {
+    /// The share of the busiest pod.
+    pub busiest: f64,
+    /// The mean share, in the region where it is highest.
+    pub mean: f64,
+    /// The same as a share of the request, or of `zonewise.dev/cpu-capacity`.
+    pub mean_of_request: Option<f64>,
+    /// Where the capacity of the busiest pod comes from.
+    pub basis: Basis,
+    /// `None` if pods have room and none is busy.
+    pub pressure: Option<Pressure>,
+}
+
+/// The newest [`Utilization`] of each Service, by `namespace/name`. Whoever measures the load keeps it up to date.
+///
+/// The released [`Reporter`](crate::report::Reporter) can't take another input, so it reads this from the cluster.
+#[derive(Debug, Default)]
+pub struct Utilizations(papaya::HashMap<NameHash, Utilization, foldhash::fast::RandomState>);
+
+impl Utilizations {
+    /// `None` if the Service is not measured, or the capacity of its pods is unknown.
+    pub fn get(&self, service: &str) -> Option<Utilization> {
+        self.0.pin().get(&NameHash::of(service)).copied()
+    }
+
+    /// Replaces or forgets what is known about a Service.
+    pub fn set(&self, service: &str, utilization: Option<Utilization>) {
+        let all = self.0.pin();
+        match utilization {
+            Some(utilization) => all.insert(NameHash::of(service), utilization),
+            None => all.remove(&NameHash::of(service)),
+        };
+    }
+
+    /// Forgets all other Services.
+    pub fn keep_only<'a>(&self, services: impl Iterator<Item = &'a str>) {
+        let kept: HashSet<NameHash> = services.map(NameHash::of).collect();
+        self.0.pin().retain(|service, _| kept.contains(service));
+    }
+}

@@ -1,0 +1,52 @@
+//! The reasons for which the loop changes what a Service is planned with.
+
+use std::fmt;
+
+/// Why the weights, the spread or the threshold change. It displays as a lowercase clause.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ChangeCause {
+    /// By the estimate, the hints overload a pod.
+    Overload,
+    /// The same, and the estimate has shifted far.
+    Move,
+    /// The estimate would keep more traffic in its zone.
+    Locality,
+    /// The estimate is near the starting weights.
+    NearStart,
+    /// The loop pauses.
+    Pause,
+    /// Pods of a failing zone serve other zones.
+    FailingZone,
+    /// The starting weights come from other annotations, or the callers moved during a hold.
+    NewStart,
+    /// The learned weights have no plan.
+    NoPlan,
+    /// Pods are busy.
+    Busy,
+    /// The spread narrows.
+    Calm,
+    /// The threshold rises.
+    SpareCpu,
+    /// The threshold falls.
+    NoSpareCpu,
+}
+
+impl fmt::Display for ChangeCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Overload => "a pod was overloaded",
+            Self::Move => "the clients moved",
+            Self::Locality => "other weights keep more traffic in its zone",
+            Self::NearStart => "the demand is near the starting weights",
+            Self::Pause => "the load does not follow the hints",
+            Self::FailingZone => "a zone seems to fail",
+            Self::NewStart => "the callers or the zone-weights changed",
+            Self::NoPlan => "the learned weights allowed no hints",
+            Self::Busy => "pods were busy while others had room",
+            Self::Calm => "the load has been steady",
+            Self::SpareCpu => "the pods have had CPU to spare",
+            Self::NoSpareCpu => "the pods are not known to have that much CPU to spare",
+        })
+    }
+}

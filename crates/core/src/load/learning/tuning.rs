@@ -1,0 +1,213 @@
+//! The rules that change the spread and the threshold of a Service. Caution comes at once, and savings come slowly.
+
+use super::Learner;
+use super::Reading;
+use super::weights::tolerance;
+use crate::load::busy::{BusyWatch, would_be_busy};
+use crate::load::cause::ChangeCause;
+use crate::load::change::{Comparison, WeightsUpdate};
+use crate::load::demand::DemandEstimate;
+use crate::load::namespace::CachedService;
+use crate::load::stance::Stance;
+use crate::load::{headroom, response, spread};
+
+/// After a zone's load has dropped for this many windows, the other Services have shown whether the zone fails.
+const WINDOWS_TO_TELL: usize = 2;
+
+impl Learner {
+    /// What can't wait, in a window whose samples the estimate has already seen.
+    pub(super) fn react_in_window(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: Reading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let present = service.tuning().threshold;
+        let allowed = headroom::allowed(service, reading.pods.utilization)
+            .unwrap_or_else(|| headroom::step_below(service, present));
+        if self.holds.hold(service).is_some() {
+            return self.react(service, reading, &service.present, allowed);
+        }
+        self.react(service, reading, &self.demand.shares(), allowed)
+    }
+
+    /// The same between two windows. The samples move the estimate only if they lead to a change.
+    pub(super) fn react_between_windows(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: Reading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let present = service.tuning().threshold;
+        let allowed = headroom::allowed(service, reading.pods.utilization).unwrap_or(present);
+        if self.holds.hold(service).is_some() {
+            return self.react(service, reading, &service.present, allowed);
+        }
+
+        let estimate = self.estimate_with(service, reading);
+        let update = self.react(service, reading, &estimate.shares(), allowed)?;
+        self.demand = estimate;
+        Some(update)
+    }
+
+    fn estimate_with(&self, service: &CachedService<'_>, reading: Reading<'_>) -> DemandEstimate {
+        let mut estimate = self.demand.clone();
+        estimate.rebase(service.zones(), &service.starting, service.has_callers());
+        if let Some(pod_loads) = reading.pod_loads
+            && pod_loads.fit.reveals_demand
+            && self.stance.follows_hints()
+            && self.arrival.is_none()
+            && response::find_lag(pod_loads).is_none()
+        {
+            estimate.learn(pod_loads, service.tuning().spread > 0);
+        }
+        estimate
+    }
+
+    /// `demand` has each zone's share, and `allowed` is the highest threshold that may stay.
+    fn react(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: Reading<'_>,
+        demand: &[f64],
+        allowed: u8,
+    ) -> Option<WeightsUpdate> {
+        if let Some(update) = self.help_busy_pods(service, reading, demand) {
+            return Some(update);
+        }
+        // Busy pods end a raised threshold, even if they can't have more pods.
+        let allowed = if reading.pods.needs_help() {
+            0
+        } else {
+            allowed
+        };
+        if allowed < service.tuning().threshold {
+            return lower_threshold(service, demand, allowed);
+        }
+        restore_hints(service)
+    }
+
+    /// Spreads the traffic as widely as it can without sending more of it into a failing zone.
+    fn help_busy_pods(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: Reading<'_>,
+        demand: &[f64],
+    ) -> Option<WeightsUpdate> {
+        // Without hints, the traffic is spread already.
+        if !reading.pods.needs_help() || service.lacks_hints() || self.has_lent_in_vain() {
+            return None;
+        }
+        if self.may_have_lost_zone(service, reading) {
+            return None;
+        }
+
+        let present = service.tuning().spread;
+        let mut wider = spread::STEPS.into_iter().filter(|step| *step > present);
+        let update = wider.find_map(|step| {
+            let comparison = Comparison::new(service, demand).with_threshold(0);
+            comparison.with_spread(step).lend(demand)
+        })?;
+        self.keep_lending(true);
+        self.is_dropping = false;
+        self.narrowing.note_busy_under(present);
+        Some(update)
+    }
+
+    /// The pods of a zone that has just failed look like spare capacity, and its clients make the other zones busy.
+    fn may_have_lost_zone(&self, service: &CachedService<'_>, reading: Reading<'_>) -> bool {
+        let Some(pod_loads) = reading.pod_loads else {
+            return false;
+        };
+        service.can_notice_failing_zones()
+            && self.drop_windows < WINDOWS_TO_TELL
+            && self.baseline.has_drop(service, pod_loads)
+    }
+
+    /// Counts a window toward a higher threshold, and returns the update once it is due.
+    pub(super) fn count_rise(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: Reading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let present = service.tuning();
+        let is_settled = present.spread == 0 && !reading.pods.is_busy();
+        let allowed = match headroom::allowed(service, reading.pods.utilization) {
+            Some(allowed) if is_settled => allowed,
+            _ => 0,
+        };
+        let threshold = self.rise.count(present.threshold, allowed)?;
+        let comparison = Comparison::new(service, &service.present).with_threshold(threshold);
+        let review = comparison.change_to(service.learned_shares(), ChangeCause::SpareCpu);
+        review.ok()?
+    }
+
+    /// Counts a window in which nothing else changes, and takes the next step toward the usual plan once it is due.
+    pub(super) fn narrow(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: Reading<'_>,
+    ) -> Option<WeightsUpdate> {
+        if reading.pods.is_busy() || self.stance != Stance::Content {
+            self.narrowing.restart();
+            return None;
+        }
+        // A spread must also end for pods that have become idle, or that have no samples any more.
+        if !reading.is_new && !self.has_long_gap() {
+            return None;
+        }
+        let next = self.narrowing.count_calm(service.tuning().spread)?;
+
+        let demand = self.demand.shares();
+        let comparison = Comparison::new(service, &demand).with_spread(next);
+        let review = comparison.change_to(Some(&demand), ChangeCause::Calm);
+        let update = review.ok()??;
+        if makes_pods_busy(&comparison, &update, reading.pods) {
+            return None;
+        }
+        Some(update)
+    }
+}
+
+fn makes_pods_busy(comparison: &Comparison<'_>, update: &WeightsUpdate, pods: &BusyWatch) -> bool {
+    let Some(utilization) = &pods.utilization else {
+        return false;
+    };
+    let planned = comparison.predict(update.stored.clone()).quality();
+    planned.is_some_and(|planned| would_be_busy(utilization, planned.worst_overload))
+}
+
+/// While the threshold was high, no overload made the weights follow the estimate. So they do now, if they need to.
+fn lower_threshold(
+    service: &CachedService<'_>,
+    demand: &[f64],
+    threshold: u8,
+) -> Option<WeightsUpdate> {
+    let cause = ChangeCause::NoSpareCpu;
+    let comparison = Comparison::new(service, demand).with_threshold(threshold);
+    let same_weights = comparison.update_to(service.learned_shares(), cause)?;
+
+    let raised = same_weights.stored.tuning().raised_threshold();
+    let limit = raised.max(service.configured_threshold()).as_fraction() + tolerance(service);
+    let planned = comparison.predict(same_weights.stored.clone()).quality();
+    if planned.is_some_and(|planned| planned.worst_overload > limit)
+        && let Ok(Some(update)) = comparison.change_to(Some(demand), cause)
+    {
+        return Some(update);
+    }
+    Some(same_weights)
+}
+
+/// Other pods or nodes can leave learned weights without a plan. The loop would then see no demand any more.
+fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let present = service.learned_shares()?;
+    if !service.lacks_hints() {
+        return None;
+    }
+    let comparison = Comparison::new(service, present);
+    if comparison.with(Some(present))?.has_plan {
+        return None;
+    }
+    comparison.update_to(
+        Some(&comparison.nearest_with_plan(present)?),
+        ChangeCause::NoPlan,
+    )
+}

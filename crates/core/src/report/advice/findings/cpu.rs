@@ -1,0 +1,119 @@
+//! Findings about the pods' CPU capacity, and about what the load loop does with it.
+
+use super::super::Advice;
+use crate::cluster::annotations::{CPU_CAPACITY, TARGET_CPU};
+use crate::cluster::tuning::Tuning;
+use crate::cluster::utilization::{Basis, Pressure};
+use crate::decide::policy::configured_threshold;
+use crate::load::{BUSY, RISE_WINDOWS};
+use crate::planner::heuristic::Heuristic;
+use crate::words::share;
+
+/// What the load loop has stored, if the Service is planned with it.
+fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
+    if !advice.run.overall.params.as_ref()?.learns() {
+        return None;
+    }
+    Some(advice.run.snapshot.service()?.stored_weights()?.tuning())
+}
+
+/// Plans under a spread say nothing about the usual ones, so there is no advice meanwhile.
+pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
+    let spread = tuning(advice)?.spread;
+    if spread == 0 {
+        return None;
+    }
+    Some(format!(
+        "Pods were busy or the clients moved, so each zone is served by at least {spread}% of the pods. The load loop \
+         lowers that step by step, and stops before a step that would make pods busy."
+    ))
+}
+
+pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
+    let pods = advice.utilization?;
+    let capacity = match pods.basis {
+        Basis::Annotation => "CPU capacity",
+        Basis::Limit => "CPU limit",
+        Basis::Request => "CPU request",
+    };
+    let pressure = match pods.pressure {
+        Some(Pressure::Busy) => " Some pods are busy while others have room.",
+        Some(Pressure::Full) => " All pods are nearly full, so hints can't help: add pods or CPU.",
+        None => "",
+    };
+    Some(format!(
+        "The busiest pod uses {} of its {capacity}, and the average pod {}.{pressure}",
+        share(Some(pods.busiest)),
+        share(Some(pods.mean))
+    ))
+}
+
+pub(super) fn would_be_busy(advice: &Advice<'_>) -> Option<String> {
+    if !advice.withholds_for_busy_pods {
+        return None;
+    }
+    Some(format!(
+        "The pods use {} of their CPU capacity on average. A higher threshold or moved pods would bring some near {}, so \
+         that is not advised.",
+        share(Some(advice.utilization?.mean)),
+        share(Some(BUSY))
+    ))
+}
+
+/// Whether the load loop has raised the threshold.
+pub(super) fn is_raised(advice: &Advice<'_>) -> bool {
+    let run = advice.run;
+    run.threshold() > configured_threshold(run.snapshot, run.settings)
+}
+
+/// Gives the reason for the threshold of a Service with a CPU target.
+pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let target = share(Some(run.snapshot.cpu_target(run.service)?));
+    let params = run.overall.params.as_ref()?;
+    let configured = configured_threshold(run.snapshot, run.settings);
+    let configured = share(Some(configured.as_fraction()));
+    if is_raised(advice) {
+        let threshold = share(Some(run.threshold().as_fraction()));
+        return Some(format!(
+            "The threshold is raised from {configured} to {threshold}, because the busiest pod then stays within the \
+             target of {target} of its CPU request. It falls as soon as the pods use more."
+        ));
+    }
+
+    let why = if params.heuristic != Heuristic::Overlap {
+        "only Overlap can raise it".to_owned()
+    } else if !params.learns() {
+        "the weights do not follow the load".to_owned()
+    } else if let Some(mean) = advice.utilization.and_then(|it| it.mean_of_request) {
+        format!(
+            "the pods use {} of their CPU request on average, and it rises only after {RISE_WINDOWS} windows in a row with \
+             CPU to spare",
+            share(Some(mean))
+        )
+    } else {
+        format!(
+            "the pods' share of their CPU request is unknown. That takes the metrics API rather than --load-query, and \
+             either {CPU_CAPACITY} or a request and the permission to get pods"
+        )
+    };
+    Some(format!(
+        "Despite the CPU target of {target}, the configured threshold of {configured} applies, because {why}."
+    ))
+}
+
+pub(super) fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let own = run.snapshot.service()?.cpu.as_ref();
+    let capacity = own.and_then(|cpu| cpu.capacity.clone()?.err());
+    let invalid = capacity.or(run.cluster.cpu_target(run.service).err())?;
+    let effect = if invalid.key == TARGET_CPU {
+        "The configured threshold applies."
+    } else {
+        "The pods' own limits and requests apply."
+    };
+    Some(format!(
+        "{} {:?} is invalid: {}. {effect}",
+        invalid.key, invalid.value, invalid.problem
+    ))
+}

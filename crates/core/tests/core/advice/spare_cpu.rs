@@ -1,0 +1,125 @@
+//! What reports say about the pods' CPU capacity, and the advice that it rules out.
+
+use zonewise_core::report::{RemedyReport, ServiceReport};
+
+use super::scene::{Scene, Seen};
+use super::{assert_names, doubts};
+use crate::decisions::annotate;
+
+const CAPACITY: &str = "zonewise.dev/cpu-capacity";
+const TARGET: &str = "zonewise.dev/target-cpu-utilization";
+
+/// The pods of a scene use one core on average.
+fn with(mut scene: Scene, annotations: &[(&str, &str)]) -> Scene {
+    for (key, value) in annotations {
+        annotate(&mut scene.objects.services[0], key, value);
+    }
+    scene
+}
+
+fn following(demand: &[u64]) -> Scene {
+    Scene::new(&[8; 3], &[2; 3], "Following").under(demand, Seen::Window)
+}
+
+fn tuned(mut scene: Scene, weights: &str, tuning: &str) -> Scene {
+    for (key, value) in [("weights", weights), ("tuning", tuning)] {
+        let value = format!("2026-01-01T00:00:00Z {value}");
+        annotate(
+            &mut scene.objects.slices[0],
+            &format!("zonewise.dev/{key}"),
+            value.trim(),
+        );
+    }
+    scene.decided()
+}
+
+fn notes(scene: &Scene) -> String {
+    scene.record().notes.join(" ")
+}
+
+#[test]
+fn a_record_has_the_share_of_the_busiest_pod_and_says_whether_hints_can_help() {
+    for (demand, capacity, parts) in [
+        ([1, 1, 1], "4", &["25%"][..]),
+        ([3, 1, 1], "2", &["90%", "50%", "others have room"]),
+        ([1, 1, 1], "1050m", &["95%", "hints can't help"]),
+        ([1, 1, 1], "a lot", &[CAPACITY, "a lot"]),
+    ] {
+        assert_names(
+            &notes(&with(following(&demand), &[(CAPACITY, capacity)])),
+            parts,
+        );
+    }
+    assert_eq!(notes(&following(&[1; 3])), "");
+}
+
+#[test]
+fn no_advice_raises_a_threshold_that_would_make_a_pod_busy() {
+    // Own-zone hints give +25 %.
+    let record = |capacity| {
+        let scene = Scene::new(&[5, 3], &[1, 1], "Overlap").under(&[5, 3], Seen::Window);
+        let mut scene = with(scene, &[(CAPACITY, capacity)]);
+        scene.bytes = Some(vec![5, 3]);
+        scene.record()
+    };
+    let raises = |service: &ServiceReport| {
+        let is_threshold = |it: &RemedyReport| matches!(it, RemedyReport::Threshold { .. });
+        let in_table = service.trade_offs.iter().any(|it| it.threshold > 0.2);
+        (service.remedies.iter().any(is_threshold), in_table)
+    };
+    let spare = record("2");
+    assert_eq!((raises(&spare), doubts(&spare).len()), ((true, true), 0));
+    let loaded = record("1500m");
+    assert_eq!(raises(&loaded), (false, false));
+    assert_eq!(doubts(&loaded), ["BusyPods"]);
+}
+
+#[test]
+fn a_spread_is_explained_and_gets_no_advice() {
+    let scene = tuned(following(&[3, 1, 1]), "a=59.99,b=20,c=20", "spread=80");
+    let service = scene.record();
+    assert_eq!(doubts(&service), ["Spread"]);
+    assert!(service.remedies.is_empty() && !service.row.problem);
+    assert_names(&notes(&scene), &["80%"]);
+}
+
+#[test]
+fn a_raised_threshold_is_shown_with_its_reason_and_overloads_are_judged_by_it() {
+    let scene = with(following(&[3, 1, 1]), &[(CAPACITY, "5"), (TARGET, "80%")]);
+    assert!(scene.record().row.is_overloaded());
+    let scene = tuned(scene, "", "threshold=200");
+    let service = scene.record();
+    assert!((service.threshold - 2.0).abs() < 1e-9);
+    assert!(!service.row.is_overloaded() && doubts(&service).is_empty());
+    assert_names(&notes(&scene), &["from 20% to 200%", "80%"]);
+}
+
+#[test]
+fn a_target_without_effect_says_why() {
+    for (annotation, why) in [
+        (("zonewise.dev/heuristic", "Auto"), "only Overlap"),
+        (
+            ("zonewise.dev/weights-from", "capacity"),
+            "do not follow the load",
+        ),
+        ((TARGET, "80%"), "--load-query"),
+        ((CAPACITY, "2"), "30 windows"),
+        ((TARGET, "80"), "such as 80%"),
+    ] {
+        let scene = with(following(&[1; 3]), &[(TARGET, "80%"), annotation]);
+        assert_names(&notes(&scene), &[why, "configured threshold"]);
+    }
+}
+
+#[test]
+fn the_promised_result_of_the_loop_is_what_it_delivers_with_small_shares() {
+    for demand in [[82, 9, 9], [88, 6, 6]] {
+        let scene = Scene::new(&[8; 3], &[4; 3], "Following").under(&demand, Seen::Window);
+        let promised = scene.record().load_remedies[0].result;
+        let delivered = scene.after_the_loop().0.loads(&demand);
+        let error = promised.in_zone_share.unwrap() - delivered.in_zone();
+        assert!(error.abs() < 0.03, "{demand:?}: {error}");
+        let excess = delivered.worst_overload() - promised.worst_overload.unwrap();
+        assert!(excess < 0.05, "{demand:?}: {excess}");
+    }
+}

@@ -1,0 +1,266 @@
+//! Tests the help for pods that are short of CPU. An even load is 1, and the limit is 1.6 unless a test says otherwise.
+
+use zonewise_core::cluster::utilization::Pressure;
+use zonewise_core::load::{ChangeCause, Stance, ZoneWatch};
+
+use super::world::{EVEN, NINE, SIX, World, annotations};
+use crate::builders::node;
+
+const SKEWED: &[f64] = &[1.8, 0.6, 0.6];
+const MOVED: &[f64] = &[0.6, 0.6, 1.8];
+
+/// Pods at 62 % of their limit.
+fn loaded(pods: &str) -> World {
+    let mut world = World::new(pods);
+    world.idle = 0.0;
+    world.limit = Some(1.6);
+    world.play(6, EVEN);
+    world
+}
+
+#[test]
+fn busy_pods_get_all_others_between_two_windows_and_keep_their_hints() {
+    let mut world = loaded(SIX);
+    assert!(world.tracker.needs_glances());
+    assert_eq!(world.glance(SKEWED), 1);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Busy));
+    assert!(world.overload() < 1e-9 && world.has_hints());
+}
+
+#[test]
+fn a_service_that_stays_loaded_returns_to_its_zones_without_filling_a_pod() {
+    for pods in [SIX, NINE, "a a a a b b b c c c c c"] {
+        for connection_minutes in [1, 2] {
+            let mut world = loaded(pods);
+            world.connection_minutes = connection_minutes;
+            for demand in [SKEWED, MOVED] {
+                world.play(1, demand);
+                let mut in_zone = Vec::new();
+                for _ in 0..30 {
+                    world.play(1, demand);
+                    assert!(world.overload() < 0.5, "{pods}: {}", world.overload());
+                    in_zone.push(world.in_zone());
+                }
+                // Without hints, it is a third. The best plan for these clients keeps 60 %.
+                let is_back = in_zone[9..].iter().all(|it| *it > 0.46);
+                assert!(is_back || pods != SIX, "{in_zone:.2?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_return_stops_before_a_step_that_would_make_pods_busy() {
+    let mut world = loaded(SIX);
+    world.limit = Some(1.35);
+    world.play(2, SKEWED);
+    for _ in 0..60 {
+        world.play(1, SKEWED);
+        assert!(world.overload() <= 0.15 + 1e-9, "{}", world.overload());
+    }
+    assert!(world.spread() > 0);
+
+    // The same clients at night.
+    world.play(20, &[0.6, 0.2, 0.2]);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn a_spread_ends_without_samples_and_under_a_new_leader() {
+    let mut world = loaded(SIX);
+    world.play(1, SKEWED);
+    assert_eq!(world.spread(), 100);
+    world.change_leader();
+    world.is_sampled = false;
+    world.play(20, SKEWED);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn pods_just_above_the_mark_get_help_only_if_that_lasts() {
+    // The pods of zone a are at 85 %.
+    let warm = [1.36, 0.82, 0.82];
+    let mut world = loaded(SIX);
+    for _ in 0..5 {
+        assert_eq!(world.glance(&warm) + world.glance(EVEN), 0);
+    }
+    assert_eq!(world.glance(&warm), 0);
+    assert_eq!(world.glance(&warm), 1);
+}
+
+#[test]
+fn a_quiet_service_behaves_as_one_without_a_capacity() {
+    let [mut quiet, mut unknown] = [Some(5.0), None].map(|limit| {
+        let mut world = World::new(SIX);
+        world.limit = limit;
+        world
+    });
+    for demand in [[EVEN; 20], [SKEWED; 20], [MOVED; 20]].concat() {
+        assert_eq!(quiet.play(1, demand), unknown.play(1, demand));
+        assert_eq!(
+            (quiet.stored(), quiet.spread()),
+            (unknown.stored(), unknown.spread())
+        );
+        assert!(!quiet.tracker.needs_glances());
+    }
+}
+
+#[test]
+fn pods_that_always_run_above_a_tiny_request_cause_no_spread() {
+    let mut world = World::new(SIX);
+    world.request = Some(0.1);
+    assert_eq!(world.play(3, SKEWED), 0);
+    assert!(!world.tracker.needs_glances());
+    assert_eq!(world.tracker.lasting_pressure(), None);
+
+    world.request = Some(1.6);
+    assert_eq!(world.glance(SKEWED) + world.glance(SKEWED), 1);
+    assert_eq!(world.spread(), 100);
+}
+
+#[test]
+fn the_annotation_replaces_the_limit_and_a_load_query_has_no_capacity() {
+    let spread = |capacity: &str, is_cpu| {
+        let mut world = loaded(SIX);
+        world.is_cpu = is_cpu;
+        world.limit = Some(10.0);
+        annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = capacity.into();
+        world.play(1, SKEWED);
+        world.spread()
+    };
+    assert_eq!(spread("1600m", true), 100);
+    assert_eq!(
+        [
+            spread("1600m", false),
+            spread("4", true),
+            spread("much", true)
+        ],
+        [0; 3]
+    );
+}
+
+#[test]
+fn pods_that_have_just_started_count_only_after_three_minutes() {
+    let mut world = loaded("b b c c");
+    world.set_pods("b b c c a a");
+    world.bias = vec![1.0, 1.0, 1.0, 1.0, 1.6, 1.6];
+    assert_eq!(world.play(3, EVEN), 0);
+    world.play(1, EVEN);
+    assert_eq!(world.spread(), 100);
+}
+
+#[test]
+fn one_busy_connection_causes_no_spread() {
+    for (pods, demand) in [(SIX, [1.0; 3]), (SIX, [1.15, 0.9, 0.9]), (NINE, [1.0; 3])] {
+        let mut world = loaded(pods);
+        world.bias = vec![1.6];
+        world.play(4, &demand);
+        assert_eq!(
+            (world.spread(), world.tracker.lasting_pressure()),
+            (0, None)
+        );
+    }
+}
+
+#[test]
+fn pods_that_are_all_full_are_reported_and_not_spread() {
+    let mut world = loaded(SIX);
+    assert_eq!(world.play(2, &[2.0; 3]), 0);
+    assert_eq!(world.tracker.lasting_pressure(), None);
+    assert_eq!(world.play(1, &[2.0; 3]), 0);
+    assert_eq!(world.tracker.lasting_pressure(), Some(Pressure::Full));
+}
+
+#[test]
+fn busy_pods_with_open_connections_keep_what_was_lent_and_are_reported() {
+    // In the second case, the loop has paused before the pods become busy.
+    for quiet_windows in [0, 30] {
+        let mut world = loaded(SIX);
+        world.connection_minutes = 10_000;
+        world.play(quiet_windows, &[0.6, 0.2, 0.2]);
+        let is_paused = matches!(world.stance(), Some(Stance::Paused { .. }));
+        assert_eq!(is_paused, quiet_windows > 0);
+
+        assert_eq!(world.play(40, SKEWED), 1);
+        assert_eq!(world.spread(), 100);
+        assert_eq!(world.tracker.lasting_pressure(), Some(Pressure::Busy));
+        world.connection_minutes = 1;
+        world.play(1, SKEWED);
+        assert_eq!(world.tracker.lasting_pressure(), None);
+    }
+}
+
+#[test]
+fn dead_pods_that_were_lent_in_vain_are_not_lent_again_during_the_pause() {
+    let mut world = loaded(SIX);
+    world.dead = Some('c');
+    let mut lent = 0;
+    for _ in 0..100 {
+        world.play(1, &[1.5, 1.5, 0.0]);
+        lent += usize::from(world.received('c') > 0.0);
+    }
+    assert!((1..=8).contains(&lent), "{lent}");
+}
+
+#[test]
+fn an_isolated_zone_gets_no_traffic_while_the_others_help_each_other() {
+    let mut world = loaded(SIX);
+    world.isolate('c');
+    assert_eq!(world.play(5, &[1.8, 0.6, 0.0]), 1);
+    assert!(world.received('c') < 1e-9);
+    assert!((world.received('a') - 0.5).abs() < 1e-9);
+}
+
+#[test]
+fn a_zone_that_fails_in_all_services_gets_no_traffic_although_the_others_are_busy() {
+    let mut services: Vec<World> = (0..3)
+        .map(|number| World::with_own_pods(SIX, number))
+        .collect();
+    let mut zones = ZoneWatch::default();
+    for window in 0..30 {
+        for world in &mut services {
+            world.idle = 0.1;
+            world.limit = Some(1.6);
+            if window < 6 {
+                world.window(EVEN, &zones);
+                continue;
+            }
+            world.dead = Some('c');
+            world.glance_beside(&[1.5, 1.5, 0.0], &zones);
+            world.window(&[1.5, 1.5, 0.0], &zones);
+            assert!(world.received('c') < 1e-9, "{window}");
+        }
+        zones.observe(services.iter().map(|it| &it.tracker), services[0].now);
+    }
+    assert_eq!(services[0].tracker.lasting_pressure(), Some(Pressure::Busy));
+}
+
+#[test]
+fn a_spread_stays_in_its_region() {
+    let mut world = World::new("a a b b c c d d");
+    world.scene.nodes.push(node("d", "d", 4));
+    for (node, region) in world.scene.nodes.iter_mut().zip(["eu", "eu", "us", "us"]) {
+        node["metadata"]["labels"]["topology.kubernetes.io/region"] = region.into();
+    }
+    world.idle = 0.0;
+    world.limit = Some(1.6);
+    assert_eq!(world.play(1, &[1.8, 0.6, 0.8, 0.8]), 1);
+    let received = ['a', 'b', 'c', 'd'].map(|zone| (world.received(zone) * 100.0).round());
+    assert!(
+        received.into_iter().eq([30.0, 30.0, 20.0, 20.0]),
+        "{received:?}"
+    );
+}
+
+#[test]
+fn with_more_zones_than_a_hint_holds_the_load_still_becomes_even() {
+    let mut world = World::new("a a b b c c d d e e f f g g h h i i j j");
+    let more = "defghij".chars().map(|zone| node(zone, zone, 4));
+    world.scene.nodes.extend(more);
+    world.idle = 0.0;
+    world.limit = Some(1.6);
+    let mut demand = [0.9; 10];
+    demand[9] = 1.9;
+    assert_eq!(world.play(1, &demand), 1);
+    assert!(world.overload() < 1e-9 && world.has_hints());
+}

@@ -1,0 +1,164 @@
+//! Tests the threshold that follows the pods' spare CPU. The request and the limit are 5, so an even load is at 20 %.
+
+use zonewise_core::decide::{Snapshot, params_for};
+use zonewise_core::settings::Settings;
+
+use super::world::{NINE, SIX, World, annotations};
+
+const TARGET: &str = "zonewise.dev/target-cpu-utilization";
+
+/// Clients of 60/20/20 that use this percentage of the pods' request.
+fn at(percent: f64) -> [f64; 3] {
+    [1.8, 0.6, 0.6].map(|share| share * percent / 20.0)
+}
+
+fn with_target(pods: &str) -> World {
+    let mut world = World::new(pods);
+    world.idle = 0.0;
+    world.request = Some(5.0);
+    world.limit = Some(5.0);
+    annotations(&mut world.scene.services[0])[TARGET] = "80%".into();
+    world
+}
+
+fn raised() -> World {
+    let mut world = with_target(SIX);
+    world.play(31, &at(20.0));
+    assert_eq!(threshold(&world), 200);
+    world
+}
+
+/// The threshold in percent that any replica plans with.
+fn threshold(world: &World) -> u32 {
+    let cluster = world.scene.cluster();
+    let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+    let params = params_for(&snapshot, "shop/web", &Settings::default());
+    params.unwrap().threshold.millionths() / 10_000
+}
+
+#[test]
+fn after_thirty_windows_with_spare_cpu_all_traffic_stays_in_its_zone() {
+    let mut world = with_target(SIX);
+    world.play(29, &at(22.0));
+    assert!(threshold(&world) == 20 && world.in_zone() < 0.7);
+    world.play(1, &at(22.0));
+    assert!(threshold(&world) == 200 && world.in_zone() > 0.999);
+    assert!(world.tracker.needs_glances());
+    assert_eq!(world.play(60, &at(22.0)), 0);
+    assert_eq!(world.tracker.lasting_overload(), None);
+}
+
+#[test]
+fn it_rises_to_what_all_of_the_windows_allow() {
+    let mut world = with_target(SIX);
+    world.play(20, &at(20.0));
+    world.play(1, &at(62.0));
+    world.play(20, &at(20.0));
+    assert_eq!(threshold(&world), 20);
+    world.play(1, &at(45.0));
+    world.play(9, &at(20.0));
+    assert_eq!(threshold(&world), 75);
+}
+
+#[test]
+fn it_falls_at_once_and_with_the_weights_that_the_clients_need() {
+    // The clients are even while the threshold rises, so nothing is learned before.
+    let mut world = with_target(SIX);
+    world.play(31, &[1.0; 3]);
+    assert_eq!(world.play(10, &at(20.0)), 0);
+    for (percent, expected) in [(30, 150), (35, 100), (43, 75), (50, 50), (57, 35), (62, 20)] {
+        assert_eq!(world.glance(&at(percent.into())), 1, "{percent}");
+        assert_eq!(
+            (threshold(&world), world.spread()),
+            (expected, 0),
+            "{percent}"
+        );
+        let busiest = f64::from(percent) * (1.0 + world.overload());
+        assert!(busiest <= 80.0, "{percent}: {busiest}");
+    }
+}
+
+#[test]
+fn a_sudden_step_ends_it_and_spreads_the_traffic() {
+    let mut world = raised();
+    assert_eq!(world.glance(&at(62.0)), 1);
+    assert_eq!((threshold(&world), world.spread()), (20, 100));
+}
+
+#[test]
+fn without_samples_it_steps_down_by_itself_under_any_leader() {
+    let mut world = raised();
+    world.change_leader();
+    assert_eq!(world.play(5, &at(20.0)), 0);
+    world.is_sampled = false;
+    for expected in [150, 100, 75, 50, 35, 20] {
+        world.play(1, &at(20.0));
+        assert_eq!(threshold(&world), expected);
+    }
+}
+
+#[test]
+fn it_ends_with_the_target_even_without_a_leader() {
+    for value in [None, Some("none"), Some("80")] {
+        let mut world = raised();
+        annotations(&mut world.scene.services[0])[TARGET] = value.into();
+        assert_eq!(threshold(&world), 20);
+    }
+}
+
+#[test]
+fn a_namespace_passes_its_target_on_unless_the_service_has_its_own() {
+    for (own, expected) in [(None, 100), (Some("none"), 20), (Some("50%"), 150)] {
+        let mut world = with_target(SIX);
+        annotations(&mut world.scene.namespace)[TARGET] = "40%".into();
+        annotations(&mut world.scene.services[0])[TARGET] = own.into();
+        world.play(31, &at(19.0));
+        assert_eq!(threshold(&world), expected, "{own:?}");
+    }
+}
+
+#[test]
+fn the_configured_threshold_applies_unless_the_request_is_known_and_the_loop_runs() {
+    let changes: [fn(&mut World); 4] = [
+        |it| it.request = None,
+        |it| it.is_cpu = false,
+        |it| annotations(&mut it.scene.services[0])["zonewise.dev/heuristic"] = "Auto".into(),
+        |it| {
+            annotations(&mut it.scene.services[0])["zonewise.dev/weights-from"] = "capacity".into()
+        },
+    ];
+    for change in changes {
+        let mut world = with_target(SIX);
+        change(&mut world);
+        world.play(40, &at(20.0));
+        assert_eq!(threshold(&world), 20);
+    }
+
+    let mut world = with_target(SIX);
+    annotations(&mut world.scene.services[0])["zonewise.dev/overload-threshold"] = "120%".into();
+    world.play(40, &at(35.0));
+    assert_eq!((threshold(&world), world.stored()), (120, None));
+}
+
+#[test]
+fn learned_weights_keep_the_floor_of_the_configured_threshold() {
+    let mut world = with_target("a a a a a b b b c");
+    world.play(35, &[2.4, 0.55, 0.05]);
+    assert!(threshold(&world) == 200 && world.has_learned());
+    world.is_sampled = false;
+    world.glance(&[0.0, 0.0, 3.0]);
+    assert!(world.overload() <= 2.6, "{}", world.overload());
+}
+
+#[test]
+fn the_weights_of_callers_stay_as_they_are() {
+    let mut world = with_target(NINE);
+    world.scene.add("front", "a a a b c");
+    annotations(&mut world.scene.services[0])["zonewise.dev/callers"] = "front".into();
+    world.play(31, &at(20.0));
+    assert_eq!(
+        (threshold(&world), world.stored().unwrap()),
+        (200, "a=3,b=1,c=1".into())
+    );
+    assert!(world.in_zone() > 0.999 && !world.has_learned());
+}

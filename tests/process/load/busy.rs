@@ -1,0 +1,178 @@
+//! The leader compares the pods' CPU with their limit, and helps those that are short of it.
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+use zonewise_core::cluster::tuning::TUNING;
+
+use super::{EVEN, SKEWED, add, cluster, list, more_lists, shows, start, status, until};
+use crate::api_server::Fault;
+use crate::api_server::leading::LeaderApi;
+use crate::api_server::watches::Resource;
+use crate::wait::at_least;
+
+/// The pods of `web` use these millicores by zone, and belong to one StatefulSet with this `revision`.
+fn report(api: &LeaderApi, millicores: [u32; 3], revision: &'static str) {
+    api.set_metrics(move |namespace| {
+        let pod = |number: usize| {
+            json!({
+                "metadata": {"namespace": namespace, "name": format!("web-{number}"), "labels": {"controller-revision-hash": revision}},
+                "timestamp": Timestamp::now().to_string(),
+                "window": "100ms",
+                "containers": [{"name": "app", "usage": {"cpu": format!("{}m", millicores[number % 3])}}],
+            })
+        };
+        list(&(0..12).map(pod).collect::<Vec<_>>())
+    });
+}
+
+/// Every pod has this CPU limit, and a secret in its environment.
+pub fn set_limit(api: &LeaderApi, limit: &str) {
+    let container = json!({
+        "name": "app",
+        "env": [{"name": "PASSWORD", "value": "hunter2"}],
+        "resources": {"limits": {"cpu": limit}, "requests": {"cpu": limit}},
+    });
+    let pod = json!({"spec": {"containers": [container]}});
+    api.calls().pod = Some(Fault::Answer(200, pod.to_string()));
+}
+
+/// The stored tuning, without its time.
+fn tuning(api: &LeaderApi) -> Option<String> {
+    let slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    let value = slice["metadata"]["annotations"][TUNING].as_str()?;
+    Some(value.split_once(' ')?.1.to_owned())
+}
+
+fn events(api: &LeaderApi, reason: &str) -> Vec<Value> {
+    let mut events = api.calls().events.clone();
+    events.retain(|event| event["reason"] == reason);
+    events
+}
+
+#[tokio::test]
+async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "190m");
+    report(&api, EVEN, "one");
+    // A glance follows the first window after 10 s.
+    let serve = start(&api, &[("--load-window", "1m")]).await;
+    shows(&serve, "summary", "/load/withCapacity", json!(1)).await;
+
+    report(&api, SKEWED, "one");
+    until("the spread", || tuning(&api), Some("spread=100".into())).await;
+    let share = serve
+        .metrics()
+        .values("zonewise_service_cpu_utilization_ratio", &[])[0];
+    assert!(
+        (share - 100.0 / 190.0).abs() < 0.01,
+        "a second window has run: {share}"
+    );
+
+    at_least("an Event", 1, || events(&api, "ZoneWeightsChanged").len()).await;
+    let note = events(&api, "ZoneWeightsChanged")[0]["note"].take();
+    let note = note.as_str().unwrap();
+    assert!(
+        note.contains("pods were busy") && note.contains("100%"),
+        "{note}"
+    );
+    let notes = status(&serve, "services/shop/web", "/services/0/notes").to_string();
+    assert!(
+        notes.contains(note) && notes.contains("95% of its CPU limit"),
+        "{notes}"
+    );
+    let log = serve.log_text();
+    assert!(log.contains(note) && !log.contains("hunter2"), "{log}");
+}
+
+#[tokio::test]
+async fn one_pod_is_read_for_each_revision_and_a_quiet_namespace_once_in_a_window() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "1");
+    report(&api, EVEN, "one");
+    let began = std::time::Instant::now();
+    let serve = start(&api, &[]).await;
+    shows(&serve, "summary", "/load/withCapacity", json!(1)).await;
+    more_lists(&api, 3).await;
+    assert_eq!(api.calls().pod_reads, ["shop/web-0"]);
+
+    report(&api, EVEN, "two");
+    more_lists(&api, 3).await;
+    assert_eq!(api.calls().pod_reads.len(), 2);
+    // A slow machine has fewer windows, never more.
+    let lists = api.calls().metrics_lists.len();
+    assert!(lists as u64 <= began.elapsed().as_secs() + 2, "{lists}");
+}
+
+#[tokio::test]
+async fn pods_that_stay_busy_or_are_all_full_are_reported() {
+    let api = cluster();
+    // Nothing changes the hints here, as if the connections stayed open.
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "190m");
+    report(&api, SKEWED, "one");
+    let serve = start(&api, &[]).await;
+    let services = |pods| serve.count("zonewise_load_busy_services", &[("pods", pods)]);
+    shows(&serve, "summary", "/load/busy/0/allFull", json!(false)).await;
+    assert_eq!([services("Some"), services("All")], [1, 0]);
+    at_least("an Event", 1, || events(&api, "PodsBusy").len()).await;
+    more_lists(&api, 10).await;
+    let [event] = &events(&api, "PodsBusy")[..] else {
+        panic!("{:?}", events(&api, "PodsBusy"));
+    };
+    assert_eq!(event["type"], "Warning");
+
+    report(&api, [185; 3], "one");
+    shows(&serve, "summary", "/load/busy/0/allFull", json!(true)).await;
+    assert_eq!([services("Some"), services("All")], [0, 1]);
+    report(&api, EVEN, "one");
+    shows(&serve, "summary", "/load/busy", json!([])).await;
+}
+
+#[tokio::test]
+async fn without_the_permission_the_loop_learns_as_usual_and_asks_only_once() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    api.calls().pod = Some(Fault::status(403, "Forbidden"));
+    report(&api, SKEWED, "one");
+    let serve = start(&api, &[]).await;
+    at_least("an Event", 1, || events(&api, "ZoneWeightsChanged").len()).await;
+    let summary = status(&serve, "summary", "/load");
+    assert_eq!(summary["capacityProblem"]["cause"], "Forbidden");
+    assert_eq!(
+        (&summary["state"], &summary["busy"]),
+        (&json!("Ok"), &json!([]))
+    );
+    assert_eq!(api.calls().pod_reads.len(), 1);
+}
+
+#[tokio::test]
+async fn the_flag_raises_the_threshold_of_pods_with_spare_cpu_and_load_lowers_it() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "500m");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &[("--target-cpu-utilization", "70%")]).await;
+    for _ in 0..3 {
+        more_lists(&api, 10).await;
+    }
+    until("the rise", || tuning(&api), Some("threshold=200".into())).await;
+    shows(
+        &serve,
+        "services/shop/web",
+        "/services/0/threshold",
+        json!(2.0),
+    )
+    .await;
+
+    report(&api, [330; 3], "one");
+    until("the fall", || tuning(&api), None).await;
+    shows(
+        &serve,
+        "services/shop/web",
+        "/services/0/threshold",
+        json!(0.2),
+    )
+    .await;
+}
