@@ -2,5 +2,6 @@
 
 mod item_stream;
 pub mod metrics_api;
-pub mod pods;
+mod pods;
 pub mod source;
+pub mod wanted_pods;

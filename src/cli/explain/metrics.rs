@@ -6,8 +6,8 @@ use std::sync::Arc;
 use futures::future::try_join_all;
 use jiff::Timestamp;
 
-use zonewise_client::samples::pods::WantedPods;
 use zonewise_client::samples::source::{SampleSource, SamplesByNamespace};
+use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;

@@ -59,8 +59,8 @@ async fn run_lifecycle() {
     lifecycle::upgrades_and_rolls_back(&mut env).await;
     done("upgraded twice and rolled back");
     let zonewise = Account::read(&env, "zonewise").await;
-    // This cluster has no metrics API.
-    let unused = ["metrics.k8s.io/pods/*: list"];
+    // This cluster has no metrics API, so no pod has a sample and none is read.
+    let unused = ["/pods/*: get", "metrics.k8s.io/pods/*: list"];
     permissions::are_used_and_suffice(&env, &zonewise, &[], &unused);
     let (refusals, unused) = (&helm_test::FORBIDDEN, &helm_test::NO_CILIUM);
     permissions::are_used_and_suffice(&env, &checker, refusals, unused);

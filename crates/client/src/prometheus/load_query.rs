@@ -19,8 +19,8 @@ use super::lookback;
 use super::query::{Query, WINDOW};
 use super::{Labels, Prometheus};
 use crate::duration::HumanDuration;
-use crate::samples::pods::WantedPods;
 use crate::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
+use crate::samples::wanted_pods::WantedPods;
 use zonewise_core::cluster::samples::{Sample, Samples};
 use zonewise_core::words::for_log;
 

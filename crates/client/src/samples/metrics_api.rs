@@ -14,8 +14,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::item_stream;
-use super::pods::{PodReader, WantedPods};
+use super::pods::PodReader;
 use super::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
+use super::wanted_pods::WantedPods;
 use crate::api::ApiError;
 use crate::duration::HumanDuration;
 use zonewise_core::cluster::pod_metrics::{PodSample, Usages};

@@ -2,7 +2,7 @@
 //!
 //! A pod's answer has its environment values. Only the CPU figures are kept, and nothing of it is logged.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -14,11 +14,11 @@ use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
 use super::source::{Cause, SourceError};
+use super::wanted_pods::WantedPods;
 use crate::api::{ApiError, call};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::pod_resources::PodResources;
 use zonewise_core::cluster::samples::{Revision, Samples};
-use zonewise_core::cluster::store::Cluster;
 
 /// The pods that are not read within this time wait for the next call, so that the samples stay fresh.
 const BUDGET: Duration = Duration::from_secs(2);
@@ -33,44 +33,6 @@ const RETRY: Duration = Duration::from_mins(10);
 const UNUSED: Duration = Duration::from_hours(2);
 
 const UNSAFE_IN_NAMES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.');
-
-/// The pods whose figures are wanted.
-#[derive(Debug, Default)]
-pub struct WantedPods {
-    /// The name of one pod of each template.
-    by_template: BTreeMap<Revision, Box<str>>,
-    /// The templates whose figures must be recent.
-    recent: BTreeSet<Revision>,
-}
-
-impl WantedPods {
-    /// Adds the ready pods of the Service `namespace/name` that have a sample, unless an annotation gives their capacity.
-    pub fn add(
-        &mut self,
-        cluster: &Cluster,
-        service: &str,
-        samples: &Samples,
-        must_be_recent: bool,
-    ) {
-        let Some(state) = cluster.service(service) else {
-            return;
-        };
-        if state.cpu_capacity().is_some() {
-            return;
-        }
-        let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
-        let ready = endpoints.filter(|endpoint| endpoint.ready);
-        for sample in ready.filter_map(|endpoint| samples.of(endpoint.pod?)) {
-            let template = sample.template();
-            self.by_template
-                .entry(template)
-                .or_insert_with(|| sample.pod.clone());
-            if must_be_recent {
-                self.recent.insert(template);
-            }
-        }
-    }
-}
 
 /// What is known about the pods of one namespace.
 #[derive(Clone)]

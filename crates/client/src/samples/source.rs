@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
 
-use super::pods::WantedPods;
+use super::wanted_pods::WantedPods;
 use zonewise_core::cluster::samples::Samples;
 
 /// The samples of each namespace that has any.

@@ -68,12 +68,13 @@ impl CpuAnnotations {
 }
 
 fn read_capacity(value: &str) -> ParseResult<f64> {
-    /// No pod has this many cores, so such a value is a mistake, as `500M` is for `500m`.
-    const MAX_CORES: f64 = 1024.0;
+    /// No pod has this many cores, so such a value is a mistake, as `500M` is for `500m`. `parse_cores` reads any
+    /// larger value as this one.
+    const MAX_CORES: f64 = 1000.0;
     match parse_cores(value.trim()) {
-        Ok(cores) if cores > 0.0 && cores <= MAX_CORES => Ok(cores),
+        Ok(cores) if cores > 0.0 && cores < MAX_CORES => Ok(cores),
         _ => {
-            let problem = "not a CPU quantity above 0 and up to 1024 cores, such as 500m or 2";
+            let problem = "not a CPU quantity above 0 and below 1000 cores, such as 500m or 2";
             Err(invalid(CPU_CAPACITY, value, problem).into())
         }
     }

@@ -92,7 +92,7 @@ pub(super) fn is_new(span: &Range<Timestamp>, counted_until: Option<Timestamp>) 
 
 /// Of how many windows only one has a new sample, if each sample covers `length`.
 pub fn windows_per_sample(length: Duration, window: Duration) -> u32 {
-    let new_part = length - length / OVERLAP.unsigned_abs();
+    let new_part = length.saturating_sub(length / OVERLAP.unsigned_abs());
     let windows = new_part.as_millis().div_ceil(window.as_millis().max(1));
     u32::try_from(windows).unwrap_or(u32::MAX).max(1)
 }

@@ -55,10 +55,10 @@ pub(super) fn apply(patch: &mut Patch, action: WeightsAction<'_>, request: &Requ
     }
     for (key, value) in changes {
         // In a JSON pointer, `~1` stands for a slash.
-        let path = format!("/metadata/annotations/{}", key.replace('/', "~1"));
+        let pointer = format!("/metadata/annotations/{}", key.replace('/', "~1"));
         match value {
-            Some(value) => patch.add("add", &path, Some(&json!(value).to_string())),
-            None => patch.add("remove", &path, None),
+            Some(value) => patch.add("add", &pointer, Some(&json!(value).to_string())),
+            None => patch.add("remove", &pointer, None),
         }
     }
     true

@@ -51,7 +51,7 @@ const KEYS: &[[&str; 4]] = &[
     [
         CPU_CAPACITY,
         VALIDATED,
-        "`500m`, `2`: above 0, up to 1024",
+        "`500m`, `2`: above 0 and below 1000",
         "[The CPU that one pod can take](load.md#busy-pods), in place of its limit and request",
     ],
     [

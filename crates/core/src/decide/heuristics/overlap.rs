@@ -45,7 +45,7 @@ impl Strategy for Overlap {
                 None => return auto.or_else(or_evenly),
             }
         } else if let Some(reason) = too_many_zones(area) {
-            own_zones(area, endpoints).ok_or(reason)
+            own_zones(area, endpoints).ok_or(reason).or_else(or_evenly)
         } else {
             search(area, endpoints).or_else(or_evenly)
         };

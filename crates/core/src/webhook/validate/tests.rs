@@ -227,7 +227,7 @@ fn an_unknown_annotation_is_reported_with_a_suggestion() {
     let strange = json!({MODE: "Auto", "zonewise.dev/colour": "red"});
     assert_eq!(
         warning_for(&strange).1,
-        "zonewise: unknown annotation zonewise.dev/colour; use heuristic, overload-threshold, zone-weights, callers, weights-from"
+        "zonewise: unknown annotation zonewise.dev/colour; use heuristic, overload-threshold, zone-weights, callers..."
     );
     let misplaced = json!({MODE: "Auto", "zonewise.dev/mode": "Off"});
     assert_eq!(
@@ -426,7 +426,7 @@ fn a_mistyped_key_on_a_namespace_is_reported_with_a_suggestion() {
     );
     assert_eq!(
         unknown("zonewise.dev/colour"),
-        "zonewise: unknown annotation zonewise.dev/colour; use heuristic, overload-threshold, zone-weights, mode, weights-from"
+        "zonewise: unknown annotation zonewise.dev/colour; use heuristic, overload-threshold, zone-weights, mode..."
     );
 }
 

@@ -124,7 +124,7 @@ fn the_configured_threshold_applies_unless_the_request_is_known_and_the_loop_run
         |it| it.is_cpu = false,
         |it| annotations(&mut it.scene.services[0])["zonewise.dev/heuristic"] = "Auto".into(),
         |it| {
-            annotations(&mut it.scene.services[0])["zonewise.dev/weights-from"] = "capacity".into()
+            annotations(&mut it.scene.services[0])["zonewise.dev/weights-from"] = "capacity".into();
         },
     ];
     for change in changes {

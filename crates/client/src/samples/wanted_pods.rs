@@ -1,0 +1,44 @@
+//! Picks the pods whose CPU requests and limits are read: one of each template.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use zonewise_core::cluster::samples::{Revision, Samples};
+use zonewise_core::cluster::store::Cluster;
+
+/// The pods whose figures are wanted.
+#[derive(Debug, Default)]
+pub struct WantedPods {
+    /// The name of one pod of each template.
+    pub(super) by_template: BTreeMap<Revision, Box<str>>,
+    /// The templates whose figures must be recent.
+    pub(super) recent: BTreeSet<Revision>,
+}
+
+impl WantedPods {
+    /// Adds the ready pods of the Service `namespace/name` that have a sample, unless an annotation gives their capacity.
+    pub fn add(
+        &mut self,
+        cluster: &Cluster,
+        service: &str,
+        samples: &Samples,
+        must_be_recent: bool,
+    ) {
+        let Some(state) = cluster.service(service) else {
+            return;
+        };
+        if state.cpu_capacity().is_some() {
+            return;
+        }
+        let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
+        let ready = endpoints.filter(|endpoint| endpoint.ready);
+        for sample in ready.filter_map(|endpoint| samples.of(endpoint.pod?)) {
+            let template = sample.template();
+            self.by_template
+                .entry(template)
+                .or_insert_with(|| sample.pod.clone());
+            if must_be_recent {
+                self.recent.insert(template);
+            }
+        }
+    }
+}
