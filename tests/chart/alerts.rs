@@ -173,6 +173,7 @@ fn disabled_features_have_no_alerts() {
             "ZonewiseLoadSourceFailing",
             "ZonewiseMeasuredOverload",
             "ZonewiseNoLeader",
+            "ZonewisePodsBusy",
             "ZonewiseSlicesParked",
             "ZonewiseWritesBypassed",
             "ZonewiseZoneFailing"
