@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use k8s_openapi::api::node::v1::RuntimeClass;
 use kube::Client;
+use kube::api::{Api, PostParams};
 use serde_json::{Value, json};
 
 use super::helm::{Helm, Objects, Release};
 use super::switches::switches;
 use super::values::{merged, unusual_names, variants};
 use super::{create_namespace, dry_run, install_crds, plane};
+use crate::support::objects::from_json;
 use crate::support::plane::Plane;
 
 /// Every distinct object that the chart's options render, with the values or release that produced it.
@@ -68,6 +71,12 @@ fn every_object_is_accepted() {
     LazyLock::force(&RENDERED);
     crate::run(async {
         let plane = plane().await;
+        // The API server rejects the test's Pod unless its runtime class exists.
+        let class: RuntimeClass =
+            from_json(json!({"metadata": {"name": "gvisor"}, "handler": "runsc"}));
+        let classes = Api::all(plane.client.clone());
+        let created = classes.create(&PostParams::default(), &class).await;
+        created.expect("the RuntimeClass is created");
         are_accepted(&plane.client, 350, |object| !is_custom(object)).await;
     });
 }
