@@ -8,7 +8,7 @@ use zonewise_client::duration::HumanDuration;
 use zonewise_client::samples::source::Cause;
 use zonewise_client::status_api::load::{BusyService, Held, LoadState, LoadSummary, Overloaded};
 use zonewise_core::cluster::annotations::{CPU_CAPACITY, WEIGHTS_FROM};
-use zonewise_core::load::{WINDOWS, windows_per_sample};
+use zonewise_core::load::{NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
 use zonewise_core::report::LOOP_VALUES;
 use zonewise_core::words;
 
@@ -62,7 +62,7 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     } else if let Some(message) = describe(&held, "held") {
         finding = finding.and(warning(
             message,
-            "a hold ends with its cause, and that of a NotReady zone also after 15 windows",
+            format!("a hold ends with its cause, and that of a NotReady zone also after {NOT_READY_WINDOWS} windows"),
         ));
     }
     if let Some(problem) = overloads(load) {
@@ -117,7 +117,7 @@ fn unknown_capacity(load: &LoadSummary) -> Option<String> {
             "the CPU capacity of pods is unknown, {EFFECT}: {problem}"
         ));
     }
-    let unknown = load.measured.saturating_sub(load.with_capacity?);
+    let unknown = load.without_capacity;
     // Loads from files have no window, and no pods to read.
     if unknown == 0 || load.window_seconds.is_none() {
         return None;
@@ -303,7 +303,10 @@ mod tests {
         let forbidden = json!({"cause": "Forbidden", "message": "symptom", "remedy": "remedy"});
         for (mut changes, part) in [
             (json!({"capacityProblem": forbidden}), "symptom; remedy"),
-            (json!({"withCapacity": 1}), "the pods of 1 Service have no"),
+            (
+                json!({"withoutCapacity": 1}),
+                "the pods of 1 Service have no",
+            ),
             (
                 json!({"sampleSeconds": 300}),
                 "one window in 4 counts, and the first correction takes about 20m",
@@ -314,7 +317,7 @@ mod tests {
             assert_eq!(finding.status, Status::Ok);
             assert!(finding.message.contains(part), "{}", finding.message);
         }
-        let usual = json!({"withCapacity": 2, "sampleSeconds": 62, "windowSeconds": 60});
+        let usual = json!({"withoutCapacity": 0, "sampleSeconds": 62, "windowSeconds": 60});
         assert_eq!(
             finding(&usual).unwrap().message,
             finding(&json!({})).unwrap().message

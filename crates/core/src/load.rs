@@ -47,6 +47,7 @@ pub use self::change::Change;
 pub use self::failing::{FailingZone, ZoneWatch};
 pub(crate) use self::headroom::RISE_WINDOWS;
 pub use self::hold::Hold;
+pub use self::hold_clock::NOT_READY_WINDOWS;
 pub use self::lasting::WINDOWS;
 pub use self::learning::TOLERANCE;
 pub(crate) use self::measurement::is_overload;

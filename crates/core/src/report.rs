@@ -193,11 +193,6 @@ impl<'a> Reporter<'a> {
         {
             return None;
         }
-        // The pods' spare CPU decides which advice is safe, and a row does not keep it.
-        let has_advice = !row.why.is_empty() || row.placement.is_some();
-        if has_advice && self.cluster.utilizations().get(&service).is_some() {
-            return None;
-        }
         let measured = load.map(|load| MeasuredReport::new(&load, threshold));
         if !row.has_same_inputs(measured.as_ref()) {
             return None;

@@ -33,6 +33,8 @@ const (
 	startsBusy
 	// waitsForStep stays quiet with the first demand until the step, so a threshold that has risen is still high then.
 	waitsForStep
+	// startsQuiet is quiet with even clients until the step, so zonewise has learned nothing and reads it once in a window.
+	startsQuiet
 )
 
 type harmService struct {
@@ -54,6 +56,7 @@ var harmServices = []harmService{
 	{service{name: "new", title: "zonewise, new connections", pods: harmPods, annotations: kube.Overlap}, followsPhases},
 	{service{name: "pool-1m", title: "zonewise, pools of one minute", pods: harmPods, annotations: kube.Overlap, lifetime: 1}, followsPhases},
 	{service{name: "starts-busy", title: "zonewise, busy with even clients until the move", pods: harmPods, annotations: kube.Overlap}, startsBusy},
+	{service{name: "starts-quiet", title: "zonewise, quiet with even clients until the step", pods: harmPods, annotations: kube.Overlap}, startsQuiet},
 	{service{name: "target", title: "zonewise, CPU target of 80 %", pods: harmPods, annotations: withTarget}, followsPhases},
 	{service{name: "target-step", title: "zonewise, CPU target of 80 %, quiet until the step", pods: harmPods, annotations: withTarget}, waitsForStep},
 }
@@ -145,6 +148,8 @@ func (o harmOptions) traffic(s harmService, p phase, period int) (float64, deman
 	switch {
 	case s.course == startsBusy && p.stage < move:
 		return busyLoad, demand{1, 1, 1}
+	case s.course == startsQuiet && p.stage < step:
+		return quietLoad, demand{1, 1, 1}
 	case s.course == waitsForStep && p.stage < step:
 		return quietLoad, o.phases[quiet].demand
 	case s.course == waitsForStep:

@@ -97,9 +97,10 @@ func TestTheRatesGiveEachServiceItsLoadAndDemand(t *testing.T) {
 	o := parsed(t, "-seconds=5:10:5:5:5:5", "-warm-up=5s", "-harm-demands=6:2:2 1:1:8 0:1:0").harm
 	// Six pods with 25m answer 150 requests a second. The ramp's two periods have loads of 32 and 52 %.
 	for name, wanted := range map[string][]float64{
-		"new":         {19.8, 19.8, 28.8, 46.8, 55.8, 9.3, 0, 0},
-		"starts-busy": {31, 31, 31, 31, 31, 9.3, 0, 0},
-		"target-step": {19.8, 19.8, 19.8, 19.8, 19.8, 19.8, 19.8, 55.8},
+		"new":          {19.8, 19.8, 28.8, 46.8, 55.8, 9.3, 0, 0},
+		"starts-busy":  {31, 31, 31, 31, 31, 9.3, 0, 0},
+		"starts-quiet": {11, 11, 11, 11, 11, 11, 11, 0},
+		"target-step":  {19.8, 19.8, 19.8, 19.8, 19.8, 19.8, 19.8, 55.8},
 	} {
 		index := slices.IndexFunc(o.services, func(s harmService) bool { return s.name == name })
 		found := o.rates(o.services[index], 0)

@@ -57,7 +57,8 @@ async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
     report(&api, EVEN, "one");
     // A glance follows the first window after 10 s.
     let serve = start(&api, &[("--load-window", "1m")]).await;
-    shows(&serve, "summary", "/load/withCapacity", json!(1)).await;
+    shows(&serve, "summary", "/load/measured", json!(1)).await;
+    shows(&serve, "summary", "/load/withoutCapacity", json!(0)).await;
 
     report(&api, SKEWED, "one");
     until("the spread", || tuning(&api), Some("spread=100".into())).await;
@@ -93,7 +94,8 @@ async fn one_pod_is_read_for_each_revision_and_a_quiet_namespace_once_in_a_windo
     report(&api, EVEN, "one");
     let began = std::time::Instant::now();
     let serve = start(&api, &[]).await;
-    shows(&serve, "summary", "/load/withCapacity", json!(1)).await;
+    shows(&serve, "summary", "/load/measured", json!(1)).await;
+    shows(&serve, "summary", "/load/withoutCapacity", json!(0)).await;
     more_lists(&api, 3).await;
     assert_eq!(api.calls().pod_reads, ["shop/web-0"]);
 

@@ -342,8 +342,8 @@ fn a_service_that_never_opted_in_is_not_logged() {
 #[test]
 fn the_first_line_says_where_it_serves_and_how() {
     let serve = Serve::sample();
-    let log = serve.log();
-    let line = &log[0];
+    // The servers answer a moment before the line is written.
+    let line = serve.wait_for_log("of any kind", |_| true);
     assert_eq!(line["message"], "serving");
     assert_eq!(line["webhook"], serve.webhook.to_string());
     assert_eq!(line["metrics"], serve.metrics.to_string());

@@ -25,9 +25,12 @@ const BUDGET: Duration = Duration::from_secs(2);
 
 const CONCURRENT_READS: usize = 4;
 
-/// After this time, a refused namespace is tried again. The figures of pods that may be short of CPU are then read again
-/// too, because a pod can be resized in place.
+/// After this time, a refused read is tried again. The figures of pods that may be short of CPU are then read again too,
+/// because a pod can be resized, and its template stays the same.
 const RETRY: Duration = Duration::from_mins(10);
+
+/// All other figures are read again after this time. An old one can make a full pod look quiet.
+const REFRESH: Duration = Duration::from_hours(1);
 
 /// The figures of a namespace that nobody has asked about for this long are dropped.
 const UNUSED: Duration = Duration::from_hours(2);
@@ -77,10 +80,13 @@ impl PodReader {
 
         let mut due = Vec::new();
         for (template, pod) in &wanted.by_template {
-            let is_due = templates.get(template).is_none_or(|(_, read_at)| {
-                wanted.recent.contains(template) && read_at.elapsed() > RETRY
-            });
-            if is_due {
+            let lifetime = if wanted.recent.contains(template) {
+                RETRY
+            } else {
+                REFRESH
+            };
+            let known = templates.get(template);
+            if known.is_none_or(|(_, read_at)| read_at.elapsed() > lifetime) {
                 due.push((*template, pod.clone()));
             }
         }

@@ -32,9 +32,9 @@ pub struct LoadSummary {
     /// The longest time that the usual sample of a namespace covers.
     #[serde(default)]
     pub sample_seconds: Option<f64>,
-    /// For how many Services the CPU capacity of the pods is known.
+    /// For how many of the measured Services the CPU capacity of the pods is unknown.
     #[serde(default)]
-    pub with_capacity: Option<usize>,
+    pub without_capacity: usize,
     /// Why the requests and limits of some pods can't be read.
     #[serde(default)]
     pub capacity_problem: Option<SourceError>,

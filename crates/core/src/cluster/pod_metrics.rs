@@ -112,7 +112,7 @@ impl From<Usages> for Samples {
     }
 }
 
-/// The sample of [`PodSample::read`], for an item without the names of its containers.
+/// The sample of [`PodSample::read`], for an item without the names of its containers. It serves users of this crate.
 pub fn sample<T: WireText>(wire: &PodMetrics<T>) -> Option<Sample> {
     let containers = wire.containers.items().iter();
     let cores = containers.map(|container| cores(&container.get()?.usage));
@@ -198,7 +198,11 @@ mod tests {
             "containers": [{"usage": {"cpu": "1400000n"}}, {"usage": {"cpu": "250u"}}],
         });
         json_patch::merge(&mut object, changes);
-        sample::<Box<str>>(&serde_json::from_str(&object.to_string()).unwrap())
+        let text = object.to_string();
+        let named = PodSample::read::<Box<str>>(&serde_json::from_str(&text).unwrap());
+        let unnamed = sample::<Box<str>>(&serde_json::from_str(&text).unwrap());
+        assert_eq!(named.map(|it| it.sample), unnamed);
+        unnamed
     }
 
     #[test]

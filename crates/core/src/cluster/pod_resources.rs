@@ -57,22 +57,24 @@ impl PodResources {
 
     /// The share of its capacity that the pod uses with `cores` in all. A container can't use another's limit, so the
     /// fullest of `containers` counts if its share is higher.
-    pub(crate) fn share(
-        &self,
-        cores: f64,
-        containers: impl Iterator<Item = (NameHash, f64)>,
-    ) -> Option<(f64, Basis)> {
-        let mut fullest = self
-            .capacity
-            .map(|(capacity, basis)| (cores / capacity, basis));
-        for (name, cores) in containers {
-            if let Some((_, limit)) = self.container_limits.iter().find(|(it, _)| *it == name)
-                && fullest.is_none_or(|(share, _)| cores / limit > share)
-            {
-                fullest = Some((cores / limit, Basis::Limit));
-            }
+    pub(crate) fn share(&self, cores: f64, containers: &[(NameHash, f64)]) -> Option<(f64, Basis)> {
+        let of_limits = self.share_of_limits(containers);
+        let Some((capacity, basis)) = self.capacity else {
+            return of_limits;
+        };
+        if of_limits.is_some_and(|(share, _)| share > cores / capacity) {
+            return of_limits;
         }
-        fullest
+        Some((cores / capacity, basis))
+    }
+
+    /// The highest share that one of `containers` uses of its own limit.
+    pub(crate) fn share_of_limits(&self, containers: &[(NameHash, f64)]) -> Option<(f64, Basis)> {
+        let shares = containers.iter().filter_map(|(name, cores)| {
+            let (_, limit) = self.container_limits.iter().find(|(it, _)| it == name)?;
+            Some(cores / limit)
+        });
+        Some((shares.max_by(f64::total_cmp)?, Basis::Limit))
     }
 }
 
@@ -103,7 +105,7 @@ mod tests {
     /// The share if `app` and `proxy` use these cores.
     fn share(spec: &Value, app: f64, proxy: f64) -> Option<(f64, Basis)> {
         let containers = [(NameHash::of("app"), app), (NameHash::of("proxy"), proxy)];
-        PodResources::read(&json!({"spec": spec})).share(app + proxy, containers.into_iter())
+        PodResources::read(&json!({"spec": spec})).share(app + proxy, &containers)
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::fmt;
 
 use crate::planner::allocation::Threshold;
 
-/// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=80`.
+/// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
 pub const TUNING: &str = "zonewise.dev/tuning";
 
 /// The loop's demands on the plan of one Service. The default demands nothing.

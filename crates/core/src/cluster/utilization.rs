@@ -1,4 +1,4 @@
-//! How much of their CPU capacity the pods of each Service use. It informs reports and advice, and changes no decision.
+//! How much of their CPU capacity the pods of each Service use.
 
 use std::collections::HashSet;
 
@@ -42,7 +42,8 @@ pub struct Utilization {
     pub pressure: Option<Pressure>,
 }
 
-/// The newest [`Utilization`] of each Service, by `namespace/name`. Whoever measures the load keeps it up to date.
+/// The newest [`Utilization`] of each Service, by `namespace/name`. Whoever measures the load keeps it up to date. It
+/// informs reports and advice, and changes no decision.
 ///
 /// The released [`Reporter`](crate::report::Reporter) can't take another input, so it reads this from the cluster.
 #[derive(Debug, Default)]

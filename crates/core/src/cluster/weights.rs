@@ -93,7 +93,7 @@ impl StoredWeights {
         Self(self.0, tuning)
     }
 
-    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. The tuning stays.
+    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays.
     pub(crate) fn after(
         previous: Option<&Self>,
         now: Timestamp,
@@ -106,7 +106,11 @@ impl StoredWeights {
         };
         let time = Timestamp::from_second(now.as_second().max(earliest)).ok()?;
         let value = Self::parse(format!("{time} {weights}").trim_end())?;
-        Some(value.with_tuning(previous.map(Self::tuning).unwrap_or_default()))
+        let threshold = previous.map_or(0, |previous| previous.tuning().threshold);
+        Some(value.with_tuning(Tuning {
+            spread: 0,
+            threshold,
+        }))
     }
 
     /// Stops a client from storing the last valid time, which the leader could never replace. A time beyond `MAX_SECOND

@@ -14,7 +14,7 @@ use crate::cluster::pod_id::PodId;
 /// The load has arrived once it has covered this fraction of the way.
 const ARRIVED: f64 = 0.85;
 
-/// It is on its way while it covers this fraction in each window, on average.
+/// It is on its way while it covers this fraction in each window, on average over the last two.
 const LEAST_SPEED: f64 = 0.05;
 
 /// A shorter way is lost in noise, and misleads the estimator little. It is the root of the sum of the pods' squared moves.
@@ -25,10 +25,9 @@ const LEAST_WAY: f64 = 0.5;
 pub(super) struct Arrival {
     /// Each pod's load before the change, as a multiple of the average. Sorted.
     before: Box<[(PodId, f64)]>,
-    /// The fraction of the way in the first window after it.
-    first: Option<f64>,
-    /// The windows since that one.
-    windows: u8,
+    /// The fraction of the way in the last window, and in the one before.
+    last: Option<f64>,
+    before_last: Option<f64>,
 }
 
 impl Arrival {
@@ -37,8 +36,8 @@ impl Arrival {
         let loads = relative_loads(pod_loads, demand).into_iter();
         Self {
             before: loads.map(|(pod, load)| (pod, load.measured)).collect(),
-            first: None,
-            windows: 0,
+            last: None,
+            before_last: None,
         }
     }
 
@@ -47,9 +46,13 @@ impl Arrival {
         let Some(covered) = self.covered(pod_loads, demand) else {
             return false;
         };
-        let first = *self.first.get_or_insert(covered);
-        let is_moving = covered - first >= LEAST_SPEED * f64::from(self.windows);
-        self.windows += 1;
+        let is_moving = match (self.before_last, self.last) {
+            (Some(before_last), _) => covered - before_last >= 2.0 * LEAST_SPEED,
+            (None, Some(last)) => covered - last >= LEAST_SPEED,
+            (None, None) => true,
+        };
+        self.before_last = self.last;
+        self.last = Some(covered);
         covered < ARRIVED && is_moving
     }
 

@@ -15,6 +15,7 @@ use super::routing::mean;
 use super::sampling::{is_current, is_new};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
+use crate::cluster::pod_resources::PodResources;
 use crate::cluster::samples::Sample;
 use crate::cluster::utilization::{Basis, Pressure, Utilization};
 use crate::planner::counts::ROUNDING;
@@ -80,13 +81,16 @@ struct Assessment {
 impl NamespaceLoad<'_> {
     /// What one sample shows about the pods of the Service `namespace/name`. It can't tell which have just started.
     pub(crate) fn utilization(&self, name: &str, now: Timestamp) -> Option<Utilization> {
-        Some(assess(&self.service(name, now), |_| true)?.utilization)
+        let service = self.service(name, now);
+        Some(assess(pod_shares(&service)?, |_| true)?.utilization)
     }
 }
 
-/// `None` unless the CPU and the capacity of half the ready pods are known. Only the pods that pass `is_warm` count.
-fn assess(service: &CachedService<'_>, is_warm: impl Fn(PodId) -> bool) -> Option<Assessment> {
-    let mut pods = pod_shares(service)?;
+/// Only the pods that pass `is_warm` count. `None` if there are none.
+fn assess(
+    mut pods: BTreeMap<PodId, PodShare<'_>>,
+    is_warm: impl Fn(PodId) -> bool,
+) -> Option<Assessment> {
     let busiest = pods
         .values()
         .max_by(|one, other| one.share.total_cmp(&other.share))?;
@@ -135,8 +139,26 @@ fn assess(service: &CachedService<'_>, is_warm: impl Fn(PodId) -> bool) -> Optio
     Some(Assessment { utilization, busy })
 }
 
-/// The ready pods with a current sample and a capacity. The pods of an isolated zone can't help others, so they are left out.
+/// The ready pods with a current sample and a capacity. `None` unless they are half of all.
 fn pod_shares<'a>(service: &'a CachedService<'_>) -> Option<BTreeMap<PodId, PodShare<'a>>> {
+    let pods = pod_shares_by(service, PodResources::share)?;
+    let average = mean(pods.values().map(|pod| pod.share));
+    if pods.values().all(|pod| is_telling(average, pod.basis)) {
+        return Some(pods);
+    }
+    // A container that always runs above its request must not hide another that reaches its limit.
+    let by_limits = pod_shares_by(service, |pod, _, containers| {
+        pod.share_of_limits(containers)
+    });
+    by_limits.or(Some(pods))
+}
+
+/// `share_of` gets a pod's figures, its cores, and those of each container. The pods of an isolated zone can't help others,
+/// so they are left out.
+fn pod_shares_by<'a>(
+    service: &'a CachedService<'_>,
+    share_of: impl Fn(&PodResources, f64, &[(NameHash, f64)]) -> Option<(f64, Basis)>,
+) -> Option<BTreeMap<PodId, PodShare<'a>>> {
     let samples = service.samples();
     if !samples.is_cpu() {
         return None;
@@ -157,7 +179,11 @@ fn pod_shares<'a>(service: &'a CachedService<'_>) -> Option<BTreeMap<PodId, PodS
             let resources = samples.resources(sample);
             let (share, basis) = match annotated {
                 Some(cores) => (sample.load / cores, Basis::Annotation),
-                None => resources?.share(sample.load, samples.containers(id))?,
+                None => share_of(
+                    resources?,
+                    sample.load,
+                    &Vec::from_iter(samples.containers(id)),
+                )?,
             };
             let request = annotated.or_else(|| resources?.request());
             let pod = PodShare {
@@ -180,10 +206,25 @@ fn pod_shares<'a>(service: &'a CachedService<'_>) -> Option<BTreeMap<PodId, PodS
             None => unknown += 1,
         }
     }
-    if known < unknown {
+    if known == 0 || known < unknown {
         return None;
     }
     Some(pods)
+}
+
+/// Whether some zone has ready pods, and none of them has a current sample.
+pub(super) fn has_silent_zone(service: &CachedService<'_>) -> bool {
+    let mut is_sampled = BTreeMap::new();
+    for endpoint in service.endpoints().filter(|endpoint| endpoint.ready) {
+        if let Some(zone) = service.snapshot.zone_of(endpoint).counted()
+            && !service.is_isolated(zone)
+        {
+            let sample = endpoint.pod.and_then(|pod| service.samples().of(pod));
+            *is_sampled.entry(zone).or_insert(false) |=
+                sample.is_some_and(|it| is_current(it, service.now));
+        }
+    }
+    is_sampled.values().any(|is_sampled| !is_sampled)
 }
 
 /// The lower median of each group with the same hints and zone, and the pod that has it. `pods` are sorted by both.
@@ -208,6 +249,8 @@ pub(super) struct BusyWatch {
     ready_since: Option<Box<[(PodId, u32)]>>,
     /// That of the last reading.
     pub utilization: Option<Utilization>,
+    /// Whether it is unknown only because all pods have just started.
+    pub is_warming_up: bool,
     /// By how much the busy samples in a row have exceeded [`BUSY`] in all.
     excess: f64,
     /// The end of the last sample that added to it.
@@ -225,8 +268,11 @@ impl BusyWatch {
             self.ready_since(pod)
                 .is_some_and(|since| since == 0 || now.abs_diff(since) >= WARM_UP_SECONDS)
         };
-        let assessment = assess(service, is_warm);
+        let pods = pod_shares(service);
+        let has_capacity = pods.is_some();
+        let assessment = pods.and_then(|pods| assess(pods, is_warm));
 
+        self.is_warming_up = has_capacity && assessment.is_none();
         self.utilization = assessment.as_ref().map(|it| it.utilization);
         let Some((share, span)) = assessment.and_then(|it| it.busy) else {
             self.excess = 0.0;

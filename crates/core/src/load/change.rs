@@ -102,13 +102,16 @@ impl<'a> Comparison<'a> {
     pub(super) fn lend(&self, target: &[f64]) -> Option<WeightsUpdate> {
         let shares = self.nearest_with_plan(target)?;
         let prediction = self.with(Some(&shares))?;
-        if self
-            .protected_zone_with_more_traffic(&prediction, false)
-            .is_some()
-        {
+        if self.burdens_failing_zone(&prediction) {
             return None;
         }
         self.update_to(Some(&shares), ChangeCause::Busy)
+    }
+
+    /// Whether the pods of a failing zone would get more traffic.
+    pub(super) fn burdens_failing_zone(&self, prediction: &Prediction<'_>) -> bool {
+        self.protected_zone_with_more_traffic(prediction, false)
+            .is_some()
     }
 
     /// Changes the weights to `target` or the nearest with a plan, or to the starting weights. If that would send more

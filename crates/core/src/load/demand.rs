@@ -20,12 +20,9 @@ const PRIOR_PODS: f64 = 2.5;
 const MAX_RESIDUAL: f64 = 0.5;
 
 /// After such a move, the last estimate weighs almost nothing. Small steps toward the new demand would only lead to plans
-/// for a demand that never existed.
-const PRIOR_PODS_AFTER_MOVE: f64 = 0.1;
-
-/// Under a spread, the pods' loads differ little whatever the demand is. The usual weight would drown these differences,
-/// and the spread would end before the estimate is right.
-const PRIOR_PODS_UNDER_SPREAD: f64 = 0.3;
+/// for a demand that never existed. The same holds under a spread: the pods' loads then differ little whatever the demand
+/// is, and the usual weight would drown these differences.
+const PRIOR_PODS_IN_DOUBT: f64 = 0.05;
 
 /// The estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
 pub(super) const NEAR: f64 = 0.1;
@@ -129,10 +126,9 @@ impl DemandEstimate {
         let shares = self.shares();
         let loads = without_idle_cpu(pod_loads);
 
-        let prior_pods = if largest_residual(routing, &loads, &shares) > MAX_RESIDUAL {
-            PRIOR_PODS_AFTER_MOVE
-        } else if has_spread {
-            PRIOR_PODS_UNDER_SPREAD
+        let prior_pods = if has_spread || largest_residual(routing, &loads, &shares) > MAX_RESIDUAL
+        {
+            PRIOR_PODS_IN_DOUBT
         } else {
             PRIOR_PODS
         };

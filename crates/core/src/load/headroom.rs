@@ -5,7 +5,7 @@
 //!
 //! Thresholds here are in percent, and 0 stands for the configured one.
 
-use super::busy::BUSY;
+use super::busy::would_be_busy;
 use super::namespace::CachedService;
 use crate::cluster::utilization::Utilization;
 use crate::planner::counts::ROUNDING;
@@ -17,28 +17,33 @@ const STEPS: [u8; 6] = [200, 150, 100, 75, 50, 35];
 pub(crate) const RISE_WINDOWS: usize = 30;
 
 /// The highest threshold that the pods' CPU allows. `None` if there is a target, but no samples.
-pub(super) fn allowed(service: &CachedService<'_>, pods: Option<Utilization>) -> Option<u8> {
+pub(super) fn allowed(service: &CachedService<'_>, utilization: Option<Utilization>) -> Option<u8> {
     let Some(target) = service.cpu_target() else {
         return Some(0);
     };
-    let pods = pods?;
-    let Some(of_request) = pods.mean_of_request else {
+    let utilization = utilization?;
+    let Some(of_request) = utilization.mean_of_request else {
         return Some(0);
     };
-    // Whatever the target is, no plan may make pods busy.
-    let ceiling = f64::min(target / of_request, BUSY / pods.mean);
-    Some(highest_step(service, 100.0 * (ceiling - 1.0) + ROUNDING))
+    let fits = |step: u8| {
+        let overload = f64::from(step) / 100.0;
+        let meets_target = of_request * (1.0 + overload) <= target + ROUNDING;
+        meets_target && !would_be_busy(&utilization, overload)
+    };
+    Some(highest_step(service, fits))
 }
 
 /// The threshold for a window without samples.
 pub(super) fn step_below(service: &CachedService<'_>, present: u8) -> u8 {
-    highest_step(service, f64::from(present) - 1.0)
+    highest_step(service, |step| step < present)
 }
 
-fn highest_step(service: &CachedService<'_>, limit: f64) -> u8 {
+fn highest_step(service: &CachedService<'_>, fits: impl Fn(u8) -> bool) -> u8 {
     let configured = 100.0 * service.configured_threshold().as_fraction() + ROUNDING;
-    let fits = |step: &u8| f64::from(*step) > configured && f64::from(*step) <= limit;
-    STEPS.into_iter().find(fits).unwrap_or(0)
+    let mut steps = STEPS
+        .into_iter()
+        .filter(|step| f64::from(*step) > configured);
+    steps.find(|step| fits(*step)).unwrap_or(0)
 }
 
 /// The windows in a row that allow a higher threshold.
@@ -50,16 +55,20 @@ pub(super) struct Rise {
 }
 
 impl Rise {
-    /// Counts a window. Returns the next threshold once it is due.
-    pub(super) fn count(&mut self, present: u8, allowed: u8) -> Option<u8> {
+    /// Counts a window that `allowed` this threshold.
+    pub(super) fn count(&mut self, present: u8, allowed: u8) {
         if allowed <= present {
             self.windows = 0;
-            return None;
+            return;
         }
         if self.windows == 0 || allowed < self.lowest {
             self.lowest = allowed;
         }
         self.windows += 1;
+    }
+
+    /// The next threshold, if it is due. The windows then count from zero again.
+    pub(super) fn take_due(&mut self) -> Option<u8> {
         if self.windows < RISE_WINDOWS {
             return None;
         }

@@ -7,7 +7,7 @@ use super::namespace::CachedService;
 
 /// Kubernetes evicts the pods of a NotReady node after five minutes. After this many windows, they and their clients run
 /// elsewhere, so the load shows a demand that will last.
-const NOT_READY_WINDOWS: usize = 15;
+pub const NOT_READY_WINDOWS: usize = 15;
 
 /// The NotReady zones in which the Service has pods, each with the windows for which that has been so.
 #[derive(Debug, Default)]

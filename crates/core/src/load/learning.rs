@@ -27,12 +27,12 @@ use super::stance::Stance;
 
 /// What one read of the source shows about a Service.
 #[derive(Clone, Copy)]
-pub(super) struct Reading<'a> {
+pub(super) struct ServiceReading<'a> {
     /// `None` if the samples can't be used to estimate the demand.
     pub pod_loads: Option<&'a PodLoads<'a>>,
     /// Whether they cover time that no window has counted.
     pub is_new: bool,
-    pub pods: &'a BusyWatch,
+    pub busy: &'a BusyWatch,
 }
 
 /// What the leader remembers about a Service whose weights follow its load.
@@ -63,8 +63,8 @@ pub(super) struct Learner {
     arrival: Option<Arrival>,
     /// The windows that remain of a pause.
     pause_left: usize,
-    /// The spread that the last pause ended.
-    paused_under: u8,
+    /// Whether the last pause began because all pods were lent, and some did next to no work.
+    lent_in_vain: bool,
 
     holds: HoldClock,
     /// The cordon that held the last change that was due.
@@ -94,7 +94,7 @@ impl Learner {
         &mut self,
         service: &CachedService<'_>,
         config_hash: u64,
-        reading: Reading<'_>,
+        reading: ServiceReading<'_>,
     ) -> Review {
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
         if self.config_hash != config_hash {
@@ -104,16 +104,19 @@ impl Learner {
         self.is_learned = service.is_learned();
         self.has_raised_threshold = service.tuning().threshold > 0;
         self.holds.count_window(service);
-        if reading.pods.is_busy() {
-            self.keep_lending(reading.pods.needs_help());
+        self.narrowing.count_window();
+        self.count_rise(service, reading);
+        if reading.busy.is_busy() || self.needs_lent_pods(service, reading) {
+            self.keep_lending(reading.busy.needs_help());
         }
 
         let mut review = self.review(service, reading);
-        let rise = self.count_rise(service, reading);
         if let Some(urgent) = self.react_in_window(service, reading) {
             review = Ok(Some(urgent));
         } else if matches!(review, Ok(None)) {
-            review = Ok(rise.or_else(|| self.narrow(service, reading)));
+            review = Ok(self
+                .raise_threshold(service)
+                .or_else(|| self.narrow(service, reading)));
         }
         if let Ok(Some(update)) = &review {
             self.note(service, update, reading);
@@ -125,7 +128,7 @@ impl Learner {
     pub(super) fn glance(
         &mut self,
         service: &CachedService<'_>,
-        reading: Reading<'_>,
+        reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
         // The next window adopts other annotations.
         if service.config_hash() != Some(self.config_hash) {
@@ -137,7 +140,7 @@ impl Learner {
     }
 
     /// Classifies the window and reviews the weights. A hold comes first.
-    fn review(&mut self, service: &CachedService<'_>, reading: Reading<'_>) -> Review {
+    fn review(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) -> Review {
         self.last_report = None;
         let review = if let Some(hold) = self.holds.hold(service) {
             self.observe_hold(service, hold)
@@ -199,7 +202,12 @@ impl Learner {
     }
 
     /// Takes note of the update that the Service is about to get.
-    fn note(&mut self, service: &CachedService<'_>, update: &WeightsUpdate, reading: Reading<'_>) {
+    fn note(
+        &mut self,
+        service: &CachedService<'_>,
+        update: &WeightsUpdate,
+        reading: ServiceReading<'_>,
+    ) {
         self.is_learned = update.is_learned;
         self.has_raised_threshold = update.stored.tuning().threshold > 0;
         self.last_cause = Some(update.cause);
@@ -210,9 +218,8 @@ impl Learner {
         {
             self.arrival = Some(Arrival::new(pod_loads, &service.present));
         }
-        if update.cause != ChangeCause::Overload {
-            self.narrowing.restart();
-        }
+        self.narrowing
+            .note_change(update.cause, service.tuning().spread);
 
         // New hints move the load, which must not count as a drop, so the baseline starts again. A drop that has already
         // begun needs the old baseline to go on. Help for busy pods evens the load out, so it causes no drop, and it may

@@ -4,11 +4,14 @@
 //! a move, and old connections follow earlier hints. A spread does not depend on the estimate: if each zone is served by
 //! 65 % of the pods, no demand loads a pod above 1 / 0.65 times the average.
 //!
-//! Example: six pods, of which those of one zone are busy. Each zone gets all six at once. After every two calm windows it
-//! gives one up, and the load under each step shows the demand for the next.
+//! Example: six pods, of which those of one zone are busy. Each zone gets all six at once. After two calm windows it has
+//! at least four, and after two more at least three. Then the usual plan returns. The load under each step shows the
+//! demand for the next.
+
+use super::cause::ChangeCause;
 
 /// The percentages of its region's pods that serve each zone, from the widest spread to none.
-pub(super) const STEPS: [u8; 5] = [WIDEST, 80, AFTER_MOVE, 50, 0];
+pub(super) const STEPS: [u8; 4] = [WIDEST, AFTER_MOVE, 50, 0];
 
 /// The spread for busy pods.
 pub(super) const WIDEST: u8 = 100;
@@ -20,7 +23,10 @@ const MOVE: f64 = 0.1;
 /// The calm windows before each step.
 const CALM_WINDOWS: usize = 2;
 
-/// The calm windows before the step back to the hints under which pods became busy.
+/// A step has failed if pods become busy within so many windows after it.
+const TRIAL_WINDOWS: u8 = 30;
+
+/// The calm windows before a step that has failed is tried again.
 const CALM_WINDOWS_TO_RETRY: usize = 10;
 
 /// Whether new shares differ so much from the `present` ones that the clients must be moving.
@@ -33,27 +39,41 @@ pub(super) fn is_move(present: &[f64], shares: &[f64]) -> bool {
 #[derive(Debug, Default)]
 pub(super) struct Narrowing {
     calm_windows: usize,
-    /// The spread under which pods last became busy, until the Service is back there.
-    busy_under: Option<u8>,
+    /// The windows that remain of the last step's trial.
+    trial_left: u8,
+    /// The spread of the last step that failed, until the Service is back there.
+    failed: Option<u8>,
 }
 
 impl Narrowing {
+    pub(super) fn count_window(&mut self) {
+        self.trial_left = self.trial_left.saturating_sub(1);
+    }
+
+    /// Takes note of a change of the hints that the loop makes under the `present` spread.
+    pub(super) fn note_change(&mut self, cause: ChangeCause, present: u8) {
+        match cause {
+            // Small corrections of the weights must not keep a spread for ever.
+            ChangeCause::Overload => return,
+            ChangeCause::Calm => self.trial_left = TRIAL_WINDOWS,
+            ChangeCause::Busy if self.trial_left > 0 => self.failed = Some(present),
+            _ => {}
+        }
+        self.restart();
+    }
+
     /// The calm windows count from zero again.
     pub(super) fn restart(&mut self) {
         self.calm_windows = 0;
     }
 
-    pub(super) fn note_busy_under(&mut self, spread: u8) {
-        self.busy_under = Some(spread);
-    }
-
     /// Counts a calm window under the `present` spread. Returns the next spread once it is due.
     pub(super) fn count_calm(&mut self, present: u8) -> Option<u8> {
-        if self.busy_under.is_some_and(|spread| spread >= present) {
-            self.busy_under = None;
+        if self.failed.is_some_and(|spread| spread >= present) {
+            self.failed = None;
         }
         let next = STEPS.into_iter().find(|step| *step < present)?;
-        let needed = if self.busy_under == Some(next) {
+        let needed = if self.failed == Some(next) {
             CALM_WINDOWS_TO_RETRY
         } else {
             CALM_WINDOWS

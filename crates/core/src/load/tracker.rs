@@ -13,7 +13,7 @@ use super::change::Change;
 use super::failing::ZoneWatch;
 use super::hold::Hold;
 use super::lasting::OverloadedPods;
-use super::learning::{Learner, Reading};
+use super::learning::{Learner, ServiceReading};
 use super::measurement::Measurement;
 use super::namespace::{CachedService, NamespaceLoad};
 use super::sampling::is_new;
@@ -36,7 +36,7 @@ pub struct Tracker {
     counted_until: Option<Timestamp>,
     has_new_samples: bool,
     overloaded: OverloadedPods,
-    pods: BusyWatch,
+    busy: BusyWatch,
     /// Only a Service whose weights follow its load has one.
     learner: Option<Box<Learner>>,
 }
@@ -78,15 +78,15 @@ impl Tracker {
             self.overloaded.skip();
         }
 
-        self.pods.observe(&service);
-        self.pods.end_window();
+        self.busy.observe(&service);
+        self.busy.end_window();
 
         let mut review = Ok(None);
         if let Some(config_hash) = service.config_hash() {
-            let reading = Reading {
+            let reading = ServiceReading {
                 pod_loads: pod_loads.as_ref().ok(),
                 is_new: self.has_new_samples,
-                pods: &self.pods,
+                busy: &self.busy,
             };
             let start = || Box::new(Learner::new(&service, config_hash));
             let learner = self.learner.get_or_insert_with(start);
@@ -129,13 +129,13 @@ impl Tracker {
     ) -> Option<(Change, StoredWeights)> {
         let service = load.service(name, now);
         self.notice_weights(&service);
-        self.pods.observe(&service);
+        self.busy.observe(&service);
 
         let pod_loads = service.pod_loads(self.replanned_at).ok();
-        let reading = Reading {
+        let reading = ServiceReading {
             pod_loads: pod_loads.as_ref(),
             is_new: false,
-            pods: &self.pods,
+            busy: &self.busy,
         };
         let update = self.learner.as_mut()?.glance(&service, reading)?;
         Some((update.change, update.stored))
@@ -144,17 +144,22 @@ impl Tracker {
     /// Whether the Service needs a [`Self::glance`] at each new sample, because its pods could fill up within a window.
     pub fn needs_glances(&self) -> bool {
         let learner = self.learner.as_ref();
-        learner.is_some_and(|learner| learner.has_raised_threshold || self.pods.is_at_risk())
+        learner.is_some_and(|learner| learner.has_raised_threshold || self.busy.is_at_risk())
     }
 
     /// How much of their capacity the pods used in the last reading, if it is known.
     pub fn utilization(&self) -> Option<Utilization> {
-        self.pods.utilization
+        self.busy.utilization
+    }
+
+    /// Whether the pods' capacity is known, but all of them have just started.
+    pub fn is_warming_up(&self) -> bool {
+        self.busy.is_warming_up
     }
 
     /// Whether pods have been short of CPU for longer than new hints need to work.
     pub fn lasting_pressure(&self) -> Option<Pressure> {
-        self.pods.lasting_pressure()
+        self.busy.lasting_pressure()
     }
 
     /// The reason for the last change that this tracker returned.

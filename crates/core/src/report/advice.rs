@@ -40,7 +40,6 @@ use crate::cluster::byte_rates::ServiceRate;
 use crate::cluster::store::Bypass;
 use crate::cluster::utilization::Utilization;
 use crate::load::{is_overload, would_be_busy};
-use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
 
@@ -184,12 +183,12 @@ impl<'a> Advice<'a> {
     /// Whether the suggestion raises the threshold or takes pods from a zone, and would so make pods busy.
     fn takes_spare_cpu(&self, suggestion: &Suggestion) -> bool {
         let is_risky = matches!(suggestion.kind, Kind::Threshold | Kind::Move | Kind::Spread);
-        is_risky && self.makes_pods_busy(suggestion.result())
+        is_risky && self.makes_pods_busy(suggestion.worst_overload)
     }
 
-    fn makes_pods_busy(&self, planned: Quality) -> bool {
+    fn makes_pods_busy(&self, overload: f64) -> bool {
         self.utilization
-            .is_some_and(|pods| would_be_busy(&pods, planned.worst_overload))
+            .is_some_and(|it| would_be_busy(&it, overload))
     }
 
     /// Collects the demands that a suggestion must hold under. The measured ones come first, so a rejection names them first.
@@ -447,7 +446,9 @@ impl<'a> Advice<'a> {
             Some(_) => return (Vec::new(), None),
         };
         let mut points = remedy::trade_offs(&proposer.trial, current, threshold);
-        points.retain(|it| it.threshold <= threshold || !self.makes_pods_busy(it.quality));
+        points.retain(|it| {
+            it.threshold <= threshold || !self.makes_pods_busy(it.quality.worst_overload)
+        });
         (points, current)
     }
 

@@ -26,7 +26,7 @@ use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep_until};
 
-use self::history::{NamespaceHistory, Read, ServiceWindow};
+use self::history::{NamespaceHistory, NamespaceRead, ServiceWindow};
 use self::proposals::Proposals;
 use self::store::{LoadStore, SourceReport};
 use self::targets::NamespaceTargets;
@@ -287,7 +287,7 @@ impl LoadLoop {
             .add_resources(namespace, wanted, &mut samples, term)
             .await;
 
-        let observe = |history: &mut NamespaceHistory, read: &Read<'_>| {
+        let observe = |history: &mut NamespaceHistory, read: &NamespaceRead<'_>| {
             let windows = history.observe(wanted, read);
             (windows, history.defect(self.source.gap_remedy()))
         };
@@ -337,13 +337,13 @@ impl LoadLoop {
         namespace: &Arc<str>,
         samples: &Samples,
         term: &Mutex<Term>,
-        observe: impl FnOnce(&mut NamespaceHistory, &Read<'_>) -> T,
+        observe: impl FnOnce(&mut NamespaceHistory, &NamespaceRead<'_>) -> T,
     ) -> Option<T> {
         let Term {
             histories, zones, ..
         } = &mut *lock(term);
         let history = histories.entry(namespace.clone()).or_default();
-        let read = Read {
+        let read = NamespaceRead {
             cluster: &self.cluster,
             settings: &self.decisions,
             samples,

@@ -32,6 +32,12 @@ impl ReportInputs<'_> {
 
     /// `rows` with the newest load, without planning. `None` if that is not enough.
     pub(super) fn remeasured(&self, rows: &[ServiceRow]) -> Option<Box<[ServiceRow]>> {
+        if let Some(loads) = self.loads
+            && let Some(row) = rows.first()
+            && loads.take_outdated_advice(&row.key())
+        {
+            return None;
+        }
         let reporter = Reporter {
             loads: &|service| self.loads?.get(service),
             ..Reporter::new(self.cluster, self.settings, Depth::Decisions)

@@ -193,13 +193,13 @@ fn search(area: &Area<'_>, endpoints: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, R
         floor: area.zones.floor.clone(),
     };
     let rules = area.rules;
-    match overlap::plan_with(
-        &area.zones.weights,
-        rules.threshold,
-        rules.keep,
-        limits,
-        &input,
-    ) {
+    let mut keep = rules.keep;
+    // The hints of a wider spread meet every narrower one, and would stay. But nearly equal hints give all pods nearly the
+    // same load, so the load loop could not see that the clients have moved.
+    if area.zones.floor.has_spread() {
+        keep.in_zone = 0.0;
+    }
+    match overlap::plan_with(&area.zones.weights, rules.threshold, keep, limits, &input) {
         Ok(plan) => Ok(plan.hints),
         Err(PlanError::TooManyZones { zones }) => Err(Reason::TooManyZones { zones }),
         Err(PlanError::NoBetterThanNone) => Err(Reason::NoBetterThanNone { zoneless: None }),

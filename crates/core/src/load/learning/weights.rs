@@ -10,7 +10,7 @@
 
 use super::Learner;
 use crate::load::cause::ChangeCause;
-use crate::load::change::{Comparison, Review};
+use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::hold::Hold;
 use crate::load::lasting::WINDOWS;
 use crate::load::measurement::{MARGIN, PodLoads};
@@ -36,6 +36,9 @@ const MIN_PROGRESS: f64 = 0.05;
 
 /// The first learned weights begin with this count, so that one lucky window does not pass their step test.
 const INITIAL_LAG_COUNT: usize = 2;
+
+/// Pods with less than this fraction of the others' load may do no work at all. A faster CPU does not explain so much.
+pub(super) const NO_WORK: f64 = 0.5;
 
 /// The length of a pause.
 const PAUSE_WINDOWS: usize = 120;
@@ -79,9 +82,7 @@ impl Learner {
             self.drop_weights();
         }
         if self.is_dropping && service.is_learned() {
-            return Ok(
-                Comparison::new(service, &service.present).update_to(None, ChangeCause::NewStart)
-            );
+            return Ok(start_anew(service));
         }
         self.count_gap();
         self.end_lag_after_gap();
@@ -100,9 +101,7 @@ impl Learner {
 
         // The write of a return may fail, so it is proposed until it is stored.
         if self.is_dropping && service.is_learned() {
-            return Ok(
-                Comparison::new(service, &service.present).update_to(None, ChangeCause::NewStart)
-            );
+            return Ok(start_anew(service));
         }
         self.is_dropping = false;
 
@@ -197,9 +196,9 @@ impl Learner {
         }
     }
 
-    /// Whether this pause began although all pods were lent and none was busy. Some pods then get requests and do no work.
+    /// Whether the loop pauses because lent pods got requests and did no work.
     pub(super) fn has_lent_in_vain(&self) -> bool {
-        self.pause_left > 0 && self.paused_under == spread::WIDEST
+        self.pause_left > 0 && self.lent_in_vain
     }
 
     /// Looks for load that does not follow the hints: by the step test while that runs, and then by comparing zones.
@@ -234,7 +233,7 @@ impl Learner {
         }
 
         self.pause_left = PAUSE_WINDOWS;
-        self.paused_under = service.tuning().spread;
+        self.lent_in_vain = service.tuning().spread == spread::WIDEST && remaining < NO_WORK;
         self.forget();
         self.stance = Stance::Paused {
             zone,
@@ -318,8 +317,10 @@ impl Learner {
             return comparison.change_to(Some(&demand), ChangeCause::Locality);
         }
         // The first learned weights rest on five windows. Later ones rest on one, which may show only half of a move. If no
-        // sample moved the estimate, the callers did, and their counts are exact.
-        if is_learned && self.gap == 0 && spread::is_move(&service.present, &demand) {
+        // sample moved the estimate, the callers did, and their counts are exact. A slight overload shows no move: the guess
+        // of the idle CPU alone can shift the estimate that far.
+        let is_slight = now.worst_overload <= service.threshold().as_fraction() + TOLERANCE;
+        if is_learned && self.gap == 0 && !is_slight && spread::is_move(&service.present, &demand) {
             let wider = service.tuning().spread.max(spread::AFTER_MOVE);
             let spread = Comparison::new(service, &demand).with_spread(wider);
             // Beside a protected zone, only the weights can change.
@@ -331,13 +332,19 @@ impl Learner {
     }
 }
 
-/// How far the estimate must put a pod above the threshold before the weights change.
+/// How far the estimate must put a pod above the threshold before the weights change. Each step of a spread brings new
+/// weights anyway.
 pub(super) fn tolerance(service: &CachedService<'_>) -> f64 {
-    if service.is_learned() {
+    if service.is_learned() && service.tuning().spread == 0 {
         MARGIN
     } else {
         TOLERANCE
     }
+}
+
+/// Returns to the starting weights, even if that sends more traffic to a protected zone.
+fn start_anew(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    Comparison::new(service, &service.present).update_to(None, ChangeCause::NewStart)
 }
 
 fn return_to_start(service: &CachedService<'_>, cause: ChangeCause) -> Review {

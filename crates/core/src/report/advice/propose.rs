@@ -83,6 +83,11 @@ impl<'a> Proposer<'a> {
             others.push((demand.source, demand.results(self.run, &hints.slices)?));
         }
 
+        let overloads = others
+            .iter()
+            .map(|(_, results)| results.changed.worst_overload);
+        let worst_overload = overloads.fold(planned.changed.worst_overload, f64::max);
+
         // `judge` would not reject a change that needs a cordoned zone, because a trial can add pods to any zone.
         let verdict = if self.needs_cordoned_zone(&change) {
             Verdict::Rejected(Source::Uncordoned, hints.quality)
@@ -95,6 +100,7 @@ impl<'a> Proposer<'a> {
             change,
             hints,
             planned,
+            worst_overload,
             verdict,
         })
     }

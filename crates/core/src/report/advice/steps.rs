@@ -99,7 +99,8 @@ impl Proposer<'_> {
         })
     }
 
-    /// Overlap with the load loop. `None` if the Namespace chooses other weights, or Overlap gives no hints.
+    /// Overlap with the load loop. `None` if the Namespace chooses other weights, or if Overlap gives no hints or none
+    /// that end the overload.
     pub fn follow_load(&self, load: &Demand, is_one_sample: bool) -> Option<Step> {
         if self.learns() {
             let mut message = "The weights follow the load. The leader corrects them if the overload lasts, unless they \
@@ -108,7 +109,7 @@ impl Proposer<'_> {
             if is_one_sample {
                 message += " To see whether it lasts, run zonewise explain --live.";
             }
-            return Some(Step {
+            return self.if_it_helps(Step {
                 result: self.learned_result(&Change::default(), load),
                 ..Step::new(LEARNING, format!("{message} {CONDITION}"))
             });
@@ -140,6 +141,18 @@ impl Proposer<'_> {
         // Without an annotation that asks for load, the weights follow it only if that is the installation's default.
         if !asks_for_load && self.run.settings.weights_from != WeightsFrom::Load {
             self.add_upgrade(&mut step);
+        }
+        self.if_it_helps(step)
+    }
+
+    /// The loop learns only weights that have a plan. With very few pods, all of those can leave the overload.
+    fn if_it_helps(&self, step: Step) -> Option<Step> {
+        let threshold = self.run.threshold();
+        if step
+            .result
+            .is_some_and(|it| is_overload(it.worst_overload - TOLERANCE, threshold))
+        {
+            return None;
         }
         Some(step)
     }

@@ -183,6 +183,8 @@ pub(super) struct Suggestion {
     pub hints: Settled,
     /// Under the weights.
     pub planned: Results,
+    /// The highest overload after the change, under the weights or another demand.
+    pub worst_overload: f64,
     pub verdict: Verdict,
 }
 

@@ -76,7 +76,7 @@ fn no_advice_raises_a_threshold_that_would_make_a_pod_busy() {
 
 #[test]
 fn a_spread_is_explained_and_gets_no_advice() {
-    let scene = tuned(following(&[3, 1, 1]), "a=59.99,b=20,c=20", "spread=80");
+    let scene = tuned(following(&[3, 1, 1]), "a=59.99,b=20,c=20", "spread=65");
     let service = scene.record();
     assert_eq!(doubts(&service), ["Spread"]);
     assert!(service.remedies.is_empty() && !service.row.problem);

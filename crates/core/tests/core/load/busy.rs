@@ -1,8 +1,16 @@
 //! Tests the help for pods that are short of CPU. An even load is 1, and the limit is 1.6 unless a test says otherwise.
 
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::load::{ChangeCause, Stance, ZoneWatch};
+use std::sync::Arc;
 
+use serde_json::json;
+use zonewise_core::cluster::pod_metrics::{PodSample, Usages};
+use zonewise_core::cluster::pod_resources::PodResources;
+use zonewise_core::cluster::samples::Samples;
+use zonewise_core::cluster::utilization::Pressure;
+use zonewise_core::load::{ChangeCause, NamespaceLoad, Stance, Tracker, ZoneWatch};
+use zonewise_core::settings::Settings;
+
+use super::Scene;
 use super::world::{EVEN, NINE, SIX, World, annotations};
 use crate::builders::node;
 
@@ -16,6 +24,20 @@ fn loaded(pods: &str) -> World {
     world.limit = Some(1.6);
     world.play(6, EVEN);
     world
+}
+
+/// No pod fills up, and half of the traffic stays in its zone after ten windows, or twelve with pools. Without hints, a
+/// third does.
+fn assert_returns(world: &mut World, demand: &[f64], case: &str) {
+    let mut in_zone = Vec::new();
+    for _ in 0..45 {
+        world.play(1, demand);
+        assert!(world.overload() < 0.6, "{case}: {}", world.overload());
+        in_zone.push(world.in_zone());
+    }
+    let windows = if world.connection_minutes > 1 { 12 } else { 10 };
+    let is_back = in_zone[windows - 1..].iter().all(|it| *it > 0.499);
+    assert!(is_back, "{case}: {in_zone:.2?}");
 }
 
 #[test]
@@ -35,18 +57,107 @@ fn a_service_that_stays_loaded_returns_to_its_zones_without_filling_a_pod() {
             world.connection_minutes = connection_minutes;
             for demand in [SKEWED, MOVED] {
                 world.play(1, demand);
-                let mut in_zone = Vec::new();
-                for _ in 0..30 {
-                    world.play(1, demand);
-                    assert!(world.overload() < 0.5, "{pods}: {}", world.overload());
-                    in_zone.push(world.in_zone());
-                }
-                // Without hints, it is a third. The best plan for these clients keeps 60 %.
-                let is_back = in_zone[9..].iter().all(|it| *it > 0.46);
-                assert!(is_back || pods != SIX, "{in_zone:.2?}");
+                assert_returns(&mut world, demand, &format!("{pods}, {connection_minutes}"));
             }
         }
     }
+}
+
+#[test]
+fn a_move_during_the_spread_is_learned_before_a_step_fills_a_pod() {
+    for pods in [SIX, NINE] {
+        for windows in 1..=4 {
+            for moved in [MOVED, &[0.6, 1.8, 0.6]] {
+                let mut world = loaded(pods);
+                world.play(windows, SKEWED);
+                assert_returns(&mut world, moved, &format!("{pods}, {windows}, {moved:?}"));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_step_that_has_failed_waits_ten_windows() {
+    let mut world = loaded(SIX);
+    let mut windows_of_spread = |demand| {
+        world.play(1, demand);
+        let spreads = (0..25).map(|_| {
+            world.play(1, demand);
+            world.spread()
+        });
+        spreads.filter(|spread| *spread > 0).count()
+    };
+    assert_eq!([SKEWED, MOVED].map(&mut windows_of_spread), [5, 13]);
+}
+
+#[test]
+fn a_rollout_does_not_let_the_return_pass_the_step_before_which_it_stopped() {
+    let mut world = loaded(SIX);
+    world.limit = Some(1.35);
+    world.play(10, SKEWED);
+    let spread = world.spread();
+    world.rename_pods(1);
+    for _ in 0..10 {
+        world.play(1, SKEWED);
+        assert_eq!(world.spread(), spread);
+    }
+}
+
+#[test]
+fn a_zone_with_faster_pods_does_not_cause_a_pause_that_fills_the_others() {
+    let mut world = loaded(SIX);
+    world.bias = vec![1.0, 1.0, 1.0, 1.0, 0.65, 0.65];
+    for _ in 0..40 {
+        world.play(1, SKEWED);
+        assert!(world.overload() < 0.3, "{}", world.overload());
+    }
+}
+
+#[test]
+fn a_zone_whose_samples_have_just_ended_is_not_lent_at_once() {
+    let mut world = loaded(SIX);
+    world.silent = Some('c');
+    assert_eq!(world.glance(SKEWED) + world.play(2, SKEWED), 0);
+    world.play(1, SKEWED);
+    assert_eq!(world.spread(), 100);
+}
+
+#[test]
+fn a_container_at_its_limit_counts_although_the_pod_always_runs_above_its_request() {
+    let mut usages = Usages::default();
+    let mut revision = None;
+    for (pod, cores) in ["1", "1", "300m", "300m", "300m", "300m"]
+        .into_iter()
+        .enumerate()
+    {
+        let containers =
+            ["app", "proxy"].map(|name| json!({"name": name, "usage": {"cpu": cores}}));
+        let metrics = json!({
+            "metadata": {"name": format!("web-{pod}"), "labels": {"controller-revision-hash": "one"}},
+            "timestamp": crate::now(), "window": "15s", "containers": containers,
+        });
+        let metrics = serde_json::from_str(&metrics.to_string()).unwrap();
+        let usage = PodSample::read::<Box<str>>(&metrics).unwrap();
+        revision = usage.sample.revision;
+        usages.add(usage);
+    }
+    let mut samples = Samples::from(usages);
+    let containers = json!([
+        {"name": "app", "resources": {"requests": {"cpu": "10m"}}},
+        {"name": "proxy", "resources": {"limits": {"cpu": "1"}}},
+    ]);
+    let resources = PodResources::read(&json!({"spec": {"containers": containers}}));
+    samples.set_resources(revision.unwrap(), Arc::new(resources));
+
+    let mut scene = Scene::new(SIX);
+    for pod in 0..6 {
+        scene.slices[0]["endpoints"][pod]["targetRef"]["name"] = format!("web-{pod}").into();
+    }
+    let (cluster, settings) = (scene.cluster(), Settings::default());
+    let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+    let mut tracker = Tracker::default();
+    tracker.observe(&load, &"shop/web".into(), crate::now());
+    assert_eq!(tracker.last_cause(), Some(ChangeCause::Busy));
 }
 
 #[test]
@@ -233,6 +344,32 @@ fn a_zone_that_fails_in_all_services_gets_no_traffic_although_the_others_are_bus
         zones.observe(services.iter().map(|it| &it.tracker), services[0].now);
     }
     assert_eq!(services[0].tracker.lasting_pressure(), Some(Pressure::Busy));
+}
+
+#[test]
+fn a_threshold_that_falls_sends_no_traffic_to_a_zone_that_fails() {
+    let mut services: Vec<World> = (0..3)
+        .map(|number| World::with_own_pods("a a b b c c c c", number))
+        .collect();
+    let mut zones = ZoneWatch::default();
+    for window in 0..50 {
+        for world in &mut services {
+            annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
+                "80%".into();
+            world.idle = 0.1;
+            world.request = Some(2.0);
+            world.limit = Some(2.0);
+            if window < 35 {
+                world.window(EVEN, &zones);
+                continue;
+            }
+            world.dead = Some('c');
+            world.glance_beside(&[1.6, 1.6, 0.0], &zones);
+            world.window(&[1.6, 1.6, 0.0], &zones);
+            assert!(world.received('c') < 1e-9, "{window}");
+        }
+        zones.observe(services.iter().map(|it| &it.tracker), services[0].now);
+    }
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn it_rises_to_what_all_of_the_windows_allow() {
     world.play(1, &at(62.0));
     world.play(20, &at(20.0));
     assert_eq!(threshold(&world), 20);
-    world.play(1, &at(45.0));
+    world.play(1, &at(44.0));
     world.play(9, &at(20.0));
     assert_eq!(threshold(&world), 75);
 }

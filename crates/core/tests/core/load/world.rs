@@ -25,6 +25,8 @@ pub struct World {
     pub now: Timestamp,
     /// The zone whose pods do no work.
     pub dead: Option<char>,
+    /// The zone whose pods have no samples.
+    pub silent: Option<char>,
     /// The load of a pod without work. A demand of 1 in each zone makes the average load 1.
     pub idle: f64,
     pub is_cpu: bool,
@@ -63,6 +65,7 @@ impl World {
             tracker: Tracker::default(),
             now: crate::now(),
             dead: None,
+            silent: None,
             idle: 0.35,
             is_cpu: true,
             is_sampled: true,
@@ -83,11 +86,16 @@ impl World {
     /// The pods differ from those of any other `number`.
     pub fn with_own_pods(pods: &str, number: usize) -> Self {
         let mut world = Self::new(pods);
-        for endpoint in world.scene.slices[0]["endpoints"].as_array_mut().unwrap() {
+        world.rename_pods(number);
+        world
+    }
+
+    /// Replaces each pod by one with the same zone and hints.
+    pub fn rename_pods(&mut self, number: usize) {
+        for endpoint in self.scene.slices[0]["endpoints"].as_array_mut().unwrap() {
             let name = &mut endpoint["targetRef"]["name"];
             *name = format!("{}-{number}", name.as_str().unwrap()).into();
         }
-        world
     }
 
     pub fn set_pods(&mut self, pods: &str) {
@@ -218,7 +226,7 @@ impl World {
             .endpoints()
             .iter()
             .enumerate()
-            .filter(|_| self.is_sampled);
+            .filter(|(pod, _)| self.is_sampled && Some(self.home(*pod)) != self.silent);
         let limit = self.limit.unwrap_or(f64::INFINITY);
         let samples = pods.map(|(index, endpoint)| Sample {
             pod: endpoint["targetRef"]["name"].as_str().unwrap().into(),

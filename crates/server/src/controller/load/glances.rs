@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::{LoadLoop, MAX_READS, Term, lock};
 use zonewise_core::cluster::samples::Samples;
 
-/// Two reads of a namespace are at least a window divided by this apart: 10 s by default.
+/// A glance comes at least a window divided by this after the last read: 10 s by default.
 const MAX_READS_IN_WINDOW: u32 = 6;
 
 /// How often in each window the leader looks for reads that are due.
@@ -27,24 +27,26 @@ pub(super) fn interval(samples: &Samples, window: Duration) -> Option<Duration> 
     Some((length * 3 / 4).max(window / MAX_READS_IN_WINDOW))
 }
 
+/// The namespaces whose glance is due. If its read fails, only the next window tries again.
+fn take_due(term: &Mutex<Term>) -> Vec<Arc<str>> {
+    let now = Instant::now();
+    let mut due = Vec::new();
+    for (namespace, history) in &mut lock(term).histories {
+        if history.next_glance.take_if(|at| *at <= now).is_some() {
+            due.push(namespace.clone());
+        }
+    }
+    due
+}
+
 impl LoadLoop {
     /// Runs until the term ends.
     pub(super) async fn run_glances(&self, term: &Mutex<Term>) {
-        loop {
-            sleep(self.window() / TICKS).await;
-            let now = Instant::now();
-            let mut due = Vec::new();
-            for (namespace, history) in &mut lock(term).histories {
-                // If the read fails, only the next window tries again.
-                if history.next_glance.take_if(|at| *at <= now).is_some() {
-                    due.push(namespace.clone());
-                }
-            }
-            let glance = |namespace| async move { self.glance(namespace, term).await };
-            stream::iter(due)
-                .for_each_concurrent(MAX_READS, glance)
-                .await;
-        }
+        let ticks = stream::repeat(()).then(|()| sleep(self.window() / TICKS));
+        let due = ticks.flat_map(|()| stream::iter(take_due(term)));
+        // One stream has the namespaces of all ticks, so a slow read delays no other.
+        due.for_each_concurrent(MAX_READS, |namespace| self.glance(namespace, term))
+            .await;
     }
 
     async fn glance(&self, namespace: Arc<str>, term: &Mutex<Term>) {

@@ -50,10 +50,12 @@ struct ServiceHistory {
     announced: Option<&'static str>,
     /// Whether the mode allowed writes in the last window.
     is_active: bool,
+    /// Whether pods had been busy for long in the last window.
+    was_busy: bool,
 }
 
 /// One read of the source, in one namespace.
-pub(super) struct Read<'a> {
+pub(super) struct NamespaceRead<'a> {
     pub cluster: &'a Cluster,
     pub settings: &'a Settings,
     pub samples: &'a Samples,
@@ -75,7 +77,11 @@ pub(super) struct ServiceWindow {
 
 impl NamespaceHistory {
     /// `wanted` is sorted.
-    pub(super) fn observe(&mut self, wanted: &[Arc<str>], read: &Read<'_>) -> Vec<ServiceWindow> {
+    pub(super) fn observe(
+        &mut self,
+        wanted: &[Arc<str>],
+        read: &NamespaceRead<'_>,
+    ) -> Vec<ServiceWindow> {
         self.keep_only(wanted);
         let load = NamespaceLoad::new(read.cluster, read.settings, wanted, read.samples);
         let load = load.avoiding(read.zones);
@@ -86,7 +92,7 @@ impl NamespaceHistory {
     }
 
     /// Looks at the Services that can't wait for the next window, and returns the changes that they need.
-    pub(super) fn glance(&mut self, read: &Read<'_>) -> Vec<(Arc<str>, Proposal)> {
+    pub(super) fn glance(&mut self, read: &NamespaceRead<'_>) -> Vec<(Arc<str>, Proposal)> {
         let load = NamespaceLoad::new(read.cluster, read.settings, &[], read.samples);
         let load = load.avoiding(read.zones);
         let mut proposals = Vec::new();
@@ -170,7 +176,7 @@ impl ServiceHistory {
     }
 
     /// Measures the Service for one window, and returns its entry for the status API and any new weights.
-    fn observe(&mut self, load: &NamespaceLoad<'_>, read: &Read<'_>) -> ServiceWindow {
+    fn observe(&mut self, load: &NamespaceLoad<'_>, read: &NamespaceRead<'_>) -> ServiceWindow {
         let snapshot = Snapshot::take(read.cluster, Some(&self.name));
         let state = snapshot.service();
         let uid = NameHash::of_present(state.and_then(|state| state.uid.as_deref()));
@@ -190,10 +196,12 @@ impl ServiceHistory {
         };
 
         self.is_active = is_active;
-        let was_busy = self.tracker.lasting_pressure() == Some(Pressure::Busy);
         let observation = self.tracker.observe(load, &self.name, read.now);
         self.share_utilization(read.cluster);
         let lasting_pressure = self.tracker.lasting_pressure();
+        let is_busy = lasting_pressure == Some(Pressure::Busy);
+        let announces_busy_pods = is_active && is_busy && !self.was_busy;
+        self.was_busy = is_busy;
         self.gaps.observe(&observation.measurement);
         let is_overloaded = matches!(&observation.measurement, Ok(fit) if fit.exceeds(threshold));
         // Only mode Active stores what the tracker learns. In the other modes, the stored weights stay in force.
@@ -232,6 +240,7 @@ impl ServiceHistory {
         if self.tracker.stance().is_some() {
             state = Some(LoopStatus { is_learned, reason });
         }
+        let utilization = self.tracker.utilization();
         let entry = Entry {
             load: ServiceLoad {
                 measurement: observation.measurement,
@@ -240,13 +249,15 @@ impl ServiceHistory {
             },
             is_lasting,
             state,
-            busiest_share: self.tracker.utilization().map(|pods| pods.busiest),
+            busiest_share: utilization.map(|it| it.busiest),
+            mean_share: utilization.map(|it| it.mean),
+            lacks_capacity: utilization.is_none() && !self.tracker.is_warming_up(),
             lasting_pressure,
         };
         ServiceWindow {
             service: self.name.clone(),
             announces_hold,
-            announces_busy_pods: is_active && !was_busy && lasting_pressure == Some(Pressure::Busy),
+            announces_busy_pods,
             entry,
             proposal,
         }
@@ -268,7 +279,7 @@ impl ServiceHistory {
         &self,
         change: &Change,
         weights: StoredWeights,
-        read: &Read<'_>,
+        read: &NamespaceRead<'_>,
     ) -> Option<Proposal> {
         let cause = self.tracker.last_cause()?;
         let snapshot = Snapshot::take(read.cluster, Some(&self.name));
@@ -292,7 +303,7 @@ impl ServiceHistory {
     }
 
     /// Returns the end of the present pause, which is fixed when the pause begins.
-    fn update_pause(&mut self, read: &Read<'_>) -> Option<Timestamp> {
+    fn update_pause(&mut self, read: &NamespaceRead<'_>) -> Option<Timestamp> {
         let Some(Stance::Paused { windows, .. }) = self.tracker.stance() else {
             self.paused_until = None;
             return None;

@@ -38,6 +38,8 @@ pub(super) struct Loads {
     has_answered: bool,
     /// The Services whose rows show an older load.
     outdated: BTreeSet<Arc<str>>,
+    /// Those of them whose advice assumes another share of the pods' CPU capacity.
+    outdated_advice: BTreeSet<Arc<str>>,
 }
 
 /// How the source worked for a namespace in the last window.
@@ -59,6 +61,9 @@ pub(super) struct Entry {
     pub is_lasting: bool,
     /// The share of its CPU capacity that the busiest pod uses.
     pub busiest_share: Option<f64>,
+    /// The mean share, as of the last time that it moved far enough to change the advice.
+    pub mean_share: Option<f64>,
+    pub lacks_capacity: bool,
     pub lasting_pressure: Option<Pressure>,
 }
 
@@ -140,6 +145,8 @@ impl LoadStore {
             state: None,
             is_lasting: false,
             busiest_share: None,
+            mean_share: None,
+            lacks_capacity: false,
             lasting_pressure: None,
         };
         self.set_entry(service, entry);
@@ -148,6 +155,18 @@ impl LoadStore {
     /// Replaces the last window of a Service, and has its rows updated.
     pub(super) fn set_entry(&self, service: &Arc<str>, mut entry: Entry) {
         let mut loads = self.loads();
+        let known_mean = loads
+            .services
+            .get(service)
+            .and_then(|known| known.mean_share);
+        match (known_mean, entry.mean_share) {
+            (None, None) => {}
+            (Some(old), Some(new)) if (new - old).abs() <= MARGIN => entry.mean_share = known_mean,
+            _ => {
+                loads.outdated_advice.insert(service.clone());
+            }
+        }
+
         if let Some(known) = loads.services.get_mut(service) {
             entry.keep_close_shares(known);
             // An equal entry would only make the indexer build the same rows again.
@@ -168,6 +187,7 @@ impl LoadStore {
         let loads = &mut *self.loads();
         let gone = loads.services.extract_if(.., |name, _| !keep(name));
         loads.outdated.extend(gone.map(|(name, _)| name));
+        loads.outdated_advice.retain(|name| keep(name));
         loads.last_changes.retain(|name, _| keep(name));
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
@@ -180,6 +200,11 @@ impl LoadStore {
     /// Takes a Service whose load changed since it was last taken.
     pub(crate) fn take_outdated(&self) -> Option<Arc<str>> {
         self.loads().outdated.pop_first()
+    }
+
+    /// Whether the pods' spare CPU has changed enough for other advice since the last call.
+    pub(crate) fn take_outdated_advice(&self, service: &str) -> bool {
+        self.loads().outdated_advice.remove(service)
     }
 
     pub(super) fn begin_window(&self, window: Duration, wanted: usize) {

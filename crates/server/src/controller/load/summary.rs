@@ -66,11 +66,11 @@ impl LoadStore {
                 window_seconds: loads.window.map(|it| it.as_secs_f64()),
                 // Loads from files have no loop that counts them as wanted.
                 services: loads.wanted.max(loads.services.len()),
-                measured: measured.count(),
+                measured: measured.clone().count(),
                 overloaded: overloaded.collect(),
                 holds: holds(loads),
                 sample_seconds: sample_length.map(|it| it.as_secs_f64()),
-                with_capacity: Some(loads.by_utilization().len()),
+                without_capacity: measured.filter(|entry| entry.lacks_capacity).count(),
                 capacity_problem: capacity_problem.cloned(),
                 busy: busy(loads),
             })
