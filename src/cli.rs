@@ -40,7 +40,7 @@ use tokio::signal::windows::{CtrlBreak as Terminate, CtrlC as Interrupt, ctrl_br
 use self::variables::with_variable;
 use zonewise_core::words;
 
-/// Keeps Kubernetes traffic in its zone without overloading any endpoint.
+/// Keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.
 ///
 /// zonewise is an admission webhook for EndpointSlices. It sets a complete set of topology hints, in proportion to each
 /// zone's CPU or to a Service's callers, or strips all hints and says why. Hints keep regions apart.

@@ -1,4 +1,4 @@
-//! The command line of zonewise, which keeps Kubernetes traffic in its zone without overloading any endpoint.
+//! The command line of zonewise, which keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.
 //!
 //! The rules are in `zonewise-core`, and what runs in the cluster is in `zonewise-server`. Items are public only for
 //! `main` and for tests.

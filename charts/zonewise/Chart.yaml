@@ -1,6 +1,6 @@
 apiVersion: v2
 name: zonewise
-description: Admission webhook that keeps Kubernetes traffic in its zone without overloading any endpoint
+description: Admission webhook that keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods
 type: application
 version: 0.1.1
 appVersion: 0.1.1
