@@ -1,6 +1,8 @@
 //! Finds the replicas of an installation, and reads their status API through a port-forward.
 //!
 //! This needs only `list` on `pods`, and `get` and `create` on `pods/portforward`, in zonewise's namespace.
+//!
+//! This module is not in `zonewise-client`, because the server never uses it. So a reviewer of the server can skip it.
 
 pub(crate) mod installed;
 pub(crate) mod live;

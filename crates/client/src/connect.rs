@@ -13,6 +13,9 @@
 //! | `web` | a request to a server that is not an API server |
 //!
 //! No error of these modules quotes a credential, a plugin's arguments or a line of a kubeconfig.
+//!
+//! zonewise reads kubeconfigs and builds the HTTP client itself. kube falls back to the pod's cluster after any kubeconfig
+//! error, prints a plugin's environment, runs a plugin several times, and matches `NO_PROXY` against the proxy's address.
 
 mod credential;
 mod credentials;

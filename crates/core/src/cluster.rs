@@ -9,6 +9,19 @@
 //!                     ├─ wire ─ records ─ Writer (one) ─▶ Cluster ◀─ read ─ decide
 //! YAML, JSON ──files──┘
 //! ```
+//!
+//! Only the `Writer` changes the cache:
+//!
+//! - A malformed object does not fail the whole list. A Service with a malformed slice has unknown endpoints, so it keeps
+//!   its hints (`Kept`).
+//! - Each endpoint is a small numeric record. Names of zones, nodes and pods become 64-bit hashes (`name_hash`).
+//! - The `Writer` replaces the capacity, or one Service, atomically. A Service's slices are stored in chunks of at most
+//!   128, so changing one slice does not copy them all.
+//! - Equal ports, Service settings and status figures are stored once (`interner`).
+//! - When a caller scales or moves, the `Writer` reports a change for each Service that lists it.
+//! - After a relist, the `Writer` removes the objects that are gone.
+//! - A node change updates capacity only if zone, readiness, role, CPU, taints or a cordon changed. Many changes at once
+//!   cause one update.
 
 #[doc(hidden)]
 pub mod annotations;

@@ -8,6 +8,19 @@
 //! 3. **Project** that plan onto the slice, and check that this single write is safe (`project.rs`).
 //!
 //! [`decide_all`] projects one plan onto all slices.
+//!
+//! Each review merges and plans the whole Service, without a cache. A second, faster planner would have to give the same
+//! answers in every state. During an isolation, `isolation.rs` supplies the target and the rule for single writes, and
+//! plans the other zones with the usual steps.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | plan | the zones that each endpoint of a Service serves. A Service has one for each address type |
+//! | target | the plan that a Service should have if every slice may change |
+//! | decision | the result for a slice: `Hints` (set hints), `Strip` (remove them), `Kept` (keep the stored hints) or `Untouched` (leave the write alone) |
+//! | member | a ready endpoint, after duplicates are merged |
+//! | free, fixed | a plan may change the hint of a *free* endpoint, but not that of a *fixed* one |
+//! | breach | drift that does harm: stored hints exceed the ceiling, leave a zone without a backend, or ignore an isolation |
 
 pub mod breach;
 #[doc(hidden)]

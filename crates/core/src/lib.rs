@@ -1,5 +1,6 @@
 //! The rules of zonewise: computes topology hints from nodes, a Service and its EndpointSlices. The crate's only I/O is
-//! reading files. `docs/architecture.md` in the repository explains the terms, and names the file of each rule.
+//! reading files. In the repository, `docs/glossary.md` explains the terms, and `docs/architecture.md` names the file of
+//! each rule.
 //!
 //! This documentation shows what a program needs to read a cluster, decide, patch and explain. Other public items serve
 //! zonewise's own programs. They are hidden here, but a released one keeps working.

@@ -13,6 +13,17 @@
 //! 6. `lasting` tells an overload that deserves an alert from noise.
 //!
 //! [`NamespaceLoad`] runs steps 1 and 2, and a [`Tracker`] adds the others for each window. Nothing here reads a clock.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | demand | the zones' true shares of the traffic, as far as load, bytes or nodes show them |
+//! | peers | pods with the same hints |
+//! | lag | load that has not followed the hints |
+//! | tuning | what the loop stores beside the weights: a *spread*, which is a higher floor, or a raised threshold |
+//! | glance | a read of the samples between two windows |
+//! | `Hold` | what in the cluster keeps learned weights as they are |
+//! | `Stance` | the loop's state for a Service |
+//! | `Silence` | why a load was not measured |
 
 mod arrival;
 mod baseline;

@@ -27,6 +27,18 @@
 //! | `entries` | splits the lists in annotations |
 //!
 //! Zones are indexed in name order, so breaking a tie by index breaks it by name.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | counted node | a Ready node outside the control plane that does not run Windows and matches `--capacity-node-selector` |
+//! | capacity | the allocatable CPU of a zone's counted nodes; with `--capacity nodes`, their number |
+//! | overload | how far an endpoint's load exceeds the average |
+//! | guarantee | no ready endpoint exceeds the ceiling if zones send traffic in proportion to their weights |
+//! | minimum | how many endpoints a zone needs to meet the ceiling, if each serves only that zone |
+//! | floor | how many endpoints serve a zone at least under learned weights. It bounds the overload after a move of the clients |
+//! | foreign hint | any hint but the endpoint's own zone alone |
+//! | part | the load that one zone puts on each endpoint that serves it |
+//! | shared zone | a zone that uses all endpoints of its region |
 
 pub mod allocation;
 #[doc(hidden)]

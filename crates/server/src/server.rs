@@ -2,6 +2,9 @@
 //!
 //! [`connection`] serves HTTP/1.1 with timeouts, [`routes`] handles requests within memory limits, and [`drain`] shuts
 //! down without losing a request. [`pool`] decides which connection to close at a limit.
+//!
+//! zonewise has its own loop over hyper, because it must limit the age of connections, apply limits before the TLS
+//! handshake, and time out each stage of a connection.
 
 mod answer;
 pub(crate) mod app;

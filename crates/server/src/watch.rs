@@ -9,6 +9,9 @@
 //! - never recovers if the watch request gets status 410;
 //! - skips events that it can't parse;
 //! - hides bookmarks, so the metric of the last event could not tell an idle watch from a stale one.
+//!
+//! The watches run on the main thread. malloc has an arena for each thread, so a task that moves between threads leaves
+//! holes in each.
 
 use std::fmt::Debug;
 use std::sync::Arc;

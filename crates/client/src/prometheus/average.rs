@@ -2,6 +2,9 @@
 //!
 //! All pods of a workload use one window: the longest at whose start the workload had a pod. Their rates therefore add up to
 //! the workload's average, however short each pod's life was.
+//!
+//! Simpler ways fail: `rate` understates a young workload, a pod's own life prices minutes as a month, and a subquery would
+//! hold hundreds of samples for each pod.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

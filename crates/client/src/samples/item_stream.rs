@@ -1,5 +1,7 @@
 //! Parses the items of a list while the response arrives. For an API without pages, this is the only way to keep the
 //! whole response out of memory.
+//!
+//! metrics-server is such an API, because it ignores `limit`.
 
 use std::cell::Cell;
 use std::io::{self, BufReader, Cursor, Read};

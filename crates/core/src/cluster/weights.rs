@@ -1,4 +1,7 @@
 //! The zone weights that the leader derives from callers or measured load, and stores on a Service's slices.
+//!
+//! Learned weights are percentages with decimals. The stored format has no other way to tell them from the counts of
+//! callers, which keep their own settling.
 
 use std::sync::Arc;
 

@@ -2,6 +2,15 @@
 //!
 //! A [`SliceEntry`] is one endpoint in one slice. Entries with the same address are duplicates and merge into one
 //! [`Member`]. A [`Backend`] is a member behind a specific port.
+//!
+//! Duplicates get the same hint, because kube-proxy may use any that is not terminating. If one is not ready, kube-proxy
+//! may skip the address. Unless the guarantee holds both with and without it, no slice gets hints (`DuplicatesDisagree`).
+//!
+//! zonewise picks among duplicates in a fixed order: not terminating, then ready, then by zone and slice name. Every slice
+//! must arrive at the same plan, or slices would keep changing each other's hints.
+//!
+//! If an address serves one named port on two port numbers, it counts as two endpoints, because kube-proxy identifies
+//! endpoints by address and port number.
 
 mod request;
 

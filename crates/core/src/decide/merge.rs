@@ -1,6 +1,9 @@
 //! Step 1: merges a Service's slices into one list of ready endpoints, and lists the endpoints behind each port.
 //!
 //! The result does not depend on the order of the slices, or on which of them is being written.
+//!
+//! With Overlap and PreferZone, slices that share no port are planned separately. With zonewise's Auto, all ports have
+//! hints or none has.
 
 use std::collections::BTreeMap;
 

@@ -5,6 +5,8 @@
 //!
 //! Without a plan, a slice loses its hints (`Strip`), keeps its stored hints (`Kept`), or stays as it was sent
 //! (`Untouched`).
+//!
+//! A `trafficDistribution` alone does not opt in, because the field asks for local traffic, not for a ceiling.
 
 use std::cell::LazyCell;
 use std::sync::Arc;

@@ -13,6 +13,16 @@
 //! | first slice | `- -` | `a a` | all endpoints |
 //! | second slice | `- -` | `b b` | all endpoints |
 //! | first slice | `a a` | `b b` | the hints |
+//!
+//! The webhook uses the first option that is safe next to the siblings' stored hints (`safety.rs`):
+//!
+//! 1. If the write changes endpoints, or the stored hints are unsafe: a *repair*, which is a plan with the siblings' hints
+//!    fixed. So one pod change does not strip a Service.
+//! 2. This slice's part of the target.
+//! 3. No hints (`SiblingsOutOfStep`).
+//!
+//! The leader then writes the slices that differ from the target. Those that can keep hints go first, and those without
+//! hints go last (`drift.rs`).
 
 use super::isolation::Isolated;
 use super::merge::Merged;

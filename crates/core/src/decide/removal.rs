@@ -1,4 +1,10 @@
 //! Rules for removing hints outside of planning: after an opt-in ends, and in `zonewise strip`.
+//!
+//! The leader removes hints directly when an opt-in ends. Resubmitting the slice would not work, because the webhook
+//! ignores Services that are not opted in.
+//!
+//! `strip` *claims* hints as zonewise's by the installation's settings. *Leftovers* are neither claimed nor asked for by
+//! Kubernetes.
 
 use super::decision::{Action, Decision};
 use super::policy::OptInSource;

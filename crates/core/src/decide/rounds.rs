@@ -1,4 +1,8 @@
 //! How long hints take to stop changing. In a *round*, each slice of a Service is decided and written once.
+//!
+//! Hints stop changing after at most six writes of each slice, in any order. A property checks this for all heuristics,
+//! with regions, different ports and conflicting duplicates (`tests/core/properties/convergence.rs`). None of its Services
+//! needs more than three.
 
 /// The hints of a Service stop changing after at most this many rounds.
 pub const MAX_ROUNDS: u32 = 6;

@@ -2,6 +2,10 @@
 //!
 //! The target starts from the stored hints, but slices get it one at a time. So it must not move away while it is being
 //! written, or the slices would never come to rest.
+//!
+//! A plan that keeps some hints can move in that way if ports have different endpoints, a duplicate is not ready, or
+//! Overlap has several slices and a zone without endpoints. The fresh plan can't move. So in these cases, the target is the
+//! stored hints while they are within both margins of `planner::keep`, and otherwise the fresh plan.
 
 use super::endpoint_set::Backend;
 use super::heuristics::strategy;

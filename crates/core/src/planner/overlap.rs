@@ -22,6 +22,8 @@
 //! | `frontier` | enumerates combinations of choices, best first |
 //! | `packing` | selects the groups that serve each zone |
 //! | `assignment` | assigns hints to individual endpoints, with few changes |
+//!
+//! The search takes at most 20,000 steps.
 
 mod assignment;
 mod choice;

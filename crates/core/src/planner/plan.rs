@@ -3,6 +3,11 @@
 //! The planner builds two plans. The kept plan changes only enough hints to stay under the load ceiling. The fresh plan
 //! ignores the current hints and runs the Auto heuristic. The kept plan wins unless the fresh plan is better by a
 //! margin, because every hint change causes work for every kube-proxy.
+//!
+//! 1. The kept plan starts from the current hints. New endpoints serve their own zone, and each zone gets its minimum.
+//! 2. The busiest zone gets one endpoint at a time, until the worst overload is within `--keep-overload` of the fresh
+//!    plan's. This changes fewer hints than switching to the fresh plan, and keeps as much traffic in its zone.
+//! 3. The fresh plan wins if it raises in-zone traffic by more than `--keep-in-zone`.
 
 mod kept;
 

@@ -9,6 +9,16 @@
 //!
 //! `Advice::new` collects the known `demand`s, and `propose` tries changes, which the `judge` accepts or rejects. The
 //! `findings` then name facts and withhold suggestions. `steps` answer measurements. `output` fills the released structs.
+//!
+//! | part | files | meaning |
+//! |---|---|---|
+//! | demand | `demand.rs` | the zones' shares by the pods' load, by the clients' bytes, and without cordoned zones. With at most one sample, also by other nodes |
+//! | suggestion | `suggestion.rs`, `propose.rs` | a change and its planned result. The change applies itself to a *trial*, which is a copy of the Service (`report/trial.rs`), and names its annotations |
+//! | search | `remedy.rs`, `placement.rs` | the pods, thresholds and placements to try. A *placement* is the number of pods in each zone |
+//! | verdict | `judge.rs` | a table has the results of a change under each demand. It makes the change a gain, merely safe, or rejected |
+//! | overload | `overload.rs` | *planned* if the weights predict it, and otherwise *unexplained* |
+//! | step | `steps.rs` | an answer to a measurement, with its result under the measured demand |
+//! | finding | `findings.rs`, `findings/` | a code, a severity, a short and a long wording, and the suggestions that it withholds |
 
 mod demand;
 mod findings;

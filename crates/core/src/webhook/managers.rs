@@ -1,4 +1,7 @@
 //! Compares `metadata.managedFields` lists.
+//!
+//! The webhook removes zonewise's own entry, because entries are sorted by time. With an extra one, a write that changes
+//! nothing could reorder them, and store a new version of the slice.
 
 use super::json::{Reader, Result};
 

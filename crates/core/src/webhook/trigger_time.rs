@@ -1,5 +1,8 @@
 //! Restores the stored `last-change-trigger-time` annotation if a write changes nothing else. The API server then skips
 //! the write.
+//!
+//! The webhook also undoes the change in `metadata.managedFields`. The API server would otherwise store a new version of
+//! the slice, and send it to every kube-proxy.
 
 use crate::cluster::loose::{Pairs, WireText};
 pub use crate::cluster::slice::TRIGGER_TIME;

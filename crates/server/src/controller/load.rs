@@ -5,6 +5,10 @@
 //! source ─▶ history ─▶ store ─▶ status API, metrics
 //!              └─────▶ proposals ─▶ drift controller ─▶ zonewise.dev/weights
 //! ```
+//!
+//! The loop runs on a thread of its own. It reads the metrics API one namespace at a time, or Prometheus with one query.
+//! The drift controller writes new weights like those of callers. After each window, the loop looks for a zone that fails
+//! in many Services.
 
 mod gaps;
 mod glances;

@@ -3,6 +3,9 @@
 //! Example: two equal zones. In a rollout that adds a port, the old slice has `http` and two endpoints in zone a. The
 //! new slice has `http` and `grpc`, and two endpoints in zone b. The hints `a a` and `b b` are perfect for `http`, but
 //! leave zone a without an endpoint on `grpc`. Planned one at a time, each slice gets `a b`, which suits both ports.
+//!
+//! The first option that works is used: one plan for each set of slices with the same ports, one plan for all slices, one
+//! plan for each port, or no hints.
 
 use std::collections::BTreeMap;
 
