@@ -2,6 +2,17 @@
 //!
 //! A first query finds the newest sample and checks its labels. The others ask for that sample's time: two for the
 //! pods' recent rates and ages, and one for each window that a workload needs.
+//!
+//! Pods that have ended still count. Their bytes go to the ready pods of the same workload, in proportion to those pods'
+//! recent bytes. A pod's name shows its workload: `web-7d4b9c8f6d-x2k9p`, `web-x2k9p` or `web-0`.
+//!
+//! | case | result |
+//! |---|---|
+//! | a series is scraped twice | it counts once |
+//! | several interfaces | those named like `eth0`, `net1` or `ens5` add up; tunnels and bridges don't |
+//! | a workload or the data is younger than the window | the average covers the last 12h, 6h, 2h or 30m, whichever fits, or else the running pods' lives |
+//! | a pod is on the host network, or lacks series | it has no bytes; nothing is extrapolated |
+//! | Prometheus drops the node's own interfaces, by which zonewise recognizes a pod on the host network | zonewise looks for an endpoint with its node's address, or at `kube_pod_info`. Without either, the node's bytes count for the pod, and costs can be too high |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,5 +1,12 @@
 //! The estimate of the zones' shares that the leader carries from window to window. Samples move it, and without
 //! samples it fades back to the starting weights.
+//!
+//! If the samples are close to what the estimate predicts, it moves only a little, which smooths out noise. A large
+//! difference means that the clients have moved, so the estimate follows almost at once.
+//!
+//! A pod uses some CPU without any request. The estimate assumes that this is 40 % of what the least busy pods use. If the
+//! true part is larger, the loop corrects only larger overloads. If it is smaller, the loop lends a busy zone a few more
+//! pods than it needs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

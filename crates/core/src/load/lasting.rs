@@ -1,5 +1,8 @@
 //! Tells a lasting overload from noise. Among many pods, some sample is always high. So it must be the same pod each
 //! time, unless the overload is far beyond noise.
+//!
+//! An overload lasts if it shows in five windows in a row. More than 50 percentage points above the threshold is beyond
+//! noise. After more than five skipped windows, an overload needs five new windows in a row.
 
 use super::measurement::{PodLoads, is_overload};
 use crate::cluster::pod_id::PodId;

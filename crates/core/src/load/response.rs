@@ -3,6 +3,11 @@
 //! It does not if connections outlive the hints, if pods are Ready but do no work, or if their CPU is mostly not traffic.
 //! One Service can't tell these causes apart. With each of them, some pods seem to have capacity to spare, and the loop would
 //! send them more and more traffic.
+//!
+//! Either of two signs shows it:
+//!
+//! - The pods of one zone use under 70 % of the CPU of other pods that serve the same clients.
+//! - After the first change to learned weights, the pods' CPU changes by less than 35 % of what the new hints predict.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,20 @@
 //! The reasons for which a Service's load can't be measured.
+//!
+//! The loop skips a window, and says why, if:
+//!
+//! - kube-proxy follows no zone hints, or the Service's ports have different pods;
+//! - a pod serves only zones without capacity;
+//! - a workload runs two versions of its pods, which may need different CPU for a request;
+//! - a sample began before new weights changed the hints;
+//! - over a fifth of the pods have no sample from the last five minutes. A sample of only a pod's sidecar counts as none;
+//!   or
+//! - the pods use less than 5 millicores on average.
+//!
+//! It reports the load, but can't estimate the shares, if:
+//!
+//! - all pods have the same hints;
+//! - one pod is busy, and the others with its hints are idle; or
+//! - the load does not follow the hints.
 
 use std::fmt;
 use std::sync::Arc;

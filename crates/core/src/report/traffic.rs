@@ -1,4 +1,22 @@
 //! The measured bytes of a Service, as a row shows them.
+//!
+//! Without `--traffic-query`, the bytes are those of the Service's pods. `table` and `served` estimate the Service's part
+//! of them:
+//!
+//! - A byte inside the cluster is sent once and received once, so a Service counts half of its pods' bytes.
+//! - A gateway gets its traffic from outside, so its pods count for no Service. A Service counts as a gateway if a load
+//!   balancer targets its pods, or if it has `externalTrafficPolicy: Local`.
+//! - A Service with only metrics ports counts nothing.
+//! - If a headless Service has the same pods, the clients may use that one. The bytes then have a cost, but hints do not
+//!   lower it.
+//! - Traffic inside the cluster can't exceed what all pods send, or what all pods receive. If the Services add up to more,
+//!   the excess must be traffic with the outside. It comes off the Services whose pods mostly send or mostly receive.
+//! - A pod that sends under 5 % of what it receives probably downloads from outside, such as from a bucket. What it
+//!   receives counts only as far as the other pods send more than they receive.
+//! - If pods are behind several Services, each row shows all their bytes, and the Services share the cost evenly.
+//! - A Service that is headless, or otherwise not eligible, has bytes but no cost.
+//!
+//! `prometheus/cadvisor.rs` in `zonewise-client` says which bytes count for a pod.
 
 mod price;
 mod served;
