@@ -44,6 +44,13 @@ use zonewise_core::settings::Settings;
 /// decision. With a name, also shows the zones, the reason and what to do. With the pods' metrics, also
 /// shows the measured load. Reads a cluster or files, and changes nothing. In a cluster, the settings of the installation
 /// are the defaults of the decision flags, except for --mode.
+///
+/// -o patch writes the wanted annotations for Kustomize. The file has each gain, and repeats the opt-ins that the selected
+/// Services have already, so it can replace an earlier file. A doubted gain, or a step that keeps less traffic in its zone,
+/// is included only if you name the Service. If the file removes an annotation, remove it from your manifest too.
+///
+/// Kustomize refuses an empty file. So if there is nothing to write, the file has one patch that names a Service and
+/// changes nothing. It is empty only if no Service is selected.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise explain -A

@@ -32,6 +32,15 @@ use zonewise_simulator::{Point, ReplayConfig};
 /// seed or read from a file. Shows how often hints change or turn on and off, the worst overload, threshold violations,
 /// and how much traffic stays in its zone and region. If a trace has caller pods, they send the traffic and set the
 /// zone weights. It needs no cluster.
+///
+/// The model of --demand has three zones with CPU 110:100:90, and workloads of 2 to 24 pods. Half of them were scaled down
+/// from twice their size, without regard to zones. A sample covers 15 s of each minute, as metrics-server's does, and the
+/// model has no reads between two windows. --connection-minutes delays only the samples: the results count where new
+/// connections go.
+///
+/// The scenario day adds a daily wave of traffic, autoscalers for 60% of the workloads, two rollouts a day, and four new
+/// leaders. Pods warm up, and connections last a minute. The callers of 30% of the Services move twice, 20% have a dead
+/// zone for one to three hours, and 5% have a pod with twice the CPU.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise simulate

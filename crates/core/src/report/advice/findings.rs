@@ -1,5 +1,28 @@
 //! Every kind of finding: a fact about a Service that its owner should know. A finding can withhold suggestions, and never
 //! changes a decision. To add a kind, add its entry to [`RULES`].
+//!
+//! Users see a finding as a *doubt*, unless it is a `Note`:
+//!
+//! | doubt | fact | effect on the advice |
+//! |---|---|---|
+//! | `NoZones`, `InvalidAnnotation`, `IstioMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
+//! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
+//! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
+//! | `PodTargets`, `RouteBackend`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
+//! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
+//! | `Spread` | the load loop has spread the traffic for now | no advice |
+//! | `BusyPods` | a higher threshold or moved pods would make pods busy | these are not advised |
+//! | `LoopOff` | the installation's load loop is off | none |
+//! | `UnmeasuredThreshold` | no measurement supports a higher threshold | only the JSON suggests that threshold |
+//! | `StickyClients`, `PodsOnUnselectedNodes`, `HighThreshold` | new hints move clients with `sessionAffinity`; clients may run on nodes that do not count; a threshold of 200 % or more may lack its `%` | none |
+//!
+//! `PodTargets` comes from the Service's annotations for AWS and GKE load balancers, or from the load balancer class of EKS
+//! Auto Mode. `RouteBackend` comes from the Ingresses and the Gateway routes of any kind that the user may list.
+//! `IstioMesh` comes from the Namespace's labels, or from a sidecar in the pods' metrics. Pods whose names end in an
+//! ordinal count as a StatefulSet's.
+//!
+//! The `Severity` of a new entry decides what it withholds. The entry also needs a function that writes its sentence, a
+//! test in `tests/core/advice/doubts.rs`, and a row above unless it is a `Note`.
 
 mod bypass;
 mod cpu;
