@@ -1,4 +1,21 @@
 //! The command line: one file for each subcommand.
+//!
+//! # Add a flag
+//!
+//! 1. Declare it in `cli/{serve,controller,certificates}.rs`. If it affects decisions, use `cli/decisions.rs`, which
+//!    `serve`, `explain`, `check` and `isolate` share. Parsers are in `cli/values.rs`. A flag appears in `-h` only if
+//!    `cli/help.rs` lists it.
+//! 2. If the core needs it, add a field to `ClusterOptions` in the core's `cluster/store/options.rs`, because `Settings`
+//!    and `StoreRules` can't grow. Give the field the flag's default. Set it in `cluster_options` of `DecisionArgs`, or of
+//!    `PlanArgs` if `simulate` takes the flag.
+//! 3. Read it with `cluster.options()`; in `decide/`, that is `snapshot.cluster.options()`. A heuristic gets it through
+//!    `PlanRules`. Test the decision in `crates/core/tests/core/decisions/`.
+//! 4. Add its name to `charts/zonewise/files/flags.yaml`, in alphabetical order.
+//! 5. If it becomes a value of the chart, add it to `values.yaml`, to `values.schema.json` with `null` allowed, to
+//!    `files/fallback-values.yaml`, and to `files/formats.yaml` if it is a string. Pass it in `templates/deployment.yaml`,
+//!    or for a decision in `zonewise.decisionArgs`. Name it in `zonewise.flagRemedy`, and in `arguments.rs` and
+//!    `switches.rs` of the chart's tests. Then run `make chart-readme`.
+//! 6. Run `make reference`.
 
 mod certificates;
 mod certs;

@@ -1,4 +1,4 @@
-//! What the fuzz targets in `targets` share. CONTRIBUTING.md describes how to run them.
+//! What the fuzz targets in `targets` share. `fuzz/README.md` describes how to run them.
 //!
 //! Files from other folders are symbolic links, which `cargo package` follows.
 

@@ -1,4 +1,13 @@
 //! Logs and metrics.
+//!
+//! # Add a metric
+//!
+//! 1. Register it here (servers and certificates), or in `admin.rs` (state of the cluster), `status/metrics.rs` (outcome),
+//!    `controller/metrics.rs`, `controller/load/metrics.rs`, `controller/events.rs` or
+//!    `controller/certificates/metrics.rs`. Omit `_total` from the names of counters; `/metrics` adds it.
+//! 2. Run `make reference`. It lists the metrics that a real replica shows in `tests/process/docs/reference/metrics.rs`.
+//! 3. An alert goes into `charts/zonewise/files/alerts.yaml` and `tests/chart/rules_test.yaml`. It needs a section in
+//!    `docs/troubleshooting.md`, and a line in `docs/alerts.md`. A panel goes into `charts/zonewise/files/dashboard.json`.
 
 mod filter;
 

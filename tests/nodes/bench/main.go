@@ -1,6 +1,6 @@
 // Command bench lets real clients call real servers behind each router, side by side. It has two parts: harm
 // measures latency and timeouts under a CPU limit, and balance counts each pod's requests.
-// `make bench-nodes` runs it. CONTRIBUTING.md lists the files that it writes.
+// `make bench-nodes` runs it. README.md lists the files that it writes.
 package main
 
 import (

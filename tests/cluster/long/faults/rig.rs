@@ -1,4 +1,4 @@
-//! Two replicas under a stream of writes, and the measurements of one row. docs/performance.md defines the columns.
+//! Two replicas under a stream of writes, and the measurements of one row. `long/README.md` defines the columns.
 
 use std::ops::Range;
 use std::sync::Arc;
