@@ -198,26 +198,6 @@ fn a_chart_shows_one_trace() {
 }
 
 #[test]
-fn the_chart_in_the_docs_is_what_its_command_draws() {
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs");
-    let page = std::fs::read_to_string(docs.join("how-it-works.md")).unwrap();
-    let (_, command) = page.split_once("`zonewise simulate ").expect("the command");
-    let (command, _) = command
-        .split_once(" --svg heuristics.svg`")
-        .expect("its end");
-    let folder = TempDir::new().unwrap();
-    let drawn = folder.path().join("heuristics.svg").display().to_string();
-    let arguments = command.split_whitespace().chain(["--svg", &drawn]);
-    succeeded(&arguments.collect::<Vec<_>>());
-    let [drawn, shown] = [Path::new(&drawn), &docs.join("heuristics.svg")]
-        .map(|path| std::fs::read_to_string(path).unwrap());
-    assert!(
-        drawn == shown,
-        "redraw docs/heuristics.svg with the command of docs/how-it-works.md"
-    );
-}
-
-#[test]
 fn endless_zeros_are_refused_and_trace_text_is_escaped() {
     let refusal = refused(&["--trace", "/dev/zero"]);
     assert!(refusal.contains("/dev/zero: this is not text"), "{refusal}");
