@@ -59,6 +59,7 @@ async fn the_page_matches_the_code() {
     let page = format!(
         include_str!("reference/page.txt"),
         flags = flags::table(),
+        connection = flags::connection(),
         annotations = annotations::table(),
         metrics = metrics::table(prometheus.url()).await,
     );

@@ -1,10 +1,22 @@
-//! The table of flags, from clap's definition.
+//! The tables of flags, from clap's definition.
 
 use std::collections::BTreeMap;
 
 use clap::{Arg, Command};
 
 use super::plain;
+
+/// The flags that select a cluster and a user. The same commands have all of them, so they get a table of their own.
+const CONNECTION: [&str; 8] = [
+    "as",
+    "as-group",
+    "cluster",
+    "context",
+    "kubeconfig",
+    "server",
+    "token",
+    "user",
+];
 
 /// Commands share a row if their flags are equal in all of this.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -100,9 +112,33 @@ fn collect<'a>(path: &str, command: &'a Command, flags: &mut BTreeMap<Flag, Vec<
     }
 }
 
-pub(super) fn table() -> String {
-    let (command, mut flags) = (zonewise::cli::command(), BTreeMap::new());
+/// The rows of the flags whose names are wanted.
+fn rows(is_wanted: impl Fn(&str) -> bool) -> Vec<[String; 5]> {
+    let command = zonewise::cli::command();
+    let mut flags = BTreeMap::new();
     collect("", &command, &mut flags);
+    flags.retain(|flag, _| is_wanted(&flag.name));
     let rows = flags.into_iter().map(|(flag, uses)| flag.row(&uses));
-    super::table(["flag", "commands", "variable", "default", "meaning"], rows)
+    rows.collect()
+}
+
+pub(super) fn table() -> String {
+    let rows = rows(|name| !CONNECTION.contains(&name));
+    let header = ["flag", "commands", "variable", "default", "meaning"];
+    super::table(header, rows.into_iter())
+}
+
+/// The commands that connect to a cluster, and the table of their flags.
+pub(super) fn connection() -> String {
+    let rows = rows(|name| CONNECTION.contains(&name));
+    assert_eq!(rows.len(), CONNECTION.len(), "each flag has one row");
+    let connecting = rows[0][1].clone();
+    let mut shortened = Vec::new();
+    for [flag, commands, variable, default, meaning] in rows {
+        assert_eq!(commands, connecting, "the commands of {flag}");
+        assert_eq!(default, "", "the default of {flag}");
+        shortened.push([flag, variable, meaning]);
+    }
+    let table = super::table(["flag", "variable", "meaning"], shortened.into_iter());
+    format!("They apply to {connecting}.\n\n{table}")
 }
