@@ -87,6 +87,21 @@ func TestBadFlagsAreRefused(t *testing.T) {
 	}
 }
 
+func TestTheChartDrawsAFewServicesOnTheirOwnScale(t *testing.T) {
+	o, _ := parseOptions(nil, io.Discard)
+	rows := []row{{Service: "autoscaled", Minute: 1, Busiest: new(2.5)}}
+	svg := chart(o, rows)
+	if panels := strings.Count(svg, `class="panel"`); panels != 6 || strings.Contains(svg, "300 %") {
+		t.Errorf("the chart of all Services is\n%s", svg)
+	}
+
+	o.services = []service{{name: "autoscaled"}}
+	svg = chart(o, rows)
+	if panels := strings.Count(svg, `class="panel"`); panels != 1 || !strings.Contains(svg, "300 %") {
+		t.Errorf("the chart of one Service is\n%s", svg)
+	}
+}
+
 func TestTheChartIsWellFormedAndLeavesAGapForAnUnknownFigure(t *testing.T) {
 	o, _ := parseOptions(nil, io.Discard)
 	svg := chart(o, []row{

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The chart has a small panel for each Service, because a dozen lines in one panel can't be told apart. Sizes are in pixels.
+// The chart has small panels with one Service each, because a dozen lines in one panel can't be told apart. Sizes are in pixels.
 const (
 	chartWidth   = 960
 	headerHeight = 84
@@ -42,8 +42,23 @@ var curves = []struct {
 	{"reported", "the overload that zonewise reports", func(r row) *float64 { return r.Reported }},
 }
 
+// drawnServices returns the Services that get a panel. A run that has none of the usual ones draws all of its own.
+func drawnServices(services []service) []service {
+	var drawn []service
+	for _, service := range services {
+		if service.isDrawn {
+			drawn = append(drawn, service)
+		}
+	}
+	if len(drawn) == 0 {
+		return services
+	}
+	return drawn
+}
+
 // chart draws the minutes as an SVG.
 func chart(o options, rows []row) string {
+	services := drawnServices(o.services)
 	var phases []string
 	for _, demand := range o.demands {
 		phases = append(phases, demand.String())
@@ -52,16 +67,18 @@ func chart(o options, rows []row) string {
 		strings.Join(phases, ", then "), o.window.Seconds())
 	// All panels have one scale, which ends at a multiple of 100 %.
 	top := 1.0
-	for _, r := range rows {
-		for _, curve := range curves {
-			if value := curve.value(r); value != nil {
-				top = max(top, math.Ceil(*value))
+	for _, service := range services {
+		for _, r := range rowsOf(rows, service.name) {
+			for _, curve := range curves {
+				if value := curve.value(r); value != nil {
+					top = max(top, math.Ceil(*value))
+				}
 			}
 		}
 	}
 
 	var svg strings.Builder
-	height := headerHeight + (len(o.services)+columns-1)/columns*cellHeight
+	height := headerHeight + (len(services)+columns-1)/columns*cellHeight
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %[1]d %[2]d" width="%[1]d" height="%[2]d" role="img">
 <title>Traffic in zone and the busiest pod on real nodes</title>
 <desc>%[3]s</desc>
@@ -73,7 +90,7 @@ func chart(o options, rows []row) string {
 		x := 16 + index*cellWidth
 		fmt.Fprintf(&svg, `<path d="M%d 66h30" class="%s"/><text x="%d" y="70">%s</text>`+"\n", x, curve.class, x+38, curve.title)
 	}
-	for index, service := range o.services {
+	for index, service := range services {
 		fmt.Fprintf(&svg, `<g transform="translate(%d %d)">`+"\n", index%columns*cellWidth, headerHeight+index/columns*cellHeight)
 		fmt.Fprintf(&svg, `<text x="16" y="12" class="panel">%s</text>`+"\n", html.EscapeString(service.title))
 		drawPanel(&svg, o, rowsOf(rows, service.name), top)

@@ -29,19 +29,21 @@ type service struct {
 	isAutoscaled bool
 	// Even clients ignore the phases, and send a third of the first phase's requests from each zone.
 	hasEvenClients bool
+	// isDrawn gives the Service a panel in the chart.
+	isDrawn bool
 }
 
 var allServices = []service{
-	{name: "no-hints", title: "no hints", pods: 6, isKubernetes: true},
+	{name: "no-hints", title: "no hints", pods: 6, isKubernetes: true, isDrawn: true},
 	{name: "auto", title: "Kubernetes' Auto", pods: 6, isKubernetes: true, annotations: "service.kubernetes.io/topology-mode: Auto"},
-	{name: "same-zone", title: "PreferSameZone", pods: 6, isKubernetes: true, distribution: "PreferSameZone"},
+	{name: "same-zone", title: "PreferSameZone", pods: 6, isKubernetes: true, distribution: "PreferSameZone", isDrawn: true},
 	{name: "by-cpu", title: "Overlap by the nodes' CPU alone", pods: 6, annotations: kube.Overlap + ", zonewise.dev/weights-from: capacity"},
-	{name: "new", title: "Overlap, new connections", pods: 6, annotations: kube.Overlap},
+	{name: "new", title: "Overlap, new connections", pods: 6, annotations: kube.Overlap, isDrawn: true},
 	{name: "threshold-50", title: "Overlap, new connections, threshold 50 %", pods: 6, annotations: kube.Overlap + ", zonewise.dev/overload-threshold: '50%'"},
 	{name: "threshold-100", title: "Overlap, new connections, threshold 100 %", pods: 6, annotations: kube.Overlap + ", zonewise.dev/overload-threshold: '100%'"},
-	{name: "pool-1m", title: "Overlap, pools of one minute", pods: 6, annotations: kube.Overlap, lifetime: 1},
-	{name: "pool-5m", title: "Overlap, pools of five minutes", pods: 6, annotations: kube.Overlap, lifetime: 5},
-	{name: "forever", title: "Overlap, connections never closed", pods: 6, annotations: kube.Overlap, lifetime: forever},
+	{name: "pool-1m", title: "Overlap, pools of one minute", pods: 6, annotations: kube.Overlap, lifetime: 1, isDrawn: true},
+	{name: "pool-5m", title: "Overlap, pools of five minutes", pods: 6, annotations: kube.Overlap, lifetime: 5, isDrawn: true},
+	{name: "forever", title: "Overlap, connections never closed", pods: 6, annotations: kube.Overlap, lifetime: forever, isDrawn: true},
 	{name: "autoscaled", title: "Overlap, with an autoscaler", pods: 6, annotations: kube.Overlap, isAutoscaled: true},
 	{name: "idle-even", title: "Overlap, idle pods, even clients", pods: 6, annotations: kube.Overlap, lifetime: 1, isMostlyIdle: true, hasEvenClients: true},
 	{name: "idle-uneven", title: "Overlap, idle pods", pods: 6, annotations: kube.Overlap, lifetime: 1, isMostlyIdle: true},
