@@ -150,12 +150,22 @@ async fn without_the_permission_the_loop_learns_as_usual_and_asks_only_once() {
 }
 
 #[tokio::test]
-async fn the_flag_raises_the_threshold_of_pods_with_spare_cpu_and_load_lowers_it() {
+async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu_and_falls_with_load()
+ {
     let api = cluster();
-    add(&api, "shop/web", "Overlap", "load");
+    add(&api, "shop/web", "Overlap", "");
+    let mut service = api.objects.get(Resource::Services, "shop/web");
+    service["metadata"]["annotations"] = json!({});
+    service["spec"]["trafficDistribution"] = "PreferSameZone".into();
+    api.objects.put(Resource::Services, service);
     set_limit(&api, "500m");
     report(&api, EVEN, "one");
-    let serve = start(&api, &[("--target-cpu-utilization", "70%")]).await;
+    let flags = [
+        ("--weights-from", "load"),
+        ("--traffic-distribution", "Overlap"),
+        ("--target-cpu-utilization", "80%"),
+    ];
+    let serve = start(&api, &flags).await;
     for _ in 0..3 {
         more_lists(&api, 10).await;
     }

@@ -81,7 +81,7 @@ const KEYS: &[[&str; 4]] = &[
     [
         TUNING,
         "EndpointSlice",
-        "`2026-01-01T00:00:00Z spread=80` or `threshold=100`, in percent",
+        "`2026-01-01T00:00:00Z spread=65` or `threshold=100`, in percent",
         "The load loop's spread or raised threshold. It counts only beside weights of the same time",
     ],
     [

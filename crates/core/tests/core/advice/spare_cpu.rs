@@ -75,12 +75,31 @@ fn no_advice_raises_a_threshold_that_would_make_a_pod_busy() {
 }
 
 #[test]
+fn a_higher_threshold_is_also_judged_by_the_demand_that_the_bytes_show() {
+    // Own-zone hints give +25 % by the weights, and +29 % by the second bytes.
+    for (bytes, expected) in [([125, 75], &[][..]), ([129, 71], &["BusyPods"])] {
+        let scene = Scene::new(&[5, 3], &[1, 1], "Overlap").under(&[5, 3], Seen::Window);
+        let mut scene = with(scene, &[(CAPACITY, "1630m")]);
+        scene.bytes = Some(bytes.into());
+        assert_eq!(doubts(&scene.record()), expected);
+    }
+}
+
+#[test]
+fn the_loop_is_not_advised_if_all_weights_with_a_plan_leave_the_overload() {
+    let scene = Scene::new(&[8, 4], &[2, 1], "Overlap").under(&[1, 1], Seen::Lasting);
+    let service = scene.record();
+    assert!(service.row.is_overloaded());
+    assert!(!service.load_remedies.iter().any(|it| it.is_conditional()));
+}
+
+#[test]
 fn a_spread_is_explained_and_gets_no_advice() {
     let scene = tuned(following(&[3, 1, 1]), "a=59.99,b=20,c=20", "spread=65");
     let service = scene.record();
     assert_eq!(doubts(&service), ["Spread"]);
     assert!(service.remedies.is_empty() && !service.row.problem);
-    assert_names(&notes(&scene), &["80%"]);
+    assert_names(&notes(&scene), &["65%"]);
 }
 
 #[test]
