@@ -87,9 +87,19 @@ RELEASE_STEPS := fuzz-build test-panic test-install test-traffic test-load-loop
 .PHONY: $(TEST_STEPS) $(CI_STEPS) $(RELEASE_STEPS)
 .PHONY: help demo test-core page-tools screenshot test-cluster ci full-size controlplane chart-readme lint bench simulate-bench replica-table memory-bench image clean
 
+# Prints the heading $(1), and the targets $(2) with the text after their two number signs.
+help_group = @echo '$(1):'; for target in $(2); do \
+	printf '  %-18s %s\n' $$target "$$(sed -n "s/^$$target:.*\#\# //p" Makefile)"; done; echo
+
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
-	@printf '\n%s\n' 'Variables, as in `make demo ARGS=--once`:'
+	$(call help_group,Start here,demo test-core test lint ci)
+	$(call help_group,More tests,test-cluster chart-test test-page test-api quantities)
+	$(call help_group,Long tests,test-nodes full-size compat traffic faults soak fuzz)
+	$(call help_group,Benchmarks,bench memory-bench prometheus-bench simulate-bench bench-nodes)
+	$(call help_group,Generated files,reference chart-readme replica-table screenshot fuzz-corpus docs)
+	$(call help_group,Release,release-check audit test-install package image record-release)
+	$(call help_group,Tools,controlplane chart-tools stores node-images clean help)
+	@echo 'Variables, as in `make demo ARGS=--once`:'
 	@printf '  %-18s %s\n' ARGS 'arguments of `zonewise demo` or `simulate`; `make demo ARGS=--help` lists them' \
 		CARGO_TARGET_DIR 'where cargo builds (target)' \
 		FUZZ_SECONDS 'CPU seconds for each fuzz target (60)' \

@@ -155,3 +155,23 @@ fn released_make_targets_exist() {
         }
     }
 }
+
+/// A recording takes the targets that have a description, so `make help` must show exactly those.
+#[test]
+fn make_help_lists_each_described_target_once() {
+    let makefile = std::fs::read_to_string("Makefile").unwrap();
+    let rules = makefile.lines().filter(|line| line.contains(" ## "));
+    let rules = rules.filter_map(|line| line.split_once(':'));
+    let mut described: Vec<&str> = rules.map(|(target, _)| target).collect();
+    described.sort_unstable();
+
+    let help = std::process::Command::new("make").arg("help").output();
+    let help = help.unwrap();
+    let (groups, _) = crate::binary::stdout(&help)
+        .split_once("Variables")
+        .unwrap();
+    let rows = groups.lines().filter_map(|line| line.strip_prefix("  "));
+    let mut listed: Vec<&str> = rows.filter_map(|row| row.split(' ').next()).collect();
+    listed.sort_unstable();
+    assert_eq!(listed, described);
+}
