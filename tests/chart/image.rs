@@ -90,7 +90,7 @@ fn reused_values_do_not_pull_from_it_either(helm: &Helm) {
     for released in releases() {
         let folder = TempDir::new().unwrap();
         let release = Release {
-            chart: chart_with_values(folder.path(), &released.0.join("values.yaml")),
+            chart: chart_with_values(folder.path(), &released.path("values.yaml")),
             ..Release::usual()
         };
         let [_, policy] = image_and_policy(helm, &release, &json!({}));

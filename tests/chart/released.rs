@@ -27,7 +27,7 @@ fn values_of(release: &Released) -> Value {
 /// The chart as `helm upgrade --reuse-values` renders it: with the values.yaml of the installed chart.
 fn reused(folder: &TempDir, release: &Released) -> Release {
     Release {
-        chart: chart_with_values(folder.path(), &release.0.join("values.yaml")),
+        chart: chart_with_values(folder.path(), &release.path("values.yaml")),
         ..Release::usual()
     }
 }
@@ -199,8 +199,8 @@ fn released_alerts_can_be_disabled(helm: &Helm) {
         rules.map_or(0, Vec::len)
     };
     for release in releases() {
-        let names = release.read("alerts.txt");
-        let names: Vec<&str> = names.lines().collect();
+        let names = release.names("alerts.txt");
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
         assert_eq!(alerts(&[]) - alerts(&names), names.len(), "{release:?}");
     }
 }

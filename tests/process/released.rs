@@ -4,4 +4,5 @@ mod flags;
 mod former_names;
 mod log_targets;
 mod outputs;
+mod recordings;
 mod stored;

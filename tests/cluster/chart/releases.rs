@@ -186,7 +186,7 @@ async fn reuse_released_values(helm: &Helm, prefix: &str) {
             kubeconfig: plane.kubeconfig(),
         };
         let folder = TempDir::new().expect("a temporary folder can be made");
-        let older = chart_with_values(folder.path(), &released.0.join("values.yaml"));
+        let older = chart_with_values(folder.path(), &released.path("values.yaml"));
         installed.install(&older, &json!({"extraArgs": ["--drift-pace=5"]}));
         let is_honored = released
             .read("values.yaml")

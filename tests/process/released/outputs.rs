@@ -10,7 +10,7 @@ use crate::fixture::{Facts, Released, assert_kept, json_keys, series};
 use crate::program::zonewise;
 use crate::wait::blocking::until;
 
-/// They run in the folder of the release.
+/// They run in a folder with the inputs of the release.
 const CALLS: [&str; 31] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
@@ -48,8 +48,9 @@ const CALLS: [&str; 31] = [
 #[test]
 fn released_calls_keep_their_exit_code_and_json_keys() {
     assert_kept("calls.txt", &CALLS, |release, call| {
+        let inputs = release.inputs();
         let mut program = zonewise();
-        let output = program.args(call.split(' ')).current_dir(&release.0);
+        let output = program.args(call.split(' ')).current_dir(inputs.path());
         let output = output.output().unwrap();
         // Only clap refers to `--help`: the program does not know this call.
         if crate::binary::stderr(&output).contains("try '--help'") {
@@ -85,7 +86,7 @@ fn released_routes_answer_with_their_json_keys() {
     let mut replicas = HashMap::new();
     assert_kept("routes.txt", &ROUTES, |release, route| {
         let serve = replicas
-            .entry(release.0.clone())
+            .entry(release.name.clone())
             .or_insert_with(|| start(release));
         let words: Vec<&str> = route.split(' ').collect();
         let answer = match words[..] {
@@ -150,8 +151,8 @@ fn released_make_targets_exist() {
     let rules = makefile.lines().filter_map(|line| line.split_once(':'));
     let targets: Vec<&str> = rules.map(|(target, _)| target).collect();
     for release in crate::fixture::releases() {
-        for target in release.read("make-targets.txt").lines() {
-            assert!(targets.contains(&target), "{release:?}: make {target}");
+        for target in release.names("make-targets.txt") {
+            assert!(targets.contains(&&*target), "{release:?}: make {target}");
         }
     }
 }

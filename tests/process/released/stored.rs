@@ -44,7 +44,7 @@ fn a_released_secret_needs_no_renewal_when_it_is_new() {
 #[test]
 fn released_weights_decide_the_hints() {
     let mut releases = releases();
-    releases.retain(|release| release.0.join("weights.txt").exists());
+    releases.retain(|release| release.find("weights.txt").is_some());
     assert!(!releases.is_empty());
     let web = service("web").mode("zonewise.dev/PreferZone");
     let web = cluster::document(&web.annotated("zonewise.dev/callers", "front"));
@@ -67,7 +67,7 @@ fn released_weights_decide_the_hints() {
 #[test]
 fn a_released_trace_is_replayed_whole() {
     for release in releases() {
-        let path = release.0.join("trace.jsonl").display().to_string();
+        let path = release.path("trace.jsonl").display().to_string();
         let output = run(&["simulate", "-o", "json", "--trace", &path]);
         assert!(output.status.success(), "{}", stderr(&output));
         let report: Value = serde_json::from_str(stdout(&output)).unwrap();

@@ -1,5 +1,4 @@
 # A cluster to try zonewise on: three uneven zones and Services that show what heuristic Auto decides, and why.
-#   zonewise demo
 #   zonewise explain -f examples/cluster.yaml
 apiVersion: v1
 kind: Node
