@@ -31,6 +31,7 @@ COPY crates/core/Cargo.toml crates/core/
 COPY crates/server/Cargo.toml crates/server/
 COPY crates/simulator/Cargo.toml crates/simulator/
 COPY fuzz/Cargo.toml fuzz/
+COPY tests/support/Cargo.toml tests/support/
 RUN set -eu; \
     mkdir src benches; \
     echo 'fn main() { println!("the-empty-zonewise"); }' > src/main.rs; \

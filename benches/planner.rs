@@ -12,8 +12,6 @@
 //! - `status`: responses of the status API for 10,000 Services, without the network. The targets are 20 ms for `summary`
 //!   and 100 ms for `list`, which reads all ten pages.
 
-#[path = "../tests/support/builders.rs"]
-mod builders;
 #[path = "planner/large.rs"]
 mod large;
 #[path = "planner/money.rs"]
@@ -46,7 +44,7 @@ use zonewise_core::settings::Settings;
 use zonewise_server::controller::evaluation::evaluate;
 use zonewise_server::status::{Indexer, StatusState, router};
 
-use crate::builders::{Build as _, hints, node, service, slice};
+use zonewise_test_support::builders::{self, Build as _, hints, node, service, slice};
 
 const SERVICES: usize = 10_000;
 

@@ -6,6 +6,7 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::{kubeconfig, serve};
 
 use super::helm::{Helm, Release, expanded, flags, output_of, variables};
 use super::program::{folder, zonewise};
@@ -22,15 +23,10 @@ struct Pod {
 impl Pod {
     fn new() -> Self {
         let files = folder();
-        let made = zonewise()
-            .args(["certs", "generate", "--dns", "localhost", "--dir"])
-            .arg(files.path())
-            .output();
-        assert!(
-            made.is_ok_and(|made| made.status.success()),
-            "zonewise certs generate failed"
-        );
-        std::fs::write(files.path().join("kubeconfig"), KUBECONFIG).expect("a file can be written");
+        serve::generate_certificates(files.path(), &[]);
+        let unreachable = kubeconfig::unverified("https://127.0.0.1:1");
+        let unreachable = kubeconfig::in_namespace(unreachable, "zonewise");
+        kubeconfig::write(&files.path().join("kubeconfig"), &unreachable);
         Self { files }
     }
 
@@ -89,15 +85,6 @@ fn file_name(path: &str) -> &str {
         .and_then(|name| name.to_str())
         .unwrap_or_default()
 }
-
-const KUBECONFIG: &str = "\
-apiVersion: v1
-kind: Config
-clusters: [{name: none, cluster: {server: 'https://127.0.0.1:1', insecure-skip-tls-verify: true}}]
-users: [{name: none, user: {token: none}}]
-contexts: [{name: none, context: {cluster: none, user: none, namespace: zonewise}}]
-current-context: none
-";
 
 /// Asserts that the program starts with the arguments that these values give.
 fn assert_starts(pod: &Pod, values: &Value) {

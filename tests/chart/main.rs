@@ -25,30 +25,22 @@ macro_rules! each_helm {
 mod alerts;
 mod arguments;
 mod dashboard;
-#[path = "../support/documented.rs"]
-mod documented;
 mod effects;
 mod empty;
 mod extras;
-#[path = "../support/released.rs"]
-#[allow(dead_code, reason = "the tests of the binary use the rest")]
-mod fixture;
-mod helm;
 mod image;
 mod load;
 mod names;
 mod notes;
 mod permissions;
 mod pods;
-#[path = "../support/program.rs"]
-mod program;
 mod prometheus;
 mod readme;
 mod refusals;
 mod released;
 mod render;
-mod switches;
-mod tools;
 mod umbrella;
 mod validation;
-mod values;
+
+use zonewise_test_support::chart::{helm, switches, tools, values};
+use zonewise_test_support::{documented, program, released as fixture};

@@ -4,21 +4,13 @@
 //! Needs helm 4 (`make chart-tools`). Tests that need helm 3 or CRDs are ignored; `make ci` runs them.
 
 mod api_server;
-#[path = "../chart/helm.rs"]
-#[allow(dead_code, reason = "the tests of the chart alone use the rest")]
-pub mod helm;
 mod install;
 mod releases;
 pub mod remains;
 mod scope;
-#[path = "../chart/switches.rs"]
-#[allow(dead_code, reason = "the tests of the chart alone use the rest")]
-mod switches;
-#[path = "../chart/tools.rs"]
-pub mod tools;
-#[path = "../chart/values.rs"]
-#[allow(dead_code, reason = "the tests of the chart alone use the rest")]
-mod values;
+
+pub use zonewise_test_support::chart::{helm, tools};
+use zonewise_test_support::chart::{switches, values};
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Leader election on a real API server, with only the Role documented in `controller::lease`.
 
-#[path = "../support/terms.rs"]
+#[path = "../process/terms.rs"]
 mod terms;
 
 use std::time::Duration;

@@ -7,8 +7,10 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use tempfile::TempDir;
+pub use zonewise_test_support::kubeconfig::on_port as kubeconfig;
+use zonewise_test_support::serve;
 
 use crate::client::{Answer, Connection, Tls};
 use crate::cluster::{self, UID};
@@ -55,23 +57,7 @@ pub fn numbers(message: &str) -> Vec<usize> {
 
 /// Generates `ca.crt`, `tls.crt` and `tls.key` for loopback in `dir`.
 pub fn generate_certificates(dir: &Path, lifetime: &str) {
-    let arguments = [
-        "certs",
-        "generate",
-        "--dns",
-        "localhost",
-        "127.0.0.1",
-        "::1",
-        "--lifetime",
-        lifetime,
-        "--dir",
-    ];
-    let output = run(&[arguments.map(OsStr::new).as_slice(), &[dir.as_os_str()]].concat());
-    assert!(
-        output.status.success(),
-        "certs generate: {}",
-        stderr(&output)
-    );
+    serve::generate_certificates(dir, &["--dns=::1", "--lifetime", lifetime]);
 }
 
 /// Replaces a file atomically, by a rename.
@@ -79,18 +65,6 @@ pub fn replace(file: &Path, text: impl AsRef<[u8]>) {
     let beside = file.with_extension("beside");
     std::fs::write(&beside, text).unwrap();
     std::fs::rename(&beside, file).unwrap();
-}
-
-/// A kubeconfig for an API server on a loopback port.
-pub fn kubeconfig(port: u16) -> Value {
-    json!({
-        "apiVersion": "v1",
-        "kind": "Config",
-        "current-context": "test",
-        "clusters": [{"name": "test", "cluster": {"server": format!("http://127.0.0.1:{port}")}}],
-        "users": [{"name": "test", "user": {}}],
-        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
-    })
 }
 
 /// The configuration of a `serve` process.
@@ -127,7 +101,7 @@ impl Setup {
     fn bare() -> Self {
         let dir = folder();
         generate_certificates(&dir.path().join("certs"), "24h");
-        let setup = Self {
+        let mut setup = Self {
             dir,
             ports: [Port::reserve(), Port::reserve()],
             status_port: Port::reserve(),
@@ -135,17 +109,12 @@ impl Setup {
             environment: Vec::new(),
             script: None,
         };
-        let file = |name: &str| setup.path(name).display().to_string();
-        let (certificate, key) = (file("certs/tls.crt"), file("certs/tls.key"));
-        let [webhook, metrics] = setup.ports().map(|port| format!("127.0.0.1:{port}"));
+        for (name, value) in serve::flags(&setup.path("certs"), setup.ports()) {
+            setup = setup.flag(name, value);
+        }
         let status = format!("127.0.0.1:{}", setup.status_port.number());
         setup
-            .flag("--tls-cert-file", certificate)
-            .flag("--tls-private-key-file", key)
-            .flag("--webhook-bind-address", webhook)
-            .flag("--metrics-bind-address", metrics)
             .flag("--status-bind-address", status)
-            .flag("--log-format", "json")
             .flag("--shutdown-delay-duration", "0s")
             // Longer than any wait of a test, so that only a timeout that the test sets can end a connection.
             .flag("--first-request-timeout", "5m")

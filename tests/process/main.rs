@@ -6,45 +6,26 @@
 
 mod api_server;
 mod binary;
-#[path = "../support/builders.rs"]
-mod builders;
 mod check;
-#[path = "../support/client.rs"]
-mod client;
-#[path = "../support/cluster.rs"]
-mod cluster;
-#[path = "../support/dice.rs"]
-#[allow(dead_code, reason = "the tests of the library use the rest")]
-mod dice;
 mod docs;
-#[path = "../support/dumps.rs"]
-mod dumps;
 mod events;
 mod exposition;
-#[path = "../support/released.rs"]
-mod fixture;
 mod input;
 mod installed;
 mod invocation;
 mod isolate;
-#[path = "../support/leader.rs"]
 #[allow(dead_code, reason = "the tests on the real API server use the rest")]
 mod leader;
 mod lease;
 mod load;
-#[path = "../support/port.rs"]
-mod port;
-#[path = "../support/program.rs"]
-mod program;
 mod prometheus;
-#[path = "../support/prometheus.rs"]
-#[allow(dead_code, reason = "the tests on the real API server use the rest")]
-mod prometheus_server;
 mod released;
 mod serve;
 mod simulate;
-#[path = "../support/terms.rs"]
 mod terms;
-#[path = "../support/wait.rs"]
-mod wait;
 mod watch;
+
+use zonewise_test_support::{
+    builders, client, cluster, dice, dumps, port, program, prometheus as prometheus_server,
+    released as fixture, wait,
+};

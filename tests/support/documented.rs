@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-const PAGE: &str = include_str!("../../docs/security.md");
+use super::text_of;
 
 /// A `ClusterRole` or `Role` named `zonewise`, with the rules that these sections give that kind.
 pub fn role(kind: &str, headings: &[&str]) -> Value {
@@ -16,7 +16,8 @@ pub fn role(kind: &str, headings: &[&str]) -> Value {
 
 /// The documents of the first YAML block after a heading.
 fn roles_under(heading: &str) -> Vec<Value> {
-    let (_, section) = PAGE
+    let page = text_of("docs/security.md");
+    let (_, section) = page
         .split_once(&format!("# {heading}\n"))
         .unwrap_or_else(|| panic!("docs/security.md has no {heading:?}"));
     let (_, block) = section.split_once("```yaml\n").expect("a block follows");

@@ -73,6 +73,27 @@ impl Folder {
     }
 }
 
+/// Commands run in the folder.
+#[cfg(feature = "programs")]
+impl Folder {
+    pub fn run(&self, arguments: &str) -> std::process::Output {
+        let mut command = crate::program::zonewise();
+        command.current_dir(&self.0).args(arguments.split(' '));
+        command.output().unwrap()
+    }
+
+    pub fn status(&self, arguments: &str) -> i32 {
+        self.run(arguments).status.code().unwrap()
+    }
+
+    pub fn report(&self, arguments: &str) -> Value {
+        let output = self.run(&format!("explain -o json {arguments}"));
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{stderr}");
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+}
+
 pub fn must_gather() -> Folder {
     let all = objects();
     let folder = Folder::with("in/timestamp", "2026-01-01");

@@ -102,17 +102,25 @@ struct RerunHint;
 
 impl fmt::Display for RerunHint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (factor, package) = (factor(), env!("CARGO_PKG_NAME"));
-        let program = match env!("CARGO_CRATE_NAME") {
-            "zonewise" => "--lib".to_owned(),
-            program => format!("--test {program}"),
+        let factor = factor();
+        // cargo sets this variable for the test program.
+        let package = match std::env::var("CARGO_PKG_NAME") {
+            Ok(name) => format!("-p {name}"),
+            Err(_) => "--workspace".to_owned(),
+        };
+        // The program's file is `CRATE-HASH`. Only libraries have a name that starts with `zonewise`.
+        let file = std::env::current_exe().unwrap_or_default();
+        let file = file.file_name().unwrap_or_default().to_string_lossy();
+        let program = match file.split_once('-') {
+            Some((name, _)) if !name.starts_with("zonewise") => format!("--test {name}"),
+            _ => "--lib".to_owned(),
         };
         // libtest names the thread after the test.
         let thread = std::thread::current();
         let test = thread.name().unwrap_or_default();
         write!(
             f,
-            "to run it alone: {VARIABLE}={factor} cargo test -p {package} {program} -- --exact {test}"
+            "to run it alone: {VARIABLE}={factor} cargo test {package} {program} -- --exact {test}"
         )
     }
 }

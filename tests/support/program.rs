@@ -18,13 +18,24 @@ pub fn zonewise() -> Command {
 pub fn binary() -> OsString {
     const VARIABLE: &str = "ZONEWISE_TEST_BINARY";
     let set = std::env::var_os(VARIABLE).filter(|path| !path.is_empty());
-    let path = set.unwrap_or_else(|| env!("CARGO_BIN_EXE_zonewise").into());
+    let path = set.unwrap_or_else(built);
     assert!(
         Path::new(&path).is_file(),
         "{VARIABLE} names {}, which does not exist",
         path.display()
     );
     path
+}
+
+/// The binary that cargo built for this test program.
+fn built() -> OsString {
+    if let Some(path) = std::env::var_os("CARGO_BIN_EXE_zonewise") {
+        return path;
+    }
+    // Older versions of cargo set that variable only while they compile. Test programs are in `deps`, beside the binary.
+    let mut path = std::env::current_exe().expect("the test program has a path");
+    path.pop();
+    path.with_file_name("zonewise").into()
 }
 
 /// A shell that removes temporary folders and kills child processes, even if this test program is killed.

@@ -15,6 +15,7 @@ use tempfile::TempDir;
 
 use super::port::Port;
 use super::program::{folder, unconfigured};
+use super::root;
 use super::wait::blocking::eventually;
 
 pub const HOUR: i32 = 3600;
@@ -22,13 +23,13 @@ pub const HOUR: i32 = 3600;
 /// By default, series reach into the future, so that they are current until the test ends.
 pub const FUTURE: i32 = -15 * 60;
 
-const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/.cache/stores");
-const UNPACKED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/.cache/prometheus");
+const STORES: &str = ".cache/stores";
+const UNPACKED: &str = ".cache/prometheus";
 
 /// The program `prometheus` or `promtool`, if this machine has it.
 fn find(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders = std::iter::once(UNPACKED.into()).chain(std::env::split_paths(&path));
+    let folders = std::iter::once(root().join(UNPACKED)).chain(std::env::split_paths(&path));
     folders.map(|it| it.join(name)).find(|it| it.is_file())
 }
 
@@ -40,23 +41,21 @@ fn report_skipped(what: &str) {
 
 /// Adds the current test to a list, which `tests/count` subtracts from the tests that cargo counts as passed.
 fn skip_test() {
-    const LIST: &str = concat!(
-        env!("CARGO_TARGET_TMPDIR"),
-        "/skipped-",
-        env!("CARGO_CRATE_NAME")
-    );
     static SKIPPED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
+    let list = std::env::current_exe().unwrap().with_extension("skipped");
     let mut skipped = SKIPPED.lock().unwrap();
     if skipped.is_empty() {
-        report_skipped(&format!("the tests that need Prometheus [{LIST}]"));
+        report_skipped(&format!(
+            "the tests that need Prometheus [{}]",
+            list.display()
+        ));
     }
     // libtest names the thread after the test.
     let thread = std::thread::current();
     skipped.insert(format!("{}\n", thread.name().unwrap_or_default()));
     // Writing the whole list replaces that of an earlier run.
-    fs::create_dir_all(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    fs::write(LIST, skipped.iter().cloned().collect::<String>()).unwrap();
+    fs::write(list, skipped.iter().cloned().collect::<String>()).unwrap();
 }
 
 /// Times count seconds before the server's start.
@@ -347,7 +346,10 @@ impl Prometheus {
     pub fn each_kind(series: &[Series]) -> impl Iterator<Item = Self> {
         static REPORT: Once = Once::new();
 
-        let files = fs::read_dir(STORES).into_iter().flatten().flatten();
+        let files = fs::read_dir(root().join(STORES))
+            .into_iter()
+            .flatten()
+            .flatten();
         let mut programs: Vec<PathBuf> = files.map(|it| it.path()).collect();
         if programs.is_empty() {
             REPORT.call_once(|| {
@@ -379,7 +381,6 @@ impl Prometheus {
         self.port.number()
     }
 
-    #[allow(dead_code, reason = "only the fault table sends signals")]
     pub fn pid(&self) -> u32 {
         self.process.id()
     }

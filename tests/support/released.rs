@@ -15,12 +15,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde_json::Value;
 use tempfile::TempDir;
 
 use super::program::folder;
+use super::text_of;
 
 /// What a release showed of one subject, such as the JSON keys of a command.
 pub type Facts = BTreeSet<String>;
@@ -58,11 +59,7 @@ impl fmt::Debug for Released {
 }
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released")
-}
-
-fn text_of(path: &Path) -> String {
-    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+    super::root().join("tests/released")
 }
 
 /// The release that `make record-release` is recording, if any.
@@ -75,7 +72,7 @@ pub fn recording() -> Option<Released> {
 /// All releases, the oldest first.
 pub fn releases() -> Vec<Released> {
     let mut releases: Vec<Released> = Vec::new();
-    for name in text_of(&root().join("order.txt")).split_whitespace() {
+    for name in text_of(root().join("order.txt")).split_whitespace() {
         let release = Released {
             name: name.to_owned(),
             previous: releases.last().cloned().map(Box::new),
@@ -108,7 +105,7 @@ impl Released {
     }
 
     pub fn read(&self, file: &str) -> String {
-        text_of(&self.path(file))
+        text_of(self.path(file))
     }
 
     pub fn write(&self, file: &str, text: &str) {
@@ -147,7 +144,7 @@ impl Released {
     fn changed(&self, mut list: List, file: &str) -> List {
         let path = self.own_folder().join(file);
         if path.exists() {
-            apply(&text_of(&path), &mut list);
+            apply(&text_of(path), &mut list);
         }
         list
     }
@@ -180,7 +177,7 @@ impl Released {
     /// The files in the release's folder that hold more than its changes.
     pub fn repeats(&self) -> Vec<String> {
         let mut files = self.own_files();
-        files.retain(|file| text_of(&self.own_folder().join(file)) != self.smallest_form(file));
+        files.retain(|file| text_of(self.own_folder().join(file)) != self.smallest_form(file));
         files
     }
 
@@ -197,7 +194,7 @@ impl Released {
         }
         let text = self.read(file);
         let previous = self.previous.as_ref().and_then(|it| it.find(file));
-        if previous.is_some_and(|path| text_of(&path) == text) {
+        if previous.is_some_and(|path| text_of(path) == text) {
             return String::new();
         }
         text
@@ -205,22 +202,22 @@ impl Released {
 }
 
 /// Applies the text of [`changes`] to a list.
-fn apply(changes: &str, list: &mut List) {
-    let mut subjects = Vec::new();
+fn apply(text: &str, list: &mut List) {
+    let mut block = Vec::new();
     let mut follows_fact = false;
-    for line in changes.lines() {
-        let (gained, lost) = (line.strip_prefix(GAINED), line.strip_prefix(LOST));
-        let Some(fact) = gained.or(lost) else {
+    for line in text.lines() {
+        let gained = line.strip_prefix(GAINED);
+        let Some(fact) = gained.or(line.strip_prefix(LOST)) else {
             if follows_fact {
-                subjects.clear();
+                block.clear();
             }
-            subjects.push(line);
+            block.push(line);
             follows_fact = false;
             continue;
         };
         follows_fact = true;
-        assert!(!subjects.is_empty(), "{line:?} has no subject");
-        for &subject in &subjects {
+        assert!(!block.is_empty(), "{line:?} has no subject");
+        for &subject in &block {
             let facts = list.entry(subject.to_owned()).or_default();
             if gained.is_some() {
                 facts.insert(fact.to_owned());

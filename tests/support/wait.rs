@@ -52,7 +52,6 @@ pub fn pause_after(waited: Duration) -> Duration {
 ///
 /// # Panics
 /// After [`MAX_WAIT`].
-#[allow(dead_code, reason = "unit tests count nothing")]
 pub async fn at_least(what: &str, min: usize, count: impl Fn() -> usize) {
     eventually(what, async || match count() {
         count if count >= min => Ok(()),
@@ -65,7 +64,6 @@ pub async fn at_least(what: &str, min: usize, count: impl Fn() -> usize) {
 ///
 /// # Panics
 /// After [`MAX_WAIT`].
-#[allow(dead_code, reason = "unit tests count nothing")]
 pub async fn rises_by(what: &str, more: usize, count: impl Fn() -> usize) {
     at_least(what, count() + more, count).await;
 }
@@ -94,10 +92,6 @@ impl Deadline {
 }
 
 /// Blocking variants for tests without a runtime.
-#[allow(
-    dead_code,
-    reason = "only the process program has tests without a runtime"
-)]
 pub mod blocking {
     use super::{Deadline, MAX_WAIT, pause_after};
 

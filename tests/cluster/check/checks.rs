@@ -10,6 +10,7 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding};
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
+use zonewise_test_support::kubeconfig;
 
 use super::command::{check, check_as, check_until, run, start, wait};
 use crate::support::documented;
@@ -495,14 +496,8 @@ pub async fn check_before_and_during_an_installation(env: &TestEnv) {
 pub async fn check_without_a_cluster() {
     let (port, dir) = (Port::reserve(), folder());
     let server = format!("https://127.0.0.1:{}", port.number());
-    let config = json!({
-        "current-context": "test",
-        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
-        "clusters": [{"name": "test", "cluster": {"server": server, "insecure-skip-tls-verify": true}}],
-        "users": [{"name": "test", "user": {"token": "unused"}}],
-    });
     let path = dir.path().join("unreachable.kubeconfig");
-    std::fs::write(&path, config.to_string()).expect("the kubeconfig can be written");
+    kubeconfig::write(&path, &kubeconfig::unverified(&server));
     let output = run(&["check", "--kubeconfig", path.to_str().unwrap()]).await;
     assert_eq!((output.code, &*output.out), (Some(2), ""));
     assert!(output.err.contains("can't be queried"), "{output:?}");

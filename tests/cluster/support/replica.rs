@@ -6,6 +6,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Mutex, MutexGuard};
 
 use serde::Deserialize;
+use zonewise_test_support::serve;
 
 use super::port::Port;
 use super::program::zonewise;
@@ -22,24 +23,7 @@ impl Certificates {
     /// Generates a certificate and key for loopback in `dir`.
     #[must_use]
     pub fn generate(dir: &Path) -> Self {
-        let made = zonewise()
-            .args([
-                "certs",
-                "generate",
-                "--dns",
-                "localhost",
-                "--dns",
-                "127.0.0.1",
-                "--dir",
-            ])
-            .arg(dir)
-            .output()
-            .expect("zonewise runs");
-        assert!(
-            made.status.success(),
-            "certs generate: {}",
-            String::from_utf8_lossy(&made.stderr)
-        );
+        serve::generate_certificates(dir, &[]);
         Self {
             dir: dir.to_owned(),
         }
@@ -125,33 +109,18 @@ impl Replica {
         }
     }
 
-    fn usual(
-        [webhook_port, metrics_port]: [u16; 2],
-        kubeconfig: &Path,
-        certificates: &Certificates,
-    ) -> Vec<String> {
-        let file = |name: &str| certificates.dir.join(name).display().to_string();
+    fn usual(ports: [u16; 2], kubeconfig: &Path, certificates: &Certificates) -> Vec<String> {
         let arguments = [
             ("--kubeconfig", kubeconfig.display().to_string()),
-            ("--tls-cert-file", file("tls.crt")),
-            ("--tls-private-key-file", file("tls.key")),
-            (
-                "--webhook-bind-address",
-                format!("127.0.0.1:{webhook_port}"),
-            ),
-            (
-                "--metrics-bind-address",
-                format!("127.0.0.1:{metrics_port}"),
-            ),
-            ("--log-format", "json".to_owned()),
             ("--mode", "Active".to_owned()),
             ("--traffic-distribution", "Overlap".to_owned()),
             ("--shutdown-delay-duration", "2s".to_owned()),
             // Tests expect new nodes to count immediately.
             ("--node-grace", "0s".to_owned()),
         ];
-        arguments
+        serve::flags(&certificates.dir, ports)
             .into_iter()
+            .chain(arguments)
             .flat_map(|(flag, value)| [flag.to_owned(), value])
             .collect()
     }

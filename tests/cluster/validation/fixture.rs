@@ -12,6 +12,7 @@ use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
 use kube::client::Body;
 use serde_json::{Value, json};
+use zonewise_test_support::kubeconfig;
 
 use crate::support::builders::Build as _;
 use crate::support::env::TestEnv;
@@ -154,15 +155,7 @@ impl<'w> Fixture<'w> {
     /// A kubeconfig for an unreachable cluster.
     pub fn dead_kubeconfig(&self) -> String {
         let path = self.env.dir().join("nowhere");
-        let kubeconfig = json!({
-            "apiVersion": "v1",
-            "kind": "Config",
-            "clusters": [{"name": "x", "cluster": {"server": "https://127.0.0.1:1"}}],
-            "users": [{"name": "x", "user": {}}],
-            "contexts": [{"name": "x", "context": {"cluster": "x", "user": "x"}}],
-            "current-context": "x",
-        });
-        std::fs::write(&path, kubeconfig.to_string()).expect("a file can be written");
+        kubeconfig::write(&path, &kubeconfig::anonymous("https://127.0.0.1:1"));
         path.display().to_string()
     }
 

@@ -9,6 +9,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use serde_json::Value;
 use tempfile::TempDir;
 use zonewise_core::planner::reason::Reason;
+use zonewise_test_support::kubeconfig;
 
 use crate::binary::{generate_certificates, replace, run, run_with_input, stderr, stdout};
 use crate::builders::{Build as _, service, zoneless_node};
@@ -658,13 +659,9 @@ fn node_hints_are_ignored_if_one_endpoint_lacks_them() {
 }
 
 fn kubeconfig(server: &str) -> Folder {
-    let text = format!(
-        "apiVersion: v1\nkind: Config\ncurrent-context: test\n\
-         contexts: [{{name: test, context: {{cluster: test, user: test}}}}]\n\
-         clusters: [{{name: test, cluster: {{server: \"{server}\"}}}}]\n\
-         users: [{{name: test, user: {{token: secret}}}}]\n"
-    );
-    Folder::with("kubeconfig", &text)
+    let cluster = serde_json::json!({"server": server});
+    let config = kubeconfig::of(&cluster, &serde_json::json!({"token": "secret"}));
+    Folder::with("kubeconfig", &config.to_string())
 }
 
 /// Asserts that the error is one sentence on one line.

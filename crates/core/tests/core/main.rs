@@ -6,26 +6,12 @@
 mod advice;
 mod annotations;
 mod auto_vectors;
-#[path = "../../../../tests/support/builders.rs"]
-mod builders;
 mod cases;
-#[path = "../../../../tests/support/cluster.rs"]
-mod cluster;
 mod decisions;
-#[path = "../../../../tests/support/dice.rs"]
-mod dice;
-#[path = "../../../../tests/support/dumps.rs"]
-mod dumps;
 mod files;
-#[path = "../../../../tests/support/for_all.rs"]
-mod for_all;
-#[path = "../../../../tests/support/geography.rs"]
-mod geography;
 mod golden;
 mod layers;
 mod load;
-#[path = "../../../../tests/support/loads.rs"]
-mod loads;
 mod measured;
 mod money;
 mod mutate;
@@ -41,10 +27,9 @@ mod replica_table;
 mod reports;
 mod rewrites;
 mod sample;
-#[path = "../../../../tests/support/tally.rs"]
-mod tally;
 
 use jiff::Timestamp;
+use zonewise_test_support::{builders, cluster, dice, dumps, for_all, geography, loads, tally};
 
 /// A fixed time for loading clusters, because a node's age affects capacity.
 fn now() -> Timestamp {

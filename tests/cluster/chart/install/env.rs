@@ -14,6 +14,7 @@ use kube::config::Kubeconfig;
 use kube::{Client, Resource};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::kubeconfig;
 
 use super::pods::Pods;
 use crate::chart::helm::{Helm, output_of, text};
@@ -119,16 +120,9 @@ impl InstallEnv {
         let token = answer.status.expect("an answer").token;
         let own = Kubeconfig::read_from(self.plane.kubeconfig());
         let own = own.expect("the kubeconfig can be read");
-        let kubeconfig = json!({
-            "apiVersion": "v1",
-            "kind": "Config",
-            "clusters": own.clusters,
-            "users": [{"name": "pod", "user": {"token": token}}],
-            "contexts": [{"name": "pod", "context": {"cluster": own.clusters[0].name, "user": "pod", "namespace": NAMESPACE}}],
-            "current-context": "pod",
-        });
+        let config = kubeconfig::of(&json!(own.clusters[0].cluster), &json!({"token": token}));
         let path = self.dir.path().join(format!("{account}.kubeconfig"));
-        std::fs::write(&path, kubeconfig.to_string()).expect("the kubeconfig can be written");
+        kubeconfig::write(&path, &kubeconfig::in_namespace(config, NAMESPACE));
         path
     }
 

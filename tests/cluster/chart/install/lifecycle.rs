@@ -38,7 +38,7 @@ pub fn chart_with(env: &InstallEnv, version: &str, url: &str) -> String {
     );
     for (kind, path) in [("mutating", "/mutate"), ("validating", "/validate")] {
         let template = format!("templates/{kind}webhookconfiguration.yaml");
-        let webhook = text_of(&format!("charts/zonewise/{template}"));
+        let webhook = text_of(format!("charts/zonewise/{template}"));
         let with = format!("\n      url: {}\n", url.replace("/mutate", path));
         let service = ("\n      service:\n", ".Values.service.port }}\n");
         change(&folder.join(template), &webhook, &with, service);

@@ -18,6 +18,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
+use zonewise_test_support::kubeconfig;
 
 use crate::certificates::env::CertEnv;
 use crate::support::replica::Replica;
@@ -53,12 +54,7 @@ impl Gateway {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
         let server = format!("http://{}", listener.local_addr().expect("an address"));
         let kubeconfig = env.dir.path().join("gateway.kubeconfig");
-        let text = json!({
-            "clusters": [{"name": "gateway", "cluster": {"server": server}}],
-            "contexts": [{"name": "gateway", "context": {"cluster": "gateway"}}],
-            "current-context": "gateway",
-        });
-        std::fs::write(&kubeconfig, text.to_string()).expect("the kubeconfig is written");
+        kubeconfig::write(&kubeconfig, &kubeconfig::anonymous(&server));
         let (fault, current) = watch::channel(None);
         let cuts = Arc::<AtomicUsize>::default();
         let router =

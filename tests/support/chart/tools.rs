@@ -3,19 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The root of the project.
-pub fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
+pub use crate::{root, text_of};
 
 pub fn chart() -> PathBuf {
     root().join("charts/zonewise")
-}
-
-/// Reads a file relative to the project's root.
-pub fn text_of(path: &str) -> String {
-    let path = root().join(path);
-    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 /// Copies a folder.

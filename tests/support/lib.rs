@@ -1,0 +1,55 @@
+//! What the tests, benchmarks and fuzz targets of zonewise share.
+#![allow(
+    clippy::missing_errors_doc,
+    clippy::new_without_default,
+    clippy::return_self_not_must_use,
+    reason = "these lints are for published interfaces"
+)]
+
+pub mod builders;
+pub mod cluster;
+pub mod dice;
+pub mod dumps;
+pub mod for_all;
+pub mod geography;
+pub mod loads;
+pub mod tally;
+
+#[cfg(feature = "programs")]
+pub mod chart;
+#[cfg(feature = "programs")]
+pub mod client;
+#[cfg(feature = "programs")]
+pub mod documented;
+#[cfg(feature = "programs")]
+pub mod http;
+#[cfg(feature = "programs")]
+pub mod kubeconfig;
+#[cfg(feature = "programs")]
+pub mod metrics;
+#[cfg(feature = "programs")]
+pub mod port;
+#[cfg(feature = "programs")]
+pub mod program;
+#[cfg(feature = "programs")]
+pub mod prometheus;
+#[cfg(feature = "programs")]
+pub mod released;
+#[cfg(feature = "programs")]
+pub mod serve;
+#[cfg(feature = "programs")]
+pub mod wait;
+
+use std::path::Path;
+
+/// The root of the repository.
+pub fn root() -> &'static Path {
+    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    folders.nth(2).expect("this crate is in tests/support")
+}
+
+/// Reads a file. A relative path starts at the root of the repository.
+pub fn text_of(path: impl AsRef<Path>) -> String {
+    let path = root().join(path);
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
