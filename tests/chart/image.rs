@@ -50,7 +50,8 @@ fn the_crates_the_chart_and_the_changelog_have_one_version() {
 
     let manifest = text_of("Cargo.toml");
     for line in manifest.lines().filter(|it| it.starts_with("zonewise-")) {
-        let is_dependency = line.contains("path =");
+        // The support crate of the tests is not published.
+        let is_dependency = line.contains("path =") && !line.contains("tests/support");
         assert!(
             !is_dependency || line.contains(&format!("{VERSION}\"")),
             "{line}"
