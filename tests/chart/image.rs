@@ -50,7 +50,8 @@ fn the_crates_the_chart_and_the_changelog_have_one_version() {
 
     let manifest = text_of("Cargo.toml");
     for line in manifest.lines().filter(|it| it.starts_with("zonewise-")) {
-        let is_dependency = line.contains("path =");
+        // The support crate of the tests is not published.
+        let is_dependency = line.contains("path =") && !line.contains("tests/support");
         assert!(
             !is_dependency || line.contains(&format!("{VERSION}\"")),
             "{line}"
@@ -90,7 +91,7 @@ fn reused_values_do_not_pull_from_it_either(helm: &Helm) {
     for released in releases() {
         let folder = TempDir::new().unwrap();
         let release = Release {
-            chart: chart_with_values(folder.path(), &released.0.join("values.yaml")),
+            chart: chart_with_values(folder.path(), &released.path("values.yaml")),
             ..Release::usual()
         };
         let [_, policy] = image_and_policy(helm, &release, &json!({}));
