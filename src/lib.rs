@@ -9,12 +9,12 @@
     reason = "this crate's documentation is for contributors"
 )]
 
-#[cfg(test)]
-#[path = "../tests/support/builders.rs"]
-mod builders;
 mod check;
 pub mod cli;
 mod image;
 mod isolate;
 mod replicas;
 mod strip;
+
+#[cfg(test)]
+use zonewise_test_support::builders;

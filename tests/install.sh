@@ -27,9 +27,9 @@ install_and_run() {
 "$ZONEWISE_HELM" template zonewise "$target"/package/zonewise-*.tgz --kube-version 1.30.0 >/dev/null
 
 for crate in "$target"/package/*.crate; do tar -xmzf "$crate"; done
-# `cargo package --workspace` also compiles this library, which nothing below does.
-if grep -rnE '(path *= *|include_(str|bytes)!\()"\.\./\.\./' zonewise-fuzz-*/src; then
-  echo 'The crate lacks these files: use a symbolic link in fuzz/src' >&2
+# `cargo package --workspace` also compiles these libraries, which nothing below does.
+if grep -rnE '(path *= *|include_(str|bytes)!\()"\.\./\.\./' zonewise-fuzz-*/src zonewise-test-support-*/; then
+  echo 'The crate lacks these files: read them at run time' >&2
   exit 1
 fi
 # No registry has the libraries, so the lock file must name the unpacked crates.

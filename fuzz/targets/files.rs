@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use zonewise_core::files::{FileError, Objects};
 use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects};
 use zonewise_core::settings::Settings;
-use zonewise_fuzz::choices::Choices;
-use zonewise_fuzz::cluster::{ChosenCluster, load};
 use zonewise_fuzz::harness::next_operation;
+use zonewise_test_support::fuzz::choices::Choices;
+use zonewise_test_support::fuzz::cluster::{ChosenCluster, load};
 
 zonewise_fuzz::target!(check);
 

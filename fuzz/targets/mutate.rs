@@ -14,11 +14,11 @@ use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::settings::Settings;
 use zonewise_core::webhook::mutate::mutate;
 use zonewise_core::webhook::trigger_time::TRIGGER_TIME;
-use zonewise_fuzz::choices::Choices;
-use zonewise_fuzz::cluster::{ChosenCluster, EXAMPLE, items, load, remove};
-use zonewise_fuzz::geography::Target;
 use zonewise_fuzz::harness::next_operation;
-use zonewise_fuzz::review::{exchange, review};
+use zonewise_test_support::fuzz::choices::Choices;
+use zonewise_test_support::fuzz::cluster::{ChosenCluster, EXAMPLE, items, load, remove};
+use zonewise_test_support::fuzz::review::{exchange, review};
+use zonewise_test_support::geography::Target;
 
 zonewise_fuzz::target!(check);
 

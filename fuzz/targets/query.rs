@@ -11,8 +11,8 @@ use axum::http::{Request, Uri};
 use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 use tower::ServiceExt as _;
-use zonewise_fuzz::cluster::{EXAMPLE, items};
 use zonewise_server::status::{Indexer, StatusState, router};
+use zonewise_test_support::fuzz::cluster::{EXAMPLE, items};
 
 const LIST: &str = "/api/v1/services";
 

@@ -17,13 +17,13 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::CertifiedKey;
 use time::OffsetDateTime;
 use zonewise_client::certs::provider;
-use zonewise_fuzz::choices::Choices;
 use zonewise_server::controller::certificates::contents::{
     BUNDLE, CA_KEY, CERTIFICATE, Contents, Data, KEY, NEXT_CA_KEY,
 };
 use zonewise_server::controller::certificates::plan::{RenewalContext, apply, plan};
 use zonewise_server::controller::certificates::rules::CertificateRules;
 use zonewise_server::controller::certificates::state::LastGoodBundle;
+use zonewise_test_support::fuzz::choices::Choices;
 
 const NAME: &str = "zonewise.zonewise.svc";
 const NOW: Duration = Duration::from_hours(500_000);

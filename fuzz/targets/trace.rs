@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use zonewise_core::cluster::store::{ClusterOptions, StoreRules};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::Settings;
-use zonewise_fuzz::choices::Choices;
 use zonewise_fuzz::harness::next_operation;
 use zonewise_simulator::measurements::Measurements;
 use zonewise_simulator::trace::{read, write};
 use zonewise_simulator::{ReplayConfig, replay};
+use zonewise_test_support::fuzz::choices::Choices;
 
 zonewise_fuzz::target!(check);
 

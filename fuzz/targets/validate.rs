@@ -8,9 +8,9 @@ use zonewise_core::cluster::annotations::{
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::settings::{Settings, Validation};
 use zonewise_core::webhook::validate::validate;
-use zonewise_fuzz::choices::Choices;
-use zonewise_fuzz::cluster::{ChosenCluster, EXAMPLE, load};
-use zonewise_fuzz::review::{exchange, review};
+use zonewise_test_support::fuzz::choices::Choices;
+use zonewise_test_support::fuzz::cluster::{ChosenCluster, EXAMPLE, load};
+use zonewise_test_support::fuzz::review::{exchange, review};
 
 zonewise_fuzz::target!(check);
 

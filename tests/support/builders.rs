@@ -4,7 +4,6 @@
 //! `slice("web-1", "web", [endpoint("10.0.0.1").in_zone("a").hinted(["b"])]).by_controller()`.
 //!
 //! Golden answers, fuzz corpora and benchmarks depend on every field, so add a method rather than a default.
-#![allow(dead_code, unreachable_pub, reason = "each program uses a part")]
 
 use std::fmt::Display;
 

@@ -15,6 +15,9 @@ pub mod geography;
 pub mod loads;
 pub mod tally;
 
+#[cfg(feature = "fuzz")]
+pub mod fuzz;
+
 #[cfg(feature = "programs")]
 pub mod chart;
 #[cfg(feature = "programs")]

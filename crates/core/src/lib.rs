@@ -175,9 +175,6 @@
 
 #[doc(hidden)]
 pub mod advice;
-#[cfg(test)]
-#[path = "../../../tests/support/builders.rs"]
-mod builders;
 pub mod cluster;
 pub mod decide;
 pub mod files;
@@ -190,6 +187,9 @@ pub mod settings;
 pub mod webhook;
 #[doc(hidden)]
 pub mod words;
+
+#[cfg(test)]
+use zonewise_test_support::builders;
 
 /// The version of the program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

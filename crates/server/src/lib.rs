@@ -11,20 +11,12 @@
 
 mod admin;
 pub mod app;
-#[cfg(test)]
-#[path = "../../../tests/support/builders.rs"]
-mod builders;
 mod change_log;
 pub mod config;
 pub mod controller;
 mod current_certificate;
 pub mod file_sync;
 mod file_watch;
-#[cfg(test)]
-#[expect(unreachable_pub, reason = "shared with integration tests")]
-#[expect(dead_code, reason = "some properties generate their own cases")]
-#[path = "../../../tests/support/for_all.rs"]
-mod for_all;
 mod log;
 pub mod page;
 mod server;
@@ -32,3 +24,6 @@ pub mod status;
 pub mod telemetry;
 mod thread;
 mod watch;
+
+#[cfg(test)]
+use zonewise_test_support::{builders, for_all};

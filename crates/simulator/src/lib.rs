@@ -11,11 +11,6 @@
 pub mod chart;
 pub mod demand;
 pub(crate) mod event;
-#[cfg(test)]
-#[expect(unreachable_pub, reason = "shared with integration tests")]
-#[expect(dead_code, reason = "some properties generate their own cases")]
-#[path = "../../../tests/support/for_all.rs"]
-mod for_all;
 pub mod generate;
 #[cfg(test)]
 mod guarantee;
@@ -28,6 +23,9 @@ pub(crate) mod slices;
 pub mod svg;
 pub(crate) mod topology;
 pub mod trace;
+
+#[cfg(test)]
+use zonewise_test_support::for_all;
 
 use std::time::Duration;
 

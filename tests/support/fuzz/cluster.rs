@@ -11,19 +11,20 @@ use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::webhook::trigger_time::TRIGGER_TIME;
 
+use super::choices::Choices;
 use crate::builders::{self, Build as _, MANAGED_BY, hints, service, slice};
-use crate::choices::Choices;
 use crate::dice::Dice;
 use crate::geography::Geography;
+use crate::text_of;
 
 /// The most endpoints that [`crate::loads`] can divide traffic over.
 pub const MAX_ENDPOINTS: usize = 40;
 
 /// The cluster of `examples/cluster.yaml`.
 pub static EXAMPLE: LazyLock<Arc<Cluster>> = LazyLock::new(|| {
-    let (mut objects, text) = (Objects::default(), include_str!("cluster.yaml"));
+    let (mut objects, text) = (Objects::default(), text_of("examples/cluster.yaml"));
     objects
-        .add_text(Path::new("example"), text)
+        .add_text(Path::new("example"), &text)
         .expect("the example is valid");
     load(&objects).cluster()
 });

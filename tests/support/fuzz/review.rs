@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use zonewise_core::webhook::answer::Answer;
 use zonewise_core::webhook::review::BadReview;
 
-use crate::cluster::items;
+use super::cluster::items;
 
 /// A person's write in the namespace `shop`.
 pub fn review(kind: &str, object: &Value, stored: Option<&Value>) -> Value {
