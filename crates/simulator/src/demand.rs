@@ -267,6 +267,16 @@ mod tests {
     }
 
     #[test]
+    fn without_hints_equal_pods_keep_a_third_in_zone_whatever_the_demand() {
+        for outcome in play(Scenario::Together, 2, 2) {
+            assert!(
+                (outcome.in_zone_share_without_hints - 1.0 / 3.0).abs() < 1e-9,
+                "{outcome:?}"
+            );
+        }
+    }
+
+    #[test]
     fn zones_that_are_quiet_in_different_services_hold_nothing() {
         let [_, load] = play(Scenario::Chain, 150, 3);
         assert!(load.held < 0.01, "{}", load.held);

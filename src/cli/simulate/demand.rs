@@ -128,7 +128,7 @@ fn table(out: &mut impl Write, report: &DemandReport) -> io::Result<()> {
     Ok(())
 }
 
-fn rows(outcome: &Outcome) -> [(&'static str, String); 13] {
+fn rows(outcome: &Outcome) -> [(&'static str, String); 14] {
     let percent = |share: f64| format!("{:.1}%", 100.0 * share);
     let if_known = |share: Option<f64>| match share {
         Some(share) => percent(share),
@@ -141,6 +141,10 @@ fn rows(outcome: &Outcome) -> [(&'static str, String); 13] {
         ("  above +50%", percent(outcome.above_50)),
         ("peak overload", words::busiest(Some(outcome.peak_overload))),
         ("traffic in its zone, mean", percent(outcome.in_zone_share)),
+        (
+            "  without hints",
+            percent(outcome.in_zone_share_without_hints),
+        ),
         (
             "traffic into zone-c, mean",
             percent(outcome.share_into_last_zone),

@@ -19,8 +19,10 @@ pub struct Outcome {
     pub above_20: f64,
     pub above_35: f64,
     pub above_50: f64,
-    /// The mean over the Services. For the day, this and the next are also means over the windows after the first hour.
+    /// The mean over the Services. For the day, this and the next two are also means over the windows after the first hour.
     pub in_zone_share: f64,
+    /// The same if every zone used all pods.
+    pub in_zone_share_without_hints: f64,
     /// The mean share of the traffic that reaches the last zone, which is the dead or slow one.
     pub share_into_last_zone: f64,
     /// The highest overload of any Service in any window after the first [`PEAK_WARM_UP`].
@@ -126,6 +128,7 @@ impl Tally {
         };
         for truth in results {
             sums.in_zone_share += truth.in_zone / float(results.len());
+            sums.in_zone_share_without_hints += without_hints(truth) / float(results.len());
             sums.share_into_last_zone += truth.received[ZONES.len() - 1] / float(results.len());
         }
         // The last window always counts, so that a short run has a peak too.
@@ -161,6 +164,7 @@ impl Tally {
             &mut sums.above_35,
             &mut sums.above_50,
             &mut sums.in_zone_share,
+            &mut sums.in_zone_share_without_hints,
             &mut sums.share_into_last_zone,
             &mut sums.mean_plan_changes,
             &mut sums.held,
@@ -180,6 +184,13 @@ impl Tally {
 /// 1 or 0. A plan at exactly the limit is not above it.
 fn above(truth: &Truth, limit: f64) -> f64 {
     f64::from(truth.overload > limit + 1e-6)
+}
+
+/// The traffic that stays in its zone if every zone uses all pods.
+fn without_hints(truth: &Truth) -> f64 {
+    let all = f64::from(truth.pods.iter().sum::<u32>());
+    let zones = truth.demand.iter().zip(truth.pods);
+    zones.map(|(sent, pods)| sent * f64::from(pods) / all).sum()
 }
 
 /// The most traffic that any router can keep in its zone within +20 %.
