@@ -113,6 +113,9 @@ fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
         let is_invalid = copy.cluster().invalid_isolation().is_some();
         return status::print(current, is_invalid, args.output);
     }
+    if !args.end && input.objects.nodes.is_empty() {
+        return Err(Failure::usage("the preview needs the Nodes"));
+    }
     let preview = copy.try_out(&args.change(), &current)?;
     args.print_dry_run(&preview, &current)
 }

@@ -48,15 +48,10 @@ pub(crate) struct Preview {
     pub reservations: Vec<Reservation>,
 }
 
-/// Whether the Service fails with the zone.
-pub(crate) fn is_confined(exposure: &Exposure) -> bool {
-    exposure.ready_inside > 0 && exposure.ready_inside == exposure.ready_endpoints
-}
-
 /// The order of [`Preview::services`].
 fn by_harm(a: &Exposure, b: &Exposure) -> std::cmp::Ordering {
     let load = |exposure: &Exposure| exposure.after.overload_outside.unwrap_or(f64::MIN);
-    let confined_first = is_confined(b).cmp(&is_confined(a));
+    let confined_first = b.is_confined().cmp(&a.is_confined());
     let highest_load_first = load(b).total_cmp(&load(a));
     confined_first.then(highest_load_first)
 }

@@ -378,3 +378,33 @@ fn a_service_that_only_loses_stale_hints_is_not_listed_as_changed() {
     assert!(!changed.contains("shop/legacy"), "{changed}");
     assert!(others.contains("shop/legacy"), "{others}");
 }
+
+#[test]
+fn a_service_without_pods_in_the_zone_is_not_listed_as_changed() {
+    let mut objects = sample();
+    objects.extend(service("shop/legacy", Some("Disabled"), "aa bb"));
+    let output = on_files("isolate zone-c --dry-run", &objects);
+    let text = stdout(&output);
+    assert!(
+        text.contains("changes 1 Service\n") && !text.contains("shop/legacy"),
+        "{text}"
+    );
+}
+
+#[test]
+fn an_even_load_is_no_busiest_endpoint() {
+    let mut objects = Vec::from(ZONES.map(node));
+    objects.extend(service("shop/web", Some("Auto"), "aa bb ca"));
+    let output = on_files("isolate zone-c --dry-run", &objects);
+    let text = stdout(&output);
+    assert!(text.contains("no endpoint outside zone-c"), "{text}");
+}
+
+#[test]
+fn a_preview_without_nodes_blames_no_label() {
+    let objects = service("shop/web", Some("Auto"), "aa bb cc");
+    assert_refused(
+        &on_files("isolate zone-c --dry-run", &objects),
+        "needs the Nodes",
+    );
+}

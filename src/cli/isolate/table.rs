@@ -6,17 +6,24 @@ use std::io::{self, Write};
 use crate::cli::render::{
     BOLD, Column, DIM, Indent, PLAIN, Table, UNLIMITED, YELLOW, paragraph, wrapped,
 };
-use crate::isolate::preview::{Preview, is_confined};
+use crate::isolate::preview::Preview;
 use zonewise_core::report::{Dependence, Exposure};
 use zonewise_core::words;
 
 /// The Services that one paragraph names.
 const MAX_NAMES: usize = 20;
 
+/// An overload within this distance of zero rounds to zero, and is printed as even.
+const EVEN: f64 = 0.005;
+
 /// The worst case, who borrows from the zone, the loads afterwards, and the Services that hints can't help.
 pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
-    let helped: Vec<_> = preview.services.iter().filter(|it| is_helped(it)).collect();
+    let helped: Vec<_> = preview
+        .services
+        .iter()
+        .filter(|it| it.is_helped())
+        .collect();
     worst_case(out, preview)?;
     if preview.services.is_empty() {
         wrapped(
@@ -39,23 +46,13 @@ pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     writes(out, preview)
 }
 
-/// Whether the isolation keeps other zones away from the Service's endpoints in the zone, at least in part. A slice can
-/// also change for a reason of its own, such as an opt-out.
-fn is_helped(service: &Exposure) -> bool {
-    let Some(obstacle) = &service.obstacle else {
-        return true;
-    };
-    // The Service has hints, and only one of its ports or regions has no endpoint elsewhere.
-    obstacle.reason == "NoEndpointElsewhere" && !is_confined(service) && service.writes > 0
-}
-
 /// Prints the Services that fail with the zone, and the highest load outside it afterwards.
 fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
     let (confined, others): (Vec<_>, Vec<_>) = preview
         .services
         .iter()
-        .partition(|service| is_confined(service));
+        .partition(|service| service.is_confined());
     let mut parts = Vec::new();
     if !confined.is_empty() {
         let names = listed(
@@ -70,16 +67,16 @@ fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
         ));
     }
     // The Services are sorted by their load outside the zone, so the first one that changes has the highest.
-    if let Some(service) = others
-        .iter()
-        .find(|service| is_helped(service) && service.writes > 0)
+    if let Some(service) = others.iter().find(|service| service.is_helped())
         && let Some(overload) = service.after.overload_outside
     {
         let name = name(service);
         let load = signed(Some(overload));
-        parts.push(format!(
-            "The busiest endpoint outside {zone} becomes {load}, in {name}."
-        ));
+        parts.push(if overload > EVEN {
+            format!("The busiest endpoint outside {zone} becomes {load}, in {name}.")
+        } else {
+            format!("In the Services that change, no endpoint outside {zone} gets more than the average load.")
+        });
     }
     if parts.is_empty() {
         return Ok(());
@@ -195,8 +192,8 @@ fn borrowers(dependence: &Dependence) -> String {
 /// Unlike the busiest of all endpoints, the busiest on one side can be below the average.
 fn signed(overload: Option<f64>) -> String {
     match overload {
-        // Half a percent or less rounds to zero, and `busiest` calls that even. `share` drops the sign.
-        Some(below) if below < -0.005 => format!("-{}", words::share(overload)),
+        // `share` drops the sign.
+        Some(below) if below < -EVEN => format!("-{}", words::share(overload)),
         _ => words::busiest(overload),
     }
 }
@@ -225,7 +222,7 @@ fn obstacles(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
         preview
             .services
             .iter()
-            .filter(|service| !is_confined(service))
+            .filter(|service| !service.is_confined())
     };
     let mut groups: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for service in others() {

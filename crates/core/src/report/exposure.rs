@@ -22,6 +22,8 @@ use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::planner::reason::Reason;
 use crate::settings::Mode;
 
+const NO_ENDPOINT_ELSEWHERE: &str = "NoEndpointElsewhere";
+
 /// What one zone means to a Service's endpoints of one address type.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -42,6 +44,24 @@ pub struct Exposure {
     pub writes: usize,
     /// Why other zones still use the zone afterwards; `None` if they do not.
     pub obstacle: Option<Obstacle>,
+}
+
+impl Exposure {
+    /// Whether the Service fails with the zone.
+    pub fn is_confined(&self) -> bool {
+        self.ready_inside > 0 && self.ready_inside == self.ready_endpoints
+    }
+
+    /// Whether the writes keep other zones away from the Service's endpoints in the zone, at least in part. A slice can
+    /// also change for a reason of its own, such as an opt-out.
+    pub fn is_helped(&self) -> bool {
+        if self.writes == 0 || self.ready_inside == 0 || self.is_confined() {
+            return false;
+        }
+        // With this obstacle, the Service has hints, and only one of its ports or regions has no endpoint elsewhere.
+        let obstacle = self.obstacle.as_ref();
+        obstacle.is_none_or(|it| it.reason == NO_ENDPOINT_ELSEWHERE)
+    }
 }
 
 /// The traffic under one set of hints. Each figure is that of the worst port.
@@ -214,7 +234,7 @@ impl Reporter<'_> {
         };
         let row = self.analyze(run, Depth::Decisions).row;
         match (row.category, &row.reason) {
-            _ if has_all_inside => obstacle("NoEndpointElsewhere", "no endpoint in another zone"),
+            _ if has_all_inside => obstacle(NO_ENDPOINT_ELSEWHERE, "no endpoint in another zone"),
             (Category::Excluded, _) => obstacle("Excluded", row.category.label()),
             _ if row.opt_in.is_some() && row.mode == Mode::Observe => {
                 obstacle("Observe", "mode Observe")
@@ -229,7 +249,7 @@ impl Reporter<'_> {
             },
             // The Service gets hints, so the remaining cause is a port or a region with no endpoint in another zone.
             (_, None) => obstacle(
-                "NoEndpointElsewhere",
+                NO_ENDPOINT_ELSEWHERE,
                 "no endpoint in another zone for one port or region",
             ),
         }
