@@ -43,7 +43,7 @@ pub async fn describe_shows_transitions(cluster: &Cluster) {
     ];
     assert_eq!(cluster.described_service(&web).await, [enabled, disabled]);
     let sentence = "Node n7 has no label topology.kubernetes.io/zone; zonewise needs this to compute the zones' shares. Exclude \
-                    virtual nodes with --capacity-node-selector. On other nodes, set it or exclude them too.";
+                    virtual nodes with --capacity-node-selector. Give other nodes what they lack, or exclude them too.";
     assert_eq!(
         cluster.described(["Node", "", "n7", "n7"]).await,
         [["Warning", "InsufficientNodeInfo", CONTROLLER, sentence]]

@@ -8,30 +8,42 @@ use crate::cluster::store::MeasuredCapacity;
 use crate::planner::capacity::ZONE_LABEL;
 use crate::words::short_list;
 
-/// A node with this many times the weight of all others together is no ordinary machine.
-const OUTWEIGHS: u64 = 3;
+/// A node with this many times the weight of the largest node in a zone is no ordinary machine.
+const OUTWEIGHS: u64 = 20;
 
-/// The nodes that prevent hints, and whose zone label would distort the shares. Sorted by name.
-fn unfit(capacity: &MeasuredCapacity) -> Vec<&str> {
-    if capacity.capacity.culprits().is_empty() {
-        return Vec::new();
+/// The nodes that prevent hints, and whose zone label would distort the shares. Each list is sorted by name.
+#[derive(Default)]
+struct Unfit<'a> {
+    all: Vec<&'a str>,
+    /// Those that are here only for a taint. A label is right for them if the clients tolerate it.
+    tainted: Vec<&'a str>,
+}
+
+fn unfit(capacity: &MeasuredCapacity) -> Unfit<'_> {
+    let mut unfit = Unfit::default();
+    let facts = &capacity.facts;
+    if capacity.capacity.culprits().is_empty() || facts.largest_with_zone == 0 {
+        return unfit;
     }
-    let zoneless = &capacity.facts.zoneless;
-    let weights = zoneless.iter().map(|node| node.weight);
-    let total = sum(weights.chain(capacity.weights.iter().copied()));
+    let is_huge = |weight: u64| weight / OUTWEIGHS >= facts.largest_with_zone;
+    let huge = facts.zoneless.iter().filter(|node| is_huge(node.weight));
+    let sizes_matter = shifts_shares(capacity, sum(huge.map(|node| node.weight)));
     // Ordinary clients can't run on a tainted node, so its weight stands for no traffic.
-    let tainted = zoneless.iter().filter(|node| node.tainted);
+    let tainted = facts
+        .zoneless
+        .iter()
+        .filter(|node| node.tainted && !is_huge(node.weight));
     let taints_matter = shifts_shares(capacity, sum(tainted.map(|node| node.weight)));
 
-    let mut names = Vec::new();
-    for node in zoneless {
-        let others = total - node.weight;
-        let is_huge = others > 0 && node.weight / OUTWEIGHS >= others;
-        if is_huge || (node.tainted && taints_matter) {
-            names.push(&*node.name);
+    for node in &facts.zoneless {
+        if is_huge(node.weight) && sizes_matter {
+            unfit.all.push(&node.name);
+        } else if node.tainted && taints_matter {
+            unfit.all.push(&node.name);
+            unfit.tainted.push(&node.name);
         }
     }
-    names
+    unfit
 }
 
 fn sum(weights: impl Iterator<Item = u64>) -> u64 {
@@ -51,7 +63,10 @@ fn shifts_shares(capacity: &MeasuredCapacity, weight: u64) -> bool {
 
 /// Replaces the message of `InsufficientNodeInfo`, which advises a label, if some nodes are [`unfit`] for one.
 pub(super) fn message(capacity: &MeasuredCapacity) -> Option<String> {
-    let unfit = unfit(capacity);
+    let Unfit {
+        all: unfit,
+        tainted,
+    } = unfit(capacity);
     let (subject, them) = match unfit[..] {
         [] => return None,
         [only] => (format!("Node {only} has"), "it"),
@@ -61,6 +76,13 @@ pub(super) fn message(capacity: &MeasuredCapacity) -> Option<String> {
         "{subject} no zone, and would distort the zones' shares with one, as a virtual node does. Exclude {them} with \
          --capacity-node-selector; the selector {ZONE_LABEL} counts only nodes with that label."
     );
+
+    if !tainted.is_empty() {
+        let them = if tainted.len() == 1 { "it" } else { "them" };
+        let names = short_list(&tainted);
+        message =
+            format!("{message} Or label {names}, if clients run on {them} in spite of the taint.");
+    }
 
     let culprits = capacity.capacity.culprits().iter();
     let mut others: Vec<&str> = culprits.map(|node| &*node.name).collect();
@@ -73,14 +95,14 @@ pub(super) fn message(capacity: &MeasuredCapacity) -> Option<String> {
     Some(message)
 }
 
-/// The capacity once the [`unfit`] nodes are excluded. `None` if there are none.
-pub(super) fn without_unfit(capacity: &MeasuredCapacity) -> Option<MeasuredCapacity> {
-    let unfit = unfit(capacity);
+/// The names of the [`unfit`] nodes, and the capacity once they are excluded. `None` if there are none.
+pub(super) fn without_unfit(capacity: &MeasuredCapacity) -> Option<(Vec<&str>, MeasuredCapacity)> {
+    let unfit = unfit(capacity).all;
     if unfit.is_empty() {
         return None;
     }
     let mut changed = capacity.clone();
     let insufficient = &mut changed.capacity.insufficient;
     insufficient.retain(|node| unfit.binary_search(&&*node.name).is_err());
-    Some(changed)
+    Some((unfit, changed))
 }

@@ -320,7 +320,7 @@ fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> Explanation {
         nodes.join("; node "),
         and_more(more)
     );
-    let remedy = "Exclude virtual nodes with --capacity-node-selector. On other nodes, set it or exclude them too";
+    let remedy = "Exclude virtual nodes with --capacity-node-selector. Give other nodes what they lack, or exclude them too";
     Explanation::new(cause, remedy).joined_by(". ")
 }
 

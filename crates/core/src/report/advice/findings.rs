@@ -11,6 +11,7 @@ use super::judge::{Source, Verdict};
 use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
 use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::CALLERS;
+use crate::load::is_overload;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
@@ -105,6 +106,10 @@ pub(super) static RULES: &[Rule] = {
         ..rule(Futile, "OneZone", "hints alone can't help pods in one zone", one_zone)
     },
     Rule {
+        withholds: |_| true,
+        ..rule(Doubt, "OutdatedHints", "the stored hints are outdated", outdated_hints)
+    },
+    Rule {
         withholds: |suggestion| suggestion.change.pods.is_some(),
         ..rule(Doubt, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
     },
@@ -172,6 +177,17 @@ fn one_zone(advice: &Advice<'_>) -> Option<String> {
     let sentence =
         "All ready pods are in one zone, so no hint can keep the traffic of other zones in them.";
     Some(sentence.into())
+}
+
+/// Applies if the hints of Kubernetes need a ceiling only as they are stored, and not as they are decided.
+fn outdated_hints(advice: &Advice<'_>) -> Option<String> {
+    let decided = advice.proposer.as_ref()?.decided;
+    let stays_overloaded = advice.has_overloaded_region()
+        || is_overload(decided.worst_overload, advice.run.threshold());
+    if !advice.needs_ceiling() || stays_overloaded {
+        return None;
+    }
+    Some("Other steps are not advised until the outdated hints are replaced.".into())
 }
 
 fn daemon_set(advice: &Advice<'_>) -> Option<String> {

@@ -16,7 +16,7 @@ use zonewise_core::words::busiest;
 
 use super::scene::{Scene, Seen};
 use super::{KEY, assert_names, doubts, figures, load_steps, remedies, report_with};
-use crate::builders::{Build as _, ZONE, endpoint, zoneless_node};
+use crate::builders::{Build as _, ZONE, endpoint, node, zoneless_node};
 use crate::decisions::annotate;
 
 fn read(name: &str) -> Input {
@@ -239,12 +239,19 @@ fn other_real_kinds_give_no_warning() {
     let objects = read("local-but-uneven").objects;
     let mut items: Vec<Value> = [objects.nodes, objects.services, objects.slices].concat();
     for (version, kinds) in [
-        ("v1", "Pod Endpoints Secret ServiceAccount ConfigMap Event"),
+        ("policy.linkerd.io/v1beta3", "HTTPRoute"),
+        ("route.openshift.io/v1", "Route"),
+        ("networking.internal.knative.dev/v1alpha1", "Ingress"),
+        ("gateway.networking.k8s.io/v1", "Gateway GatewayClass"),
+        (
+            "v1",
+            "Status Pod Endpoints Secret ServiceAccount ConfigMap Event",
+        ),
         ("apps/v1", "Deployment DaemonSet"),
         ("rbac.authorization.k8s.io/v1", "Role"),
         ("storage.k8s.io/v1", "CSINode"),
         ("apiregistration.k8s.io/v1", "APIService"),
-        ("networking.k8s.io/v1", "ServiceCIDR Ingress"),
+        ("networking.k8s.io/v1", "ServiceCIDR Ingress IngressClass"),
         ("metrics.k8s.io/v1beta1", "NodeMetrics"),
         ("karpenter.sh/v1", "NodePool NodeClaim"),
         ("cilium.io/v2alpha1", "CiliumEndpointSlice"),
@@ -292,7 +299,10 @@ fn a_virtual_node_is_to_be_excluded_and_not_labelled() {
     assert_eq!([&api.message, &api.cause], [&message; 2]);
     assert_names(&message, &["burst", "Exclude it", ZONE]);
     assert!(!message.to_lowercase().contains("set "), "{message}");
-    assert_names(&api.notes.concat(), &["in zone 100%, busiest even"]);
+    assert_names(
+        &api.notes.concat(),
+        &["With burst excluded: in zone 100%, busiest even"],
+    );
 
     let mut rules = StoreRules::default();
     rules.nodes.selector = Selector::parse(ZONE).ok();
@@ -326,12 +336,61 @@ fn only_a_node_that_would_distort_the_shares_is_unfit_for_a_label() {
 }
 
 #[test]
-fn an_overload_by_a_stale_hint_needs_no_more_pods() {
+fn an_overload_by_a_stale_hint_needs_no_other_step() {
     let mut scene =
         Scene::new(&[4, 4, 4], &[2, 2, 2], "PreferSameZone").under(&[1, 1, 1], Seen::OneSample);
     scene.endpoints()[0]["hints"] = json!({"forZones": [{"name": "b"}]});
     let web = scene.record();
     assert!(web.row.is_overloaded());
-    assert!(!web.row.why.contains("more pod"), "{}", web.row.why);
-    assert!(!remedies(&web).concat().contains("Endpoints"));
+    assert!(
+        web.row.why.ends_with("hints are outdated"),
+        "{}",
+        web.row.why
+    );
+    assert!(web.remedies.is_empty() && web.placement_steps.is_empty());
+    assert_eq!(load_steps(&web), ["Decision"]);
+}
+
+#[test]
+fn a_node_is_unfit_by_its_size_against_the_largest_node_with_a_zone() {
+    let message = |count: usize, cpu: u32, zoneless: &[u32]| {
+        let mut input = read("virtual-node");
+        let nodes = &mut input.objects.nodes;
+        nodes.clear();
+        for number in 0..count {
+            nodes.push(node(
+                format!("n{number}"),
+                ["zone-a", "zone-b"][number % 2],
+                cpu,
+            ));
+        }
+        for (number, cpu) in zoneless.iter().enumerate() {
+            nodes.push(zoneless_node(format!("v{number}"), *cpu));
+        }
+        service(&input).message
+    };
+    assert_names(
+        &message(2, 16, &[1000, 1000]),
+        &["v0", "v1", "Exclude them with"],
+    );
+    assert_names(&message(24, 16, &[1000]), &["v0", "Exclude it with"]);
+    // The first is an ordinary machine. The second is too small a part of the cluster to shift the shares.
+    for message in [message(2, 2, &[16]), message(400, 1, &[20])] {
+        assert_names(&message, &["v0 has no label"]);
+    }
+}
+
+#[test]
+fn a_label_is_offered_for_a_tainted_node_of_ordinary_size() {
+    for (cpu, offers_label) in [("16", true), ("1000", false)] {
+        let mut input = read("virtual-node");
+        input.objects.nodes.last_mut().unwrap()["status"]["allocatable"]["cpu"] = cpu.into();
+        let message = service(&input).message;
+        assert_names(&message, &["Exclude it"]);
+        assert_eq!(
+            message.contains("Or label burst"),
+            offers_label,
+            "{message}"
+        );
+    }
 }

@@ -30,6 +30,8 @@ pub(crate) struct NodeFacts {
     pub not_ready_zones: Vec<Arc<str>>,
     /// The counted nodes without a zone, sorted by name.
     pub zoneless: Vec<ZonelessNode>,
+    /// The weight of the largest counted node that has a zone. It is 0 unless some node has none.
+    pub largest_with_zone: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -116,7 +118,13 @@ impl NodeFacts {
                 });
             }
         }
+        if self.zoneless.is_empty() {
+            return;
+        }
         self.zoneless.sort_unstable();
+        let with_zone = counted.iter().filter(|record| record.node.zone.is_some());
+        let weights = with_zone.map(|record| weight(&record.node, measure));
+        self.largest_with_zone = weights.max().unwrap_or(0);
     }
 
     fn note_cordons(&mut self, counted: &[&NodeRecord], measured: &MeasuredCapacity) {
@@ -149,6 +157,7 @@ impl NodeFacts {
             || self.with_control_plane != before.with_control_plane
             || self.cordoned_zones != before.cordoned_zones
             || self.zoneless != before.zoneless
+            || self.largest_with_zone != before.largest_with_zone
     }
 }
 

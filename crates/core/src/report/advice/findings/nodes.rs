@@ -123,11 +123,12 @@ pub(super) fn without_unfit_nodes(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     // Without a proposer, the files are incomplete, a zone is isolated, or the webhook does not see the Service.
     let trial = &advice.proposer.as_ref()?.trial;
-    let capacity = without_unfit(run.snapshot.capacity())?;
+    let (names, capacity) = without_unfit(run.snapshot.capacity())?;
     let snapshot = run.snapshot.with_capacity(Arc::new(capacity));
     let result = trial.in_snapshot(&snapshot).quality()?;
     Some(format!(
-        "Once the nodes without a zone are excluded: {}.",
+        "With {} excluded: {}.",
+        short_list(&names),
         figures(result)
     ))
 }
