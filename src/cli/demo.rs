@@ -98,7 +98,9 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
         let settings = Settings::default();
         let after = Report::new(&writer.cluster(), &settings, &objects, &Filter::default());
         comparison::show(out, &after.services).or_else(super::ignore_closed_pipe)?;
-        show_patch(out, patched.first()).or_else(super::ignore_closed_pipe)?;
+        if let Some(first) = patched.first() {
+            show_patch(out, first).or_else(super::ignore_closed_pipe)?;
+        }
     }
     show_proof(out, objects.slices.len(), &demo).or_else(super::ignore_closed_pipe)?;
     if !args.once {
@@ -142,7 +144,7 @@ fn report(
         ..Reporter::new(&cluster, settings, Depth::Remedies)
     };
     let mut warnings = input.warnings.clone();
-    warnings.retain(|warning| !files::is_in_report(warning, &reporter));
+    warnings.retain(|warning| !reporter.repeats(warning));
     files::warn(&warnings);
     reporter.patch_list(&Filter::default(), Sort::Problems)
 }
@@ -289,10 +291,7 @@ fn show_cluster(
 }
 
 /// Prints one patch as an example.
-fn show_patch(out: &mut impl Write, patched: Option<&Patched<'_>>) -> io::Result<()> {
-    let Some(Patched { slice, patch }) = patched else {
-        return Ok(());
-    };
+fn show_patch(out: &mut impl Write, Patched { slice, patch }: &Patched<'_>) -> io::Result<()> {
     writeln!(out)?;
     let text = format!("The webhook's patch for the slice {}:", slice_name(slice));
     render::wrapped(out, render::BOLD, &text)?;

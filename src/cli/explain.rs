@@ -34,7 +34,7 @@ use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
-use zonewise_core::files::{Detail, Input, Objects};
+use zonewise_core::files::{Input, Objects, Retention};
 use zonewise_core::report::{Depth, Reporter, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 
@@ -114,11 +114,11 @@ enum ExplainOutput {
 
 impl ExplainArgs {
     /// How much of the objects the output and `--fail-on` need.
-    fn detail(&self) -> Detail {
+    fn retention(&self) -> Retention {
         if self.is_list() && !self.fail_on.contains(&FailOn::Invalid) {
-            return Detail::Rows;
+            return Retention::Rows;
         }
-        Detail::Records
+        Retention::Records
     }
 }
 
@@ -150,7 +150,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
     let mut writer = Writer::with_options(options);
     let namespace = args.services.namespace();
-    let mut input = args.files.load(namespace, args.detail(), &mut writer)?;
+    let mut input = args.files.load(namespace, args.retention(), &mut writer)?;
     // The writer's own tables are large, and nothing changes the cluster from here on.
     let cluster = writer.cluster();
     drop(writer);
@@ -189,7 +189,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         }
     };
     let mut writer = Writer::with_options(options);
-    let mut listing = Listing::read(&connection, &mut writer, args.detail(), shown).await?;
+    let mut listing = Listing::read(&connection, &mut writer, args.retention(), shown).await?;
     let cluster = writer.cluster();
     drop(writer);
     let namespace = args.services.namespace().unwrap_or(&connection.namespace);

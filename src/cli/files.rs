@@ -7,8 +7,7 @@ use jiff::Timestamp;
 
 use super::Failure;
 use zonewise_core::cluster::store::Writer;
-use zonewise_core::files::{Detail, FolderRules, Input, Problem, Skipped, Warning};
-use zonewise_core::report::Reporter;
+use zonewise_core::files::{FolderRules, Input, Retention, Skipped, Warning};
 use zonewise_core::words::printable;
 
 /// Not derived, because the derive macro can't distinguish `-f a b` from `-f a -f b`. In the first form, `b` may be the
@@ -86,15 +85,22 @@ impl FileArgs {
         Ok(input)
     }
 
-    /// Like [`Self::read`], but fills the store of `writer`, and keeps only what reports of this `detail` need.
+    /// Like [`Self::read`], but fills the store of `writer`, and keeps only what `retention` asks for.
     pub(super) fn load(
         &self,
         namespace: Option<&str>,
-        detail: Detail,
+        retention: Retention,
         writer: &mut Writer,
     ) -> Result<Input, Failure> {
         let now = Timestamp::now();
-        let input = Input::load(&self.paths(), self.rules(), namespace, detail, writer, now)?;
+        let input = Input::load(
+            &self.paths(),
+            self.rules(),
+            namespace,
+            retention,
+            writer,
+            now,
+        )?;
         report_skipped(&input.skipped);
         Ok(input)
     }
@@ -130,14 +136,6 @@ fn split_at_commas(path: &Path) -> Vec<PathBuf> {
         Some(list) if !path.exists() => list.split(',').map(PathBuf::from).collect(),
         _ => vec![path.to_owned()],
     }
-}
-
-/// Whether the report says the same as `warning`. The decision for a Service that is opted in names a malformed slice.
-pub(super) fn is_in_report(warning: &Warning, reporter: &Reporter<'_>) -> bool {
-    warning.problem == Problem::Malformed
-        && warning
-            .service()
-            .is_some_and(|service| reporter.is_opted_in(&service))
 }
 
 /// Prints one line for each kind of problem on standard error.

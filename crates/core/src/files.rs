@@ -45,8 +45,9 @@ pub(crate) use self::packed::PackedObjects;
 use self::reader::Reading;
 #[doc(hidden)]
 pub use self::reader::{FolderRules, Skipped};
+pub(crate) use self::reduced::has_empty_zone;
 #[doc(hidden)]
-pub use self::reduced::Detail;
+pub use self::reduced::{Retention, is_read_by_lists};
 #[doc(hidden)]
 pub use self::repair::written_address;
 #[doc(hidden)]

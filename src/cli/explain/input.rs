@@ -30,7 +30,7 @@ impl InputReport {
         let is_selected = |service: String| filter.selects(reporter.cluster, &service);
         let mut warnings = input.warnings.clone();
         warnings.retain(|warning| warning.service().is_none_or(is_selected));
-        warnings.retain(|warning| !crate::cli::files::is_in_report(warning, reporter));
+        warnings.retain(|warning| !reporter.repeats(warning));
         crate::cli::files::warn(&warnings);
         Self {
             complete: !warnings.iter().any(|warning| warning.problem.is_gap()),

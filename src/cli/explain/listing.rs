@@ -12,7 +12,7 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
-use zonewise_core::files::{Detail, Objects};
+use zonewise_core::files::{Objects, Retention, is_read_by_lists};
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::report::Filter;
 
@@ -22,8 +22,8 @@ type MetadataOnly = Namespace<Box<str>>;
 /// What the store does not keep.
 #[derive(Default)]
 pub(super) struct Listing {
-    /// The Nodes with an empty zone label, the Namespaces, and the slices that the output shows. Unless the detail is
-    /// [`Detail::Rows`], also the metadata of Services with topology annotations.
+    /// The Nodes with an empty zone label, the Namespaces, and the slices that the output shows. Unless the retention is
+    /// [`Retention::Rows`], also the metadata of Services with topology annotations.
     pub objects: Objects,
     pub steady: Vec<SteadySlice>,
     pub proxied: ProxiedServices,
@@ -34,7 +34,7 @@ impl Listing {
     pub(super) async fn read(
         connection: &ApiConnection,
         writer: &mut Writer,
-        detail: Detail,
+        retention: Retention,
         shown: impl Fn(&Cluster) -> Option<Filter>,
     ) -> Result<Self, Failure> {
         let mut listing = Self::default();
@@ -50,7 +50,7 @@ impl Listing {
                     .as_ref()
                     .is_some_and(|filter| filter.selects(&cluster, name))
             };
-            let keep = |object: &Listed| listing.keep(resource, object, detail, is_shown);
+            let keep = |object: &Listed| listing.keep(resource, object, retention, is_shown);
             let listed = load(&connection.client, writer, resource, None, keep).await;
             listed.map_err(|error| list_failure(connection, resource.as_str(), &error))?;
         }
@@ -61,30 +61,28 @@ impl Listing {
         &mut self,
         resource: Resource,
         object: &Listed,
-        detail: Detail,
+        retention: Retention,
         is_shown: impl Fn(&str) -> bool,
     ) {
         match resource {
             Resource::Nodes => self.keep_node(&object.read()),
             Resource::Namespaces => self.objects.namespaces.push(object.read()),
-            Resource::Services => self.keep_service(&object.read(), detail),
+            Resource::Services => self.keep_service(&object.read(), retention),
             Resource::EndpointSlices => self.keep_slice(object.read(), is_shown),
         }
     }
 
-    /// Keeps a Node only if its zone label is empty, for the report's note about such labels.
     fn keep_node(&mut self, node: &MetadataOnly) {
-        if let Some(metadata) = node.metadata()
-            && metadata.label(ZONE_LABEL) == Some("")
-        {
-            let metadata = json!({"name": node.full_name(), "labels": {ZONE_LABEL: ""}});
-            self.objects.nodes.push(json!({"metadata": metadata}));
+        let zone = node.metadata().and_then(|it| it.label(ZONE_LABEL));
+        let node = json!({"metadata": {"name": node.full_name(), "labels": {ZONE_LABEL: zone}}});
+        if is_read_by_lists(Resource::Nodes, &node) {
+            self.objects.nodes.push(node);
         }
     }
 
-    fn keep_service(&mut self, service: &Value, detail: Detail) {
+    fn keep_service(&mut self, service: &Value, retention: Retention) {
         self.proxied.add_service(service);
-        if detail == Detail::Rows {
+        if retention == Retention::Rows {
             return;
         }
         let metadata_only = MetadataOnly::deserialize(service).unwrap_or_default();
@@ -100,13 +98,14 @@ impl Listing {
             return;
         }
 
-        // A slice without a Service is always kept, because only this list has it.
         let metadata = &slice["metadata"];
         let namespace = metadata["namespace"].as_str().unwrap_or_default();
         let service = metadata["labels"][SERVICE_NAME_LABEL]
             .as_str()
             .unwrap_or_default();
-        if service.is_empty() || is_shown(&format!("{namespace}/{service}")) {
+        if is_read_by_lists(Resource::EndpointSlices, &slice)
+            || is_shown(&format!("{namespace}/{service}"))
+        {
             // List items lack these keys, which a printed slice needs.
             slice["apiVersion"] = "discovery.k8s.io/v1".into();
             slice["kind"] = "EndpointSlice".into();

@@ -73,6 +73,8 @@ fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
         "opted out"
     } else if reason == Some(ReasonName::OtherHeuristic) {
         "topology-mode names another implementation"
+    } else if let Some(flaw) = row.flaw() {
+        flaw
     } else if row.ready_endpoints == 0 {
         "no port has a ready endpoint"
     } else if !capacity.usable {

@@ -3,8 +3,12 @@
 use zonewise_core::report::Stages;
 
 /// As in `44% now, 82% possible; 71% as decided; 35% without hints`. Leaves out a stage that reads like an earlier one.
-/// `advised` names the stage with every gain. `None` if the present figure is unknown.
-pub(super) fn stages(figures: Stages, advised: &str, format: fn(f64) -> String) -> Option<String> {
+/// `possible_label` names the stage with every gain. `None` if the present figure is unknown.
+pub(super) fn stages(
+    figures: Stages,
+    possible_label: &str,
+    format: fn(f64) -> String,
+) -> Option<String> {
     let now = format(figures.now?);
     let mut text = format!("{now} now");
     let mut shown = vec![now];
@@ -16,7 +20,7 @@ pub(super) fn stages(figures: Stages, advised: &str, format: fn(f64) -> String) 
     }
 
     for (figure, separator, when) in [
-        (possible, ",", advised),
+        (possible, ",", possible_label),
         (decided, ";", "as decided"),
         (figures.without_hints.map(format), ";", "without hints"),
     ] {

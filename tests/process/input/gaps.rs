@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::assert_clean;
-use crate::binary::{stderr, stdout};
+use crate::binary::{run_with_input, stderr, stdout};
 use crate::builders::{Build as _, endpoint, service};
 use crate::cluster::{ZONES, balanced, endpoints, hinted, slice_of};
 use crate::dumps::{Folder, documents, list, objects, without, yaml};
@@ -158,4 +158,34 @@ fn missing_nodes_are_reported_once() {
         let text = [stdout(&output), stderr(&output)].concat();
         assert_eq!(text.matches("has no Nodes").count(), 1, "{command}: {text}");
     }
+}
+
+#[test]
+fn gains_name_the_flaw_that_prevents_advice() {
+    for (index, path, value, flaw) in [
+        (4, "/ports", json!([{"port": "http"}]), "malformed object"),
+        (4, "/ports", json!([]), "no port number"),
+        (
+            4,
+            "/kind",
+            json!("EndpointSlices"),
+            "input has a skipped object",
+        ),
+        (0, "/kind", json!("Nodes"), "input has a skipped object"),
+    ] {
+        let mut all = objects();
+        all[3] = service("web");
+        all[index] = all[index].clone().with(path, value);
+        let output = run_with_input(&["explain", "-A", "--gains", "-f", "-"], &documents(&all));
+        let text = stderr(&output);
+        assert!(text.contains(&format!("shop/web: {flaw}")), "{text}");
+    }
+}
+
+#[test]
+fn the_deepest_data_that_is_accepted_can_be_unpacked() {
+    // Data without a kind is packed until its list is known.
+    let text = format!("a: {}{}\n", "[".repeat(126), "]".repeat(126));
+    let output = run_with_input(&["explain", "-f", "-"], &text);
+    assert!(stderr(&output).contains("kind is missing"), "{output:?}");
 }

@@ -227,7 +227,13 @@ fn fail_on_exits_with_1_after_the_output() {
             Some(error.is_some().into()),
             "{arguments}"
         );
-        let text = stderr(&output);
+        let mut text = stderr(&output);
+        // In this mode, no decision names the example's malformed slice, so a warning does.
+        if arguments.ends_with("--mode Off") {
+            let (warning, rest) = text.split_once('\n').unwrap();
+            assert!(warning.contains("orders-from-a-script"), "{text}");
+            text = rest;
+        }
         assert!(
             error.map_or(text.is_empty(), |it| text.starts_with(&it)),
             "{text}"

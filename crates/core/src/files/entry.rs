@@ -74,7 +74,7 @@ pub(super) enum Entry<T> {
     Usage(Box<(PodUsage, Option<Warning>)>),
     /// The backends of an Ingress or of a Gateway's route.
     Route(Box<ProxiedServices>),
-    /// A known kind that is misspelt, or has another apiVersion.
+    /// A known kind that is misspelt or has another apiVersion, or the answer to a failed request.
     Skipped(Box<Warning>),
     /// A List, or an array.
     List(Box<ItemType>, Vec<Spanned<Self>>),
@@ -207,7 +207,10 @@ impl<T: FromObject> Entry<T> {
             .iter()
             .find(|(_, known_kind, _)| resembles(kind, known_kind));
         let Some(&(resource, known_kind, known_version)) = known else {
-            return Self::Other;
+            return match unread(written_kind, api_version, &others) {
+                Some(warning) => Self::Skipped(warning.into()),
+                None => Self::Other,
+            };
         };
         // Files that people write may omit the apiVersion, and zonewise reads only one version of each kind.
         let api_version = api_version.unwrap_or(known_version);
@@ -266,11 +269,52 @@ fn group_of(api_version: &str) -> &str {
 /// Whether `kind` is `known`, or a typo of it. One edit for every four letters keeps Pod from Node, and Endpoints from
 /// EndpointSlice.
 fn resembles(kind: &str, known: &str) -> bool {
-    let edits = known.len() / 4;
-    if kind.chars().count().abs_diff(known.len()) > edits {
+    let allowed = known.len() / 4;
+    if kind.chars().count().abs_diff(known.len()) > allowed {
         return false;
     }
-    kind == known || strsim::osa_distance(&kind.to_lowercase(), &known.to_lowercase()) <= edits
+    kind == known || edits(kind, known) <= allowed
+}
+
+fn edits(kind: &str, known: &str) -> usize {
+    strsim::osa_distance(&kind.to_lowercase(), &known.to_lowercase())
+}
+
+/// The warning for an object of a kind that zonewise does not read, if it stands for something that zonewise would.
+fn unread(kind: &str, api_version: Option<&str>, fields: &Map<String, Value>) -> Option<Warning> {
+    let text = |field: &str| fields.get(field).and_then(Value::as_str);
+    if kind == "Status" && text("status") == Some("Failure") {
+        let message = text("message").or(text("reason")).unwrap_or("Failure");
+        return Some(Warning::new(Problem::FailedRequest, excerpt(message)));
+    }
+
+    let (meant, group) = meant_for_advice(&repair::narrow(kind), api_version)?;
+    let name = fields.get("metadata").and_then(|it| it["name"].as_str());
+    let name = excerpt(name.unwrap_or("an object"));
+    let found = match api_version {
+        Some(version) => excerpt(&format!("{kind} with apiVersion {version}")),
+        None => excerpt(kind),
+    };
+    let detail = format!("{name} ({found}; zonewise reads {meant} in {group})");
+    Some(Warning::new(Problem::MisspeltKind, detail))
+}
+
+/// The kind and the group of the route or the PodMetrics that `kind` and `api_version` are a typo of.
+fn meant_for_advice(kind: &str, api_version: Option<&str>) -> Option<(&'static str, &'static str)> {
+    // This real kind is two edits away from PodMetrics.
+    if kind == "NodeMetrics" {
+        return None;
+    }
+    // Other projects reuse these kinds in groups of their own, which have a dot. Linkerd has an HTTPRoute, for example.
+    let written_group = api_version.map_or("", group_of);
+    let is_near = |(known, group): &(&str, &str)| {
+        resembles(kind, known) && (!written_group.contains('.') || resembles(written_group, group))
+    };
+    let routes = ROUTES.into_iter().map(|(kind, group, _)| (kind, group));
+    let all = routes.chain([(metrics::KIND, "metrics.k8s.io")]);
+    // The kinds of routes resemble each other too.
+    all.filter(is_near)
+        .min_by_key(|(known, _)| edits(kind, known))
 }
 
 /// Whether a list with this kind of items is meant for objects that zonewise reads.

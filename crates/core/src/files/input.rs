@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::error::FileError;
 use super::packed::PackedObjects;
 use super::reader::{FolderRules, Reading, Skipped};
-use super::reduced::{Detail, Original, Parsed, Reduced};
+use super::reduced::{Original, Parsed, Reduced, Retention};
 use super::warning::{ObjectName, Problem, Warning};
 use super::{LeanObject, Objects, metrics, names};
 use crate::cluster::sampling::{Sampling, SteadySlice};
@@ -56,12 +56,12 @@ impl Input {
         rules: FolderRules,
         namespace: Option<&str>,
     ) -> Result<Self, FileError> {
-        let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
-        Reading::of(paths, rules, &NEEDED).map(|reading| Self::whole(reading, namespace))
+        let (input, _) = Self::of_paths(paths, rules, namespace, Retention::Whole)?;
+        Ok(input)
     }
 
-    /// Like [`Self::read`], but replaces the contents of the store with the objects, and keeps only what reports of this
-    /// `detail` need besides. That takes a small part of the memory.
+    /// Like [`Self::read`], but replaces the contents of the store with the objects, and keeps only what `retention`
+    /// asks for besides. That takes a small part of the memory.
     ///
     /// # Errors
     /// [`FileError`], with the file and the position.
@@ -69,21 +69,11 @@ impl Input {
         paths: &[PathBuf],
         rules: FolderRules,
         namespace: Option<&str>,
-        detail: Detail,
+        retention: Retention,
         writer: &mut Writer,
         now: Timestamp,
     ) -> Result<Self, FileError> {
-        let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
-        let (input, records) = match detail {
-            Detail::Rows => {
-                let reading = Reading::of(paths, rules, &NEEDED)?;
-                Self::of(reading, namespace, Parsed::<false>::finish)
-            }
-            Detail::Records => {
-                let reading = Reading::of(paths, rules, &NEEDED)?;
-                Self::of(reading, namespace, Parsed::<true>::finish)
-            }
-        };
+        let (input, records) = Self::of_paths(paths, rules, namespace, retention)?;
         writer.replace_all(now, |writer| {
             for record in records {
                 record.store(writer, now);
@@ -97,22 +87,42 @@ impl Input {
     /// # Errors
     /// [`FileError`], with the position.
     pub fn parse(path: &Path, text: &str) -> Result<Self, FileError> {
-        Reading::of_text(path, text).map(|reading| Self::whole(reading, names::DEFAULT_NAMESPACE))
+        let (input, _) = Self::whole(Reading::of_text(path, text)?, names::DEFAULT_NAMESPACE);
+        Ok(input)
     }
 
-    /// Every Service, one at a time. After [`Self::load`], that needs [`Detail::Records`].
+    /// Every Service, one at a time. After [`Self::load`], that needs [`Retention::Records`].
     pub fn services(&self) -> impl Iterator<Item = Cow<'_, Value>> {
         let whole = self.objects.services.iter().map(Cow::Borrowed);
         let packed = self.packed.services.values();
         whole.chain(packed.map(|service| Cow::Owned(service.unpack())))
     }
 
-    fn whole(reading: Reading<Value>, namespace: &str) -> Self {
-        let (input, _) = Self::of(reading, namespace, |mut object, resource, namespace| {
+    fn of_paths(
+        paths: &[PathBuf],
+        rules: FolderRules,
+        namespace: Option<&str>,
+        retention: Retention,
+    ) -> Result<(Self, Vec<LeanObject>), FileError> {
+        let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
+        Ok(match retention {
+            Retention::Rows => {
+                let reading = Reading::of(paths, rules, &NEEDED)?;
+                Self::of(reading, namespace, Parsed::<false>::finish)
+            }
+            Retention::Records => {
+                let reading = Reading::of(paths, rules, &NEEDED)?;
+                Self::of(reading, namespace, Parsed::<true>::finish)
+            }
+            Retention::Whole => Self::whole(Reading::of(paths, rules, &NEEDED)?, namespace),
+        })
+    }
+
+    fn whole(reading: Reading<Value>, namespace: &str) -> (Self, Vec<LeanObject>) {
+        Self::of(reading, namespace, |mut object, resource, namespace| {
             names::default_namespace(resource, &mut object, namespace);
-            Reduced::new(resource, object, None)
-        });
-        input
+            Reduced::new(resource, object, Retention::Whole)
+        })
     }
 
     /// Keeps one copy of each object, and also returns its record for the cache. `reduce` puts an object that has no

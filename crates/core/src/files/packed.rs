@@ -17,8 +17,8 @@ impl Packed {
     }
 
     /// YAML and JSON have the same limit on nesting, so whatever was packed can be parsed again.
-    pub fn unpack<T: DeserializeOwned + Default>(&self) -> T {
-        serde_json::from_str(&self.0).unwrap_or_default()
+    pub fn unpack<T: DeserializeOwned>(&self) -> T {
+        serde_json::from_str(&self.0).expect("a packed object is valid JSON")
     }
 }
 

@@ -14,14 +14,16 @@ use crate::cluster::slice::SERVICE_NAME_LABEL;
 use crate::cluster::store::Resource;
 use crate::planner::capacity::ZONE_LABEL;
 
-/// What the reports on an input must be able to show.
+/// How much of the objects stays beside the cache.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Detail {
+pub enum Retention {
     /// Rows and patches, which need little but the cache.
     Rows,
     /// Full records too. Services and slices stay as compact JSON, and a record parses those that it shows.
     Records,
+    /// Every object, as a tree of values.
+    Whole,
 }
 
 pub(super) struct Reduced {
@@ -42,8 +44,8 @@ pub(super) enum Original {
 }
 
 impl Reduced {
-    /// `object` must have its namespace. Without a `detail`, it stays whole.
-    pub fn new(resource: Resource, object: Value, detail: Option<Detail>) -> Self {
+    /// `object` must have its namespace.
+    pub fn new(resource: Resource, object: Value, retention: Retention) -> Self {
         let selector = object["spec"]["selector"].as_object();
         Self {
             resource,
@@ -51,24 +53,24 @@ impl Reduced {
             fingerprint: FixedState::default().hash_one(&object),
             has_selector: selector.is_some_and(|labels| !labels.is_empty()),
             lean: LeanObject::read(resource, &object),
-            original: match detail {
-                None => Original::Whole(object),
-                Some(_) if is_read_by_lists(resource, &object) => Original::Whole(object),
-                Some(Detail::Records) if resource != Resource::Nodes => {
+            original: match retention {
+                Retention::Whole => Original::Whole(object),
+                _ if is_read_by_lists(resource, &object) => Original::Whole(object),
+                Retention::Records if resource != Resource::Nodes => {
                     Original::Packed(Packed::of(&object))
                 }
-                Some(_) => Original::Dropped,
+                Retention::Rows | Retention::Records => Original::Dropped,
             },
         }
     }
 }
 
 /// Whether even a list needs something of the object that the cache lacks. Such objects are few or small.
-fn is_read_by_lists(resource: Resource, object: &Value) -> bool {
+pub fn is_read_by_lists(resource: Resource, object: &Value) -> bool {
     let labels = &object["metadata"]["labels"];
     match resource {
         // A note names the Nodes with an empty zone label.
-        Resource::Nodes => labels[ZONE_LABEL] == "",
+        Resource::Nodes => has_empty_zone(object),
         Resource::Namespaces => true,
         Resource::Services => {
             let mut proxied = ProxiedServices::default();
@@ -82,8 +84,13 @@ fn is_read_by_lists(resource: Resource, object: &Value) -> bool {
     }
 }
 
+/// Whether a Node has the zone label, but without a value.
+pub(crate) fn has_empty_zone(node: &Value) -> bool {
+    node["metadata"]["labels"][ZONE_LABEL] == ""
+}
+
 /// An object as the parser leaves it. The parser can pass no settings, so the type says whether it is for
-/// [`Detail::Records`].
+/// [`Retention::Records`].
 pub(super) enum Parsed<const RECORDS: bool> {
     Reduced(Box<Reduced>),
     /// Its records need the namespace that the user has chosen.
@@ -91,10 +98,10 @@ pub(super) enum Parsed<const RECORDS: bool> {
 }
 
 impl<const RECORDS: bool> Parsed<RECORDS> {
-    const DETAIL: Detail = if RECORDS {
-        Detail::Records
+    const RETENTION: Retention = if RECORDS {
+        Retention::Records
     } else {
-        Detail::Rows
+        Retention::Rows
     };
 
     /// Puts the object into `namespace` if it has none.
@@ -107,7 +114,7 @@ impl<const RECORDS: bool> Parsed<RECORDS> {
 
     fn reduce(resource: Resource, mut object: Value, namespace: &str) -> Reduced {
         names::default_namespace(resource, &mut object, namespace);
-        Reduced::new(resource, object, Some(Self::DETAIL))
+        Reduced::new(resource, object, Self::RETENTION)
     }
 }
 

@@ -35,6 +35,10 @@ pub enum Problem {
     BadMetrics,
     /// A field of an EndpointSlice has a type that the API does not allow.
     Malformed,
+    /// A route or a PodMetrics object has a misspelt kind or API group. Only advice depends on such objects.
+    MisspeltKind,
+    /// The input has the API server's answer to a request that failed.
+    FailedRequest,
 }
 
 impl Problem {
@@ -42,7 +46,11 @@ impl Problem {
     pub fn is_gap(self) -> bool {
         !matches!(
             self,
-            Self::Unquoted | Self::Repeated | Self::BadMetrics | Self::Malformed
+            Self::Unquoted
+                | Self::Repeated
+                | Self::BadMetrics
+                | Self::Malformed
+                | Self::MisspeltKind
         )
     }
 
@@ -78,8 +86,13 @@ impl Problem {
                  container, as in the output of `kubectl get podmetrics -A -o yaml`."
             ),
             Self::Malformed => format!(
-                "A value has the wrong type, such as a port that is not a number, so the figures may lack endpoints. \
-                 Correct the field {subjects}."
+                "A value has the wrong type, so the figures may lack endpoints. Correct the field {subjects}."
+            ),
+            Self::MisspeltKind => {
+                format!("Skipped {subjects}. The advice may be wrong without it.")
+            }
+            Self::FailedRequest => format!(
+                "The input has an error of the API server in place of objects: {subjects}. Run that request again."
             ),
             Self::Repeated => {
                 format!("The input has different copies of {subjects}. The last copy counts.")
@@ -167,6 +180,12 @@ impl Warning {
         let subject = self.subject.as_ref()?;
         let namespace = subject.object.namespace.as_ref()?;
         Some(format!("{namespace}/{}", subject.service.as_ref()?))
+    }
+
+    /// The kind and the name of the object that the warning is about, if it is about one.
+    pub(crate) fn object(&self) -> Option<(&str, &str)> {
+        let object = &self.subject.as_ref()?.object;
+        Some((object.kind, &object.name))
     }
 
     /// One sentence for each kind of problem.

@@ -45,6 +45,8 @@ pub(super) struct DryRun<'a> {
     pub is_excluded: bool,
     /// Set if files lack what the decision needs. The slices then stay as they are.
     pub gap: Option<Problem>,
+    /// Whether files have an object that the Service depends on, but that was skipped. It is set even without an opt-in.
+    pub has_skipped_object: bool,
 }
 
 impl<'a> DryRun<'a> {
@@ -75,6 +77,7 @@ impl<'a> DryRun<'a> {
             needs_write: false,
             is_excluded: false,
             gap: None,
+            has_skipped_object: false,
         };
 
         let name = if service.is_empty() {
@@ -193,6 +196,21 @@ impl<'a> DryRun<'a> {
             .is_some_and(|service| service.hints_unused.is_none())
             && !self.snapshot.capacity().weights.is_empty()
             && !self.snapshot.capacity().capacity.has_too_many_zones()
+    }
+
+    /// Whether endpoints are ready, but only in slices without a port number. kube-proxy ignores such slices.
+    pub fn lacks_ports(&self) -> bool {
+        let mut has_ready = false;
+        for slice in &self.before {
+            if slice.endpoints.iter().any(|endpoint| endpoint.ready) {
+                // The port of a malformed slice may only be unreadable.
+                if !slice.ports.is_empty() || slice.malformed_field.is_some() {
+                    return false;
+                }
+                has_ready = true;
+            }
+        }
+        has_ready && self.is_proxied()
     }
 }
 

@@ -7,9 +7,13 @@ use std::collections::{HashMap, HashSet};
 
 use super::capacity::CapacityReport;
 use super::dry_run::DryRun;
+use super::{Reporter, split};
 use crate::decide::{Action, Verdict};
 use crate::files::{Input, Problem, Warning};
-use crate::planner::reason::ReasonName;
+use crate::planner::reason::{Reason, ReasonName};
+
+/// [`Problem::OtherVersion`] in a few words.
+pub(super) const SKIPPED: &str = "input has a skipped object";
 
 /// What files lack. The default is for a whole cluster.
 #[derive(Debug, Default)]
@@ -20,14 +24,28 @@ pub(super) struct Gaps<'a> {
     selecting: Option<&'a HashSet<String>>,
     /// By `namespace/name` of a Service.
     warnings: HashMap<String, Vec<&'a Warning>>,
+    /// The shares of all Services depend on these.
+    skipped_nodes: Vec<&'a Warning>,
+    /// By name. Their annotations apply to the Services in them.
+    skipped_namespaces: HashMap<&'a str, &'a Warning>,
 }
 
 impl<'a> Gaps<'a> {
     pub fn of(input: &'a Input) -> Self {
         let mut warnings: HashMap<_, Vec<_>> = HashMap::new();
+        let mut skipped_nodes = Vec::new();
+        let mut skipped_namespaces = HashMap::new();
         for warning in &input.warnings {
             if let Some(service) = warning.service() {
                 warnings.entry(service).or_default().push(warning);
+            } else if warning.problem == Problem::OtherVersion {
+                match warning.object() {
+                    Some(("Node", _)) => skipped_nodes.push(warning),
+                    Some(("Namespace", name)) => {
+                        skipped_namespaces.insert(name, warning);
+                    }
+                    _ => {}
+                }
             }
         }
         let has = |problem| input.warnings.iter().any(|it| it.problem == problem);
@@ -36,6 +54,8 @@ impl<'a> Gaps<'a> {
             no_slices: has(Problem::NoSlices),
             selecting: Some(&input.selecting),
             warnings,
+            skipped_nodes,
+            skipped_namespaces,
         }
     }
 
@@ -53,6 +73,7 @@ impl<'a> Gaps<'a> {
 
     /// Leaves the slices as they are, if the Service is planned and the plan needs what is missing.
     pub fn withdraw_decision(&self, run: &mut DryRun<'_>) {
+        run.has_skipped_object = self.has_skipped_object(run);
         if run.overall.params.is_none() || run.overall.verdict() == Verdict::Kept {
             return;
         }
@@ -73,10 +94,10 @@ impl<'a> Gaps<'a> {
         let expects_slices = self.no_slices || self.needs_slices(run.service);
         if self.no_nodes {
             Some(Problem::NoNodes)
-        } else if run.record().is_some() && self.has(run.service, Problem::OtherVersion) {
+        } else if self.has_skipped_object(run) {
             Some(Problem::OtherVersion)
         } else if run.overall.params.is_none() && self.has(run.service, Problem::Malformed) {
-            // With an opt-in, the decision names the field.
+            // With an opt-in, the decision itself stops at a malformed slice.
             Some(Problem::Malformed)
         } else if run.before.is_empty() && expects_slices {
             Some(Problem::NoSlices)
@@ -85,6 +106,24 @@ impl<'a> Gaps<'a> {
         } else {
             None
         }
+    }
+
+    fn has_skipped_object(&self, run: &DryRun<'_>) -> bool {
+        let mut warnings = self.affecting(run.service);
+        run.record().is_some() && warnings.any(|it| it.problem == Problem::OtherVersion)
+    }
+
+    /// The warnings that the Service's record shows as notes.
+    pub fn notes(&self, run: &DryRun<'_>) -> Vec<String> {
+        let warnings = self.affecting(run.service);
+        Warning::sentences(warnings.filter(|it| !is_named_by_decision(it, run)))
+    }
+
+    /// The warnings about the Service and its slices, and about the other objects that it depends on.
+    fn affecting(&self, service: &str) -> impl Iterator<Item = &'a Warning> {
+        let namespace = self.skipped_namespaces.get(split(service).0);
+        let others = self.skipped_nodes.iter().chain(namespace).copied();
+        self.about(service).chain(others)
     }
 
     /// Whether the weights would be counted from slices that the files lack. Stored weights need no counts.
@@ -114,8 +153,32 @@ impl<'a> Gaps<'a> {
         self.about(service).any(|it| it.problem == problem)
     }
 
-    pub fn about(&self, service: &str) -> impl Iterator<Item = &'a Warning> {
+    fn about(&self, service: &str) -> impl Iterator<Item = &'a Warning> {
         self.warnings.get(service).into_iter().flatten().copied()
+    }
+}
+
+/// Whether the decision names the same malformed slice as `warning`. It names only the first one.
+fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool {
+    let Some(Reason::UnreadableObject { kind, name, .. }) = &run.overall.reason else {
+        return false;
+    };
+    warning.problem == Problem::Malformed && warning.object() == Some((kind, name))
+}
+
+impl Reporter<'_> {
+    /// Whether a decision says the same as `warning`, so that a report makes it needless.
+    #[doc(hidden)]
+    pub fn repeats(&self, warning: &Warning) -> bool {
+        // Only this kind is worth the cost of deciding.
+        if warning.problem != Problem::Malformed {
+            return false;
+        }
+        let Some(service) = warning.service() else {
+            return false;
+        };
+        let named = self.by_address_type(&service, |run| is_named_by_decision(warning, run));
+        named.contains(&true)
     }
 }
 
@@ -123,6 +186,7 @@ impl<'a> Gaps<'a> {
 pub(super) fn brief(gap: Problem) -> &'static str {
     match gap {
         Problem::NoNodes => "input lacks Nodes",
+        Problem::OtherVersion => SKIPPED,
         Problem::NoCallerSlices => "input lacks a caller's EndpointSlices",
         _ => "input lacks its EndpointSlices",
     }
@@ -132,6 +196,9 @@ pub(super) fn message(gap: Problem, run: &DryRun<'_>) -> String {
     match gap {
         Problem::NoNodes => gap.sentence(""),
         Problem::NoSlices | Problem::NoCallerSlices => gap.sentence(run.service),
+        Problem::OtherVersion => {
+            "The decision depends on an object of the input that zonewise can't read.".to_owned()
+        }
         _ => "The input has EndpointSlices of this Service that zonewise can't read.".to_owned(),
     }
 }

@@ -12,7 +12,7 @@ use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::cluster::wire::{Endpoint, EndpointSlice};
 use crate::decide::rounds::Unsettled;
 use crate::decide::{Verdict, is_ignored};
-use crate::files::typed_slice;
+use crate::files::{has_empty_zone, typed_slice};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::{ZONE_LABEL, Zone};
 use crate::planner::reason::percent;
@@ -28,13 +28,6 @@ pub(super) fn for_zones(capacity: &MeasuredCapacity) -> Vec<String> {
 fn name(object: &Value) -> &str {
     let name = object.pointer("/metadata/name").and_then(Value::as_str);
     name.unwrap_or_default()
-}
-
-fn zone_label(node: &Value) -> Option<&str> {
-    node.get("metadata")?
-        .get("labels")?
-        .get(ZONE_LABEL)?
-        .as_str()
 }
 
 /// Reports the zones whose nodes have different region labels.
@@ -55,7 +48,7 @@ fn mixed_regions(capacity: &MeasuredCapacity) -> Option<String> {
 }
 
 pub(super) fn empty_labels(nodes: &[Value]) -> Option<String> {
-    let empty = nodes.iter().filter(|node| zone_label(node) == Some(""));
+    let empty = nodes.iter().filter(|node| has_empty_zone(node));
     let names: Vec<&str> = empty.map(name).collect();
     if names.is_empty() {
         return None;

@@ -14,10 +14,14 @@ use super::figures::{QualityReport, ServiceFigures};
 use super::gaps;
 use super::measured::MeasuredReport;
 use super::traffic::TrafficReport;
+use super::weights::uses_learned_weights;
 use super::{Depth, Keyword, command, split};
 use crate::decide::{Decision, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::Mode;
+
+const MALFORMED: &str = "malformed object";
+const NO_PORT: &str = "no port number in its EndpointSlices";
 
 /// The decision for a Service's endpoints of one address type, and its effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -432,6 +436,14 @@ impl ServiceRow {
         self.mode != Mode::Active && matches!(self.category, Category::Hinted | Category::Stripped)
     }
 
+    /// The part of `why` that blames the Service's objects for missing figures or advice.
+    #[doc(hidden)]
+    pub fn flaw(&self) -> Option<&str> {
+        // The released row can't get a field for it.
+        let mut parts = self.why.split("; ");
+        parts.find(|part| [gaps::SKIPPED, MALFORMED, NO_PORT].contains(part))
+    }
+
     /// The doubt that keeps advice from recommending an opt-in.
     pub fn doubt_against_opt_in(&self) -> Option<&DoubtReport> {
         if self.opt_in.is_some() || self.opt_in_command().is_some() {
@@ -454,7 +466,9 @@ fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: b
     }
 
     let brief = advice.brief(row.category == Category::Stripped);
+    let flaw = flaw(run, row.category);
     match row.category {
+        Category::Idle if flaw.is_some() => {}
         Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
             parts.push(row.category.label());
         }
@@ -463,6 +477,8 @@ fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: b
         _ if brief.is_some() => {}
         _ => parts.extend(run.overall.reason.as_ref().map(brief_reason)),
     }
+
+    parts.extend(flaw);
 
     if row.loses_by_decision() {
         parts.push("less stays in zone");
@@ -477,7 +493,28 @@ fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: b
 
     parts.extend(advice.brief_finding());
     parts.extend(brief.as_deref());
+    if parts.is_empty() && uses_learned_weights(run) {
+        parts.push("weights learned from load");
+    }
     parts.join("; ")
+}
+
+/// What is wrong with the objects of a Service, if its reason does not say so.
+fn flaw(run: &DryRun<'_>, category: Category) -> Option<&'static str> {
+    if !matches!(
+        category,
+        Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
+    ) {
+        None
+    } else if run.has_skipped_object {
+        Some(gaps::SKIPPED)
+    } else if run.before.iter().any(|it| it.malformed_field.is_some()) {
+        Some(MALFORMED)
+    } else if run.lacks_ports() {
+        Some(NO_PORT)
+    } else {
+        None
+    }
 }
 
 /// The reason in a few words. A rare reason keeps its name.
@@ -503,7 +540,7 @@ fn brief_reason(reason: &Reason) -> &'static str {
         Reason::ReservedService => "system Service, always left alone",
         Reason::ModeOff => "mode Off",
         Reason::InvalidAnnotation { .. } => "invalid annotation",
-        Reason::UnreadableObject { .. } => "malformed object",
+        Reason::UnreadableObject { .. } => MALFORMED,
         _ => reason.as_str(),
     }
 }

@@ -16,7 +16,7 @@ use super::outage::OutageReport;
 use super::patch::{ServicePatch, own_opt_in};
 use super::regions::RegionalReport;
 use super::routing::{PortGroupReport, port_groups};
-use super::row::ServiceRow;
+use super::row::{Category, ServiceRow};
 use super::slices::SliceReport;
 use super::summary;
 use super::weights::WeightsReport;
@@ -81,13 +81,17 @@ pub struct ServiceReport {
     pub port_groups: Vec<PortGroupReport>,
     /// Sorted by name, which is also the decision order.
     pub slices: Vec<SliceReport>,
-    /// The index of each slice in the source objects; empty without them.
+    /// The index of each slice in [`Objects::slices`](crate::files::Objects::slices). Empty without source objects, and after
+    /// `Input::load`, which keeps the slices out of that list. [`Self::stored`] still has the slices then.
     #[serde(skip)]
     pub input_indexes: Vec<usize>,
     /// The slices as they would be stored; empty without the source objects.
     #[serde(skip)]
     pub stored: Vec<Value>,
 }
+
+const NO_PORT: &str = "Endpoints are ready, but their EndpointSlices have no port number, so kube-proxy sends them no traffic. Check \
+                       that the Service's targetPort names a port of its pods, or set ports[].port in slices that you write.";
 
 /// What a row and a full record share.
 pub(super) struct ServiceAnalysis<'a> {
@@ -152,6 +156,9 @@ impl<'a> ServiceAnalysis<'a> {
         };
         let (message, cause) = match (run.gap, &run.overall.reason) {
             (Some(gap), _) => (gaps::message(gap, run), gaps::message(gap, run)),
+            _ if self.row.category == Category::Idle && run.lacks_ports() => {
+                (NO_PORT.to_owned(), NO_PORT.to_owned())
+            }
             (None, None) => (
                 after.summary(summary::loads),
                 after.summary(|_| String::new()),

@@ -20,7 +20,7 @@ use crate::cluster::signs::{PodSign, ProxiedServices};
 use crate::cluster::slice::{SliceRecord, service_of};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Service, Wire};
-use crate::files::{Input, Objects, PackedObjects, Problem, Warning, typed_slice, written_address};
+use crate::files::{Input, Objects, PackedObjects, Problem, typed_slice, written_address};
 
 /// The limit on misspelt annotations reported for one object.
 const MAX_MISSPELT: usize = 10;
@@ -145,9 +145,7 @@ impl<'a> SourceObjects<'a> {
                 report.stored.push(stored);
             }
         }
-        report
-            .notes
-            .extend(Warning::sentences(self.gaps.about(run.service)));
+        report.notes.extend(self.gaps.notes(run));
 
         // These figures would rest on what the files lack.
         if self.gaps.find(run).is_some() {

@@ -62,6 +62,12 @@ pub struct CallerReport {
     pub on_windows: u32,
 }
 
+/// Whether the decision plans with weights that the load loop has learned.
+pub(super) fn uses_learned_weights(run: &DryRun<'_>) -> bool {
+    let learns = run.overall.params.as_ref().is_some_and(PlanParams::learns);
+    learns && WeightsReport::new(run).source == WeightsSource::Stored
+}
+
 impl WeightsReport {
     /// Finds the source of the weights in the decision. Stored weights override the callers' current counts.
     pub(super) fn new(run: &DryRun<'_>) -> Self {

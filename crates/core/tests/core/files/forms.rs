@@ -234,3 +234,90 @@ fn a_kind_in_other_letters_is_not_skipped_silently() {
         assert_eq!(problems, [Problem::OtherVersion], "{kind}");
     }
 }
+
+fn web(objects: &[Value]) -> Value {
+    report(&read_file(json!(objects).to_string()))["services"][0].take()
+}
+
+#[test]
+fn ready_endpoints_without_a_port_number_are_not_called_unready() {
+    for ports in [
+        json!([{"port": null}]),
+        json!([{"name": "http"}]),
+        json!([]),
+    ] {
+        let mut all = objects();
+        all[4]["ports"] = ports;
+        let opted_in = web(&all);
+        assert_eq!(opted_in["why"], "no port number in its EndpointSlices");
+        assert!(
+            opted_in["cause"]
+                .as_str()
+                .unwrap()
+                .contains("no port number")
+        );
+        all[3]["metadata"]["annotations"].take();
+        assert_eq!(
+            web(&all)["why"],
+            "not opted in; no port number in its EndpointSlices"
+        );
+    }
+}
+
+#[test]
+fn a_record_names_each_malformed_slice_once() {
+    let mut all = objects();
+    all[4]["ports"][0]["port"] = "http".into();
+    all.push(all[4].clone().with("/metadata/name", "web-2"));
+    let web = web(&all);
+    let text = format!("{} {}", web["message"], web["notes"]);
+    for slice in ["web-1", "web-2"] {
+        assert_eq!(text.matches(slice).count(), 1, "{text}");
+    }
+}
+
+#[test]
+fn a_skipped_node_or_namespace_withdraws_the_decisions_that_depend_on_it() {
+    for (kind, name, decision) in [
+        ("Nodes", "a", "Kept"),
+        ("Namespaces", "shop", "Kept"),
+        ("Namespaces", "other", "Hints"),
+    ] {
+        let mut all = objects();
+        all.push(json!({"kind": kind, "metadata": {"name": name}}));
+        let web = web(&all);
+        assert_eq!(web["decision"], decision, "{kind} {name}");
+        assert_eq!(web["notes"].to_string().contains(kind), decision == "Kept");
+    }
+}
+
+#[test]
+fn a_misspelt_route_or_sample_is_not_skipped_silently() {
+    for (kind, version, meant) in [
+        ("Ingres", "networking.k8s.io/v1", "Ingress"),
+        ("Ingress", "extensions/v1beta1", "Ingress"),
+        ("GRPCRoutes", "gateway.networking.k8s.io/v1", "GRPCRoute"),
+        ("UDPRoute", "gateway.networking.k8s.oi/v1", "UDPRoute"),
+        ("PodMetric", "metrics.k8s.io/v1beta1", "PodMetrics"),
+    ] {
+        let mut all = objects();
+        all.push(json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a"}}));
+        let warnings = read_file(json!(all).to_string()).warnings;
+        let [sentence] = Warning::sentences(&warnings).try_into().unwrap();
+        assert!(
+            sentence.contains(&format!("reads {meant} in")),
+            "{sentence}"
+        );
+        assert!(!warnings[0].problem.is_gap());
+    }
+}
+
+#[test]
+fn the_answer_to_a_failed_request_makes_the_input_incomplete() {
+    let status = json!({"kind": "Status", "status": "Failure", "message": "forbidden"});
+    let input = read_file(format!("{}{status}", list("List", &objects())));
+    let [sentence] = Warning::sentences(&input.warnings).try_into().unwrap();
+    assert!(sentence.contains("forbidden") && input.warnings[0].problem.is_gap());
+    let alone = try_read_file(status.to_string()).unwrap_err().to_string();
+    assert!(alone.contains("forbidden"), "{alone}");
+}

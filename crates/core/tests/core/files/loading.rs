@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::files::{Detail, FolderRules, Input, expand};
+use zonewise_core::files::{FolderRules, Input, Retention, expand};
 use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 
@@ -68,10 +68,17 @@ fn loaded_and_whole_objects_give_the_same_reports() {
             &whole,
             &whole.objects.load(StoreRules::default(), crate::now()),
         );
-        for (detail, equal) in [(Detail::Rows, 1), (Detail::Records, 3)] {
+        for (retention, equal) in [(Retention::Rows, 1), (Retention::Records, 3)] {
             let mut writer = Writer::new(StoreRules::default());
-            let input =
-                Input::load(&paths, rules, namespace, detail, &mut writer, crate::now()).unwrap();
+            let input = Input::load(
+                &paths,
+                rules,
+                namespace,
+                retention,
+                &mut writer,
+                crate::now(),
+            )
+            .unwrap();
             assert_eq!(input.warnings, whole.warnings, "{paths:?}");
             assert_eq!(
                 reports(&input, &writer)[..equal],
