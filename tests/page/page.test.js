@@ -85,6 +85,7 @@ test("the demo's page has the figures that it prints", async () => {
     "Kubernetes' own hints would cost $135 less, but can overload pods."]);
   await shows(".gains a", ["shop/search", "shop/web"]);
   await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average."]);
+  await shows("td.why", /^weights learned from load$/m);
   await audit();
   await click("shop/payments");
   await shows(".card h2", /Where the pods run\nWhat to do/);

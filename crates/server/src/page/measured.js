@@ -102,7 +102,8 @@ function zones(measured) {
       h("th", { scope: "row" }, zone.name),
       [share(zone.plannedShare), share(zone.share), load(zone.plannedOverload), load(zone.overload)].map((text) => h("td", text)));
   const headings = ["Zone", "Planned share", "Demand", "Planned load", "Measured load"];
-  return card("Measured load", `From ${source(measured)} of the pods' load, with the stored hints. The average load is 100%.`,
+  const scale = "Each load is that of the busiest pod that the zone uses. The average pod has 100%.";
+  return card("Measured load", `From ${source(measured)} of the pods' load, with the stored hints. ${scale}`,
     h("div.scroll", { tabindex: 0, role: "group", "aria-label": "Measured load by zone" },
       h("table.rows.demand",
         h("thead", h("tr", headings.map((name) => h("th", { scope: "col" }, name)))),

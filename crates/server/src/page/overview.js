@@ -200,7 +200,8 @@ function gains({ answers, summary }) {
       service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap: the Service's view has the command.`),
       service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further step: " : ""}${service.placement.summary}`)),
       service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Note: ${doubt.summary}.`)));
-  const doubted = services.some((it) => it.doubts?.some((doubt) => !isAboutThreshold(doubt)))
+  // Only the totals by bytes leave them out.
+  const doubted = traffic && services.some((it) => it.doubts?.some((doubt) => !isAboutThreshold(doubt)))
     ? " The totals leave out gains whose traffic may bypass hints."
     : "";
   return card("Would gain most", `From Overlap, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}.${doubted}`,

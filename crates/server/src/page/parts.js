@@ -29,14 +29,14 @@ export const heuristic = (name) => (name === "Auto" ? "zonewise's Auto" : name);
  * leaves out a stage that reads like an earlier one.
  * @param {{withoutHints?: number | null, now?: number | null, after?: number | null, possible?: number | null}} figures
  * @param {(figure: number) => string} format
- * @param {string} [advised] the name of the stage with every gain
+ * @param {string} [possibleLabel] the name of the stage with every gain
  */
-export function otherStages({ withoutHints, now, after, possible }, format, advised = "possible") {
+export function otherStages({ withoutHints, now, after, possible }, format, possibleLabel = "possible") {
   const [without, present, decided, best] = [withoutHints, now, after, possible].map((it) => (it == null ? null : format(it)));
   const shown = [present];
   const parts = [];
   // Without a gain, the possible figure equals the decided one, and is shown only as that.
-  for (const [figure, when] of [[best === decided ? null : best, advised], [decided, "as decided"], [without, "without hints"]]) {
+  for (const [figure, when] of [[best === decided ? null : best, possibleLabel], [decided, "as decided"], [without, "without hints"]]) {
     if (figure && !shown.includes(figure)) {
       parts.push(`${figure} ${when}`);
       shown.push(figure);

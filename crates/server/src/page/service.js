@@ -51,6 +51,9 @@ function absent({ status, error }) {
 
 const time = (text) => h("time", { datetime: text }, new Date(text).toLocaleString([], { dateStyle: "medium", timeStyle: "medium" }));
 
+/** @param {{learns?: boolean, source: string}} weights */
+const hasLearned = ({ learns, source }) => Boolean(learns) && source === "Stored";
+
 function details(service, answer, app) {
   const failing = ({ name, tries, parked }) =>
     notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries have stopped" : ""}. Run zonewise check.`);
@@ -61,11 +64,11 @@ function details(service, answer, app) {
     service.drifted && notice("Drifted.", "The stored slices differ from this decision."),
     service.mode === "Observe" && service.changes && notice("Mode Observe.", "zonewise does not apply this decision.", "info"),
     answer.failingSlices.map(failing),
-    service.notes.map((note) => notice("Note:", note, "info")),
     sourceNotice(app.summary),
     trafficNotice(app.summary),
     figures(service, costs.figure),
     costs.basis,
+    service.notes.map((note) => notice("Note:", note, "info")),
     service.ifDown && h("p.hint.outage", service.ifDown.message),
     measuredLoad(service, app),
     demandCard(service, app),
@@ -94,6 +97,7 @@ function figures(service, cost) {
     cost,
     figure("Opt-in", heuristic(service.requested) ?? "None",
       service.optIn && h("p", `By ${service.optIn}`),
+      hasLearned(service.weights) && h("p", "Weights learned from load"),
       h("p", `${count(service.readyEndpoints, "ready endpoint")}, ${service.addressType}, in ${count(service.slices.length, "slice")}`)));
 }
 
@@ -104,7 +108,7 @@ function callers(weights) {
       h("p.muted", CALLER_PROBLEMS[problem] ?? Object.entries(zones).map(([zone, ready]) => `${ready} in ${zone}`).join(", ")),
       onWindows > 0 && h("p.hint", `Left out: ${count(onWindows, "endpoint")} on Windows nodes`));
   const list = weights.callers.length > 0 && h("ul.items", weights.callers.map(item));
-  const source = weights.learns && weights.source === "Stored" ? `the measured load, as learned: ${weights.stored}` : WEIGHTS[weights.source];
+  const source = hasLearned(weights) ? `the measured load, as learned: ${weights.stored}` : WEIGHTS[weights.source];
   const until = weights.learns && weights.source !== "Stored" ? ": these starting weights apply until the measured load shows a lasting overload" : "";
   return (list || weights.learns || weights.source !== "Capacity") && card("Source of traffic", `The zones' shares follow ${source}${until}.`, list);
 }
