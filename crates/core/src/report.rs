@@ -50,6 +50,7 @@ use self::service::ServiceAnalysis;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
+use crate::cluster::utilization::Pressure;
 use crate::decide::policy::Policy;
 use crate::decide::{Snapshot, params_for};
 use crate::files::{Objects, Problem};
@@ -190,6 +191,18 @@ impl<'a> Reporter<'a> {
         if load
             .as_ref()
             .is_some_and(|load| load.failing_zone().is_some())
+        {
+            return None;
+        }
+        let pressure = self
+            .cluster
+            .utilizations()
+            .get(&service)
+            .and_then(|it| it.pressure);
+        let is_said = |kind: Pressure| row.why.contains(kind.brief());
+        if [Pressure::Busy, Pressure::Full]
+            .into_iter()
+            .any(|kind| is_said(kind) != (pressure == Some(kind)))
         {
             return None;
         }

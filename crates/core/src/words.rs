@@ -218,6 +218,14 @@ impl Explanation {
     }
 }
 
+/// A spread in percent, as in `at least 65% of the pods`.
+pub fn at_least_of_pods(percent: u8) -> String {
+    if percent >= 100 {
+        return "all pods".to_owned();
+    }
+    format!("at least {percent}% of the pods")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -74,7 +74,7 @@ async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
     let note = events(&api, "ZoneWeightsChanged")[0]["note"].take();
     let note = note.as_str().unwrap();
     assert!(
-        note.contains("pods were busy") && note.contains("100%"),
+        note.contains("pods were busy") && note.contains("all pods"),
         "{note}"
     );
     let notes = status(&serve, "services/shop/web", "/services/0/notes").to_string();

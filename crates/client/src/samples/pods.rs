@@ -178,7 +178,7 @@ fn forbidden() -> SourceError {
     SourceError::new(
         Cause::Forbidden,
         "reading pods is forbidden",
-        "grant get on pods, as the chart's readPodResources does, or set zonewise.dev/cpu-capacity",
+        "grant get on pods, as the chart's readPodResources does, and wait ten minutes; or set zonewise.dev/cpu-capacity",
     )
 }
 

@@ -26,6 +26,16 @@ pub enum Pressure {
     Full,
 }
 
+impl Pressure {
+    /// In a few words, for a row.
+    pub(crate) fn brief(self) -> &'static str {
+        match self {
+            Self::Busy => "pods are busy",
+            Self::Full => "all pods are nearly full",
+        }
+    }
+}
+
 /// What one reading shows about the pods of a Service. Shares are fractions of a pod's capacity.
 #[derive(Debug, Clone, Copy, PartialEq)]
 #[non_exhaustive]

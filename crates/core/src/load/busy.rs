@@ -255,8 +255,8 @@ pub(super) struct BusyWatch {
     excess: f64,
     /// The end of the last sample that added to it.
     counted_until: Option<Timestamp>,
-    /// The windows in a row that have shown a pressure.
-    windows: usize,
+    /// The pressure of the last window, and the windows in a row that have shown it.
+    streak: (Option<Pressure>, usize),
 }
 
 impl BusyWatch {
@@ -288,9 +288,11 @@ impl BusyWatch {
 
     /// Counts the last reading as that of a window.
     pub(super) fn end_window(&mut self) {
-        match self.pressure() {
-            Some(_) => self.windows += 1,
-            None => self.windows = 0,
+        let (last, windows) = self.streak;
+        if self.pressure() == last {
+            self.streak = (last, windows + 1);
+        } else {
+            self.streak = (self.pressure(), 1);
         }
     }
 
@@ -338,10 +340,11 @@ impl BusyWatch {
     }
 
     pub(super) fn lasting_pressure(&self) -> Option<Pressure> {
-        if self.windows < LASTING_WINDOWS {
+        let (pressure, windows) = self.streak;
+        if windows < LASTING_WINDOWS {
             return None;
         }
-        self.pressure()
+        pressure
     }
 
     /// Whether pods could fill up before the next window.

@@ -30,6 +30,8 @@ pub enum ChangeCause {
     SpareCpu,
     /// The threshold falls.
     NoSpareCpu,
+    /// The threshold falls or the spread narrows, for lack of samples.
+    Unmeasured,
 }
 
 impl fmt::Display for ChangeCause {
@@ -46,7 +48,8 @@ impl fmt::Display for ChangeCause {
             Self::Busy => "pods were busy while others had room",
             Self::Calm => "the load has been steady",
             Self::SpareCpu => "the pods have had CPU to spare",
-            Self::NoSpareCpu => "the pods are not known to have that much CPU to spare",
+            Self::NoSpareCpu => "the pods' CPU or the CPU target no longer allows that threshold",
+            Self::Unmeasured => "the load is not measured",
         })
     }
 }

@@ -104,7 +104,7 @@ impl Learner {
         self.is_learned = service.is_learned();
         self.has_raised_threshold = service.tuning().threshold > 0;
         self.holds.count_window(service);
-        self.narrowing.count_window();
+        self.narrowing.count_window(reading.is_new);
         self.count_rise(service, reading);
         if reading.busy.is_busy() || self.needs_lent_pods(service, reading) {
             self.keep_lending(reading.busy.needs_help());

@@ -23,6 +23,9 @@ const MOVE: f64 = 0.1;
 /// The calm windows before each step.
 const CALM_WINDOWS: usize = 2;
 
+/// Without samples, nothing shows whether a step would make pods busy. After so many windows, the spread narrows anyway.
+const BLIND_WINDOWS: u8 = 60;
+
 /// A step has failed if pods become busy within so many windows after it.
 const TRIAL_WINDOWS: u8 = 30;
 
@@ -39,6 +42,8 @@ pub(super) fn is_move(present: &[f64], shares: &[f64]) -> bool {
 #[derive(Debug, Default)]
 pub(super) struct Narrowing {
     calm_windows: usize,
+    /// The windows since the last new samples.
+    blind_windows: u8,
     /// The windows that remain of the last step's trial.
     trial_left: u8,
     /// The spread of the last step that failed, until the Service is back there.
@@ -46,8 +51,22 @@ pub(super) struct Narrowing {
 }
 
 impl Narrowing {
-    pub(super) fn count_window(&mut self) {
+    pub(super) fn count_window(&mut self, has_new_samples: bool) {
         self.trial_left = self.trial_left.saturating_sub(1);
+        if has_new_samples {
+            self.blind_windows = 0;
+        } else {
+            self.blind_windows = self.blind_windows.saturating_add(1);
+        }
+    }
+
+    /// The cause of a step in this window. `None` if the window does not count toward one.
+    pub(super) fn cause(&self) -> Option<ChangeCause> {
+        match self.blind_windows {
+            0 => Some(ChangeCause::Calm),
+            1..BLIND_WINDOWS => None,
+            _ => Some(ChangeCause::Unmeasured),
+        }
     }
 
     /// Takes note of a change of the hints that the loop makes under the `present` spread.

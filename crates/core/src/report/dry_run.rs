@@ -9,7 +9,7 @@ use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::decide::drift::SliceWrite;
-use crate::decide::policy::PlanParams;
+use crate::decide::policy::{PlanParams, configured_threshold};
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::{Action, Decision, Snapshot, Verdict, decide_stored, is_ignored};
 use crate::files::Problem;
@@ -188,6 +188,11 @@ impl<'a> DryRun<'a> {
     pub fn threshold(&self) -> Threshold {
         let params = self.params.as_ref();
         params.map_or(self.settings.threshold, |params| params.threshold)
+    }
+
+    /// Whether the load loop has raised the threshold.
+    pub fn has_raised_threshold(&self) -> bool {
+        self.threshold() > configured_threshold(self.snapshot, self.settings)
     }
 
     /// Whether kube-proxy would use hints for this Service, and the zones allow figures for that.

@@ -16,6 +16,7 @@ use super::measured::MeasuredReport;
 use super::traffic::TrafficReport;
 use super::weights::uses_learned_weights;
 use super::{Depth, Keyword, command, split};
+use crate::cluster::utilization::Pressure;
 use crate::decide::{Decision, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::Mode;
@@ -483,6 +484,8 @@ fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: b
     if row.loses_by_decision() {
         parts.push("less stays in zone");
     }
+    let utilization = run.cluster.utilizations().get(run.service);
+    parts.extend(utilization.and_then(|it| it.pressure).map(Pressure::brief));
     if is_overloaded {
         parts.push("overloaded");
     } else if advice.has_overloaded_region() {
@@ -493,7 +496,9 @@ fn why(run: &DryRun<'_>, row: &RowDetails, advice: &Advice<'_>, is_overloaded: b
 
     parts.extend(advice.brief_finding());
     parts.extend(brief.as_deref());
-    if parts.is_empty() && uses_learned_weights(run) {
+    if parts.is_empty() && run.has_raised_threshold() {
+        parts.push("threshold raised for spare CPU");
+    } else if parts.is_empty() && uses_learned_weights(run) {
         parts.push("weights learned from load");
     }
     parts.join("; ")

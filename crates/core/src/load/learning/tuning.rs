@@ -85,7 +85,11 @@ impl Learner {
             allowed
         };
         if allowed < service.tuning().threshold {
-            return lower_threshold(service, demand, allowed);
+            let cause = match reading.busy.utilization {
+                Some(_) => ChangeCause::NoSpareCpu,
+                None => ChangeCause::Unmeasured,
+            };
+            return lower_threshold(service, demand, allowed, cause);
         }
         restore_hints(service)
     }
@@ -173,15 +177,12 @@ impl Learner {
             self.narrowing.restart();
             return None;
         }
-        // A spread must also end for pods that have become idle, or that have no samples any more.
-        if !reading.is_new && !self.has_long_gap() {
-            return None;
-        }
+        let cause = self.narrowing.cause()?;
         let next = self.narrowing.count_calm(service.tuning().spread)?;
 
         let demand = self.demand.shares();
         let comparison = Comparison::new(service, &demand).with_spread(next);
-        let review = comparison.change_to(Some(&demand), ChangeCause::Calm);
+        let review = comparison.change_to(Some(&demand), cause);
         let update = review.ok()??;
         if makes_pods_busy(&comparison, &update, reading.busy) {
             return None;
@@ -204,8 +205,8 @@ fn lower_threshold(
     service: &CachedService<'_>,
     demand: &[f64],
     threshold: u8,
+    cause: ChangeCause,
 ) -> Option<WeightsUpdate> {
-    let cause = ChangeCause::NoSpareCpu;
     let comparison = Comparison::new(service, demand).with_threshold(threshold);
     let same_weights = comparison.update_to(service.learned_shares(), cause)?;
 

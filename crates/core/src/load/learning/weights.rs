@@ -18,6 +18,7 @@ use crate::load::namespace::CachedService;
 use crate::load::response::{self, Lag};
 use crate::load::spread;
 use crate::load::stance::Stance;
+use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 
 /// The loop leaves the starting weights once an overload lasts more than this above the threshold.
@@ -146,7 +147,10 @@ impl Learner {
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand => {
                 self.demand.learn(pod_loads, has_spread);
                 self.gap = 0;
-                let review = self.review_weights(service, true);
+                // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
+                let threshold = service.threshold().as_fraction();
+                let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
+                let review = self.review_weights(service, is_uneven || callers_moved);
                 self.update_step_test(service, pod_loads, &review);
                 review
             }
@@ -174,7 +178,7 @@ impl Learner {
     }
 
     /// Whether the estimate has had no sample for more windows than a rollout or a restart explains.
-    pub(super) fn has_long_gap(&self) -> bool {
+    fn has_long_gap(&self) -> bool {
         self.gap > WINDOWS
     }
 
@@ -268,8 +272,9 @@ impl Learner {
         }
     }
 
-    /// Rule 4. `has_new_data` says that samples or callers moved the estimate. If it only faded, it shows no overload.
-    fn review_weights(&mut self, service: &CachedService<'_>, has_new_data: bool) -> Review {
+    /// Rule 4. `has_evidence` says that the samples exceed the threshold, or that callers moved. Without that, the estimate
+    /// shows no overload.
+    fn review_weights(&mut self, service: &CachedService<'_>, has_evidence: bool) -> Review {
         let demand = self.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
@@ -281,7 +286,7 @@ impl Learner {
         let needed_windows = if is_learned { 1 } else { WINDOWS };
 
         let limit = service.threshold().as_fraction() + tolerance(service);
-        let is_overloaded = has_new_data && now.worst_overload > limit;
+        let is_overloaded = has_evidence && now.worst_overload > limit;
         let is_near_start = self.demand.is_near_start();
         // A spread gives traffic back to its zone in steps of its own.
         let is_suboptimal = is_learned

@@ -310,7 +310,7 @@ fn high_threshold_without_endpoints(advice: &Advice<'_>) -> Option<String> {
 }
 
 fn high_threshold(advice: &Advice<'_>) -> Option<String> {
-    if cpu::is_raised(advice) {
+    if advice.run.has_raised_threshold() {
         return None;
     }
     notes::high_threshold(advice.run.threshold())

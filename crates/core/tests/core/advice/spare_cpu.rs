@@ -54,6 +54,15 @@ fn a_record_has_the_share_of_the_busiest_pod_and_says_whether_hints_can_help() {
 }
 
 #[test]
+fn a_row_names_busy_pods_and_is_built_again_when_they_have_room() {
+    let scene = |capacity| with(following(&[3, 1, 1]), &[(CAPACITY, capacity)]);
+    let row = scene("2").record().row;
+    assert_names(&row.why, &["pods are busy"]);
+    let is_kept = |capacity| scene(capacity).with_reporter(|it| it.remeasured(&row).is_some());
+    assert_eq!(["2", "4"].map(is_kept), [true, false]);
+}
+
+#[test]
 fn no_advice_raises_a_threshold_that_would_make_a_pod_busy() {
     // Own-zone hints give +25 %.
     let record = |capacity| {
@@ -111,6 +120,7 @@ fn a_raised_threshold_is_shown_with_its_reason_and_overloads_are_judged_by_it() 
     assert!((service.threshold - 2.0).abs() < 1e-9);
     assert!(!service.row.is_overloaded() && doubts(&service).is_empty());
     assert_names(&notes(&scene), &["from 20% to 200%", "80%"]);
+    assert_eq!(service.row.why, "threshold raised for spare CPU");
 }
 
 #[test]

@@ -177,14 +177,23 @@ fn the_return_stops_before_a_step_that_would_make_pods_busy() {
 }
 
 #[test]
-fn a_spread_ends_without_samples_and_under_a_new_leader() {
+fn without_samples_a_spread_stays_for_an_hour_and_then_ends_also_under_a_new_leader() {
     let mut world = loaded(SIX);
     world.play(1, SKEWED);
     assert_eq!(world.spread(), 100);
     world.change_leader();
     world.is_sampled = false;
-    world.play(20, SKEWED);
+    assert_eq!(world.play(59, SKEWED), 0);
+    world.play(10, SKEWED);
     assert_eq!(world.spread(), 0);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Unmeasured));
+}
+
+#[test]
+fn a_steady_load_that_is_exactly_as_planned_changes_nothing() {
+    let mut world = loaded(SIX);
+    world.play(10, SKEWED);
+    assert_eq!(world.play(60, SKEWED), 0);
 }
 
 #[test]

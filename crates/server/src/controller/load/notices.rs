@@ -31,10 +31,8 @@ pub(super) fn describe(
         ));
     }
     if new.spread > 0 && new.spread != old.spread {
-        changes.push(format!(
-            "each zone now uses at least {}% of the pods",
-            new.spread
-        ));
+        let pods = words::at_least_of_pods(new.spread);
+        changes.push(format!("each zone now uses {pods}"));
     } else if new.spread != old.spread {
         changes.push("the usual plan applies again".to_owned());
     }

@@ -7,7 +7,7 @@ use crate::cluster::utilization::{Basis, Pressure};
 use crate::decide::policy::configured_threshold;
 use crate::load::{BUSY, RISE_WINDOWS};
 use crate::planner::heuristic::Heuristic;
-use crate::words::share;
+use crate::words::{at_least_of_pods, share};
 
 /// What the load loop has stored, if the Service is planned with it.
 fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
@@ -23,9 +23,10 @@ pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
     if spread == 0 {
         return None;
     }
+    let pods = at_least_of_pods(spread);
     Some(format!(
-        "Pods were busy or the clients moved, so each zone is served by at least {spread}% of the pods. The load loop \
-         lowers that step by step, and stops before a step that would make pods busy."
+        "Pods were busy or the clients moved, so each zone is served by {pods}. The load loop lowers that step by step, and \
+         stops before a step that would make pods busy."
     ))
 }
 
@@ -60,12 +61,6 @@ pub(super) fn would_be_busy(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-/// Whether the load loop has raised the threshold.
-pub(super) fn is_raised(advice: &Advice<'_>) -> bool {
-    let run = advice.run;
-    run.threshold() > configured_threshold(run.snapshot, run.settings)
-}
-
 /// Gives the reason for the threshold of a Service with a CPU target.
 pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
@@ -73,11 +68,20 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     let params = run.overall.params.as_ref()?;
     let configured = configured_threshold(run.snapshot, run.settings);
     let configured = share(Some(configured.as_fraction()));
-    if is_raised(advice) {
+    let mean = advice.utilization.and_then(|it| it.mean_of_request);
+    let request = match advice.utilization.map(|it| it.basis) {
+        Some(Basis::Annotation) => "CPU capacity",
+        _ => "CPU request",
+    };
+    if run.has_raised_threshold() {
         let threshold = share(Some(run.threshold().as_fraction()));
+        let reason = match mean {
+            Some(_) => "It falls as soon as the pods use more",
+            None => "It falls in each window in which the leader has no samples",
+        };
         return Some(format!(
-            "The threshold is raised from {configured} to {threshold}, because the busiest pod then stays within the \
-             target of {target} of its CPU request. It falls as soon as the pods use more."
+            "The threshold is raised from {configured} to {threshold}, as far as the CPU target of {target} allowed when \
+             the pods were last measured. {reason}."
         ));
     }
 
@@ -85,16 +89,16 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
         "only Overlap can raise it".to_owned()
     } else if !params.learns() {
         "the weights do not follow the load".to_owned()
-    } else if let Some(mean) = advice.utilization.and_then(|it| it.mean_of_request) {
+    } else if let Some(mean) = mean {
         format!(
-            "the pods use {} of their CPU request on average, and it rises only after {RISE_WINDOWS} windows in a row with \
-             CPU to spare",
+            "the pods use {} of their {request} on average. It rises once the busiest pod would have stayed within the \
+             target at a higher one for {RISE_WINDOWS} windows",
             share(Some(mean))
         )
     } else {
         format!(
-            "the pods' share of their CPU request is unknown. That takes the metrics API rather than --load-query, and \
-             either {CPU_CAPACITY} or a request and the permission to get pods"
+            "the pods' share of their CPU request is unknown. That takes current samples from the metrics API rather than \
+             --load-query, and either {CPU_CAPACITY} or a request and the permission to get pods"
         )
     };
     Some(format!(
