@@ -1,7 +1,7 @@
 //! Removes the hints that zonewise may have set: selects the slices, rehearses, and writes them one by one.
 
 pub(crate) mod candidate;
-pub(crate) mod installer;
+pub(crate) mod helm_hook;
 pub(crate) mod opt_ins;
 pub(crate) mod rehearsal;
 pub(crate) mod selection;

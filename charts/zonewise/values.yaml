@@ -52,8 +52,8 @@ defaultMode: None
 # @section -- Behavior
 overloadThreshold: 0.2
 
-# -- The Node label that holds the region. With two or more regions, hints keep traffic in its region. An empty value
-# treats the cluster as one region.
+# -- The Node label that holds the region. With two or more regions, hints keep traffic in its region. `""` treats the
+# cluster as one region; `null` keeps the default.
 # @section -- Behavior
 regionLabel: topology.kubernetes.io/region
 
@@ -102,12 +102,14 @@ callersAcrossNamespaces: true
 callersSettleSeconds: 60
 
 # -- Measure the load of opted-in Services from their pods' CPU, and let the leader list `pods.metrics.k8s.io`. Without metrics-server or
-# the controller, this has no effect. `prometheus.loadQuery` is another source, and needs no permission.
+# the controller, this has no effect. `prometheus.loadQuery` is another source, and needs no permission. A missing or empty key means
+# `false`, so that an upgrade with `--reuse-values` starts no measuring.
 # @section -- Behavior
 measureLoad: true
 
 # -- The default of `zonewise.dev/weights-from`. With `load`, the weights of Overlap Services without `zonewise.dev/zone-weights` follow their
 # measured load, and the leader gets the permission of `measureLoad`. `auto` is `load` with `measureLoad` and the controller, else `capacity`.
+# A missing or empty key means `capacity`, so that an upgrade with `--reuse-values` keeps the weights.
 # @section -- Behavior
 weightsFrom: auto
 
@@ -215,7 +217,7 @@ image:
   # @section -- Image
   registry: ghcr.io
   # -- Repository of the image in the registry. A name that starts with a host, such as `registry.example.com/team/zonewise`, is the
-  # whole name, unless you set another `image.registry` or `global.imageRegistry`.
+  # whole name, unless `image.registry` or `global.imageRegistry` names another host.
   # @section -- Image
   repository: zonewise/zonewise
   # -- Tag of the image. Quote it: YAML reads `1.0` and `0123` as other numbers.
@@ -226,7 +228,7 @@ image:
   # @section -- Image
   digest: ""
   # -- `Always`, `IfNotPresent` or `Never`. An image under `ghcr.io/zonewise` without a digest always gets `Never`, because
-  # the project does not own that address. So does the default repository with an empty registry.
+  # the project does not own that address. So does the default repository on Docker Hub, or with an empty registry.
   # @section -- Image
   pullPolicy: IfNotPresent
 
@@ -393,7 +395,8 @@ readinessProbe:
 # @section -- Pods
 deploymentAnnotations: {}
 
-# -- Annotations of the replicas, the helm test and the cleanup Job's pod.
+# -- Annotations of the replicas, the helm test and the cleanup Job's pod. A sidecar would keep the last two from completing, so they get
+# neither `dapr.io/enabled` nor a label or annotation with `inject` in its key, unless its value is `false` or `disabled`.
 # @section -- Pods
 podAnnotations: {}
 
@@ -428,7 +431,8 @@ priorityClassName: ""
 # @section -- Pods
 runtimeClassName: ""
 
-# -- Node selector of the replicas, the helm test and the cleanup Job. The image needs Linux.
+# -- Node selector of the replicas, the helm test and the cleanup Job. The image needs Linux. For a label without a value, write `""`:
+# an empty key is left out.
 # @section -- Pods
 nodeSelector:
   kubernetes.io/os: linux
@@ -503,7 +507,8 @@ listenAddress: "[::]"
 
 ports:
   # -- Container port of the webhook (HTTPS). Some private control planes can only reach 443 and 10250. With `hostNetwork`,
-  # the kubelet holds 10250. For a port below 1024, the chart sets the pod's sysctl `net.ipv4.ip_unprivileged_port_start`.
+  # the chart refuses the ports of the kubelet and of kube-proxy, such as 10250.
+  # For a port below 1024, the chart sets the pod's sysctl `net.ipv4.ip_unprivileged_port_start`.
   # @section -- Network
   webhook: 8443
   # -- Container port for metrics and probes (HTTP).

@@ -25,21 +25,13 @@ pub(crate) async fn switch_off(
         let configurations = Api::<DynamicObject>::all_with(client.clone(), &resource);
         let deleted = call(configurations.delete(configuration, &DeleteParams::default())).await;
         let step = format!("delete {} {configuration}", resource.kind);
-        report(&step, allow_missing(deleted));
+        report(&step, deleted.map(drop));
     }
     let deployments = Api::<Deployment>::default_namespaced(client);
     let zero = Patch::Merge(json!({"spec": {"replicas": 0}}));
     let scaled = call(deployments.patch_scale(deployment, &PatchParams::default(), &zero)).await;
     report(
         &format!("scale Deployment {deployment} to 0"),
-        allow_missing(scaled),
+        scaled.map(drop),
     );
-}
-
-/// A missing object is not a failure: mode Off has no webhook configurations.
-fn allow_missing<T>(result: Result<T, ApiError>) -> Result<(), ApiError> {
-    match result {
-        Ok(_) | Err(ApiError::NotFound(_)) => Ok(()),
-        Err(error) => Err(error),
-    }
 }

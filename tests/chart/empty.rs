@@ -4,67 +4,43 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::helm::{Helm, Release};
-use super::tools::{chart_with_values, text_of};
+use super::tools::chart_with_values;
 use super::umbrella::umbrella;
 use super::values::{at, defaults, everything, fallback_values, merged, paths};
 
 each_helm!(
-    each_optional_value_can_be_null,
+    each_value_can_be_null,
     nulls_that_helm_keeps_mean_the_same,
     an_empty_key_inside_a_map_is_left_out,
+    an_empty_key_inside_a_list_is_left_out,
+    extra_objects_keep_their_nulls,
 );
 
 fn pointer(path: &str) -> String {
     format!("/{}", path.replace('.', "/"))
 }
 
-/// The values and the groups of values that the schema does not require.
-fn optional_paths() -> Vec<String> {
-    let schema = text_of("charts/zonewise/values.schema.json");
-    let schema: Value = serde_json::from_str(&schema).expect("the schema is JSON");
-    let mut optional = Vec::new();
+/// All values, and all groups of values.
+fn paths_and_groups() -> Vec<String> {
+    let mut all = paths();
     for path in paths() {
-        let mut group = &schema;
-        let mut keys = Vec::new();
-        for key in path.split('.') {
-            keys.push(key);
-            let mut required = group["required"].as_array().into_iter().flatten();
-            if !required.any(|it| it == key) {
-                optional.push(keys.join("."));
-            }
-            group = &group["properties"][key];
-        }
+        let groups = path.match_indices('.').map(|(end, _)| &path[..end]);
+        all.extend(groups.map(str::to_owned));
     }
-    optional.sort();
-    optional.dedup();
-    optional
+    all.sort();
+    all.dedup();
+    all
 }
 
-#[test]
-fn lists_maps_and_values_that_are_empty_by_default_are_optional() {
-    let optional = optional_paths();
-    let defaults = defaults();
-    for path in paths() {
-        let default = defaults.pointer(&pointer(&path)).expect("it has a default");
-        if default.is_array() || default.is_object() || *default == "" || *default == false {
-            assert!(optional.contains(&path), "{path}");
-        }
-    }
-}
-
-fn each_optional_value_can_be_null(helm: &Helm) {
+fn each_value_can_be_null(helm: &Helm) {
     let defaults = defaults();
     let fallbacks = fallback_values();
-    // With minAvailable, the budget needs no maxUnavailable.
-    let others = merged(
-        &everything(),
-        &at("podDisruptionBudget.minAvailable", json!(1)),
-    );
+    let others = everything();
     let render = |path: &str, value: Value| {
         helm.objects(&Release::usual(), &merged(&others, &at(path, value)))
     };
     let usual = helm.objects(&Release::usual(), &others);
-    for path in optional_paths() {
+    for path in paths_and_groups() {
         let objects = render(&path, Value::Null);
         let text = Value::from(objects.0.clone()).to_string();
         for trace in [":null", "<nil>", "<no value>"] {
@@ -77,6 +53,7 @@ fn each_optional_value_can_be_null(helm: &Helm) {
         }
     }
 
+    assert_eq!(render("image", Value::Null), usual);
     let container = |path| render(path, Value::Null).container().clone();
     assert_eq!(container("resources")["resources"], json!({}));
     let probe = json!({"httpGet": {"path": "/healthz", "port": "metrics"}});
@@ -87,10 +64,10 @@ fn each_optional_value_can_be_null(helm: &Helm) {
 
 /// Helm passes a null on if the key has no default. That is so in the second upgrade with `--reuse-values`.
 fn nulls_that_helm_keeps_mean_the_same(helm: &Helm) {
-    let mut groups = optional_paths();
+    let mut groups = paths_and_groups();
     groups.reverse();
     let mut leaves = groups.clone();
-    leaves.retain(|it| paths().contains(it) && !it.starts_with("podDisruptionBudget."));
+    leaves.retain(|it| paths().contains(it));
     for emptied in [leaves, groups] {
         let mut nulls = json!({});
         let mut reused = defaults();
@@ -131,4 +108,29 @@ fn an_empty_key_inside_a_map_is_left_out(helm: &Helm) {
         helm.objects(&Release::usual(), &values),
         helm.objects(&Release::usual(), &json!({}))
     );
+}
+
+fn an_empty_key_inside_a_list_is_left_out(helm: &Helm) {
+    let with_nulls = json!({
+        "tolerations": [{"key": "a", "value": null, "effect": null}],
+        "extraEnv": [{"name": "A", "value": null}],
+        "webhook": {"objectSelector": {"matchExpressions": [{"key": "a", "operator": "Exists", "values": null}]}},
+        "global": {"imagePullSecrets": [null, "", {"name": null}, "pull"]},
+    });
+    let without = json!({
+        "tolerations": [{"key": "a"}],
+        "extraEnv": [{"name": "A"}],
+        "webhook": {"objectSelector": {"matchExpressions": [{"key": "a", "operator": "Exists"}]}},
+        "global": {"imagePullSecrets": ["pull"]},
+    });
+    assert_eq!(
+        helm.objects(&Release::usual(), &merged(&everything(), &with_nulls)),
+        helm.objects(&Release::usual(), &merged(&everything(), &without))
+    );
+}
+
+fn extra_objects_keep_their_nulls(helm: &Helm) {
+    let object = json!({"apiVersion": "example.com/v1", "kind": "Patch", "metadata": {"name": "a"}, "spec": {"remove": null}});
+    let objects = helm.objects(&Release::usual(), &json!({"extraObjects": [object]}));
+    assert_eq!(objects.the("Patch")["spec"], object["spec"]);
 }

@@ -91,7 +91,7 @@ fn invalid_extras_are_refused(helm: &Helm) {
         ),
         (
             "podDisruptionBudget.maxUnavailable",
-            Value::Null,
+            json!(""),
             "podDisruptionBudget.minAvailable maxUnavailable",
         ),
         (

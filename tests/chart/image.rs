@@ -79,6 +79,10 @@ fn no_pod_pulls_from_the_default_address(helm: &Helm) {
         json!({"image": {"registry": null}}),
         json!({"image": {"registry": "GHCR.io:443"}}),
         json!({"image": {"registry": ""}}),
+        json!({"image": {"registry": "docker.io"}}),
+        json!({"image": {"repository": "docker.io/zonewise/zonewise"}}),
+        json!({"image": {"repository": "index.docker.io/zonewise/zonewise"}}),
+        json!({"global": {"imageRegistry": "ghcr.io/"}}),
         json!({"image": {"registry": "mirror.example"}, "global": {"imageRegistry": "ghcr.io"}}),
     ] {
         let [_, policy] = image_and_policy(helm, &Release::usual(), &values);
@@ -121,6 +125,11 @@ fn a_repository_with_a_host_is_the_whole_name(helm: &Helm) {
         ("ghcr.io", "", "zone.wise", "ghcr.io/"),
         ("own.example", "", "quay.io/a/zonewise", "own.example/"),
         ("ghcr.io", "all.example", "quay.io/zonewise", "all.example/"),
+        ("ghcr.io", "all.example/", "team/zonewise", "all.example/"),
+        ("own.example", "", "own.example/z", ""),
+        ("own.example:5000", "", "own.example:5000/z", ""),
+        ("ghcr.io", "all.example", "all.example/z", ""),
+        ("own.example", "", "own.example.net/z", "own.example/"),
     ] {
         let values = json!({"image": {"registry": registry, "repository": repository}, "global": {"imageRegistry": global}});
         assert_eq!(

@@ -185,12 +185,20 @@ fn notes_ask_for_an_image_only_if_the_default_is_used() {
 #[test]
 fn notes_suggest_gains_only_if_no_value_opts_in() {
     let render = |values: Value| notes(&Helm::four(), &values);
-    let explain = "\n  kubectl -n zonewise exec deployment/zonewise -- zonewise explain -A";
+    let explain = "\n  zonewise explain -A";
     assert!(render(json!({})).contains(&format!("{explain} --gains\n")));
     for opted_in in ["trafficDistribution", "defaultMode"] {
         let output = render(json!({opted_in: "Overlap"}));
         assert!(!output.contains("--gains") && output.contains(&format!("{explain}\n")));
     }
+}
+
+#[test]
+fn notes_point_a_local_explain_at_the_installation() {
+    let output = notes(&Helm::four(), &json!({"namespaceOverride": "net"}));
+    let explain = "\n  zonewise explain -A --gains --zonewise-namespace=net\n";
+    assert!(output.contains(explain), "{output}");
+    assert!(!output.contains(" exec "), "{output}");
 }
 
 #[test]

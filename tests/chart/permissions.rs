@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::documented;
 use super::helm::{Helm, Objects, Release, text};
+use super::pods::render;
 use super::values::{certificates, merged};
 
 /// `group/resource/name: verb` for each verb of each rule.
@@ -115,7 +116,8 @@ fn the_viewer_role_matches_the_security_docs_and_is_not_bound() {
 
 #[test]
 fn cleanup_roles_match_the_security_docs_even_in_mode_off() {
-    let objects = rendered(&json!({"mode": "Off", "cleanup": {"enabled": true}}));
+    let values = json!({"mode": "Off", "cleanup": {"enabled": true}});
+    let objects = render(&Helm::four(), &Release::usual(), "v1/Pod", &values);
     assert_grant(&objects.hooks(), &["The cleanup Job"]);
 }
 

@@ -3,13 +3,16 @@
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::helm::{Helm, Objects, Release, text};
+use super::helm::{Helm, Objects, Release, text, variables};
+use super::tools::text_of;
 use super::umbrella::umbrella;
 use super::values::{at, certificates, merged};
 
 each_helm!(
     all_pods_get_the_settings_that_a_policy_may_need,
     hooks_get_nothing_that_keeps_them_from_completing,
+    hooks_ask_for_no_sidecar,
+    the_job_that_helm_runs_has_only_released_flags,
     openshift_gets_no_default_ids,
     rendered_hooks_have_a_new_name_if_their_pod_changes,
 );
@@ -17,11 +20,13 @@ each_helm!(
 const IN_OPENSHIFT: &str = "security.openshift.io/v1";
 
 /// Renders the chart for a cluster that serves `api`.
-fn render(helm: &Helm, release: &Release, api: &str, values: &Value) -> Objects {
+pub fn render(helm: &Helm, release: &Release, api: &str, values: &Value) -> Objects {
     let output = helm.run(&[
         "template",
         &release.name,
         &text(&release.chart),
+        "--namespace",
+        &release.namespace,
         "--kube-version=1.30.0",
         "--api-versions",
         api,
@@ -91,6 +96,52 @@ fn hooks_get_nothing_that_keeps_them_from_completing(helm: &Helm) {
         assert_eq!(annotations[own_profile], "runtime/default");
         assert_eq!(pod["spec"]["containers"][0]["name"], "zonewise");
         assert_eq!(pod["spec"]["affinity"], Value::Null);
+    }
+}
+
+fn hooks_ask_for_no_sidecar(helm: &Helm) {
+    let vault = "vault.hashicorp.com/agent-inject";
+    let consul = "consul.hashicorp.com/connect-inject";
+    let dapr = "dapr.io/enabled";
+    let label = "example.com/sidecar-injection";
+    let opt_out = "appmesh.k8s.aws/sidecarInjectorWebhook";
+    let values = with_cleanup(&json!({
+        "podAnnotations": {vault: "true", consul: "true", opt_out: "disabled"},
+        "commonAnnotations": {dapr: "true"},
+        "podLabels": {label: "enabled"},
+    }));
+    let [replica, job, test] = pods(&helm.objects(&Release::usual(), &values));
+    assert_eq!(replica["metadata"]["annotations"][vault], "true");
+    for pod in [job, test] {
+        let annotations = &pod["metadata"]["annotations"];
+        let found = [vault, dapr, consul, opt_out].map(|key| &annotations[key]);
+        assert_eq!(json!(found), json!([null, null, "false", "disabled"]));
+        assert_eq!(pod["metadata"]["labels"][label], Value::Null);
+    }
+}
+
+/// `--reuse-values` can keep the image and the account of 0.1.1.
+fn the_job_that_helm_runs_has_only_released_flags(helm: &Helm) {
+    let container = |api: &str, account: &str| {
+        let values = with_cleanup(&at("cleanup.serviceAccountName", json!(account)));
+        let [_, job, _] = pods(&render(helm, &Release::usual(), api, &values));
+        job["spec"]["containers"][0].clone()
+    };
+    let released = text_of("tests/released/0.1.1/flags.txt");
+    let installed = container("v1/Pod", "");
+    for argument in installed["args"].as_array().expect("it has arguments") {
+        let argument = argument.as_str().expect("an argument is text");
+        let flag = argument.split('=').next().unwrap_or_default();
+        assert!(released.contains(flag), "{flag}");
+    }
+    let guard = ("ZONEWISE_HELM_HOOK", "zonewise-cleanup");
+    assert_eq!(variables(&installed), [guard]);
+    assert_eq!(variables(&container("v1/Pod", "own")), []);
+
+    // Helm never runs a rendered Job, so there an old image must fail.
+    for account in ["", "own"] {
+        let arguments = container("v1", account)["args"].to_string();
+        assert!(arguments.contains("--helm-hook="), "{arguments}");
     }
 }
 

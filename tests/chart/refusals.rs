@@ -54,7 +54,6 @@ each_helm!(
     wrong_types,
     values_past_a_limit,
     malformed_values,
-    removed_groups,
     a_webhook_that_fails_closed,
     ports_that_clash,
     certificates_without_a_source_or_with_two,
@@ -162,12 +161,6 @@ fn malformed_values(helm: &Helm) {
     );
 }
 
-fn removed_groups(helm: &Helm) {
-    for path in ["certificates", "webhook.timeoutSeconds"] {
-        refused_by_schema(helm, &at(path, Value::Null), path);
-    }
-}
-
 fn a_webhook_that_fails_closed(helm: &Helm) {
     refused(
         helm,
@@ -198,13 +191,19 @@ fn ports_that_clash(helm: &Helm) {
         "ports.webhook ports.metrics 1024 hostNetwork",
     );
     let on_host = json!({"hostNetwork": true, "statusApi": {"onHostNetwork": true}});
-    for (path, port) in [
-        ("ports.webhook", 10250),
-        ("ports.metrics", 10250),
-        ("ports.status", 10248),
+    for (path, port, holder) in [
+        ("ports.webhook", 10250, "kubelet"),
+        ("ports.metrics", 10250, "kubelet"),
+        ("ports.status", 10248, "kubelet"),
+        ("ports.metrics", 10249, "kube-proxy"),
+        ("ports.webhook", 10256, "kube-proxy"),
     ] {
         let values = merged(&on_host, &at(path, json!(port)));
-        refused(helm, &values, &format!("{path} {port} hostNetwork kubelet"));
+        refused(
+            helm,
+            &values,
+            &format!("{path} {port} hostNetwork {holder}"),
+        );
         helm.objects(&Release::usual(), &merged(&values, &json!({"mode": "Off"})));
     }
 }

@@ -52,7 +52,7 @@ fn fallback_values_are_the_defaults_or_none() {
         "excludedNodeLabels": [],
         "topologySpreadConstraints": [],
         "image": {"registry": ""},
-        "podDisruptionBudget": {"enabled": false, "maxUnavailable": ""},
+        "podDisruptionBudget": {"enabled": false},
         "helmTest": {"enabled": false},
     });
     let mut expected = merged(&merged(&defaults(), &none), &without_load_loop());
@@ -69,20 +69,14 @@ fn fallback_values_are_the_defaults_or_none() {
         *expected.pointer_mut(map).expect("it has a default") = json!({});
     }
 
-    // The schema requires the values that have no fallback, so every release must have them.
-    let required = lacking(&expected, &fallback_values());
     let remedy = "update files/fallback-values.yaml";
-    assert_eq!(merged(&fallback_values(), &required), expected, "{remedy}");
-    for release in releases() {
-        let missing = lacking(&required, &values_of(&release));
-        assert_eq!(missing, json!({}), "{remedy}");
-    }
+    assert_eq!(fallback_values(), expected, "{remedy}");
 }
 
 #[test]
-fn every_rendered_file_upgrades_the_values_first() {
+fn every_rendered_file_normalizes_the_values_first() {
     for file in super::render::templates() {
-        let start = r#"{{- include "zonewise.upgradeValues" . -}}"#;
+        let start = r#"{{- include "zonewise.normalizeValues" . -}}"#;
         assert!(
             file.contains("/templates/_") || text_of(&file).starts_with(start),
             "{file}"

@@ -1,4 +1,4 @@
-# What a missing value becomes, for templates/_upgrade.tpl. A value is missing if the user leaves its key empty, or if
+# What a missing value becomes, for templates/_normalize.tpl. A value is missing if the user leaves its key empty, or if
 # `helm upgrade --reuse-values` replaces values.yaml with that of an older chart. Lists, maps and optional objects become none, and
 # other values get their default. A test compares this file with values.yaml.
 global: {}
@@ -7,14 +7,21 @@ fullnameOverride: ""
 namespaceOverride: ""
 commonLabels: {}
 commonAnnotations: {}
+mode: Active
 validation:
   mode: warn
 trafficDistribution: None
+defaultMode: None
+overloadThreshold: 0.2
 regionLabel: topology.kubernetes.io/region
 regionOverload: 1
+nodeGrace: 60s
+freezeNotReady: 0.55
 excludedNodeLabels: []
 ignoredSliceManagers: []
+capacity: cpu
 capacityNodeSelector: ""
+nodeInfoTolerance: 0
 callersAcrossNamespaces: true
 callersSettleSeconds: 60
 # These two differ from values.yaml, so that reused values keep the load loop off.
@@ -55,10 +62,13 @@ prometheus:
   pricePerGB: ""
 image:
   registry: ""
+  repository: zonewise/zonewise
   tag: ""
   digest: ""
+  pullPolicy: IfNotPresent
 imagePullSecrets: []
 certificates:
+  mode: self-managed
   selfManaged:
     certificateLifetime: 2160h
     caLifetime: 8760h
@@ -83,15 +93,19 @@ webhook:
   matchConditions: []
   annotations: {}
   labels: {}
+replicaCount: 2
 strategy:
   type: RollingUpdate
   rollingUpdate: {}
+revisionHistoryLimit: 3
 minReadySeconds: 0
 podDisruptionBudget:
   enabled: false
-  maxUnavailable: ""
+  maxUnavailable: 1
   minAvailable: ""
 resources: {}
+shutdownDelaySeconds: 15
+terminationGracePeriodSeconds: 30
 lifecycle: {}
 startupProbe: {}
 livenessProbe: {}
@@ -117,6 +131,7 @@ hostNetwork: false
 dnsPolicy: ""
 dnsConfig: {}
 hostAliases: []
+listenAddress: "[::]"
 ports:
   webhook: 8443
   metrics: 8080

@@ -1,4 +1,4 @@
-# The former and the current names of flags in extraArgs and of alerts in prometheusRule.disabled, for templates/_upgrade.tpl.
+# The former and the current names of flags in extraArgs and of alerts in prometheusRule.disabled, for templates/_normalize.tpl.
 --drift-gather: --drift-debounce
 --drift-pace: --drift-qps
 --drift-quiet: --drift-quiet-period

@@ -108,16 +108,18 @@ Whether to register the validating webhooks.
 {{- end -}}
 
 {{/*
-The registry that goes before image.repository. It is empty if the repository starts with a host and no other value names one.
-As in container runtimes, a host has a dot or a port, or is localhost.
+The registry that goes before image.repository. It is empty if the repository starts with that registry, or with a host while no
+other value names one. As in container runtimes, a host has a dot or a port, or is localhost.
 */}}
 {{- define "zonewise.imageRegistry" -}}
 {{- $image := .Values.image -}}
+{{- $global := .Values.global.imageRegistry | default "" | toString | trimAll "/" -}}
+{{- $registry := $global | default $image.registry -}}
 {{- $hasHost := regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository -}}
-{{- if .Values.global.imageRegistry -}}
-{{- .Values.global.imageRegistry -}}
-{{- else if not (and $hasHost (eq $image.registry "ghcr.io")) -}}
-{{- $image.registry -}}
+{{- $isDefault := and (not $global) (eq $registry "ghcr.io") -}}
+{{- $isRepeated := hasPrefix (print (lower $registry) "/") $image.repository -}}
+{{- if not (and $hasHost (or $isDefault $isRepeated)) -}}
+{{- $registry -}}
 {{- end -}}
 {{- end -}}
 
@@ -145,12 +147,12 @@ unless the nodes have a preloaded copy.
 {{/*
 "true" if no node may pull the image. The project does not own ghcr.io/zonewise, and whoever registers it would get a
 mutating webhook in the cluster. Reused values keep that address, so a new default would not help. A digest is safe.
-Without a registry, the default repository is a name on Docker Hub, which the project does not own either.
+Nor does the project own the default repository on Docker Hub, where a name without a registry points.
 */}}
 {{- define "zonewise.imageIsUntrusted" -}}
 {{- $image := include "zonewise.image" . -}}
 {{- $isDefaultAddress := regexMatch `^(?i)ghcr\.io\.?(:443)?/zonewise/` $image -}}
-{{- $isDockerHub := hasPrefix "zonewise/zonewise:" $image -}}
+{{- $isDockerHub := regexMatch `^(?i)(((index|registry-1)\.)?docker\.io\.?(:443)?/)?zonewise/zonewise:` $image -}}
 {{- if and (or $isDefaultAddress $isDockerHub) (not (contains "@" $image)) -}}
 true
 {{- end -}}
@@ -166,7 +168,13 @@ Never
 
 {{- define "zonewise.imagePullSecrets" -}}
 {{- range concat .Values.imagePullSecrets (kindIs "slice" .Values.global.imagePullSecrets | ternary .Values.global.imagePullSecrets list) }}
-- name: {{ kindIs "map" . | ternary (get (kindIs "map" . | ternary . dict) "name") . | quote }}
+{{- $name := . }}
+{{- if kindIs "map" . }}
+{{- $name = .name }}
+{{- end }}
+{{- with $name }}
+- name: {{ quote . }}
+{{- end }}
 {{- end }}
 {{- end -}}
 

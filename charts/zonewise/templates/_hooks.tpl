@@ -1,6 +1,6 @@
 {{/*
 Parts that the helm test and the cleanup Job share. Each takes a dictionary: context, command (zonewise's subcommand), event (of
-Helm) and account (an existing ServiceAccount, or empty).
+Helm), account (an existing ServiceAccount, or empty) and name (from zonewise.hookName).
 */}}
 
 {{/*
@@ -26,12 +26,19 @@ No fullname contains a dot, so a hook can't delete the ServiceAccount of another
 {{- end -}}
 
 {{/*
+"true" if Helm renders the chart without a cluster, as `helm template` does. Helm knows kinds such as v1/Pod only from a cluster.
+*/}}
+{{- define "zonewise.isOffline" -}}
+{{- if not (.Capabilities.APIVersions.Has "v1/Pod") }}true{{ end -}}
+{{- end -}}
+
+{{/*
 The name of the test's Pod or of the Job. Neither can change, so Helm deletes the old one first. kubectl does not, so in a manifest
-that was rendered without a cluster, the name ends with a hash of the pod. Helm knows kinds such as v1/Pod only from a cluster.
+that was rendered without a cluster, the name ends with a hash of the pod.
 */}}
 {{- define "zonewise.hookName" -}}
 {{- $suffix := .command -}}
-{{- if not (.context.Capabilities.APIVersions.Has "v1/Pod") -}}
+{{- if include "zonewise.isOffline" .context -}}
 {{- $pod := print (include "zonewise.hookPodMetadata" .) (include "zonewise.hookPodSpec" .) -}}
 {{- $suffix = printf "%s-%s" .command (sha256sum $pod | trunc 8) -}}
 {{- end -}}
@@ -40,7 +47,7 @@ that was rendered without a cluster, the name ends with a hash of the pod. Helm 
 
 {{/*
 A ServiceAccount with roles that exist only while the hook runs. The templates zonewise.COMMAND.ClusterRole and zonewise.COMMAND.Role
-hold the rules.
+take the same dictionary, and hold the rules.
 
 Up to Helm 4.2, `helm test --logs` takes the name of every test hook for the name of a pod, and fails if there is none. So these objects
 form one hook, a List with the name of the pod. They repeat its annotations for tools that unpack Lists, such as Kustomize.
@@ -55,7 +62,7 @@ form one hook, a List with the name of the pod. They repeat its annotations for 
 apiVersion: v1
 kind: List
 metadata:
-  name: {{ include "zonewise.hookName" . | quote }}
+  name: {{ .name | quote }}
   annotations:
     {{- toYaml $annotations | nindent 4 }}
 items:
@@ -69,7 +76,7 @@ items:
     kind: {{ $kind }}
     metadata:
       {{- include "zonewise.hookMetadata" $metadata | nindent 6 }}
-    {{- include (printf "zonewise.%s.%s" $.command $kind) $.context | nindent 4 }}
+    {{- include (printf "zonewise.%s.%s" $.command $kind) $ | nindent 4 }}
   - apiVersion: rbac.authorization.k8s.io/v1
     kind: {{ $kind }}Binding
     metadata:
@@ -92,19 +99,35 @@ The labels and annotations of a hook's pod. Also takes annotations.
 */}}
 {{- define "zonewise.hookPodMetadata" -}}
 {{- $values := .context.Values -}}
-{{- /* A sidecar would keep the pod from completing. */ -}}
+{{- /* A sidecar would keep the pod from completing. These meshes can inject one without a request from the pod. */ -}}
 {{- $labels := merge (dict "sidecar.istio.io/inject" "false" "kuma.io/sidecar-injection" "disabled") $values.podLabels -}}
-{{- $annotations := merge (dict "linkerd.io/inject" "disabled") (.annotations | default dict) $values.podAnnotations -}}
+{{- $optOuts := dict "linkerd.io/inject" "disabled" "consul.hashicorp.com/connect-inject" "false" -}}
+{{- $annotations := merge $optOuts (.annotations | default dict) $values.podAnnotations -}}
 {{- /* The API server refuses an AppArmor profile for a container that the pod lacks. */ -}}
 {{- range concat $values.extraContainers $values.extraInitContainers -}}
 {{- $_ := unset $annotations (print "container.apparmor.security.beta.kubernetes.io/" .name) -}}
 {{- end -}}
 {{- $metadata := include "zonewise.hookMetadata" (dict "context" .context "command" .command "labels" $labels "annotations" $annotations) -}}
-{{- pick (fromYaml $metadata) "labels" "annotations" | toYaml -}}
+{{- $metadata = pick (fromYaml $metadata) "labels" "annotations" -}}
+{{- include "zonewise.removeInjection" $metadata.labels -}}
+{{- include "zonewise.removeInjection" $metadata.annotations -}}
+{{- toYaml $metadata -}}
 {{- end -}}
 
 {{/*
-The spec of a hook's pod. The template zonewise.COMMAND.container completes the container.
+Removes the labels or annotations that ask for a sidecar, such as vault.hashicorp.com/agent-inject. Those that refuse one stay.
+*/}}
+{{- define "zonewise.removeInjection" -}}
+{{- range $key, $value := . -}}
+{{- $isAboutInjection := regexMatch `(?i)inject|^dapr\.io/enabled$` $key -}}
+{{- if and $isAboutInjection (not (has (lower $value) (list "false" "disabled"))) -}}
+{{- $_ := unset $ $key -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+The spec of a hook's pod. The template zonewise.COMMAND.container takes the same dictionary, and completes the container.
 */}}
 {{- define "zonewise.hookPodSpec" -}}
 {{ include "zonewise.podSpec" .context }}
@@ -118,5 +141,5 @@ affinity:
 {{- end }}
 containers:
   - {{ include "zonewise.container" .context | indent 4 | trim }}
-    {{- include (printf "zonewise.%s.container" .command) .context | nindent 4 }}
+    {{- include (printf "zonewise.%s.container" .command) . | nindent 4 }}
 {{- end -}}

@@ -358,10 +358,12 @@ networkPolicy.enabled has no effect on pods with hostNetwork: set networkPolicy.
 {{- end }}
 {{- /* Mode Off opens no port, and an emergency stop must not be refused. */}}
 {{- if and .Values.hostNetwork (include "zonewise.isOn" .) }}
+{{- $holders := dict "10248" "the kubelet" "10250" "the kubelet" "10249" "kube-proxy" "10256" "kube-proxy" }}
 {{- range $name, $port := .Values.ports }}
+{{- $holder := get $holders (toString $port) }}
 {{- $isOpen := or (ne $name "status") (include "zonewise.servesStatus" $) }}
-{{- if and $isOpen (has (int $port) (list 10248 10250)) }}
-ports.{{ $name }} is {{ $port }} with hostNetwork: the kubelet holds that port on every node. Choose a port that is free on the nodes.
+{{- if and $isOpen $holder }}
+ports.{{ $name }} is {{ $port }} with hostNetwork: {{ $holder }} uses that port on every node. Choose a port that is free on the nodes.
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- if eq .Values.certificates.mode "cert-manager" }}
 {{- $settings := .Values.certificates.certManager }}
 {{- $certificate := include "zonewise.certificateSecret" . }}

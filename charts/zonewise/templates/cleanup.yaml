@@ -1,12 +1,13 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- if .Values.cleanup.enabled }}
 {{- $hook := dict "context" . "command" "cleanup" "event" "pre-delete" "account" .Values.cleanup.serviceAccountName }}
 {{- $annotations := dict "helm.sh/hook" "pre-delete" "helm.sh/hook-delete-policy" "before-hook-creation" "helm.sh/hook-output-log-policy" "hook-succeeded,hook-failed" }}
+{{- $_ := set $hook "name" (include "zonewise.hookName" $hook) }}
 {{- include "zonewise.hookAccount" $hook }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "zonewise.hookMetadata" (dict "context" . "command" "cleanup" "name" (include "zonewise.hookName" $hook) "namespace" (include "zonewise.namespace" .) "annotations" $annotations) | nindent 2 }}
+  {{- include "zonewise.hookMetadata" (dict "context" . "command" "cleanup" "name" $hook.name "namespace" (include "zonewise.namespace" .) "annotations" $annotations) | nindent 2 }}
 spec:
   activeDeadlineSeconds: {{ include "zonewise.cleanup.seconds" . }}
   # Only the log reports a failure, so the Job outlives the release.
@@ -23,38 +24,50 @@ spec:
 {{- end }}
 
 {{- define "zonewise.cleanup.container" -}}
-{{- $fullname := include "zonewise.fullname" . -}}
+{{- $fullname := include "zonewise.fullname" .context -}}
+{{- /*
+kubectl and Kustomize apply a hook like any other object, so zonewise checks that Helm created the Job. A 0.1.1 image lacks that check.
+It ignores the variable, so it can still uninstall. It fails on the flag, so it removes nothing in a manifest that Helm never runs.
+An existing account may lack the permission to read the Job, which 0.1.1 did not need, so it gets no variable.
+*/ -}}
+{{- $isOffline := include "zonewise.isOffline" .context -}}
+{{- if not (or $isOffline .account) -}}
+env:
+  - name: ZONEWISE_HELM_HOOK
+    value: {{ .name | quote }}
+{{ end -}}
 args:
   - cleanup
-  # kubectl and Kustomize apply a hook like any other object, so the Job may also start at an install.
-  - --only-at-uninstall
-  - --webhook-configuration={{ include "zonewise.clusterScopedName" . }}
+  {{- if $isOffline }}
+  - --helm-hook={{ .name }}
+  {{- end }}
+  - --webhook-configuration={{ include "zonewise.clusterScopedName" .context }}
   - --deployment={{ $fullname }}
   # A Job that reaches its deadline fails the uninstall. A quarter of the time is left for the pod to start.
-  - --timeout={{ div (mul (include "zonewise.cleanup.seconds" .) 3) 4 }}s
+  - --timeout={{ div (mul (include "zonewise.cleanup.seconds" .context) 3) 4 }}s
   - --all-namespaces
   - --yes
-  - --traffic-distribution={{ .Values.trafficDistribution }}
-  - --default-mode={{ .Values.defaultMode }}
-  {{- with .Values.ignoredSliceManagers }}
+  - --traffic-distribution={{ .context.Values.trafficDistribution }}
+  - --default-mode={{ .context.Values.defaultMode }}
+  {{- with .context.Values.ignoredSliceManagers }}
   - --ignored-slice-managers={{ join "," . }}
   {{- end }}
-  - --own-service={{ include "zonewise.namespace" . }}/{{ $fullname }}
-  {{- with include "zonewise.selectorText" .Values.webhook.objectSelector }}
+  - --own-service={{ include "zonewise.namespace" .context }}/{{ $fullname }}
+  {{- with include "zonewise.selectorText" .context.Values.webhook.objectSelector }}
   - {{ printf "--selector=%s" . | quote }}
   {{- end }}
-  {{- with include "zonewise.selectorText" .Values.webhook.namespaceSelector }}
+  {{- with include "zonewise.selectorText" .context.Values.webhook.namespaceSelector }}
   - {{ printf "--namespace-selector=%s" . | quote }}
   {{- end }}
 resources:
-  {{- toYaml .Values.resources | nindent 2 }}
+  {{- toYaml .context.Values.resources | nindent 2 }}
 {{- end }}
 
 {{- define "zonewise.cleanup.ClusterRole" -}}
 rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
-    resourceNames: [{{ include "zonewise.clusterScopedName" . | quote }}]
+    resourceNames: [{{ include "zonewise.clusterScopedName" .context | quote }}]
     verbs: [delete]
   # Find the opted-in Services, and read each again before a write.
   - apiGroups: [""]
@@ -66,15 +79,20 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list, patch]
-  {{- include "zonewise.openShiftRule" . }}
+  {{- include "zonewise.openShiftRule" .context }}
 {{- end }}
 
 {{- define "zonewise.cleanup.Role" -}}
 rules:
   - apiGroups: [apps]
     resources: [deployments/scale]
-    resourceNames: [{{ include "zonewise.fullname" . | quote }}]
+    resourceNames: [{{ include "zonewise.fullname" .context | quote }}]
     verbs: [patch]
+  # Check that Helm created the Job.
+  - apiGroups: [batch]
+    resources: [jobs]
+    resourceNames: [{{ .name | quote }}]
+    verbs: [get]
 {{- end }}
 
 {{- /* A label selector in kubectl's syntax. */}}

@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- /* The commands read the selectors here if the webhook configuration is gone, as in the emergency stop. */}}
 {{- $selectors := dict "namespaceSelector" .Values.webhook.namespaceSelector "objectSelector" .Values.webhook.objectSelector }}
 {{- if .Values.webhook.matchConditions }}
@@ -61,6 +61,8 @@ spec:
             - name: ZONEWISE_REPLICA_NAME
               valueFrom:
                 fieldRef:
+                  # The API server adds this default. Without it, a server-side apply conflicts with another field manager.
+                  apiVersion: v1
                   fieldPath: metadata.name
             {{- include "zonewise.decisionEnv" . | trim | nindent 12 }}
             {{- with .Values.extraEnv }}

@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}

@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- with .Values.grafanaDashboard }}
 {{- if .enabled }}
 apiVersion: v1

@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- if include "zonewise.isOn" . }}
 {{- $namespace := include "zonewise.namespace" . }}
 {{- $fullname := include "zonewise.fullname" . }}

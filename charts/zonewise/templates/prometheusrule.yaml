@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- with .Values.prometheusRule }}
 {{- if and .enabled (include "zonewise.isOn" $) }}
 {{- $rules := list }}

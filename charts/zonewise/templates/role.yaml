@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- if and .Values.rbac.create .Values.controller.enabled (include "zonewise.isOn" .) }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

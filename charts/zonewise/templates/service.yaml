@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,2 +1,2 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- include "zonewise.validate" . -}}

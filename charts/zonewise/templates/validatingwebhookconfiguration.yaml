@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- if include "zonewise.validates" . }}
 {{- $context := . }}
 {{- $namespace := include "zonewise.namespace" . }}

@@ -1,4 +1,4 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- if .Values.rbac.viewerRole }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

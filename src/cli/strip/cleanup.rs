@@ -6,7 +6,7 @@ use tokio::time::sleep;
 
 use super::{StripArgs, print, strip};
 use crate::cli::{Failure, Signals, block_on, values};
-use crate::strip::installer;
+use crate::strip::helm_hook;
 use crate::strip::switch_off::switch_off;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
@@ -35,9 +35,10 @@ pub(in crate::cli) struct CleanupArgs {
     /// Stop after this time
     #[arg(long, value_parser = values::duration, value_name = "DURATION")]
     timeout: Duration,
-    /// Do nothing unless Helm or Argo CD manages --own-service. Other tools also start a hook at an install
-    #[arg(long, requires = "own_service")]
-    only_at_uninstall: bool,
+    /// Do nothing unless Helm created this Job. Other tools also start a hook at an install
+    // The chart sets the variable, because an older image would refuse the flag and block the uninstall.
+    #[arg(long, env = "ZONEWISE_HELM_HOOK", hide_env = true, value_name = "JOB")]
+    helm_hook: Option<String>,
     #[command(flatten)]
     strip: StripArgs,
 }
@@ -57,8 +58,8 @@ pub(in crate::cli) fn run(args: &CleanupArgs) -> Result<(), Failure> {
     match block_on(until_deadline(args)) {
         Ok(Outcome::Removed) => print("cleanup succeeded"),
         Ok(Outcome::Skipped) => print(concat!(
-            "cleanup skipped: zonewise's Service is missing, or a tool other than Helm or Argo CD applied it, so this may be ",
-            "an install\nIf you are removing zonewise, run zonewise strip -A afterwards: ",
+            "cleanup skipped: Helm did not create this Job, so this may be an install\n",
+            "If you are removing zonewise, run zonewise strip -A afterwards: ",
             doc_link!("upgrading.md#remove")
         )),
         Err(why) => print(&format!(
@@ -92,14 +93,13 @@ async fn with_retries(args: &CleanupArgs) -> Result<Outcome, Failure> {
 /// Runs every step, even after a failure.
 async fn attempt(args: &CleanupArgs) -> Result<Outcome, Failure> {
     let client = args.strip.cluster.connect_to_write().await?.client;
-    if args.only_at_uninstall {
-        let service = args.strip.opt_in.own_service().unwrap_or_default();
-        let is_uninstall = installer::knows_hooks(client.clone(), service).await;
-        let is_uninstall = is_uninstall.map_err(|error| {
-            let step = format!("get Service {service}");
+    if let Some(job) = &args.helm_hook {
+        let is_created_by_helm = helm_hook::is_created_by_helm(client.clone(), job).await;
+        let is_created_by_helm = is_created_by_helm.map_err(|error| {
+            let step = format!("get Job {job}");
             Failure::failed(format!("can't {step}: {}", error.with_remedy(&step)))
         })?;
-        if !is_uninstall {
+        if !is_created_by_helm {
             return Ok(Outcome::Skipped);
         }
     }
@@ -123,6 +123,8 @@ async fn attempt(args: &CleanupArgs) -> Result<Outcome, Failure> {
 fn log_step(step: &str, result: Result<(), ApiError>) -> Result<(), Failure> {
     match result {
         Ok(()) => print(&format!("{step}: done")),
+        // This is no failure: mode Off has no webhook configurations.
+        Err(ApiError::NotFound(_)) => print(&format!("{step}: not found")),
         Err(error) => {
             print(&format!("{step}: {}", error.with_remedy(step)))?;
             Err(Failure::failed(format!("can't {step}")))

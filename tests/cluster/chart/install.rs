@@ -31,7 +31,8 @@ tests![
     emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
     rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),
     rendered::the_job_does_nothing_after_a_move_from_helm_to_manifests(),
-    rendered::the_job_removes_what_argo_cd_tracks(),
+    rendered::helm_uninstalls_what_kubectl_has_applied(),
+    rendered::cleanup_says_what_it_did_not_find(),
     rendered::the_manual_applies_no_hook_and_removes_everything(),
 ];
 

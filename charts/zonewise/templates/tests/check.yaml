@@ -1,13 +1,14 @@
-{{- include "zonewise.upgradeValues" . -}}
+{{- include "zonewise.normalizeValues" . -}}
 {{- if include "zonewise.hasTest" . }}
 {{- /* The finished pod stays, because Helm 3 deletes hooks before `helm test --logs` reads their logs. */}}
 {{- $annotations := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
 {{- $hook := dict "context" . "command" "check" "event" "test" "account" .Values.helmTest.serviceAccountName "annotations" $annotations }}
+{{- $_ := set $hook "name" (include "zonewise.hookName" $hook) }}
 {{- include "zonewise.hookAccount" $hook }}
 apiVersion: v1
 kind: Pod
 metadata:
-  name: {{ include "zonewise.hookName" $hook | quote }}
+  name: {{ $hook.name | quote }}
   namespace: {{ include "zonewise.namespace" . | quote }}
   {{- include "zonewise.hookPodMetadata" $hook | nindent 2 }}
 spec:
@@ -18,9 +19,9 @@ spec:
 {{- define "zonewise.check.container" -}}
 args:
   - check
-  {{- include "zonewise.checkArgs" . | nindent 2 }}
+  {{- include "zonewise.checkArgs" .context | nindent 2 }}
 env:
-  {{- include "zonewise.decisionEnv" . | trim | nindent 2 }}
+  {{- include "zonewise.decisionEnv" .context | trim | nindent 2 }}
 resources:
   requests:
     cpu: 10m
@@ -54,7 +55,7 @@ rules:
 {{- end }}
 
 {{- define "zonewise.check.Role" -}}
-{{- $fullname := include "zonewise.fullname" . -}}
+{{- $fullname := include "zonewise.fullname" .context -}}
 rules:
   - apiGroups: [""]
     resources: [services]

@@ -53,12 +53,7 @@ pub async fn uninstalls(env: &InstallEnv) {
             .expect("the slice is created");
         excluded.push((api, name));
     }
-    let mut helm = env.helm_command(&["-n", "zonewise", "uninstall", "zonewise"]);
-    let helm = helm.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let helm = helm.expect("helm runs");
-    let (log, account) = run_job(env).await;
-    let output = tokio::task::block_in_place(|| helm.wait_with_output());
-    output_of(&output.expect("helm ends")).expect("helm uninstalls");
+    let (log, account) = uninstall(env).await;
     are_used_and_suffice(env, &account, &[], &[]);
     assert!(log.contains("shop/by-hand-1 lost 9 hints\n"), "{log}");
     assert_eq!(
@@ -69,6 +64,17 @@ pub async fn uninstalls(env: &InstallEnv) {
         let stored = api.get(name).await.expect("the slice exists");
         assert!(slices::unhinted(&[stored]).is_err(), "{name}: {log}");
     }
+}
+
+/// Runs `helm uninstall`, and expects its Job to remove zonewise. Returns the Job's log and its permissions.
+pub async fn uninstall(env: &InstallEnv) -> (String, Account) {
+    let mut helm = env.helm_command(&["-n", "zonewise", "uninstall", "zonewise"]);
+    let helm = helm.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let helm = helm.expect("helm runs");
+    let result = run_job(env).await;
+    let output = tokio::task::block_in_place(|| helm.wait_with_output());
+    output_of(&output.expect("helm ends")).expect("helm uninstalls");
+    result
 }
 
 /// Waits for the Job, runs its container, and marks it complete. Returns its log and its permissions.

@@ -2,15 +2,18 @@
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::batch::v1::Job;
+use kube::ResourceExt as _;
 use kube::api::ListParams;
 use serde_json::json;
 
+use super::cleanup::uninstall;
 use super::emergency::run;
 use super::env::{InstallEnv, NAMESPACE, json_of};
 use super::hints::{are_hinted, create_services, slices_of, write};
 use super::lifecycle::chart_with;
 use super::pods::{roll_out, run_hook};
 use crate::chart::create_namespace;
+use crate::chart::helm::Helm;
 use crate::chart::tools::text_of;
 use crate::support::slices;
 
@@ -30,27 +33,28 @@ async fn start() -> InstallEnv {
     env
 }
 
-async fn apply(env: &InstallEnv, more_values: &str, kubectl_flags: &str) {
-    let template = format!(
-        "helm template zonewise charts/zonewise -n zonewise --set '{VALUES},{more_values}'"
-    );
-    run(
-        env,
-        &[format!("{template} | kubectl apply {kubectl_flags} -f -")],
-    )
-    .await;
+/// A helm command that takes the chart, such as `install`.
+fn helm(command: &str) -> String {
+    format!("helm {command} zonewise charts/zonewise -n zonewise --set '{VALUES}'")
 }
 
-/// Runs the container of each Job, and expects `count` of them to change nothing.
-async fn jobs_do_nothing(env: &InstallEnv, count: usize) {
+async fn apply(env: &InstallEnv, helm_flags: &str, kubectl_flags: &str) {
+    let template = helm("template");
+    let line = format!("{template} {helm_flags} | kubectl apply {kubectl_flags} -f -");
+    run(env, &[line]).await;
+}
+
+/// Expects one Job that is not among the `finished` ones. Runs its container, which must change nothing.
+async fn the_new_job_does_nothing(env: &InstallEnv, finished: &mut Vec<String>) {
     let jobs = env.own::<Job>().list(&ListParams::default()).await;
-    let jobs = jobs.expect("Jobs are listed").items;
-    assert_eq!(jobs.len(), count);
-    for job in &jobs {
-        let log = run_hook(env, &json_of(job)["spec"]["template"]["spec"]).await;
-        let log = log.expect("the exit status is 0");
-        assert!(log.starts_with("cleanup skipped: "), "{log}");
-    }
+    let mut jobs = jobs.expect("Jobs are listed").items;
+    jobs.retain(|job| !finished.contains(&job.name_any()));
+    assert_eq!(jobs.len(), 1);
+    finished.push(jobs[0].name_any());
+    let log = run_hook(env, &json_of(&jobs[0])["spec"]["template"]["spec"]).await;
+    let log = log.expect("the exit status is 0");
+    assert!(log.starts_with("cleanup skipped: "), "{log}");
+
     let deployment = env.own::<Deployment>().get("zonewise").await;
     let deployment = json_of(&deployment.expect("there is a Deployment"));
     assert_eq!(deployment["spec"]["replicas"], 2);
@@ -60,45 +64,75 @@ async fn jobs_do_nothing(env: &InstallEnv, count: usize) {
 
 pub async fn applying_the_manifest_twice_leaves_zonewise_hinting() {
     let mut env = start().await;
-    apply(&env, "overloadThreshold=0.2", "").await;
+    let mut finished = Vec::new();
+    apply(&env, "--set overloadThreshold=0.2", "").await;
     roll_out(&mut env).await;
     create_services(&env).await;
     are_hinted(&env, "by-hand", [3, 3, 3]).await;
-    jobs_do_nothing(&env, 1).await;
+    the_new_job_does_nothing(&env, &mut finished).await;
 
     // The threshold changes the test's Pod, and the label also changes the Job.
-    let changed = "overloadThreshold=0.25,podLabels.team=net,shutdownDelaySeconds=1";
+    let changed = "--set overloadThreshold=0.25,podLabels.team=net,shutdownDelaySeconds=1";
     apply(&env, changed, "").await;
     apply(&env, changed, "").await;
     roll_out(&mut env).await;
-    jobs_do_nothing(&env, 2).await;
+    the_new_job_does_nothing(&env, &mut finished).await;
     env.pods.ended().await;
     slices::assert_hinted(&[write(&env, 1).await], [3, 3, 3]);
 }
 
 pub async fn the_job_does_nothing_after_a_move_from_helm_to_manifests() {
-    for kubectl_flags in ["", "--server-side --force-conflicts"] {
-        let env = start().await;
-        let install = format!("helm install zonewise charts/zonewise -n zonewise --set '{VALUES}'");
-        run(&env, &[install]).await;
-        apply(&env, "mode=Active", kubectl_flags).await;
-        jobs_do_nothing(&env, 1).await;
+    let env = start().await;
+    let mut finished = Vec::new();
+    run(&env, &[helm("install")]).await;
+
+    // The label conflicts with Helm's objects, so kubectl creates only the hooks.
+    let template = helm("template");
+    let newer = r"--set 'commonLabels.helm\.sh/chart=zonewise-9'";
+    let conflicting = format!("! {template} {newer} | kubectl apply --server-side -f -");
+    run(&env, &[conflicting]).await;
+    the_new_job_does_nothing(&env, &mut finished).await;
+
+    let marked = r"--set 'commonAnnotations.meta\.helm\.sh/release-name=zonewise'";
+    let server_side = "--server-side --force-conflicts --field-manager";
+    for (helm_flags, kubectl_flags) in [
+        (marked, String::new()),
+        (
+            "--set podLabels.by=flux",
+            format!("{server_side}=kustomize-controller"),
+        ),
+        (
+            "--set podLabels.by=argo",
+            format!("{server_side}=argocd-controller"),
+        ),
+        ("--api-versions v1/Pod", String::new()),
+    ] {
+        apply(&env, helm_flags, &kubectl_flags).await;
+        the_new_job_does_nothing(&env, &mut finished).await;
     }
 }
 
-/// Argo CD applies the manifest with its tracking annotation, and creates the Job only when the Application is deleted.
-pub async fn the_job_removes_what_argo_cd_tracks() {
-    let env = start().await;
-    let tracked =
-        r"service.annotations.argocd\.argoproj\.io/tracking-id=zonewise:/Service:zonewise/zonewise";
-    apply(&env, tracked, "").await;
-    let jobs = env.own::<Job>().list(&ListParams::default()).await;
-    let job = json_of(&jobs.expect("Jobs are listed").items[0]);
-    let log = run_hook(&env, &job["spec"]["template"]["spec"]).await;
-    let log = log.expect("the exit status is 0");
-    assert!(log.ends_with("cleanup succeeded\n"), "{log}");
-    let configuration = env.configurations().get_opt("zonewise").await;
-    assert_eq!(configuration.expect("the API server answers"), None);
+pub async fn helm_uninstalls_what_kubectl_has_applied() {
+    for program in [Helm::three(), Helm::four()] {
+        let mut env = start().await;
+        env.helm = program;
+        // The version is for a Helm 3 that assumes Kubernetes 1.20.
+        apply(&env, "--no-hooks --kube-version 1.30.0", "").await;
+        let reapply = "helm -n zonewise get manifest zonewise | kubectl apply -f -";
+        run(&env, &[helm("install --take-ownership").as_str(), reapply]).await;
+        uninstall(&env).await;
+    }
+}
+
+pub async fn cleanup_says_what_it_did_not_find() {
+    let env = InstallEnv::start().await;
+    let cleanup = "zonewise cleanup --webhook-configuration a --deployment b --timeout 1m -A --yes";
+    let log = run(&env, &[cleanup]).await;
+    assert!(
+        log.contains("scale Deployment b to 0: not found\n"),
+        "{log}"
+    );
+    assert!(!log.contains(": done"), "{log}");
 }
 
 pub async fn the_manual_applies_no_hook_and_removes_everything() {

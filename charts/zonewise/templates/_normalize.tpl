@@ -2,8 +2,12 @@
 Rewrites empty values and those of an older chart in place, so that other templates see only complete and current values. Each file
 that helm renders includes it first, because helm promises no order of files.
 */}}
-{{- define "zonewise.upgradeValues" -}}
+{{- define "zonewise.normalizeValues" -}}
 {{- include "zonewise.removeNulls" .Values -}}
+{{- /* An empty image.registry means none, but an empty group keeps its defaults. */ -}}
+{{- if not (hasKey .Values "image") -}}
+{{- $_ := set .Values "image" (dict "registry" "ghcr.io") -}}
+{{- end -}}
 {{- if not (hasKey .Values "trafficDistribution") -}}
 {{- with include "zonewise.formerTrafficDistribution" . -}}
 {{- $_ := set $.Values "trafficDistribution" . -}}
@@ -26,15 +30,21 @@ that helm renders includes it first, because helm promises no order of files.
 {{- end -}}
 
 {{/*
-Removes the empty keys of a dictionary, at any depth. Helm does so only for keys that have a default, and a reused value may have none.
-Other charts share the global values, so these stay as they are.
+Removes the empty keys of a value, at any depth and also within lists. Helm does so only for keys that have a default, and a reused
+value may have none. Other charts share the global values, and a null can have a meaning in extraObjects, so both stay as they are.
 */}}
 {{- define "zonewise.removeNulls" -}}
+{{- if kindIs "slice" . -}}
+{{- range . -}}
+{{- include "zonewise.removeNulls" . -}}
+{{- end -}}
+{{- else if kindIs "map" . -}}
 {{- range $key, $value := . -}}
 {{- if kindIs "invalid" $value -}}
 {{- $_ := unset $ $key -}}
-{{- else if and (kindIs "map" $value) (ne $key "global") -}}
+{{- else if not (has $key (list "global" "extraObjects")) -}}
 {{- include "zonewise.removeNulls" $value -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
