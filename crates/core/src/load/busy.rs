@@ -179,11 +179,10 @@ fn pod_shares_by<'a>(
             let resources = samples.resources(sample);
             let (share, basis) = match annotated {
                 Some(cores) => (sample.load / cores, Basis::Annotation),
-                None => share_of(
-                    resources?,
-                    sample.load,
-                    &Vec::from_iter(samples.containers(id)),
-                )?,
+                None => {
+                    let containers: Vec<_> = samples.containers(id).collect();
+                    share_of(resources?, sample.load, &containers)?
+                }
             };
             let request = annotated.or_else(|| resources?.request());
             let pod = PodShare {

@@ -63,8 +63,8 @@ pub(super) struct Learner {
     arrival: Option<Arrival>,
     /// The windows that remain of a pause.
     pause_left: usize,
-    /// Whether the last pause began because all pods were lent, and some did next to no work.
-    lent_in_vain: bool,
+    /// The spread that the last pause ended.
+    paused_under: u8,
 
     holds: HoldClock,
     /// The cordon that held the last change that was due.

@@ -19,6 +19,7 @@ use crate::planner::reason::Reason;
 use crate::settings::Settings;
 
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct DryRun<'a> {
     pub cluster: &'a Cluster,
     pub snapshot: &'a Snapshot<'a>,

@@ -202,7 +202,10 @@ impl Learner {
 
     /// Whether the loop pauses because lent pods got requests and did no work.
     pub(super) fn has_lent_in_vain(&self) -> bool {
-        self.pause_left > 0 && self.lent_in_vain
+        let Stance::Paused { remaining, .. } = self.stance else {
+            return false;
+        };
+        self.pause_left > 0 && self.paused_under == spread::WIDEST && remaining < NO_WORK
     }
 
     /// Looks for load that does not follow the hints: by the step test while that runs, and then by comparing zones.
@@ -237,7 +240,7 @@ impl Learner {
         }
 
         self.pause_left = PAUSE_WINDOWS;
-        self.lent_in_vain = service.tuning().spread == spread::WIDEST && remaining < NO_WORK;
+        self.paused_under = service.tuning().spread;
         self.forget();
         self.stance = Stance::Paused {
             zone,
