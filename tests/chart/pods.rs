@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use super::fixture::releases;
 use super::helm::{Helm, Objects, Release, text, variables};
-use super::tools::text_of;
 use super::umbrella::umbrella;
 use super::values::{at, certificates, merged};
 
@@ -127,12 +127,15 @@ fn the_job_that_helm_runs_has_only_released_flags(helm: &Helm) {
         let [_, job, _] = pods(&render(helm, &Release::usual(), api, &values));
         job["spec"]["containers"][0].clone()
     };
-    let released = text_of("tests/released/0.1.1/flags.txt");
+    let release = releases().into_iter().find(|it| it.name == "0.1.1");
+    let released = &release.expect("0.1.1 is recorded").facts("flags.txt")["cleanup"];
     let installed = container("v1/Pod", "");
-    for argument in installed["args"].as_array().expect("it has arguments") {
+    let arguments = installed["args"].as_array().expect("it has arguments");
+    assert_eq!(arguments[0], "cleanup");
+    for argument in &arguments[1..] {
         let argument = argument.as_str().expect("an argument is text");
         let flag = argument.split('=').next().unwrap_or_default();
-        assert!(released.contains(flag), "{flag}");
+        assert!(released.iter().any(|fact| fact.contains(flag)), "{flag}");
     }
     let guard = ("ZONEWISE_HELM_HOOK", "zonewise-cleanup");
     assert_eq!(variables(&installed), [guard]);

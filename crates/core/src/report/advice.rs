@@ -180,6 +180,10 @@ impl<'a> Advice<'a> {
         self.overlap = self.proposer.as_ref().and_then(Proposer::overlap);
 
         for suggestion in self.propose() {
+            // The load loop chooses a raised threshold, and a configured one would plan with another floor.
+            if suggestion.kind == Kind::Threshold && self.run.has_raised_threshold() {
+                continue;
+            }
             if suggestion.is_rejected() {
                 self.rejected.push(suggestion);
             } else if self.takes_spare_cpu(&suggestion) {
@@ -445,6 +449,9 @@ impl<'a> Advice<'a> {
         let Some(proposer) = self.trusted_proposer() else {
             return (Vec::new(), None);
         };
+        if self.run.has_raised_threshold() {
+            return (Vec::new(), None);
+        }
         let threshold = self.run.threshold();
         let current = match &self.run.overall.reason {
             None => Some(TradeOff::current(

@@ -200,7 +200,8 @@ impl Proposer<'_> {
                 return load.outcome(self.run, &hints.slices);
             }
         }
-        None
+        // No learned weights have a plan, so the starting ones stay.
+        Some(at_first)
     }
 
     /// zonewise does not know the callers, so this step has no command and no figure.

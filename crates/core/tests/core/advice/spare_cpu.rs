@@ -54,12 +54,12 @@ fn a_record_has_the_share_of_the_busiest_pod_and_says_whether_hints_can_help() {
 }
 
 #[test]
-fn a_row_names_busy_pods_and_is_built_again_when_they_have_room() {
-    let scene = |capacity| with(following(&[3, 1, 1]), &[(CAPACITY, capacity)]);
-    let row = scene("2").record().row;
-    assert_names(&row.why, &["pods are busy"]);
+fn a_row_names_full_pods_and_is_built_again_when_they_have_room() {
+    let scene = |capacity| with(following(&[1; 3]), &[(CAPACITY, capacity)]);
+    let row = scene("1").record().row;
+    assert_names(&row.why, &["all pods are nearly full"]);
     let is_kept = |capacity| scene(capacity).with_reporter(|it| it.remeasured(&row).is_some());
-    assert_eq!(["2", "4"].map(is_kept), [true, false]);
+    assert_eq!(["1", "4"].map(is_kept), [true, false]);
 }
 
 #[test]
@@ -96,10 +96,12 @@ fn a_higher_threshold_is_also_judged_by_the_demand_that_the_bytes_show() {
 
 #[test]
 fn the_loop_is_not_advised_if_all_weights_with_a_plan_leave_the_overload() {
-    let scene = Scene::new(&[8, 4], &[2, 1], "Overlap").under(&[1, 1], Seen::Lasting);
-    let service = scene.record();
-    assert!(service.row.is_overloaded());
-    assert!(!service.load_remedies.iter().any(LoadRemedy::is_conditional));
+    for (capacity, opt_in) in [([8, 4], "Overlap"), ([6, 4], "Following")] {
+        let scene = Scene::new(&capacity, &[2, 1], opt_in).under(&[1, 1], Seen::Lasting);
+        let service = scene.record();
+        assert!(service.row.is_overloaded());
+        assert!(!service.load_remedies.iter().any(LoadRemedy::is_conditional));
+    }
 }
 
 #[test]
@@ -121,6 +123,17 @@ fn a_raised_threshold_is_shown_with_its_reason_and_overloads_are_judged_by_it() 
     assert!(!service.row.is_overloaded() && doubts(&service).is_empty());
     assert_names(&notes(&scene), &["from 20% to 200%", "80%"]);
     assert_eq!(service.row.why, "threshold raised for spare CPU");
+
+    // Under learned weights, a higher threshold would keep more traffic in its zone. But that choice is the loop's.
+    let scene = with(following(&[3, 1, 1]), &[(CAPACITY, "5"), (TARGET, "80%")]);
+    let service = tuned(scene, "a=59.99,b=20,c=20", "threshold=50").record();
+    assert!(service.trade_offs.is_empty());
+    assert!(
+        !service
+            .remedies
+            .iter()
+            .any(|it| matches!(it, RemedyReport::Threshold { .. }))
+    );
 }
 
 #[test]

@@ -75,14 +75,16 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     };
     if run.has_raised_threshold() {
         let threshold = share(Some(run.threshold().as_fraction()));
-        let reason = match mean {
-            Some(_) => "It falls as soon as the pods use more",
-            None => "It falls in each window in which the leader has no samples",
-        };
-        return Some(format!(
-            "The threshold is raised from {configured} to {threshold}, as far as the CPU target of {target} allowed when \
-             the pods were last measured. {reason}."
-        ));
+        let raised = format!("The threshold is raised from {configured} to {threshold}");
+        return Some(match mean {
+            Some(_) => format!(
+                "{raised}, because the busiest pod then stays within the target of {target} of its {request}. It falls as \
+                 soon as the pods use more."
+            ),
+            None => format!(
+                "{raised} for the CPU target of {target}. It falls in each window in which the leader has no samples."
+            ),
+        });
     }
 
     let why = if params.heuristic != Heuristic::Overlap {
