@@ -177,12 +177,11 @@ fn pod_shares_by<'a>(
         let measure = |id: PodId| {
             let sample = samples.of(id).filter(|it| is_current(it, service.now))?;
             let resources = samples.resources(sample);
-            let (share, basis) = match annotated {
-                Some(cores) => (sample.load / cores, Basis::Annotation),
-                None => {
-                    let containers: Vec<_> = samples.containers(id).collect();
-                    share_of(resources?, sample.load, &containers)?
-                }
+            let (share, basis) = if let Some(cores) = annotated {
+                (sample.load / cores, Basis::Annotation)
+            } else {
+                let containers: Vec<_> = samples.containers(id).collect();
+                share_of(resources?, sample.load, &containers)?
             };
             let request = annotated.or_else(|| resources?.request());
             let pod = PodShare {
