@@ -50,7 +50,6 @@ use self::service::ServiceAnalysis;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
-use crate::cluster::utilization::Pressure;
 use crate::decide::policy::Policy;
 use crate::decide::{Snapshot, params_for};
 use crate::files::{Objects, Problem};
@@ -194,16 +193,8 @@ impl<'a> Reporter<'a> {
         {
             return None;
         }
-        let pressure = self
-            .cluster
-            .utilizations()
-            .get(&service)
-            .and_then(|it| it.pressure);
-        let is_said = |kind: Pressure| row.why.contains(kind.brief());
-        if [Pressure::Busy, Pressure::Full]
-            .into_iter()
-            .any(|kind| is_said(kind) != (pressure == Some(kind)))
-        {
+        let utilization = self.cluster.utilizations().get(&service);
+        if row.pressure() != utilization.and_then(|it| it.pressure) {
             return None;
         }
         let measured = load.map(|load| MeasuredReport::new(&load, threshold));

@@ -157,7 +157,7 @@ impl Tracker {
         self.busy.is_warming_up
     }
 
-    /// Whether pods have been short of CPU for longer than new hints need to work.
+    /// Whether pods have been short of CPU for longer than new hints need to work. Only a window changes the answer.
     pub fn lasting_pressure(&self) -> Option<Pressure> {
         self.busy.lasting_pressure()
     }

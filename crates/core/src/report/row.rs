@@ -445,6 +445,12 @@ impl ServiceRow {
         parts.find(|part| [gaps::SKIPPED, MALFORMED, NO_PORT].contains(part))
     }
 
+    /// The pressure that `why` names.
+    pub(super) fn pressure(&self) -> Option<Pressure> {
+        let mut kinds = [Pressure::Busy, Pressure::Full].into_iter();
+        kinds.find(|kind| self.why.contains(kind.brief()))
+    }
+
     /// The doubt that keeps advice from recommending an opt-in.
     pub fn doubt_against_opt_in(&self) -> Option<&DoubtReport> {
         if self.opt_in.is_some() || self.opt_in_command().is_some() {

@@ -64,8 +64,14 @@ pub struct CallerReport {
 
 /// Whether the decision plans with weights that the load loop has learned.
 pub(super) fn uses_learned_weights(run: &DryRun<'_>) -> bool {
-    let learns = run.overall.params.as_ref().is_some_and(PlanParams::learns);
-    learns && WeightsReport::new(run).source == WeightsSource::Stored
+    let state = run.snapshot.service();
+    match (
+        &run.overall.params,
+        state.and_then(|it| it.stored_weights()),
+    ) {
+        (Some(params), Some(stored)) => params.has_learned(&stored),
+        _ => false,
+    }
 }
 
 impl WeightsReport {

@@ -147,14 +147,15 @@ impl Proposer<'_> {
 
     /// The loop learns only weights that have a plan. With very few pods, all of those can leave the overload.
     fn if_it_helps(&self, step: Step) -> Option<Step> {
-        let threshold = self.run.threshold();
-        if step
-            .result
-            .is_some_and(|it| is_overload(it.worst_overload - TOLERANCE, threshold))
-        {
+        if step.result.is_some_and(|it| self.is_beyond_tolerance(it)) {
             return None;
         }
         Some(step)
+    }
+
+    /// Whether the overload is so high that the loop would not leave it alone.
+    fn is_beyond_tolerance(&self, result: Quality) -> bool {
+        is_overload(result.worst_overload - TOLERANCE, self.run.threshold())
     }
 
     /// Adds how to turn the loop on. Without an installation, the settings do not show whether it will be.
@@ -185,7 +186,7 @@ impl Proposer<'_> {
             return Some(at_first);
         }
         // The loop acts on an estimate that discounts idle CPU, so it may correct an overload near its tolerance or leave it.
-        if !is_overload(at_first.worst_overload - TOLERANCE, self.run.threshold()) {
+        if !self.is_beyond_tolerance(at_first) {
             return None;
         }
 

@@ -1,5 +1,6 @@
 //! Tests the help for pods that are short of CPU. An even load is 1, and the limit is 1.6 unless a test says otherwise.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use serde_json::json;
@@ -331,54 +332,53 @@ fn an_isolated_zone_gets_no_traffic_while_the_others_help_each_other() {
     assert!((world.received('a') - 0.5).abs() < 1e-9);
 }
 
-#[test]
-fn a_zone_that_fails_in_all_services_gets_no_traffic_although_the_others_are_busy() {
+/// Plays three Services, in all of which zone c fails during the `outage` and then gets no traffic. Its clients move to the
+/// other zones, which each send `demand`.
+fn assert_failed_zone_is_spared(
+    pods: &str,
+    set_up: impl Fn(&mut World),
+    outage: Range<usize>,
+    demand: f64,
+) -> Vec<World> {
     let mut services: Vec<World> = (0..3)
-        .map(|number| World::with_own_pods(SIX, number))
+        .map(|number| World::with_own_pods(pods, number))
         .collect();
+    for world in &mut services {
+        world.idle = 0.1;
+        set_up(world);
+    }
     let mut zones = ZoneWatch::default();
-    for window in 0..30 {
+    for window in 0..outage.end {
         for world in &mut services {
-            world.idle = 0.1;
-            world.limit = Some(1.6);
-            if window < 6 {
+            if window < outage.start {
                 world.window(EVEN, &zones);
                 continue;
             }
             world.dead = Some('c');
-            world.glance_beside(&[1.5, 1.5, 0.0], &zones);
-            world.window(&[1.5, 1.5, 0.0], &zones);
+            world.glance_beside(&[demand, demand, 0.0], &zones);
+            world.window(&[demand, demand, 0.0], &zones);
             assert!(world.received('c') < 1e-9, "{window}");
         }
         zones.observe(services.iter().map(|it| &it.tracker), services[0].now);
     }
+    services
+}
+
+#[test]
+fn a_zone_that_fails_in_all_services_gets_no_traffic_although_the_others_are_busy() {
+    let services = assert_failed_zone_is_spared(SIX, |world| world.limit = Some(1.6), 6..30, 1.5);
     assert_eq!(services[0].tracker.lasting_pressure(), Some(Pressure::Busy));
 }
 
 #[test]
 fn a_threshold_that_falls_sends_no_traffic_to_a_zone_that_fails() {
-    let mut services: Vec<World> = (0..3)
-        .map(|number| World::with_own_pods("a a b b c c c c", number))
-        .collect();
-    let mut zones = ZoneWatch::default();
-    for window in 0..50 {
-        for world in &mut services {
-            annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
-                "80%".into();
-            world.idle = 0.1;
-            world.request = Some(2.0);
-            world.limit = Some(2.0);
-            if window < 35 {
-                world.window(EVEN, &zones);
-                continue;
-            }
-            world.dead = Some('c');
-            world.glance_beside(&[1.6, 1.6, 0.0], &zones);
-            world.window(&[1.6, 1.6, 0.0], &zones);
-            assert!(world.received('c') < 1e-9, "{window}");
-        }
-        zones.observe(services.iter().map(|it| &it.tracker), services[0].now);
-    }
+    let with_target = |world: &mut World| {
+        annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
+            "80%".into();
+        world.request = Some(2.0);
+        world.limit = Some(2.0);
+    };
+    assert_failed_zone_is_spared("a a b b c c c c", with_target, 35..50, 1.6);
 }
 
 #[test]

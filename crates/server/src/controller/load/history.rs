@@ -50,8 +50,6 @@ struct ServiceHistory {
     announced: Option<&'static str>,
     /// Whether the mode allowed writes in the last window.
     is_active: bool,
-    /// Whether pods had been busy for long in the last window.
-    was_busy: bool,
 }
 
 /// One read of the source, in one namespace.
@@ -196,12 +194,12 @@ impl ServiceHistory {
         };
 
         self.is_active = is_active;
+        let was_busy = self.tracker.lasting_pressure() == Some(Pressure::Busy);
         let observation = self.tracker.observe(load, &self.name, read.now);
         self.share_utilization(read.cluster);
         let lasting_pressure = self.tracker.lasting_pressure();
         let is_busy = lasting_pressure == Some(Pressure::Busy);
-        let announces_busy_pods = is_active && is_busy && !self.was_busy;
-        self.was_busy = is_busy;
+        let announces_busy_pods = is_active && is_busy && !was_busy;
         self.gaps.observe(&observation.measurement);
         let is_overloaded = matches!(&observation.measurement, Ok(fit) if fit.exceeds(threshold));
         // Only mode Active stores what the tracker learns. In the other modes, the stored weights stay in force.
