@@ -25,7 +25,7 @@ pub fn share(fraction: Option<f64>) -> String {
 }
 
 /// Whether a load above the average is so small that it prints as even.
-pub(crate) fn looks_even(overload: f64) -> bool {
+pub fn looks_even(overload: f64) -> bool {
     in_percent(overload) <= 0.5
 }
 

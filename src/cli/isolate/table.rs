@@ -13,9 +13,6 @@ use zonewise_core::words;
 /// The Services that one paragraph names.
 const MAX_NAMES: usize = 20;
 
-/// An overload within this distance of zero rounds to zero, and is printed as even.
-const EVEN: f64 = 0.005;
-
 /// The worst case, who borrows from the zone, the loads afterwards, and the Services that hints can't help.
 pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     let zone = &preview.zone;
@@ -72,10 +69,10 @@ fn worst_case(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
     {
         let name = name(service);
         let load = signed(Some(overload));
-        parts.push(if overload > EVEN {
-            format!("The busiest endpoint outside {zone} becomes {load}, in {name}.")
-        } else {
+        parts.push(if words::looks_even(overload) {
             format!("In the Services that change, no endpoint outside {zone} gets more than the average load.")
+        } else {
+            format!("The busiest endpoint outside {zone} becomes {load}, in {name}.")
         });
     }
     if parts.is_empty() {
@@ -193,7 +190,7 @@ fn borrowers(dependence: &Dependence) -> String {
 fn signed(overload: Option<f64>) -> String {
     match overload {
         // `share` drops the sign.
-        Some(below) if below < -EVEN => format!("-{}", words::share(overload)),
+        Some(below) if !words::looks_even(-below) => format!("-{}", words::share(overload)),
         _ => words::busiest(overload),
     }
 }
