@@ -2,6 +2,8 @@
 //!
 //! Pods are judged in groups with the same hints and zone, by the lower median. So one busy connection does not make its
 //! group busy. A pod that has just started does not count at all.
+//!
+//! If the capacity is only a request, pods are busy only while their average is below [`BUSY`].
 
 use std::collections::BTreeMap;
 use std::ops::Range;

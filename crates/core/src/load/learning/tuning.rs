@@ -1,4 +1,7 @@
 //! The rules that change the spread and the threshold of a Service. Caution comes at once, and savings come slowly.
+//!
+//! One case delays the help for busy pods. If a zone's samples have just ended, or its load has just fallen to under half of
+//! the others', they wait up to two windows to see whether that zone fails.
 
 use super::Learner;
 use super::ServiceReading;

@@ -7,6 +7,19 @@
 //!    weights and pauses. Nor does a window teach anything while the load is still on its way to new hints.
 //! 3. Any other window moves the estimate by one step.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
+//!
+//! | the weights change | when | by default |
+//! |---|---|---|
+//! | from starting to learned | by the estimate, a pod is 15 percentage points above the threshold for five windows | above +35 % |
+//! | to other learned weights | a pod is above the threshold, and by the estimate 5 points above it | above +25 % |
+//! | to other learned weights | for ten windows, the new weights would keep 10 points more traffic in its zone | |
+//! | back to the starting weights | the estimate is near them for ten windows | |
+//!
+//! There is no pause while pods are busy, or if it would make them busy. Busy pods also end a pause, unless it began
+//! because lent pods had under half of the others' load.
+//!
+//! While the cluster holds the weights, learned ones still end if `callers` or `zone-weights` change, or if over a tenth of
+//! the callers move.
 
 use super::Learner;
 use crate::load::cause::ChangeCause;
