@@ -5,8 +5,8 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::released::releases;
 
-use super::fixture::releases;
 use super::helm::{Helm, Release};
 use super::refusals::{refused, refused_by_schema};
 use super::tools::{chart_with_values, text_of};

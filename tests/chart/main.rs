@@ -43,4 +43,4 @@ mod umbrella;
 mod validation;
 
 use zonewise_test_support::chart::{helm, switches, tools, values};
-use zonewise_test_support::{documented, program, released as fixture};
+use zonewise_test_support::{documented, program};

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::released::releases;
 
-use super::fixture::releases;
 use super::helm::{Helm, Objects, Release, text, variables};
 use super::umbrella::umbrella;
 use super::values::{at, certificates, merged};

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::released::{Released, releases};
 
-use super::fixture::{Released, releases};
 use super::helm::{Helm, Objects, Release};
 use super::load::load_settings;
 use super::notes::notes_of;

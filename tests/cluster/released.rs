@@ -6,11 +6,13 @@ use kube::api::{Api, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::CALLERS;
 use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_test_support::released::{
+    Released, assert_kept, json_keys, recording, releases, series,
+};
 
 use crate::certificates::env::{CertEnv, number};
 use crate::certificates::load;
 use crate::support::endpoint::spread;
-use crate::support::fixture::{Released, assert_kept, json_keys, recording, releases, series};
 use crate::support::objects::{self, from_json};
 use crate::support::plane::Plane;
 use crate::support::program::zonewise;

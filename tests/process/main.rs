@@ -26,6 +26,5 @@ mod terms;
 mod watch;
 
 use zonewise_test_support::{
-    builders, client, cluster, dice, dumps, port, program, prometheus as prometheus_server,
-    released as fixture, wait,
+    builders, client, cluster, dice, dumps, port, program, prometheus as prometheus_server, wait,
 };

@@ -58,7 +58,7 @@ impl fmt::Debug for Released {
     }
 }
 
-fn root() -> PathBuf {
+fn recordings() -> PathBuf {
     super::root().join("tests/released")
 }
 
@@ -72,7 +72,7 @@ pub fn recording() -> Option<Released> {
 /// All releases, the oldest first.
 pub fn releases() -> Vec<Released> {
     let mut releases: Vec<Released> = Vec::new();
-    for name in text_of(root().join("order.txt")).split_whitespace() {
+    for name in text_of(recordings().join("order.txt")).split_whitespace() {
         let release = Released {
             name: name.to_owned(),
             previous: releases.last().cloned().map(Box::new),
@@ -86,7 +86,7 @@ pub fn releases() -> Vec<Released> {
 
 impl Released {
     fn own_folder(&self) -> PathBuf {
-        root().join(&self.name)
+        recordings().join(&self.name)
     }
 
     /// Where this release's version of `file` is stored, if it has one.

@@ -8,13 +8,13 @@ use kube::Client;
 use kube::api::{DynamicObject, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::released::releases;
 
 use super::helm::{Helm, Release, flags, text};
 use super::remains::remains;
 use super::tools::{chart_with_values, copy, text_of};
 use super::values::{CA, base64};
 use super::{api_for, plane};
-use crate::support::fixture::releases;
 use crate::support::wait::eventually;
 
 /// The CA bundle that the leader writes into the webhook configuration.

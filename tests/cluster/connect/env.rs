@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::kubeconfig;
 
 use crate::support::control_plane::{ClientLimits, program};
 use crate::support::plane::{Plane, Shared};
@@ -115,12 +116,9 @@ impl Env {
     }
 
     pub fn kubeconfig(&self, user: &Value) -> Value {
-        json!({
-            "current-context": "test",
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
-            "clusters": [{"name": "test", "cluster": {"server": self.server(), "certificate-authority": self.file("ca.crt")}}],
-            "users": [{"name": "test", "user": user}],
-        })
+        let cluster =
+            json!({"server": self.server(), "certificate-authority": self.file("ca.crt")});
+        kubeconfig::of(&cluster, user)
     }
 
     /// Runs `program` as in a pod whose ServiceAccount has this token. Returns `None` if the tests may not use namespaces.

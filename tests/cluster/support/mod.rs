@@ -29,5 +29,5 @@ pub mod webhook;
 
 pub use zonewise_test_support::{
     builders, client, dice, documented, for_all, geography, http, loads, metrics, port, program,
-    prometheus, released as fixture, tally, wait,
+    prometheus, tally, wait,
 };

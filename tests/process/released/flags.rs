@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
+use zonewise_test_support::released::{Facts, recording, releases};
 
 use crate::binary::{kubeconfig, replace, run, stderr, stdout};
-use crate::fixture::{Facts, recording, releases};
 use crate::port::Port;
 use crate::program::{folder, zonewise};
 

@@ -3,15 +3,15 @@
 use std::collections::HashMap;
 
 use serde_json::Value;
+use zonewise_test_support::released::{Facts, Released, assert_kept, json_keys, releases, series};
 
 use crate::binary::{Serve, Setup};
 use crate::cluster;
-use crate::fixture::{Facts, Released, assert_kept, json_keys, series};
 use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in a folder with the inputs of the release.
-const CALLS: [&str; 31] = [
+const CALLS: [&str; 32] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -43,6 +43,7 @@ const CALLS: [&str; 31] = [
     "simulate --demand day --services 2 --windows 20 -o json",
     "simulate --demand lost-zone --services 4 --windows 20 -o json",
     "simulate --demand together --connection-minutes 5 --services 4 --windows 20 -o json",
+    "simulate --demand together --utilization 0.5 --services 4 --windows 20 -o json",
 ];
 
 #[test]
@@ -150,7 +151,7 @@ fn released_make_targets_exist() {
     let makefile = std::fs::read_to_string("Makefile").unwrap();
     let rules = makefile.lines().filter_map(|line| line.split_once(':'));
     let targets: Vec<&str> = rules.map(|(target, _)| target).collect();
-    for release in crate::fixture::releases() {
+    for release in releases() {
         for target in release.names("make-targets.txt") {
             assert!(targets.contains(&&*target), "{release:?}: make {target}");
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::fixture::{recording, releases};
+use zonewise_test_support::released::{recording, releases};
 
 #[test]
 fn a_release_stores_only_its_changes() {

@@ -10,11 +10,11 @@ use zonewise_server::controller::certificates::plan::{
 };
 use zonewise_server::controller::certificates::rules::CertificateRules;
 use zonewise_server::controller::certificates::state::LastGoodBundle;
+use zonewise_test_support::released::releases;
 
 use crate::binary::{Setup, run, stderr, stdout};
 use crate::builders::{Build as _, service};
 use crate::cluster::{self, ZONES};
-use crate::fixture::releases;
 
 #[test]
 fn a_released_secret_needs_no_renewal_when_it_is_new() {
