@@ -60,7 +60,7 @@ use zonewise_core::words;
 /// Keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.
 ///
 /// zonewise is an admission webhook for EndpointSlices. It sets a complete set of topology hints, in proportion to each
-/// zone's CPU or to a Service's callers, or strips all hints and says why. Hints keep regions apart.
+/// zone's CPU, a Service's callers or its measured load, or strips all hints and says why. Hints keep regions apart.
 ///
 /// Try `zonewise demo`: it needs no cluster.
 #[derive(Debug, Parser)]

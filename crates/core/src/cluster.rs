@@ -10,7 +10,7 @@
 //! YAML, JSON ──files──┘
 //! ```
 //!
-//! Only the `Writer` changes the cache:
+//! Only the `Writer` changes the cache. The cache has these properties:
 //!
 //! - A malformed object does not fail the whole list. A Service with a malformed slice has unknown endpoints, so it keeps
 //!   its hints (`Kept`).

@@ -188,11 +188,12 @@ fn borrowers(dependence: &Dependence) -> String {
 
 /// Unlike the busiest of all endpoints, the busiest on one side can be below the average.
 fn signed(overload: Option<f64>) -> String {
-    match overload {
-        // `share` drops the sign.
-        Some(below) if !words::looks_even(-below) => format!("-{}", words::share(overload)),
-        _ => words::busiest(overload),
+    let shortfall = -overload.unwrap_or_default();
+    if words::looks_even(shortfall) {
+        return words::busiest(overload);
     }
+    // `share` drops the sign.
+    format!("-{}", words::share(overload))
 }
 
 fn load(now: Option<f64>, after: Option<f64>) -> String {

@@ -1,11 +1,9 @@
 //! Freezes capacity while more than a configured fraction of the nodes is NotReady. A failure on that scale rarely
 //! means that the capacity is really gone.
 //!
-//! A freeze applies to individual nodes, not to zone totals. A NotReady node is *held* (it keeps counting) if it was
-//! Ready during the freeze or in the two minutes before. Deleted nodes stop counting, and new nodes count as usual.
-//!
-//! A frozen total would miss added and deleted nodes. The two minutes are needed because nodes turn NotReady one by one,
-//! some before the freeze starts.
+//! A freeze applies to individual nodes, because a frozen total would miss added and deleted nodes. A NotReady node is
+//! *held* (it keeps counting) if it was Ready during the freeze or in the two minutes before. The two minutes are needed
+//! because nodes turn NotReady one by one, some before the freeze starts.
 
 use jiff::{SignedDuration, Timestamp};
 

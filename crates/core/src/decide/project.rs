@@ -1,8 +1,16 @@
 //! Step 3: projects a plan onto one slice, and checks that this single write is safe.
 //!
-//! A request can't change the other slices. If new hints next to their stored hints would break the guarantee, the
-//! slice gets none. kube-proxy then ignores all hints, so the other slices can change safely, and this one follows last.
-//! If this slice has no ready endpoint, the other hints stay in force, and may be a [breach](super::breach).
+//! A request can't change the other slices. So the webhook uses the first option that is safe next to their stored hints
+//! (`safety.rs`):
+//!
+//! 1. If the write changes endpoints, or the stored hints are unsafe: a *repair*, which is a plan with the siblings' hints
+//!    fixed. So one pod change does not strip a Service.
+//! 2. This slice's part of the target.
+//! 3. No hints (`SiblingsOutOfStep`). kube-proxy then ignores all hints, so the other slices can change safely. If this
+//!    slice has no ready endpoint, the other hints stay in force, and may be a [breach](super::breach).
+//!
+//! The leader then writes the slices that differ from the target. Those that can keep hints go first, and those without
+//! hints go last (`drift.rs`).
 //!
 //! Example: two equal zones. One slice has two endpoints in zone a with the hints `b b`, and another has two in zone b
 //! with `a a`. The target is `a a` and `b b`, but after either write alone, no endpoint would serve one zone:
@@ -13,16 +21,6 @@
 //! | first slice | `- -` | `a a` | all endpoints |
 //! | second slice | `- -` | `b b` | all endpoints |
 //! | first slice | `a a` | `b b` | the hints |
-//!
-//! The webhook uses the first option that is safe next to the siblings' stored hints (`safety.rs`):
-//!
-//! 1. If the write changes endpoints, or the stored hints are unsafe: a *repair*, which is a plan with the siblings' hints
-//!    fixed. So one pod change does not strip a Service.
-//! 2. This slice's part of the target.
-//! 3. No hints (`SiblingsOutOfStep`).
-//!
-//! The leader then writes the slices that differ from the target. Those that can keep hints go first, and those without
-//! hints go last (`drift.rs`).
 
 use super::isolation::Isolated;
 use super::merge::Merged;

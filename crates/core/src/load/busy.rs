@@ -1,7 +1,7 @@
 //! Compares the pods' CPU with what they can take, and decides when some are *busy*.
 //!
-//! Pods are judged in groups with the same hints and zone, by the lower median. So one busy connection does not make its
-//! group busy. A pod that has just started does not count at all.
+//! Pods are judged in groups with the same hints and zone, by the lower median. So one heavy connection does not make
+//! a pod's group busy, unless the pod is alone in it. A pod that has just started does not count at all.
 //!
 //! If the capacity is only a request, pods are busy only while their average is below [`BUSY`].
 

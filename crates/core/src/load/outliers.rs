@@ -1,4 +1,4 @@
-//! Keeps one busy pod from moving the weights. Pods with the same hints get the same traffic, so a pod far above all its
+//! Keeps an outlier from moving the weights. Pods with the same hints get the same traffic, so a pod far above all its
 //! peers has a cause of its own, such as leadership or one gRPC connection.
 //!
 //! New hints would not move such a connection to another pod. So the estimate ignores a pod that uses over 1.5 times the

@@ -1,20 +1,7 @@
 //! The reasons for which a Service's load can't be measured.
 //!
-//! The loop skips a window, and says why, if:
-//!
-//! - kube-proxy follows no zone hints, or the Service's ports have different pods;
-//! - a pod serves only zones without capacity;
-//! - a workload runs two versions of its pods, which may need different CPU for a request;
-//! - a sample began before new weights changed the hints;
-//! - over a fifth of the pods have no sample from the last five minutes. A sample of only a pod's sidecar counts as none;
-//!   or
-//! - the pods use less than 5 millicores on average.
-//!
-//! It reports the load, but can't estimate the shares, if:
-//!
-//! - all pods have the same hints;
-//! - one pod is busy, and the others with its hints are idle; or
-//! - the load does not follow the hints.
+//! The loop skips such a window, and says why. `sampling.rs` and `measurement.rs` apply the limits. If all pods have the
+//! same hints, or the load does not follow the hints, the loop reports the load, but can't estimate the zones' shares.
 
 use std::fmt;
 use std::sync::Arc;
@@ -37,22 +24,23 @@ pub enum Silence {
     /// Never returned: shared pods are measured like others.
     #[doc(hidden)]
     SharedPods(Arc<str>),
-    /// A workload runs two templates. For a single sample, a terminating endpoint is enough.
+    /// A workload runs two templates, which may need different CPU for a request. For a single sample, a terminating
+    /// endpoint is enough.
     Rollout,
     /// New weights changed the hints after a sample began. For a single sample, any change of pods or hints counts.
     RecentChange,
-    /// Too many pods have no sample.
+    /// Over a fifth of the pods have no sample. A sample of only a pod's sidecar counts as none.
     MissingSamples {
         /// The pods without a sample.
         missing: usize,
         /// The ready pods.
         pods: usize,
     },
-    /// Too many samples are old.
+    /// Too many samples are older than five minutes.
     StaleSamples,
     /// An outlier's peers are idle. The load is measured then, and only reports give this as the reason for a missing demand.
     UnevenPeers,
-    /// The pods do too little work.
+    /// The pods use less than 5 millicores on average.
     Idle,
 }
 

@@ -8,11 +8,9 @@
 //! at least four, and after two more at least three. Then the usual plan returns. The load under each step shows the
 //! demand for the next.
 //!
-//! A move of the clients starts at the second step. They move if a pod is 15 percentage points above the threshold, and a
-//! zone's share falls by over a tenth of all traffic.
-//!
 //! The spread stays while the load is still on its way to new hints, and before a step that would make pods busy. A step
-//! after which they became busy waits ten windows the next time.
+//! after which they became busy waits ten windows the next time. `learning/tuning.rs` applies these rules, and
+//! `learning/weights.rs` starts a spread of 65 % when the clients move.
 
 use super::cause::ChangeCause;
 

@@ -1,8 +1,7 @@
 //! Assigns one zone hint to each endpoint.
 //!
-//! The planner builds two plans. The kept plan changes only enough hints to stay under the load ceiling. The fresh plan
-//! ignores the current hints and runs the Auto heuristic. The kept plan wins unless the fresh plan is better by a
-//! margin, because every hint change causes work for every kube-proxy.
+//! Every hint change causes work for every kube-proxy. So the planner compares two plans: the *kept* plan changes few hints,
+//! and the *fresh* plan ignores the current hints and runs the Auto heuristic.
 //!
 //! 1. The kept plan starts from the current hints. New endpoints serve their own zone, and each zone gets its minimum.
 //! 2. The busiest zone gets one endpoint at a time, until the worst overload is within `--keep-overload` of the fresh

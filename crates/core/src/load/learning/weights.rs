@@ -15,8 +15,15 @@
 //! | to other learned weights | for ten windows, the new weights would keep 10 points more traffic in its zone | |
 //! | back to the starting weights | the estimate is near them for ten windows | |
 //!
-//! There is no pause while pods are busy, or if it would make them busy. Busy pods also end a pause, unless it began
-//! because lent pods had under half of the others' load.
+//! Under a spread, only the first row's 15 points change the weights here, and one window is enough. The steps of the spread
+//! bring the other changes (`tuning.rs`).
+//!
+//! If the clients move while a Service has learned weights, the new weights come with a spread of 65 %. The clients count
+//! as moving if a pod is 15 points above the threshold, and a zone's share falls by over a tenth of all traffic.
+//!
+//! No pause begins while pods are busy. Under a spread, none begins that would make them busy, unless the lent pods have
+//! under half of the others' load. Busy pods end a pause, except one that began because pods did so little under the widest
+//! spread.
 //!
 //! While the cluster holds the weights, learned ones still end if `callers` or `zone-weights` change, or if over a tenth of
 //! the callers move.

@@ -10,7 +10,7 @@
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
 //! | `PodTargets`, `RouteBackend`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
-//! | `Spread` | the load loop has spread the traffic for now | no advice |
+//! | `Spread`, `OutdatedHints` | the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
 //! | `BusyPods` | a higher threshold or moved pods would make pods busy | these are not advised |
 //! | `LoopOff` | the installation's load loop is off | none |
 //! | `UnmeasuredThreshold` | no measurement supports a higher threshold | only the JSON suggests that threshold |

@@ -1,11 +1,4 @@
 //! Distributes a number of pods over zones. All counts and weights are in zone order.
-//!
-//! The advice uses such a placement by these rules:
-//!
-//! - It must keep 6 percentage points more traffic in its zone, or end a planned overload.
-//! - Only the long form shows a placement that empties a zone, or puts most pods in one.
-//! - There is none for Services that call themselves, have different pods behind their ports, or have slices from other
-//!   controllers.
 
 use std::cmp::Reverse;
 

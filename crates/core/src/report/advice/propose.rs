@@ -1,4 +1,12 @@
 //! The changes that are worth trying by the weights. Each is tried on a copy of the Service, and comes with its verdict.
+//!
+//! The advice to move pods follows these rules:
+//!
+//! - A placement must keep more traffic in its zone, by `--keep-in-zone` and one more percentage point: 6 by default. It is
+//!   also enough if it ends a planned overload and keeps as much in zone.
+//! - Only the long form shows a placement that empties a zone, or puts most pods in one.
+//! - There is none for Services that call themselves, have different pods behind their ports, or have slices from other
+//!   controllers.
 
 use super::demand::{Demand, is_stateful};
 use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, judge};
