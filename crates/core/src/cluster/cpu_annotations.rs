@@ -71,6 +71,16 @@ fn read_capacity(value: &str) -> ParseResult<f64> {
     /// No pod has this many cores, so such a value is a mistake, as `500M` is for `500m`. `parse_cores` reads any
     /// larger value as this one.
     const MAX_CORES: f64 = 1000.0;
+    /// A plain number from here on most likely lacks its `m`. A pod that is so large can say `128000m`.
+    const MAX_PLAIN: u64 = 100;
+    if value
+        .trim()
+        .parse()
+        .is_ok_and(|cores: u64| cores >= MAX_PLAIN)
+    {
+        let problem = "this means cores; write it in millicores, such as 500m";
+        return Err(invalid(CPU_CAPACITY, value, problem).into());
+    }
     match parse_cores(value.trim()) {
         Ok(cores) if cores > 0.0 && cores < MAX_CORES => Ok(cores),
         _ => {
@@ -104,7 +114,8 @@ mod tests {
     fn a_capacity_is_a_quantity_that_a_pod_can_have() {
         assert_eq!(read_capacity(" 500m "), Ok(0.5));
         assert_eq!(read_capacity("2"), Ok(2.0));
-        for text in ["", "0", "-1", "500M", "80%", "1 core"] {
+        assert_eq!(read_capacity("128000m"), Ok(128.0));
+        for text in ["", "0", "-1", "100", "500", "500M", "80%", "1 core"] {
             assert!(read_capacity(text).is_err(), "{text}");
         }
     }
