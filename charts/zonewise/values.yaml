@@ -117,7 +117,7 @@ weightsFrom: auto
 # @section -- Behavior
 loadWindowSeconds: 60
 
-# -- Let the leader get pods, to read their CPU limits and requests. Busy pods then get help in seconds. **The permission reveals the
+# -- Let the leader get pods, to read their CPU limits and requests. Busy pods then get help sooner. **The permission reveals the
 # environment values of every pod.** Without it, only `zonewise.dev/cpu-capacity` tells what a pod can take.
 # @section -- Behavior
 readPodResources: true

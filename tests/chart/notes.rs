@@ -171,6 +171,19 @@ fn notes_and_manual_recommend_the_opt_in_that_explain_does() {
 }
 
 #[test]
+fn notes_name_a_cpu_target_that_lacks_the_load_loop() {
+    let names = |values: Value| notes(&Helm::four(), &values).contains("targetCpuUtilization");
+    assert!(names(
+        json!({"targetCpuUtilization": "80%", "weightsFrom": "capacity"})
+    ));
+    assert!(names(
+        json!({"targetCpuUtilization": "80%", "measureLoad": false})
+    ));
+    assert!(!names(json!({"targetCpuUtilization": "80%"})));
+    assert!(!names(json!({"weightsFrom": "capacity"})));
+}
+
+#[test]
 fn notes_ask_for_an_image_only_if_the_default_is_used() {
     let asks = |values: Value| notes(&Helm::four(), &values).contains("image.registry");
     assert!(asks(json!({})));
