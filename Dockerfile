@@ -1,4 +1,4 @@
-# docs/installation.md#the-image describes how to build and verify the image.
+# `make image` builds this file; .ci/image lists its variables.
 
 ARG BUILDER_IMAGE=docker.io/library/rust:1.95.0-slim-trixie
 ARG BASE_IMAGE=gcr.io/distroless/static-debian13:nonroot
@@ -12,7 +12,7 @@ RUN set -eu; \
     case "$TARGETARCH" in \
         amd64) rust=x86_64-unknown-linux-gnu; gnu=x86_64-linux-gnu; package=gcc-x86-64-linux-gnu ;; \
         arm64) rust=aarch64-unknown-linux-gnu; gnu=aarch64-linux-gnu; package=gcc-aarch64-linux-gnu ;; \
-        *) echo "zonewise's image is built for amd64 and arm64, not for '$TARGETARCH': see docs/installation.md#the-image" >&2; exit 1 ;; \
+        *) echo "zonewise's image is built for amd64 and arm64, not for '$TARGETARCH': see .ci/image" >&2; exit 1 ;; \
     esac; \
     dpkg --add-architecture "$TARGETARCH"; \
     apt-get update; \

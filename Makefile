@@ -455,7 +455,7 @@ test-api: $(SEMVER_CHECKS) ## Compare the public API of zonewise-core with that 
 record-release: $(CONTROLPLANE) ## Record what this version offers in tests/released/RELEASE (RELEASE=0.2.0)
 	@$(CLUSTER_ENV) tests/released/record '$(RELEASE)'
 
-image: ## Build the container image with docker, podman or buildah (see docs/installation.md)
+image: ## Build the container image with docker, podman or buildah (.ci/image lists its variables)
 	@.ci/image
 
 clean: ## Remove build output and cached tools

@@ -315,7 +315,7 @@ fn the_manual_s_queries_count_both_directions_for_the_called_service() {
         return;
     };
     let shop = Shop::with(&["web", "db"]);
-    let page = std::fs::read_to_string("docs/cost.md").unwrap();
+    let page = std::fs::read_to_string("examples/README.md").unwrap();
     let mut queries = page
         .split("```promql")
         .skip(1)

@@ -1,6 +1,6 @@
 //! Reads and writes traces. A trace lists changes to a cluster's nodes and pods, as JSON lines.
 //!
-//! `docs/simulate.md` describes the format.
+//! `examples/README.md` describes the format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read as _, Write};

@@ -33,7 +33,8 @@ pub(super) struct ServiceArgs {
     /// Show only Services that would gain from Overlap or from moving pods, best first, each with its steps
     #[arg(long, conflicts_with = "problems")]
     gains: bool,
-    /// Order of the Services; defaults to problems in tables, and to name otherwise
+    /// Order of the Services; defaults to problems in tables, and to name otherwise. busiest sorts by the planned load, and
+    /// overload by the measured one
     #[arg(long, value_name = "ORDER")]
     #[arg(value_parser = PossibleValuesParser::new(Sort::VARIANTS).try_map(|name| name.parse::<Sort>()))]
     sort: Option<Sort>,
