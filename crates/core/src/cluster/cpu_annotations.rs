@@ -68,26 +68,19 @@ impl CpuAnnotations {
 }
 
 fn read_capacity(value: &str) -> ParseResult<f64> {
-    /// No pod has this many cores, so such a value is a mistake, as `500M` is for `500m`. `parse_cores` reads any
-    /// larger value as this one.
+    /// No pod has this many cores. `parse_cores` reads any larger value as this one.
     const MAX_CORES: f64 = 1000.0;
-    /// A plain number from here on most likely lacks its `m`. A pod that is so large can say `128000m`.
-    const MAX_PLAIN: u64 = 100;
-    if value
-        .trim()
-        .parse()
-        .is_ok_and(|cores: u64| cores >= MAX_PLAIN)
-    {
-        let problem = "this means cores; write it in millicores, such as 500m";
-        return Err(invalid(CPU_CAPACITY, value, problem).into());
-    }
-    match parse_cores(value.trim()) {
-        Ok(cores) if cores > 0.0 && cores < MAX_CORES => Ok(cores),
-        _ => {
-            let problem = "not a CPU quantity above 0 and below 1000 cores, such as 500m or 2";
-            Err(invalid(CPU_CAPACITY, value, problem).into())
+    /// So many cores most likely lack their `m`. A pod that is so large can say `128000m`.
+    const MAX_PLAIN_CORES: f64 = 100.0;
+    let text = value.trim();
+    let problem = match parse_cores(text) {
+        Ok(cores) if cores >= MAX_PLAIN_CORES && !text.ends_with('m') => {
+            "100 cores or more; write millicores: 500m is half a core, and 128000m is 128 cores"
         }
-    }
+        Ok(cores) if cores > 0.0 && cores < MAX_CORES => return Ok(cores),
+        _ => "not a CPU quantity above 0 and below 1000 cores, such as 500m or 2",
+    };
+    Err(invalid(CPU_CAPACITY, value, problem).into())
 }
 
 fn read_target(value: &str) -> ParseResult<CpuTarget> {
@@ -115,7 +108,9 @@ mod tests {
         assert_eq!(read_capacity(" 500m "), Ok(0.5));
         assert_eq!(read_capacity("2"), Ok(2.0));
         assert_eq!(read_capacity("128000m"), Ok(128.0));
-        for text in ["", "0", "-1", "100", "500", "500M", "80%", "1 core"] {
+        for text in [
+            "", "0", "-1", "100", "500.0", "5e2", "500M", "1000000m", "80%", "1 core",
+        ] {
             assert!(read_capacity(text).is_err(), "{text}");
         }
     }
