@@ -37,15 +37,16 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::{annotations, byte_rates, callers, changes, files, freeze, interner, isolation, loose, name_hash, namespace,
-        node, pod_id, pod_metrics, provider, rewrites, samples, sampling, selector, service, signs, slice, slices, split, store, weights,
-        wire};
+    use zonewise_core::cluster::{annotations, byte_rates, callers, changes, cpu_annotations, files, freeze, interner, isolation, loose,
+        name_hash, namespace, node, pod_id, pod_metrics, pod_resources, provider, rewrites, samples, sampling, selector, service, signs,
+        slice, slices, split, store, tuning, utilization, weights, wire};
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::annotations::{AnnotationKey, Annotations, CALLERS, HEURISTIC, ISOLATE, InvalidValue, MODE, ON_NAMESPACES,
-        ON_SERVICES, OVERLOAD_THRESHOLD, OWN_PREFIX, ParseResult, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode, WEIGHTS_FROM,
-        ZONE_WEIGHTS, invalid, misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service, own_keys};
+    use zonewise_core::cluster::annotations::{AnnotationKey, Annotations, CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, InvalidValue, MODE,
+        ON_NAMESPACES, ON_SERVICES, OVERLOAD_THRESHOLD, OWN_PREFIX, ParseResult, TARGET_CPU, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+        TopologyMode, WEIGHTS_FROM, ZONE_WEIGHTS, invalid, misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service,
+        on_namespaces, on_services, own_keys};
     variants!(AnnotationKey: TopologyAwareHints, TopologyMode);
     items!(AnnotationKey: key);
     let Annotations { topology_mode, heuristic, threshold, zone_weights, callers, weights_from, mode } = any::<Annotations>();
@@ -79,18 +80,28 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::files::{FileError, FolderRules, Input, LeanObjects, Objects, Problem, STANDARD_INPUT, Skipped, Warning,
-        decode, expand, json_problem, reachable, typed_slice, written_address};
+    use zonewise_core::cluster::cpu_annotations::{CpuAnnotations, CpuTarget};
+    let CpuAnnotations { capacity, target, .. } = any::<CpuAnnotations>();
+    <CpuAnnotations>::read::<Box<str>>(any());
+    items!(CpuAnnotations: errors errors_on_namespace);
+    items!(CpuTarget: FORM parse share);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::files::{FileError, FolderRules, Input, LeanObjects, Objects, Problem, Retention, STANDARD_INPUT, Skipped,
+        Warning, decode, expand, is_read_by_lists, json_problem, reachable, typed_slice, written_address};
     variants!(FileError: Read { path, source }, Content { path, line, document, problem }, Empty { files });
     let FolderRules { recursive, skip_broken } = any::<FolderRules>();
-    let Input { objects, sampling, proxied, warnings, skipped, .. } = any::<Input>();
-    items!(Input: read parse);
+    let Input { objects, sampling, proxied, warnings, skipped, steady, .. } = any::<Input>();
+    items!(Input: read load parse services);
     <LeanObjects>::read::<String>(any());
     items!(LeanObjects: take_sampling apply);
     let Objects { nodes, namespaces, services, slices } = any::<Objects>();
     items!(Objects: read add_text load apply);
-    variants!(Problem: BrokenFile, OtherVersion, NoNodes, NoServices, NoSlices, NoCallerSlices, Masked, Unquoted, Repeated, BadMetrics; _);
+    variants!(Problem: BrokenFile, OtherVersion, NoNodes, NoServices, NoSlices, NoCallerSlices, Masked, Unquoted, Repeated, BadMetrics,
+        Malformed, MisspeltKind, FailedRequest; _);
     items!(Problem: is_gap sentence);
+    variants!(Retention: Rows, Records, Whole; _);
     let Skipped { files, folders } = any::<Skipped>();
     items!(Skipped: sentence);
     let Warning { problem, .. } = any::<Warning>();
@@ -158,8 +169,16 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::pod_metrics::{IDLE_CORES, Usages, sample};
+    use zonewise_core::cluster::pod_metrics::{IDLE_CORES, PodSample, Usages, sample};
+    let PodSample { sample, .. } = any::<PodSample>();
+    <PodSample>::read::<Box<str>>(any());
     let Usages { samples, signs, .. } = any::<Usages>();
+    items!(Usages: add);
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::pod_resources::{PodResources};
+    items!(PodResources: read);
 };
 
 const _: fn() = || {
@@ -176,9 +195,10 @@ const _: fn() = || {
     <Revision>::are_mixed(std::iter::empty());
     items!(Revision: new);
     let Sample { pod, load, from, to, revision } = any::<Sample>();
+    items!(Sample: template);
     let Samples { idle_below, .. } = any::<Samples>();
     <Samples>::new(std::iter::empty(), any());
-    items!(Samples: MAX_AGE with_signs of iter);
+    items!(Samples: MAX_AGE with_signs set_resources usual_length of iter);
 };
 
 const _: fn() = || {
@@ -244,15 +264,15 @@ const _: fn() = || {
 const _: fn() = || {
     use zonewise_core::cluster::store::{Cluster, ClusterOptions, MeasuredCapacity, Resource, ServiceState, StoreRules, Writer};
     items!(Cluster: options shared_name capacity invalid_isolation kubernetes_capacity rewrites service service_matches namespace
-        namespace_labels has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
-    let ClusterOptions { store, .. } = any::<ClusterOptions>();
+        utilizations namespace_labels has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
+    let ClusterOptions { store, cpu_target, .. } = any::<ClusterOptions>();
     items!(ClusterOptions: new);
     let MeasuredCapacity { capacity, weights, frozen, isolation, .. } = any::<MeasuredCapacity>();
     items!(MeasuredCapacity: with_isolation regions region_of zone_hash zone_number);
     variants!(Resource: Nodes, Namespaces, Services, EndpointSlices);
     items!(Resource: ALL as_str);
     let ServiceState { service, uid, slices, last_logged, .. } = any::<ServiceState>();
-    items!(ServiceState: with_slices stored_weights);
+    items!(ServiceState: with_slices cpu_capacity stored_weights);
     let StoreRules { nodes, freeze_not_ready, own_namespace } = any::<StoreRules>();
     items!(Writer: assume_isolation);
     items!(Writer: apply_namespace remove_namespace);
@@ -263,15 +283,29 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
+    use zonewise_core::cluster::tuning::{TUNING, Tuning};
+    let Tuning { spread, threshold, .. } = any::<Tuning>();
+};
+
+const _: fn() = || {
+    use zonewise_core::cluster::utilization::{Basis, Pressure, Utilization, Utilizations};
+    variants!(Basis: Annotation, Limit, Request; _);
+    variants!(Pressure: Busy, Full; _);
+    let Utilization { busiest, mean, mean_of_request, basis, pressure, .. } = any::<Utilization>();
+    <Utilizations>::keep_only(any(), std::iter::empty());
+    items!(Utilizations: get set);
+};
+
+const _: fn() = || {
     use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
     <StoredWeights>::read::<Box<str>>(any());
-    items!(StoredWeights: parse as_str time zones);
+    items!(StoredWeights: parse annotations tuning as_str time zones);
 };
 
 const _: fn() = || {
     use zonewise_core::cluster::wire::{Condition, Conditions, ContainerMetrics, Endpoint, EndpointSlice, HintName, Hints, Ingress,
-        LoadBalancer, Metadata, Namespace, Node, NodeAddress, NodeSpec, NodeStatus, PodMetrics, Port, Resources, Service, ServicePort,
-        ServiceSpec, ServiceStatus, Taint, TargetRef, Wire};
+        LoadBalancer, Metadata, NamedContainerMetrics, NamedPodMetrics, Namespace, Node, NodeAddress, NodeSpec, NodeStatus, PodMetrics,
+        Port, Resources, Service, ServicePort, ServiceSpec, ServiceStatus, Taint, TargetRef, Wire};
     let Condition { kind, status, last_transition_time } = any::<Condition<Box<str>>>();
     let Conditions { ready, serving, terminating } = any::<Conditions>();
     let ContainerMetrics { usage } = any::<ContainerMetrics>();
@@ -287,6 +321,8 @@ const _: fn() = || {
     let Metadata { name, namespace, labels, annotations, creation_timestamp, deletion_timestamp, uid, resource_version } =
         any::<Metadata<Box<str>>>();
     items!(Metadata<Box<str>>: label annotation);
+    let NamedContainerMetrics { name, usage, .. } = any::<NamedContainerMetrics<Box<str>>>();
+    let NamedPodMetrics { metadata, timestamp, window, containers, .. } = any::<NamedPodMetrics<Box<str>>>();
     let Namespace { metadata } = any::<Namespace<Box<str>>>();
     let Node { metadata, spec, status } = any::<Node<Box<str>>>();
     let NodeAddress { address } = any::<NodeAddress<Box<str>>>();
@@ -440,8 +476,8 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::files::{FileError, FolderRules, Input, LeanObjects, Objects, Problem, STANDARD_INPUT, Skipped, Warning, decode,
-        expand, json_problem, reachable, typed_slice, written_address};
+    use zonewise_core::files::{FileError, FolderRules, Input, LeanObjects, Objects, Problem, Retention, STANDARD_INPUT, Skipped, Warning,
+        decode, expand, is_read_by_lists, json_problem, reachable, typed_slice, written_address};
 };
 
 const _: fn() = || {
@@ -449,9 +485,11 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::load::{Change, FailingZone, Fit, Hold, HotPod, MARGIN, Measurement, Moment, NamespaceLoad, Observation, Silence,
-        Stance, TOLERANCE, Tracker, WINDOWS, ZoneLoad, ZoneWatch, respect_holds};
+    use zonewise_core::load::{Change, ChangeCause, FailingZone, Fit, Hold, HotPod, MARGIN, Measurement, Moment, NOT_READY_WINDOWS,
+        NamespaceLoad, Observation, Silence, Stance, TOLERANCE, Tracker, WINDOWS, ZoneLoad, ZoneWatch, respect_holds, windows_per_sample};
     let Change { weights, before, overload } = any::<Change>();
+    variants!(ChangeCause: Overload, Move, Locality, NearStart, Pause, FailingZone, NewStart, NoPlan, Busy, Calm, SpareCpu, NoSpareCpu,
+        Unmeasured; _);
     let FailingZone { zone, until, services, remaining, .. } = any::<FailingZone>();
     items!(FailingZone: hold);
     let Fit { worst_overload, reveals_demand, zones, hottest, outliers, sampled_at } = any::<Fit>();
@@ -468,7 +506,8 @@ const _: fn() = || {
     items!(Silence: as_str);
     variants!(Stance: Content, Correcting, Doubting { zone, remaining, .. }, Paused { zone, remaining, windows, .. }; _);
     items!(Stance: suspicion);
-    items!(Tracker: observe has_news lasting_overload stance has_learned);
+    items!(Tracker: observe glance needs_glances utilization is_warming_up lasting_pressure last_cause has_news lasting_overload stance
+        has_learned);
     let ZoneLoad { name, share, overload } = any::<ZoneLoad>();
     items!(ZoneWatch: failing);
     <ZoneWatch>::observe(any(), std::iter::empty(), any());
@@ -666,6 +705,7 @@ const _: fn() = || {
     let EndpointReport { address, zone, ready, hints } = any::<EndpointReport>();
     let EndpointsBehind { ports, zones } = any::<EndpointsBehind>();
     let Exposure { service, address_type, ready_endpoints, ready_inside, now, after, writes, obstacle } = any::<Exposure>();
+    items!(Exposure: is_confined is_helped);
     let Filter { namespace, names, text, selector, problems, gains } = any::<Filter>();
     items!(Filter: selects keeps);
     let Gain { overlap, score, command } = any::<Gain>();
@@ -699,7 +739,9 @@ const _: fn() = || {
     items!(Report: new);
     let Reporter { cluster, settings, depth, source, excludes, loads, traffic } = any::<Reporter<'static>>();
     items!(Reporter<'static>: reservations exposures);
-    items!(Reporter<'static>: new rows remeasured records records_of_lasting_overload patches list full patch_list is_opted_in);
+    items!(Reporter<'static>: repeats);
+    items!(Reporter<'static>: new rows remeasured records records_of_lasting_overload patches list full full_without_stored patch_list
+        is_opted_in);
     let Reservation { service, address_type, ready_endpoints, reserved_endpoints, zone_weights, command, undo_command, .. } =
         any::<Reservation>();
     let RoutingReport { quality, matrix, loads } = any::<RoutingReport>();
@@ -716,7 +758,7 @@ const _: fn() = || {
     let ServiceRow { namespace, name, details, measured, traffic } = any::<ServiceRow>();
     items!(ServiceRow: with_traffic cost_if_followed saved_bytes);
     items!(ServiceRow: panicked key measured_overload is_overloaded reason_name opt_in_command overlap_command gain_annotations
-        may_bypass_hints would_gain with_overlap first_gain possible score is_preview doubt_against_opt_in);
+        may_bypass_hints would_gain with_overlap first_gain possible score is_preview flaw doubt_against_opt_in);
     items!(ServingPods: of contains is_on_host);
     let SharedPods { id, bytes_per_second } = any::<SharedPods>();
     let Shares { 0: _ } = any::<Shares>();
@@ -858,6 +900,6 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::words::{MAX_LISTED, and_more, busiest, byte_rate, count, dollars, for_log, in_percent, looks_complete, nearest,
-        printable, share, short_list, truncate, with_causes};
+    use zonewise_core::words::{MAX_LISTED, and_more, at_least_of_pods, busiest, byte_rate, count, dollars, for_log, in_percent,
+        looks_complete, looks_even, nearest, printable, share, short_list, truncate, with_causes};
 };
