@@ -21,15 +21,15 @@ func runFiles(_ context.Context, args []string, _ io.Writer) error {
 	dir := flags.String("dir", "", "`directory` to create")
 	nodes := flags.Int("nodes", 5000, "how many Nodes")
 	services := flags.Int("services", 10000, "how many Services")
-	single := flags.String("single", "", "write all objects as one List in this `format`, json or yaml, to cluster.FORMAT")
+	single := flags.String("single", "no", "write all objects as one List in this `format`, json or yaml, to cluster.FORMAT")
 	if err := parse(flags, args); err != nil {
 		return err
 	}
 	if *nodes < len(filledZones) {
 		return fmt.Errorf("files: --nodes is at least %d", len(filledZones))
 	}
-	if *single != "" && *single != "json" && *single != "yaml" {
-		return fmt.Errorf("files: --single is json or yaml, not %q", *single)
+	if *single != "no" && *single != "json" && *single != "yaml" {
+		return fmt.Errorf("files: --single is no, json or yaml, not %q", *single)
 	}
 	if err := os.Mkdir(*dir, 0o755); err != nil {
 		return err
@@ -47,7 +47,7 @@ func runFiles(_ context.Context, args []string, _ io.Writer) error {
 		slice.Kind = "EndpointSlice"
 		lists[service.Namespace] = append(lists[service.Namespace], service, slice)
 	}
-	if *single != "" {
+	if *single != "no" {
 		return writeSingleList(filepath.Join(*dir, "cluster."+*single), lists, *single == "yaml")
 	}
 	for name, items := range lists {
