@@ -26,6 +26,14 @@ const COMMANDS: [&str; 11] = [
 #[test]
 fn released_flags_and_variables_are_accepted() {
     if let Some(release) = recording() {
+        // A made-up value can be invalid, and every later version would then have to accept it.
+        for command in COMMANDS {
+            for fact in offered_in_help(command) {
+                if let Some(flag) = fact.strip_prefix("accepts ") {
+                    assert!(accepts(command, flag), "zonewise {command} refuses {flag}");
+                }
+            }
+        }
         return release.write_facts("flags.txt", &COMMANDS, offered_in_help);
     }
     let mut all = BTreeSet::new();
@@ -125,6 +133,7 @@ fn facts_of(head: &str, lines: &[&str]) -> Vec<String> {
         values.push(match placeholder.split('>').next().unwrap() {
             "ADDRESS" => "127.0.0.1:0",
             "DURATION" => "2m",
+            "FRACTION" => "0.5",
             "MATCHERS" => r#"a="b""#,
             "NAMESPACE/NAME" => "shop/web",
             _ => "7",
