@@ -257,7 +257,7 @@ Flags that affect decisions. --excluded-node-labels is passed even if empty, bec
 - --node-info-tolerance={{ include "zonewise.decimal" .Values.nodeInfoTolerance }}
 - --callers-across-namespaces={{ .Values.callersAcrossNamespaces }}
 - --weights-from={{ include "zonewise.weightsFrom" . }}
-{{- if ne (lower (toString .Values.targetCpuUtilization)) "none" }}
+{{- if include "zonewise.hasCpuTarget" . }}
 - --target-cpu-utilization={{ .Values.targetCpuUtilization }}
 {{- end }}
 - --own-service={{ include "zonewise.namespace" . }}/{{ include "zonewise.fullname" . }}
@@ -470,3 +470,8 @@ maxUnavailable and maxSurge. With hostNetwork, the old pod must release its port
 {{ toYaml . }}
 {{- end }}
 {{- end -}}
+
+{{/* Not empty if targetCpuUtilization sets a target. */}}
+{{- define "zonewise.hasCpuTarget" -}}
+{{- if ne (lower (toString .Values.targetCpuUtilization)) "none" }}true{{ end }}
+{{- end }}
