@@ -26,15 +26,7 @@ const COMMANDS: [&str; 11] = [
 #[test]
 fn released_flags_and_variables_are_accepted() {
     if let Some(release) = recording() {
-        // A made-up value can be invalid, and every later version would then have to accept it.
-        for command in COMMANDS {
-            for fact in offered_in_help(command) {
-                if let Some(flag) = fact.strip_prefix("accepts ") {
-                    assert!(accepts(command, flag), "zonewise {command} refuses {flag}");
-                }
-            }
-        }
-        return release.write_facts("flags.txt", &COMMANDS, offered_in_help);
+        return release.write_facts("flags.txt", &COMMANDS, facts_to_record);
     }
     let mut all = BTreeSet::new();
     for (command, facts) in releases().iter().flat_map(|it| it.facts("flags.txt")) {
@@ -90,6 +82,15 @@ fn reads(command: &str, variable: &str) -> bool {
         let output = output.unwrap();
         starts.iter().any(|it| stderr(&output).starts_with(it))
     })
+}
+
+/// A made-up value can be invalid, and every later version would then have to accept it. So each is tried first.
+fn facts_to_record(command: &str) -> Facts {
+    let facts = offered_in_help(command);
+    for flag in facts.iter().filter_map(|it| it.strip_prefix("accepts ")) {
+        assert!(accepts(command, flag), "zonewise {command} refuses {flag}");
+    }
+    facts
 }
 
 fn offered_in_help(command: &str) -> Facts {
