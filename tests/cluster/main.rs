@@ -31,6 +31,7 @@ mod check;
 mod connect;
 mod controller;
 mod events;
+mod kwok;
 mod lease;
 mod long;
 mod prometheus;

@@ -32,6 +32,8 @@ func runKwok() {
 		logger.Error("flags", "err", err)
 		os.Exit(1)
 	}
+	// KWOK creates a node's pool of addresses without a lock, so several workers can give two pods the same address.
+	config.GetKwokConfiguration(ctx).Options.PodPlayStageParallelism = 1
 	command := cmd.NewCommand(ctx)
 	// Kubernetes' components register a global --version flag whose type conflicts with KWOK's.
 	command.Version = ""

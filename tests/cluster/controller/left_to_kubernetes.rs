@@ -75,7 +75,9 @@ async fn are_hinted(env: &ControllerEnv, counts: [usize; 3]) -> Duration {
     eventually(&what, async || {
         for name in SERVICES {
             let stored = env.slices(name).await;
-            slices::exactly(counts)(&stored).map_err(|found| format!("{name}: {found}"))?;
+            if let Err(found) = slices::exactly(counts)(&stored) {
+                return Err(format!("{name}: {found}\n{}", slices::describe(&stored)));
+            }
         }
         Ok(())
     })

@@ -197,8 +197,6 @@ pub async fn the_setting_beside_the_key_decides_the_rewrites() {
     let env = start_env().await;
     let controller = Controller::observe(&env).await;
     let ns = TestNamespace::begin(&env, "shop").await;
-    // KWOK can give the same address to the first pods of a node, if they arrive together.
-    ns.pods("first", &[("node-c", 1)]).await;
     join_all(APPS.iter().map(|app| app.create(&ns))).await;
 
     let at_sync = column(&sync_as_predicted(&ns, &controller).await);
