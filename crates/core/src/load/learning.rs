@@ -98,8 +98,14 @@ impl Learner {
     ) -> Review {
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
         if self.config_hash != config_hash {
-            *self = Self::new(service, config_hash);
+            *self = Self {
+                // A proposal for the old annotations may still be stored, and must not pass for that of another leader.
+                last_cause: self.last_cause,
+                ..Self::new(service, config_hash)
+            };
             self.drop_weights();
+        } else if self.finds_weights_of_another_leader(service) {
+            self.demand = Self::new(service, config_hash).demand;
         }
         self.is_learned = service.is_learned();
         self.has_raised_threshold = service.tuning().threshold > 0;
@@ -137,6 +143,12 @@ impl Learner {
         let update = self.react_between_windows(service, reading)?;
         self.note(service, &update, reading);
         Some(update)
+    }
+
+    /// Whether learned weights have appeared although this leader has proposed none. A restore can create the slices after
+    /// their Service, and the last write of an earlier leader can arrive late.
+    fn finds_weights_of_another_leader(&self, service: &CachedService<'_>) -> bool {
+        service.is_learned() && !self.is_learned && self.last_cause.is_none()
     }
 
     /// Classifies the window and reviews the weights. A hold comes first.

@@ -127,8 +127,8 @@ async fn run_pod(env: &CertEnv, name: String) {
 
 /// A fault lasts ten windows, and five would change the weights.
 async fn start(env: &CertEnv, source: impl Fn(Replica) -> Replica) -> Rig<'_> {
-    // The leader takes its first estimate from the weights that are stored when it first sees the Service. If it saw the
-    // Service without its slice, it would soon drop the weights. So both exist before the replicas start.
+    let replicas = ["a", "b"].map(|name| source(env.replica(name).with("--load-window", "1s")));
+    let rig = Rig::with(env, replicas, None).await;
     let changes = [
         objects::no_selector(),
         objects::mode("zonewise.dev/Overlap"),
@@ -146,8 +146,7 @@ async fn start(env: &CertEnv, source: impl Fn(Replica) -> Replica) -> Rig<'_> {
         objects::slice(SERVICE, SERVICE, &endpoints, &[weights]),
     )
     .await;
-    let replicas = ["a", "b"].map(|name| source(env.replica(name).with("--load-window", "1s")));
-    Rig::with(env, replicas, None).await
+    rig
 }
 
 async fn survive(

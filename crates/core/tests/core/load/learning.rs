@@ -128,6 +128,17 @@ fn a_new_leader_continues_from_the_stored_weights() {
 }
 
 #[test]
+fn learned_weights_stay_if_their_slice_is_restored_after_the_service() {
+    let mut world = learned(SKEWED);
+    let before = world.stored();
+    world.change_leader();
+    world.is_sampled = false;
+    world.play_without_slices();
+    assert_eq!(world.play(20, SKEWED), 0);
+    assert_eq!(world.stored(), before);
+}
+
+#[test]
 fn requests_have_no_idle_share() {
     // Read as CPU, +30 % would be +45 % of the work.
     let changes = |is_cpu| {
@@ -235,6 +246,21 @@ fn new_callers_replace_what_was_learned() {
     annotations(&mut world.scene.services[0])["zonewise.dev/callers"].take();
     world.play(1, EVEN);
     assert_eq!(world.stored().unwrap(), "");
+}
+
+#[test]
+fn weights_that_are_stored_late_end_if_they_were_learned_for_other_annotations() {
+    let mut world = with_callers("a b c");
+    annotations(&mut world.scene.services[0])["zonewise.dev/callers"].take();
+    world.play(20, SKEWED);
+    let late = annotations(&mut world.scene.slices[0]).take();
+    world.is_sampled = false;
+    annotations(&mut world.scene.services[0])["zonewise.dev/callers"] = "front".into();
+    assert_eq!(world.play(1, SKEWED), 0);
+
+    *annotations(&mut world.scene.slices[0]) = late;
+    assert_eq!(world.play(20, SKEWED), 1);
+    assert_eq!(world.stored().unwrap(), "a=1,b=1,c=1");
 }
 
 #[test]

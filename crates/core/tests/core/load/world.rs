@@ -140,6 +140,18 @@ impl World {
         self.last.insert(observation).writes.len()
     }
 
+    /// Plays a window in which the leader sees the Service, but none of its slices.
+    pub fn play_without_slices(&mut self) {
+        let slices = std::mem::take(&mut self.scene.slices);
+        let cluster = self.scene.cluster();
+        self.scene.slices = slices;
+
+        self.now += MINUTE;
+        let (settings, samples) = (Settings::default(), Samples::default());
+        let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+        self.tracker.observe(&load, &"shop/web".into(), self.now);
+    }
+
     /// Plays 15 s, and lets the leader look between two windows. Returns how often the weights changed.
     pub fn glance(&mut self, demand: &[f64]) -> usize {
         self.glance_beside(demand, &ZoneWatch::default())
