@@ -165,9 +165,7 @@ async fn a_lasting_overload_changes_the_weights_of_overlap_despite_a_failed_writ
     add(&api, "shop/cart", "Auto", "load");
     report(&api, SKEWED);
     api.calls().failing_patches = 1;
-    // The retry comes after a second. If a window ended during that write, its proposal would replace the first, and the
-    // Event could be lost.
-    let serve = start(&api, &[("--load-window", "2s")]).await;
+    let serve = start(&api, &[]).await;
 
     at_least("an Event", 1, || events(&api).len()).await;
     assert_learned_skew(&api, "shop/web");

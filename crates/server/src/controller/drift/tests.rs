@@ -1,5 +1,6 @@
 mod breaches;
 mod events;
+mod weights;
 
 use std::convert::Infallible;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -24,7 +25,7 @@ use zonewise_core::files::Objects;
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::Mode;
 
-/// A fake API server with one Lease. It records Events and patches, and applies JSON patches to stored slices.
+/// A fake API server with one Lease. It records Events and patches, and applies patches to stored slices.
 #[derive(Clone)]
 struct ApiServer {
     stored: Arc<Mutex<FakeStorage>>,
@@ -108,17 +109,21 @@ impl ApiServer {
 }
 
 impl FakeStorage {
-    /// Applies a JSON patch to a stored slice. Any other patch gets a stub response.
+    /// Applies a JSON patch or a merge patch to a stored slice. Any other slice gets a stub response.
     fn patch(&mut self, name: &str, patch: &Value) -> (u16, Value) {
         let slice = self.slices.iter_mut().find(|slice| name_of(slice) == name);
-        let (Some(slice), Value::Array(_)) = (slice, patch) else {
+        let Some(slice) = slice else {
             let metadata = json!({"name": name, "namespace": "shop", "resourceVersion": "2"});
             return (200, json!({"metadata": metadata}));
         };
-        let patch: json_patch::Patch =
-            serde_json::from_value(patch.clone()).expect("it is a JSON patch");
-        if json_patch::patch(slice, &patch).is_err() {
-            return (422, error_status(422, "Invalid"));
+        if patch.is_array() {
+            let patch: json_patch::Patch =
+                serde_json::from_value(patch.clone()).expect("it is a JSON patch");
+            if json_patch::patch(slice, &patch).is_err() {
+                return (422, error_status(422, "Invalid"));
+            }
+        } else {
+            json_patch::merge(slice, patch);
         }
         let version: u64 = text(&slice["metadata"]["resourceVersion"]).parse().unwrap();
         slice["metadata"]["resourceVersion"] = (version + 1).to_string().into();

@@ -27,18 +27,21 @@ impl DriftController {
             }
 
             // Stored weights sort by their time, so this also drops a proposal that newer weights have overtaken.
-            let is_newer = stored.as_ref() < Some(&proposal.weights);
-            let is_due = is_newer && self.may_store(proposal, evaluation);
-            if is_due {
-                evaluation.store_weights(&proposal.weights);
+            if stored.as_ref() >= Some(&proposal.weights) {
+                return false;
             }
-            is_due
+            if self.may_store(proposal, evaluation) {
+                evaluation.store_weights(&proposal.weights);
+                return true;
+            }
+            // A write that is under way may still store these weights.
+            self.term.queue.is_writing(name)
         });
     }
 
     /// Whether this replica may write the proposed weights now. The Service may have stopped learning since the proposal.
     fn may_store(&self, proposal: &Proposal, evaluation: &ServiceEvaluation) -> bool {
-        if self.term.number.is_none() || !evaluation.is_active() {
+        if proposal.is_withdrawn || self.term.number.is_none() || !evaluation.is_active() {
             return false;
         }
         let learns = evaluation

@@ -282,8 +282,8 @@ impl ServiceHistory {
         let cause = self.tracker.last_cause()?;
         let snapshot = Snapshot::take(read.cluster, Some(&self.name));
         let params = params_for(&snapshot, &self.name, read.settings);
-        let replaces = snapshot.service()?.stored_weights();
-        let old_tuning = replaces.as_ref().map(StoredWeights::tuning);
+        let stored = snapshot.service()?.stored_weights();
+        let old_tuning = stored.as_ref().map(StoredWeights::tuning);
         let tunings = [old_tuning.unwrap_or_default(), weights.tuning()];
 
         // The small steps between these changes are only logged.
@@ -294,9 +294,9 @@ impl ServiceHistory {
             message: notices::describe(change, cause, is_learned, tunings),
             cluster_hold: Hold::of_cluster(snapshot.capacity()),
             weights,
-            replaces,
             is_learned,
             needs_event,
+            is_withdrawn: false,
         })
     }
 
