@@ -24,6 +24,7 @@ use super::namespace::CachedService;
 use super::response::StepTest;
 use super::spread::Narrowing;
 use super::stance::Stance;
+use crate::cluster::weights::StoredWeights;
 
 /// What one read of the source shows about a Service.
 #[derive(Clone, Copy)]
@@ -45,6 +46,7 @@ pub(super) struct Learner {
     /// The same for a raised threshold.
     pub has_raised_threshold: bool,
     pub last_cause: Option<ChangeCause>,
+    last_proposal: Option<StoredWeights>,
 
     demand: DemandEstimate,
     /// The windows since a sample last moved the estimate.
@@ -89,6 +91,14 @@ impl Learner {
         }
     }
 
+    /// Called when the stored weights have changed. The estimate continues from learned weights other than the last proposal,
+    /// as that of a new leader does. They can come from a restore, or from a write that arrives late.
+    pub(super) fn notice_weights(&mut self, service: &CachedService<'_>) {
+        if service.is_learned() && service.stored != self.last_proposal {
+            self.demand = Self::new(service, self.config_hash).demand;
+        }
+    }
+
     /// Ends a window. `config_hash` is that of the Service.
     pub(super) fn observe(
         &mut self,
@@ -100,12 +110,10 @@ impl Learner {
         if self.config_hash != config_hash {
             *self = Self {
                 // A proposal for the old annotations may still be stored, and must not pass for that of another leader.
-                last_cause: self.last_cause,
+                last_proposal: self.last_proposal.take(),
                 ..Self::new(service, config_hash)
             };
             self.drop_weights();
-        } else if self.finds_weights_of_another_leader(service) {
-            self.demand = Self::new(service, config_hash).demand;
         }
         self.is_learned = service.is_learned();
         self.has_raised_threshold = service.tuning().threshold > 0;
@@ -143,12 +151,6 @@ impl Learner {
         let update = self.react_between_windows(service, reading)?;
         self.note(service, &update, reading);
         Some(update)
-    }
-
-    /// Whether learned weights have appeared although this leader has proposed none. A restore can create the slices after
-    /// their Service, and the last write of an earlier leader can arrive late.
-    fn finds_weights_of_another_leader(&self, service: &CachedService<'_>) -> bool {
-        service.is_learned() && !self.is_learned && self.last_cause.is_none()
     }
 
     /// Classifies the window and reviews the weights. A hold comes first.
@@ -223,6 +225,7 @@ impl Learner {
         self.is_learned = update.is_learned;
         self.has_raised_threshold = update.stored.tuning().threshold > 0;
         self.last_cause = Some(update.cause);
+        self.last_proposal = Some(update.stored.clone());
         // Only under a spread can the loop afford to wait for the load.
         self.arrival = None;
         if let Some(pod_loads) = reading.pod_loads

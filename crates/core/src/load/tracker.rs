@@ -190,9 +190,14 @@ impl Tracker {
 
     /// Records when new weights changed the hints. Other changes of pods or hints do not make the loop skip samples.
     fn notice_weights(&mut self, service: &CachedService<'_>) {
+        let has_changed = service.stored != self.weights;
+        if has_changed && let Some(learner) = &mut self.learner {
+            learner.notice_weights(service);
+        }
+
         let fingerprint = service.fingerprint();
         // New weights that change no hint leave the samples valid.
-        if service.stored != self.weights && fingerprint != self.fingerprint {
+        if has_changed && fingerprint != self.fingerprint {
             // The stored time has whole seconds, and may come from another clock. But the change happened between the
             // last window and this one, so the time is clamped to that range.
             let stored_at = service.stored.as_ref().and_then(StoredWeights::timestamp);

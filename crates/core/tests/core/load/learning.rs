@@ -139,6 +139,19 @@ fn learned_weights_stay_if_their_slice_is_restored_after_the_service() {
 }
 
 #[test]
+fn restored_weights_replace_what_the_leader_has_learned() {
+    let mut backup = learned(SKEWED);
+    for demand in [&[1., 3., 1.], EVEN] {
+        let mut world = learned(&[1., 3., 1.]);
+        world.play(60, demand);
+        world.is_sampled = false;
+        *annotations(&mut world.scene.slices[0]) = annotations(&mut backup.scene.slices[0]).clone();
+        assert_eq!(world.play(20, SKEWED), 0, "{demand:?}");
+        assert_eq!(world.stored(), backup.stored());
+    }
+}
+
+#[test]
 fn requests_have_no_idle_share() {
     // Read as CPU, +30 % would be +45 % of the work.
     let changes = |is_cpu| {
