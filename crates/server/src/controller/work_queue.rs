@@ -248,12 +248,6 @@ impl WorkQueue {
         due_at.is_some_and(|at| at <= now)
     }
 
-    /// Whether a write of one of the Service's slices is in flight, or has not appeared in the watch yet.
-    pub(crate) fn is_writing(&self, name: &str) -> bool {
-        let service = self.services.get(name);
-        service.is_some_and(|service| service.own.is_some())
-    }
-
     /// Takes the next due Service, with the slices that had foreign writes since its last evaluation.
     pub(crate) fn next_due(&mut self, now: Instant) -> Option<(Arc<str>, HashSet<Box<str>>)> {
         // A resync adds its next Service only when no other is due.

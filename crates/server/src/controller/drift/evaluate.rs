@@ -226,8 +226,6 @@ impl DriftController {
     /// Counts a Service whose decision panicked as `Kept`, and cancels its writes. A repeated panic is not logged again.
     fn on_panic(&mut self, name: &Arc<str>, panicked: &DecisionPanic, now: Instant) {
         self.deps.metrics.panicked.inc();
-        // Nothing is written without an evaluation, so the proposals would pile up.
-        self.deps.proposals.review(name, |_| false);
         let labels = [("decision", Verdict::Kept.as_str()), ("reason", "Panic")];
         let has_panicked_before = self
             .decisions

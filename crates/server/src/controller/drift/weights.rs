@@ -17,12 +17,15 @@ impl DriftController {
     /// Adds writes of the weights that the load loop proposes, until a slice has them. The other slices then drift.
     pub(super) fn store_learned(&self, name: &str, evaluation: &mut ServiceEvaluation) {
         self.deps.proposals.review(name, |proposal| {
-            let state = evaluation.service.as_ref();
-            let stored = state.and_then(|state| state.stored_weights());
-            if let Some(state) = state
-                && let Some(uid) = &state.uid
-                && stored.as_ref() == Some(&proposal.weights)
-            {
+            // The proposals of a deleted Service end with it.
+            let Some(state) = &evaluation.service else {
+                return false;
+            };
+            let Some(uid) = &state.uid else {
+                return false;
+            };
+            let stored = state.stored_weights();
+            if stored.as_ref() == Some(&proposal.weights) {
                 self.report_stored(name, uid, proposal);
             }
 
@@ -32,10 +35,10 @@ impl DriftController {
             }
             if self.may_store(proposal, evaluation) {
                 evaluation.store_weights(&proposal.weights);
-                return true;
+            } else {
+                proposal.is_withdrawn = true;
             }
-            // A write that is under way may still store these weights.
-            self.term.queue.is_writing(name)
+            true
         });
     }
 

@@ -8,6 +8,9 @@ use tokio::sync::Notify;
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::load::Hold;
 
+/// How many proposals of one Service are kept. While writes fail, each window and each glance can add one.
+const MAX_PENDING: usize = 4;
+
 #[derive(Debug, Clone)]
 pub(crate) struct Proposal {
     pub weights: StoredWeights,
@@ -18,7 +21,7 @@ pub(crate) struct Proposal {
     /// What to log once the weights are stored.
     pub message: String,
     pub needs_event: bool,
-    /// No further write may begin. One that has begun may still store the weights, and must then be reported.
+    /// No further write may begin. An earlier one may still store the weights, even after its timeout, and is then reported.
     pub is_withdrawn: bool,
 }
 
@@ -44,7 +47,12 @@ impl Proposals {
         let pending = state.pending.entry(service.clone()).or_default();
         // Two proposals of the same second can be equal, and one write must not be reported twice.
         pending.retain(|earlier| earlier.weights != proposal.weights);
-        withdraw_all(pending);
+        if pending.len() == MAX_PENDING {
+            pending.remove(0);
+        }
+        if let Some(last) = pending.last_mut() {
+            last.is_withdrawn = true;
+        }
         pending.push(proposal);
         state.changed.insert(service);
         self.changed.notify_one();
@@ -53,8 +61,11 @@ impl Proposals {
     /// Stops the retries of a write that has not succeeded.
     pub(crate) fn withdraw(&self, service: &Arc<str>) {
         let mut state = self.state();
-        if let Some(pending) = state.pending.get_mut(service) {
-            withdraw_all(pending);
+        if let Some(pending) = state.pending.get_mut(service)
+            && let Some(last) = pending.last_mut()
+            && !last.is_withdrawn
+        {
+            last.is_withdrawn = true;
             state.changed.insert(service.clone());
             self.changed.notify_one();
         }
@@ -70,10 +81,10 @@ impl Proposals {
     }
 
     /// Removes the Service's proposals, except those for which `keep` returns true.
-    pub(crate) fn review(&self, service: &str, keep: impl FnMut(&Proposal) -> bool) {
+    pub(crate) fn review(&self, service: &str, keep: impl FnMut(&mut Proposal) -> bool) {
         let mut state = self.state();
         if let Some(pending) = state.pending.get_mut(service) {
-            pending.retain(keep);
+            pending.retain_mut(keep);
             if pending.is_empty() {
                 state.pending.remove(service);
             }
@@ -82,12 +93,5 @@ impl Proposals {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// The proposals stay, because only the drift controller knows whether it is writing one of them.
-fn withdraw_all(proposals: &mut [Proposal]) {
-    for proposal in proposals {
-        proposal.is_withdrawn = true;
     }
 }

@@ -16,17 +16,18 @@ struct Fixture {
 
 impl Fixture {
     async fn start() -> Self {
-        Self::start_with(Settings::default()).await
-    }
-
-    async fn start_with(settings: Settings) -> Self {
         let web = service("web", true)
             .annotated(HEURISTIC, "Overlap")
             .annotated(WEIGHTS_FROM, "load");
         let writer = cluster(vec![web], vec![slice("web", 3, true)]);
         let server = ApiServer::new();
         server.stored().slices.push(slice("web", 3, true));
-        let parts = deps(writer.cluster(), &server, settings, Duration::ZERO);
+        let parts = deps(
+            writer.cluster(),
+            &server,
+            Settings::default(),
+            Duration::ZERO,
+        );
         let proposals = parts.0.proposals.clone();
         let replica = DriftReplica::start_from(writer, &server, parts);
         until("it leads", || replica.leadership.is_leader()).await;
@@ -63,6 +64,15 @@ impl Fixture {
         text(&self.replica.server.stored().slices[0]["metadata"]["annotations"][WEIGHTS])
     }
 
+    fn pending(&self) -> usize {
+        let mut count = 0;
+        self.proposals.review("shop/web", |_| {
+            count += 1;
+            true
+        });
+        count
+    }
+
     /// How many changes the metric counts, and how many have an Event.
     fn reported(&self) -> (u64, usize) {
         let mut events = self.replica.server.stored().events.clone();
@@ -81,7 +91,8 @@ async fn weights_that_are_withdrawn_during_their_write_are_reported() {
     let mut leader = Fixture::start().await;
     leader.write_first().await;
     leader.proposals.withdraw(&"shop/web".into());
-    settle().await;
+    // This is longer than the controller waits for the answer or for the watch.
+    tokio::time::sleep(Duration::from_secs(30)).await;
     leader.show_slice();
     settle().await;
     assert_eq!(leader.reported(), (1, 1));
@@ -139,23 +150,25 @@ async fn a_proposal_that_is_replaced_before_its_write_is_forgotten() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_proposal_that_is_withdrawn_before_its_write_is_forgotten() {
+async fn a_withdrawn_proposal_is_not_written() {
     let leader = Fixture::start().await;
     leader.propose(FIRST);
     leader.proposals.withdraw(&"shop/web".into());
     settle().await;
     assert_eq!(leader.stored(), "");
-    leader.proposals.review("shop/web", |_| panic!("it stays"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_proposals_for_a_service_whose_decision_panics_are_forgotten() {
-    let settings = Settings {
-        panic_on_service: Some("shop/web".to_owned()),
-        ..Settings::default()
-    };
-    let leader = Fixture::start_with(settings).await;
-    leader.propose(FIRST);
+async fn only_the_last_proposals_are_kept_and_only_while_their_service_exists() {
+    let mut leader = Fixture::start().await;
+    for second in 0..10 {
+        leader.propose(&format!("2026-01-01T00:00:0{second}Z zone-a=1.5,zone-b=1"));
+    }
+    leader.proposals.withdraw(&"shop/web".into());
     settle().await;
-    leader.proposals.review("shop/web", |_| panic!("it stays"));
+    assert_eq!(leader.pending(), 4);
+
+    leader.replica.writer.remove_service("shop/web");
+    settle().await;
+    assert_eq!(leader.pending(), 0);
 }
