@@ -7,6 +7,8 @@
 mod tuning;
 mod weights;
 
+use std::ops::RangeInclusive;
+
 use self::weights::Evidence;
 pub use self::weights::TOLERANCE;
 use super::arrival::Arrival;
@@ -46,7 +48,8 @@ pub(super) struct Learner {
     /// The same for a raised threshold.
     pub has_raised_threshold: bool,
     pub last_cause: Option<ChangeCause>,
-    last_proposal: Option<StoredWeights>,
+    /// The proposals that a slice may still get: from the last that was seen stored, or else the first, to the newest.
+    proposed: Option<RangeInclusive<StoredWeights>>,
 
     demand: DemandEstimate,
     /// The windows since a sample last moved the estimate.
@@ -91,10 +94,15 @@ impl Learner {
         }
     }
 
-    /// Called when the stored weights have changed. The estimate continues from learned weights other than the last proposal,
-    /// as that of a new leader does. They can come from a restore, or from a write that arrives late.
+    /// Called when the stored weights have changed. If this leader has not proposed them, its estimate continues from them as
+    /// that of a new leader does. They can come from a restore, or from the last write of an earlier leader.
     pub(super) fn notice_weights(&mut self, service: &CachedService<'_>) {
-        if service.is_learned() && service.stored != self.last_proposal {
+        if let Some(stored) = &service.stored
+            && let Some(proposed) = &mut self.proposed
+            && proposed.contains(stored)
+        {
+            *proposed = stored.clone()..=proposed.end().clone();
+        } else if service.is_learned() {
             self.demand = Self::new(service, self.config_hash).demand;
         }
     }
@@ -110,7 +118,7 @@ impl Learner {
         if self.config_hash != config_hash {
             *self = Self {
                 // A proposal for the old annotations may still be stored, and must not pass for that of another leader.
-                last_proposal: self.last_proposal.take(),
+                proposed: self.proposed.take(),
                 ..Self::new(service, config_hash)
             };
             self.drop_weights();
@@ -225,7 +233,11 @@ impl Learner {
         self.is_learned = update.is_learned;
         self.has_raised_threshold = update.stored.tuning().threshold > 0;
         self.last_cause = Some(update.cause);
-        self.last_proposal = Some(update.stored.clone());
+        let oldest = match &self.proposed {
+            Some(proposed) => proposed.start(),
+            None => &update.stored,
+        };
+        self.proposed = Some(oldest.clone()..=update.stored.clone());
         // Only under a spread can the loop afford to wait for the load.
         self.arrival = None;
         if let Some(pod_loads) = reading.pod_loads

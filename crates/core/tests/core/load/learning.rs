@@ -152,6 +152,36 @@ fn restored_weights_replace_what_the_leader_has_learned() {
 }
 
 #[test]
+fn a_restore_can_bring_back_weights_that_this_leader_has_ended() {
+    let mut world = learned(SKEWED);
+    let backup = annotations(&mut world.scene.slices[0]).clone();
+    world.play(60, EVEN);
+    assert!(!world.has_learned());
+    world.is_sampled = false;
+    *annotations(&mut world.scene.slices[0]) = backup;
+    assert_eq!(world.play(20, SKEWED), 0);
+}
+
+#[test]
+fn a_proposal_that_is_stored_after_the_next_was_made_does_not_turn_the_estimate_back() {
+    let mut world = World::new(&[NINE, NINE].join(" "));
+    world.writes_fail = true;
+    world.play(10, SKEWED);
+    let first = world.last().writes[0].1.clone();
+    world.play(10, &[1., 3., 1.]);
+    let second = world.last().writes[0].1.clone();
+
+    // Without samples, later weights come from the estimate alone.
+    world.writes_fail = false;
+    world.is_sampled = false;
+    for weights in [first, second] {
+        world.store(&weights);
+        world.glance(EVEN);
+    }
+    assert_eq!(world.play(15, EVEN), 0, "{:?}", world.stored());
+}
+
+#[test]
 fn requests_have_no_idle_share() {
     // Read as CPU, +30 % would be +45 % of the work.
     let changes = |is_cpu| {

@@ -32,6 +32,8 @@ pub struct World {
     pub is_cpu: bool,
     pub is_sampled: bool,
     pub has_canary: bool,
+    /// Whether the proposals of a window do not reach the slice.
+    pub writes_fail: bool,
     /// A sample is the mean of so many windows.
     pub sample_minutes: usize,
     /// Connections follow new hints evenly over so many windows.
@@ -70,6 +72,7 @@ impl World {
             is_cpu: true,
             is_sampled: true,
             has_canary: false,
+            writes_fail: false,
             sample_minutes: 1,
             connection_minutes: 1,
             bias: Vec::new(),
@@ -135,7 +138,9 @@ impl World {
         let load = NamespaceLoad::new(&cluster, &settings, &[], &samples).avoiding(zones);
         let observation = self.tracker.observe(&load, &"shop/web".into(), self.now);
         for (_, weights) in &observation.writes {
-            self.store(weights);
+            if !self.writes_fail {
+                self.store(weights);
+            }
         }
         self.last.insert(observation).writes.len()
     }
@@ -171,7 +176,7 @@ impl World {
         1
     }
 
-    fn store(&mut self, weights: &StoredWeights) {
+    pub fn store(&mut self, weights: &StoredWeights) {
         for (key, value) in StoredWeights::annotations(Some(weights)) {
             annotations(&mut self.scene.slices[0])[key] = value.into();
         }
