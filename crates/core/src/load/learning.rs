@@ -104,6 +104,8 @@ impl Learner {
             *proposed = stored.clone()..=proposed.end().clone();
         } else if service.is_learned() {
             self.demand = Self::new(service, self.config_hash).demand;
+            // The estimate no longer belongs to any earlier proposal.
+            self.proposed = None;
         }
     }
 

@@ -163,6 +163,19 @@ fn a_restore_can_bring_back_weights_that_this_leader_has_ended() {
 }
 
 #[test]
+fn a_restore_can_be_undone() {
+    let mut backup = learned(&[1., 3., 1.]);
+    let mut world = World::new(&[NINE, NINE].join(" "));
+    world.play(20, SKEWED);
+    world.is_sampled = false;
+    let own = annotations(&mut world.scene.slices[0]).clone();
+    for restored in [annotations(&mut backup.scene.slices[0]).clone(), own] {
+        *annotations(&mut world.scene.slices[0]) = restored;
+        assert_eq!(world.play(15, SKEWED), 0, "{:?}", world.stored());
+    }
+}
+
+#[test]
 fn a_proposal_that_is_stored_after_the_next_was_made_does_not_turn_the_estimate_back() {
     let mut world = World::new(&[NINE, NINE].join(" "));
     world.writes_fail = true;

@@ -17,7 +17,7 @@ impl DriftController {
     /// Adds writes of the weights that the load loop proposes, until a slice has them. The other slices then drift.
     pub(super) fn store_learned(&self, name: &str, evaluation: &mut ServiceEvaluation) {
         self.deps.proposals.review(name, |proposal| {
-            // The proposals of a deleted Service end with it.
+            // A Service that no longer exists needs no proposals.
             let Some(state) = &evaluation.service else {
                 return false;
             };
