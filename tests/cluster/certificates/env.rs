@@ -329,7 +329,12 @@ impl CertEnv {
 
     /// Slice writes that were rejected or bypassed the webhook. Skips the first `mark` of them.
     pub fn faults_from(&self, mark: usize) -> Vec<String> {
-        self.plane.audit.faults(Some(&self.name)).split_off(mark)
+        let faults = self.plane.audit.faults(Some(&self.name)).split_off(mark);
+        // The runner shows this only if the test fails.
+        if !faults.is_empty() {
+            println!("{}", self.plane.audit.failed_calls());
+        }
+        faults
     }
 
     /// A Service whose slices are written by hand.

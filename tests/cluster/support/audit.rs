@@ -170,6 +170,14 @@ impl AuditLog {
         })
     }
 
+    /// Why calls of webhooks failed open. Only the API server's own log says that.
+    pub fn failed_calls(&self) -> String {
+        let path = self.path.with_file_name("kube-apiserver.log");
+        let text = std::fs::read_to_string(path).expect("the API server's log is there");
+        let lines = text.lines().filter(|line| line.contains("failing open"));
+        lines.collect::<Vec<_>>().join("\n")
+    }
+
     /// All entries that contain `part`.
     pub fn entries_with(&self, part: &str) -> Vec<serde_json::Value> {
         let text = self.text();
