@@ -10,6 +10,7 @@ use super::certificates::CertificateArgs;
 use super::connect::TargetArgs;
 use super::controller::ControllerArgs;
 use super::decisions::DecisionArgs;
+use super::installed::is_given;
 use super::price::PriceArgs;
 use super::prometheus::{PrometheusArgs, Sources};
 use super::values;
@@ -146,7 +147,7 @@ struct LimitArgs {
     /// Close a connection of this age (±10%) after its next response, so that API servers spread over new replicas
     #[arg(long, default_value = "5m", value_parser = values::duration, value_name = "DURATION")]
     max_connection_age: Duration,
-    /// Timeout for the TLS handshake, and separately for a connection's first request
+    /// Timeout for the TLS handshake; if you set it, also for a connection's first request, which otherwise has --idle-timeout
     #[arg(long, default_value = "10s", value_parser = values::duration, value_name = "DURATION")]
     first_request_timeout: Duration,
     /// Timeout for a request, from its start; a shorter timeout from the client takes precedence
@@ -191,9 +192,17 @@ impl LimitArgs {
     }
 
     fn limits(&self) -> Limits {
+        // If another connection becomes free while the API server dials, it keeps the new one unused, like any idle one. A
+        // call that takes it just as zonewise closes it would fail without a retry.
+        let first_request = if is_given("first_request_timeout") {
+            self.first_request_timeout
+        } else {
+            self.idle_timeout
+        };
         Limits {
             timeouts: Timeouts {
-                first_request: self.first_request_timeout,
+                handshake: self.first_request_timeout,
+                first_request,
                 request: self.request_timeout,
                 idle: self.idle_timeout,
                 age: self.max_connection_age,

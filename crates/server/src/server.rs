@@ -186,7 +186,7 @@ impl Server {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             };
             let handshake = tokio::select! {
-                handshake = tokio::time::timeout(timeouts.first_request, acceptor.accept(stream)) => handshake,
+                handshake = tokio::time::timeout(timeouts.handshake, acceptor.accept(stream)) => handshake,
                 () = shutdown => return,
             };
             match handshake {

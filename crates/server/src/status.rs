@@ -48,6 +48,7 @@ use zonewise_client::status_api::DEFAULT_ADDRESS;
 
 const LIMITS: Limits = Limits {
     timeouts: Timeouts {
+        handshake: Duration::from_secs(10),
         first_request: Duration::from_secs(10),
         request: Duration::from_secs(30),
         idle: Duration::from_mins(2),

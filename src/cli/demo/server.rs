@@ -153,6 +153,7 @@ Press Ctrl-C to exit.
 
 const LIMITS: Limits = Limits {
     timeouts: Timeouts {
+        handshake: Duration::from_secs(10),
         first_request: Duration::from_secs(10),
         request: Duration::from_secs(10),
         idle: Duration::from_secs(150),

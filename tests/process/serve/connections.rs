@@ -201,6 +201,19 @@ fn a_client_that_sends_no_request_is_disconnected() {
     });
 }
 
+/// An API server keeps such connections in its pool.
+#[test]
+fn by_default_an_unused_connection_outlives_the_limit_for_a_handshake() {
+    let serve = Setup::new().without_flag("--first-request-timeout").start();
+    let mut unused = serve.connect_with_retries();
+    Connection::plain(serve.webhook).unwrap().expect_end();
+    assert!(
+        !unused.is_readable(Duration::from_secs(1)),
+        "it is kept, and nothing comes over it"
+    );
+    assert_serves(&mut unused);
+}
+
 #[test]
 fn headers_that_come_a_byte_at_a_time_are_cut_off() {
     let serve = Serve::with(&[("--request-timeout", "1s")]);

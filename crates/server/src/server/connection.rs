@@ -32,7 +32,9 @@ use crate::log;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
-    /// Limits the TLS handshake and, separately, the wait for the first request.
+    /// From the accepted connection to the end of its TLS handshake.
+    pub handshake: Duration,
+    /// The wait for the first request, after any handshake.
     pub first_request: Duration,
     /// From the first byte of a request to the last byte of its response.
     pub request: Duration,
