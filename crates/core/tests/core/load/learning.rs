@@ -178,14 +178,10 @@ fn a_restore_can_be_undone() {
 #[test]
 fn a_proposal_that_is_stored_after_the_next_was_made_does_not_turn_the_estimate_back() {
     let mut world = World::new(&[NINE, NINE].join(" "));
-    world.writes_fail = true;
-    world.play(10, SKEWED);
-    let first = world.last().writes[0].1.clone();
-    world.play(10, &[1., 3., 1.]);
-    let second = world.last().writes[0].1.clone();
+    let first = world.play_without_writes(10, SKEWED);
+    let second = world.play_without_writes(10, &[1., 3., 1.]);
 
     // Without samples, later weights come from the estimate alone.
-    world.writes_fail = false;
     world.is_sampled = false;
     for weights in [first, second] {
         world.store(&weights);

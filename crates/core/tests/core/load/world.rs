@@ -32,8 +32,6 @@ pub struct World {
     pub is_cpu: bool,
     pub is_sampled: bool,
     pub has_canary: bool,
-    /// Whether the proposals of a window do not reach the slice.
-    pub writes_fail: bool,
     /// A sample is the mean of so many windows.
     pub sample_minutes: usize,
     /// Connections follow new hints evenly over so many windows.
@@ -72,7 +70,6 @@ impl World {
             is_cpu: true,
             is_sampled: true,
             has_canary: false,
-            writes_fail: false,
             sample_minutes: 1,
             connection_minutes: 1,
             bias: Vec::new(),
@@ -138,11 +135,19 @@ impl World {
         let load = NamespaceLoad::new(&cluster, &settings, &[], &samples).avoiding(zones);
         let observation = self.tracker.observe(&load, &"shop/web".into(), self.now);
         for (_, weights) in &observation.writes {
-            if !self.writes_fail {
-                self.store(weights);
-            }
+            self.store(weights);
         }
         self.last.insert(observation).writes.len()
+    }
+
+    /// Plays windows whose proposals do not reach the slice, and returns that of the last.
+    pub fn play_without_writes(&mut self, windows: usize, demand: &[f64]) -> StoredWeights {
+        for _ in 0..windows {
+            let slices = self.scene.slices.clone();
+            self.play(1, demand);
+            self.scene.slices = slices;
+        }
+        self.last().writes[0].1.clone()
     }
 
     /// Plays a window in which the leader sees the Service, but none of its slices.
