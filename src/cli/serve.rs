@@ -147,7 +147,7 @@ struct LimitArgs {
     /// Close a connection of this age (±10%) after its next response, so that API servers spread over new replicas
     #[arg(long, default_value = "5m", value_parser = values::duration, value_name = "DURATION")]
     max_connection_age: Duration,
-    /// Timeout for the TLS handshake. If you set it, even to 10s, it also replaces --idle-timeout for a connection's first request
+    /// Timeout for the TLS handshake; if you set it, even to 10s, it also replaces --idle-timeout for a connection's first request
     #[arg(long, default_value = "10s", value_parser = values::duration, value_name = "DURATION")]
     first_request_timeout: Duration,
     /// Timeout for a request, from its start; a shorter timeout from the client takes precedence
