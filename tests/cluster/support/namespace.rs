@@ -142,20 +142,46 @@ impl<'w> TestNamespace<'w> {
         .await;
     }
 
-    /// Creates the given number of pods on each node.
+    /// Creates the given number of pods on each node, and waits until they run.
     pub async fn pods(&self, app: &str, nodes: &[(&str, usize)]) {
         self.pods_listening_on(8080, app, nodes).await;
     }
 
     /// Like [`Self::pods`], with a custom port.
     pub async fn pods_listening_on(&self, port: u16, app: &str, nodes: &[(&str, usize)]) {
+        // Hints that stay within the keep margins depend on the order in which pods arrive. So each node gets one pod first.
+        let first = nodes.iter().filter(|(_, count)| *count > 0);
+        let first: Vec<Pod> = first.map(|(node, _)| pod(app, node, port)).collect();
+        self.create_pods(&first).await;
+        self.pods_run(app).await;
+        let others = |&(node, count): &(&str, usize)| {
+            let (app, node) = (app.to_owned(), node.to_owned());
+            (1..count).map(move |_| pod(&app, &node, port))
+        };
+        let others: Vec<Pod> = nodes.iter().flat_map(others).collect();
+        self.create_pods(&others).await;
+        self.pods_run(app).await;
+    }
+
+    /// KWOK gives a pod its address and makes it ready in one write.
+    async fn pods_run(&self, app: &str) {
+        eventually("the pods have addresses", async || {
+            let of_app = ListParams::default().labels(&format!("app={app}"));
+            let pods = self.api::<Pod>().list(&of_app).await;
+            let pods = pods.map_err(|error| error.to_string())?.items;
+            let has_address = |pod: &&Pod| pod.status.as_ref().is_some_and(|s| s.pod_ip.is_some());
+            let left = pods.len() - pods.iter().filter(has_address).count();
+            (left == 0)
+                .then_some(())
+                .ok_or_else(|| format!("{left} have none"))
+        })
+        .await;
+    }
+
+    async fn create_pods(&self, pods: &[Pod]) {
         const AT_ONCE: usize = 16;
-        let mut pods = Vec::new();
-        for &(node, count) in nodes {
-            pods.extend((0..count).map(|_| pod(app, node, port)));
-        }
         let (api, params) = (&self.api::<Pod>(), &PostParams::default());
-        let created = futures::stream::iter(&pods)
+        let created = futures::stream::iter(pods)
             .map(|pod| api.create(params, pod))
             .buffer_unordered(AT_ONCE);
         created
