@@ -332,7 +332,7 @@ impl CertEnv {
         let faults = self.plane.audit.faults(Some(&self.name)).split_off(mark);
         // The runner shows this only if the test fails.
         if !faults.is_empty() {
-            println!("{}", self.plane.audit.failed_calls());
+            println!("{}", self.plane.audit.failed_calls().join("\n"));
         }
         faults
     }

@@ -171,11 +171,11 @@ impl AuditLog {
     }
 
     /// Why calls of webhooks failed open. Only the API server's own log says that.
-    pub fn failed_calls(&self) -> String {
+    pub fn failed_calls(&self) -> Vec<String> {
         let path = self.path.with_file_name("kube-apiserver.log");
         let text = std::fs::read_to_string(path).expect("the API server's log is there");
         let lines = text.lines().filter(|line| line.contains("failing open"));
-        lines.collect::<Vec<_>>().join("\n")
+        lines.map(str::to_owned).collect()
     }
 
     /// All entries that contain `part`.

@@ -288,20 +288,12 @@ impl<'e> Rig<'e> {
 
     /// The API server's reasons for the last calls that failed open.
     fn failed_calls(&self) -> String {
-        let log = self
-            .env
-            .plane
-            .kubeconfig()
-            .with_file_name("kube-apiserver.log");
-        let log = std::fs::read_to_string(log).unwrap_or_default();
         let address = format!(":{}/mutate", self.proxy.port);
-        let lines = log
-            .lines()
-            .filter(|line| line.contains("failing open") && line.contains(&address));
-        format!(
-            "calls failed open:\n{}",
-            lines.rev().take(5).collect::<Vec<_>>().join("\n")
-        )
+        let mut calls = self.env.plane.audit.failed_calls();
+        calls.retain(|line| line.contains(&address));
+        calls.reverse();
+        calls.truncate(5);
+        format!("calls failed open:\n{}", calls.join("\n"))
     }
 
     fn row(&self, fault: &str, recovery: Duration, failed_open: f64) -> FaultRow {
