@@ -47,6 +47,14 @@ impl Fixture {
         self.proposals.add("shop/web".into(), proposal);
     }
 
+    /// Proposes `weights`, and lets the controller act on them before the watch shows the slice.
+    async fn propose_and_watch(&mut self, weights: &str) {
+        self.propose(weights);
+        settle().await;
+        self.show_slice();
+        settle().await;
+    }
+
     /// Lets the API server store [`FIRST`], which the watch does not show yet.
     async fn write_first(&self) {
         self.propose(FIRST);
@@ -102,10 +110,7 @@ async fn weights_that_are_withdrawn_during_their_write_are_reported() {
 async fn weights_that_are_replaced_during_their_write_are_reported() {
     let mut leader = Fixture::start().await;
     leader.write_first().await;
-    leader.propose(SECOND);
-    settle().await;
-    leader.show_slice();
-    settle().await;
+    leader.propose_and_watch(SECOND).await;
     assert_eq!(leader.reported(), (1, 1));
 
     assert_eq!(leader.stored(), SECOND);
@@ -118,10 +123,7 @@ async fn weights_that_are_replaced_during_their_write_are_reported() {
 async fn weights_that_are_proposed_again_during_their_write_are_reported_once() {
     let mut leader = Fixture::start().await;
     leader.write_first().await;
-    leader.propose(FIRST);
-    settle().await;
-    leader.show_slice();
-    settle().await;
+    leader.propose_and_watch(FIRST).await;
     assert_eq!(leader.reported(), (1, 1));
 }
 
@@ -140,10 +142,7 @@ async fn stored_weights_are_reported_although_the_next_have_been_proposed() {
 async fn a_proposal_that_is_replaced_before_its_write_is_forgotten() {
     let mut leader = Fixture::start().await;
     leader.propose(FIRST);
-    leader.propose(SECOND);
-    settle().await;
-    leader.show_slice();
-    settle().await;
+    leader.propose_and_watch(SECOND).await;
     assert_eq!(leader.reported(), (1, 1));
     assert_eq!(leader.stored(), SECOND);
     assert_eq!(leader.replica.server.stored().patched, ["web-1"]);
