@@ -79,7 +79,7 @@ func TestBadFlagsAreRefused(t *testing.T) {
 	for _, flag := range []string{
 		"-demands=", "-demands=1:2", "-demands=1:2:x", "-demands=1:2:-3", "-demands=0:0:0", "-demands=NaN:1:1", "-demands=501:1:1",
 		"-services=nope", "-minutes=-1", "-window=5s", "-millicores=0", "-idle=NaN", "-bias=1:2", "new",
-		"-parts=", "-parts=nope", "-harm-demands=1:1:1", "-seconds=60", "-scale=0", "-scale=NaN", "-warm-up=-1s", "-warm-up-window=15s",
+		"-parts=", "-parts=nope", "-harm-demands=1:1:1", "-scale=0", "-scale=NaN",
 	} {
 		if _, err := parseOptions([]string{flag}, io.Discard); err == nil {
 			t.Errorf("%s is accepted", flag)

@@ -9,10 +9,10 @@ import (
 	"zonewise.dev/nodes/workload/control"
 )
 
-// install installs zonewise with the chart's defaults, except for its window, or changes the window.
+// install installs zonewise with the chart's defaults, except for its window.
 func install(chart string, window time.Duration) error {
 	log.Print("Installing zonewise with windows of ", window)
-	_, err := kube.Run("helm", "upgrade", "--install", "zonewise", chart, "--namespace", "zonewise", "--create-namespace", "--wait",
+	_, err := kube.Run("helm", "install", "zonewise", chart, "--namespace", "zonewise", "--create-namespace", "--wait",
 		"--set", "image.registry=registry.example.com,image.repository=zonewise",
 		"--set", fmt.Sprint("loadWindowSeconds=", int(window.Seconds())),
 		"--set-json", `webhook.objectSelector={"matchExpressions": [{"key": "`+withoutZonewise+`", "operator": "DoesNotExist"}]}`)
@@ -45,8 +45,13 @@ func deploy(services []service, manifests string) ([]kube.Slice, error) {
 	if _, err := kube.Run("kubectl", "-n", namespace, "wait", "--for", "condition=Ready", "pod", "-l", "role=client", "--timeout", "3m"); err != nil {
 		return nil, err
 	}
+	return awaitRoutes(services)
+}
+
+// awaitRoutes returns the slices once the traffic of the Services follows them.
+func awaitRoutes(services []service) ([]kube.Slice, error) {
 	var slices kube.List[kube.Slice]
-	err := kube.Eventually(3*time.Minute, func() (err error) {
+	err := kube.Eventually(5*time.Minute, func() (err error) {
 		if slices, err = kube.Get[kube.List[kube.Slice]]("-n", namespace, "endpointslices"); err != nil {
 			return err
 		}

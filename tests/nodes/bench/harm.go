@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -13,18 +15,28 @@ import (
 	"zonewise.dev/nodes/workload/control"
 )
 
-// harmRun is the part harm. It measures latency and timeouts of pods that have a real CPU limit.
+// harmRun is the part harm. It measures latency and timeouts of Deployments that have a real CPU limit.
 type harmRun struct {
 	harmOptions
 	chart string
 	files files
 	proxy *kube.Proxy
+	start time.Time
 	// timeline has the moments of each Service so far.
 	timeline map[string][]moment
-	// Slow commands run in the background, one after the other, so that they delay no reading.
+	// zoneOf also knows the pods that have ended.
+	zoneOf map[string]string
+	// stopZonewise calls stopReplicas once for all scenes.
+	stopZonewise func() error
+
+	// Actions and slow commands run in the background, so that they delay no reading.
 	background sync.WaitGroup
-	turn       sync.Mutex
-	restartErr error
+	// keeping is locked while the commands of keep run.
+	keeping sync.Mutex
+	// lock guards what the actions have reported.
+	lock     sync.Mutex
+	notes    []string
+	failures []error
 }
 
 func runHarm(o options) error {
@@ -37,96 +49,138 @@ func runHarm(o options) error {
 		return err
 	}
 	defer proxy.Stop()
-	h := &harmRun{harmOptions: o.harm, chart: o.chart, files: files, proxy: proxy, timeline: map[string][]moment{}}
+	h := &harmRun{harmOptions: o.harm, chart: o.chart, files: files, proxy: proxy, timeline: map[string][]moment{}, zoneOf: map[string]string{}}
+	h.stopZonewise = sync.OnceValue(h.stopReplicas)
 	if err := h.deploy(); err != nil {
 		return err
 	}
-	start, err := h.startClients()
-	if err != nil {
+	if err := h.startClients(); err != nil {
 		return err
 	}
 	fmt.Print(progressHeader(h.services))
-	for _, service := range h.services {
-		files.append(timelineFile(service), timelineHeader)
-	}
-	period := 0
-	for _, p := range h.phases {
-		for index := range p.periods {
-			// The commands start with the last period, so that they still see the phase.
-			if index == p.periods-1 {
-				h.keep(p.name + "-end")
-			} else if index > 0 && index%endPeriods == 0 {
-				h.keep(fmt.Sprintf("%s-%04d", p.name, index*periodSeconds))
-			}
-			time.Sleep(time.Until(start.Add(time.Duration(period+1) * control.Period)))
-			if err := h.observe(p, index, period); err != nil {
-				return err
-			}
-			period++
+	for _, s := range h.services {
+		files.append(timelineFile(s), timelineHeader)
+		for _, a := range s.actions {
+			h.background.Go(func() { h.perform(s.name, a) })
 		}
-		if p.stage == warmUp && h.warmUpWindow != defaultWindow {
-			h.inBackground(h.restoreWindow)
+	}
+	for period := range h.periods() {
+		// The commands run once in a minute, and end before the outage begins.
+		if period%endPeriods == endPeriods-3 && period < h.period(outage) {
+			h.keep(period)
+		}
+		h.sleepUntil(period + 1)
+		if err := h.observe(period); err != nil {
+			return err
 		}
 	}
 	h.background.Wait()
-	fmt.Printf("\n%s\nThe results are in %s\n", harmSummary(h.harmOptions, h.timeline), files)
-	return h.restartErr
+	fmt.Printf("\n%s\nThe results are in %s\n", h.writeSummary(), files)
+	return errors.Join(h.failures...)
 }
 
-// deploy returns when metrics-server knows all servers. Until then, zonewise could not see the first phase.
+func (h *harmRun) sleepUntil(period int) {
+	time.Sleep(time.Until(h.start.Add(time.Duration(period) * control.Period)))
+}
+
+// deploy starts the new Services when metrics-server knows all other servers, and returns as soon as they are ready.
 func (h *harmRun) deploy() error {
-	if err := install(h.chart, h.warmUpWindow); err != nil {
+	if err := install(h.chart, defaultWindow); err != nil {
 		return err
 	}
-	var services []service
-	var manifests strings.Builder
-	for _, s := range h.services {
-		services = append(services, s.service)
-		manifests.WriteString(s.manifests())
-	}
-	slices, err := deploy(services, manifests.String())
+	old, manifests := h.objects(false)
+	slices, err := deploy(old, manifests)
 	if err != nil {
 		return err
 	}
 	log.Print("Waiting for a sample of each pod")
-	return kube.Eventually(3*time.Minute, func() error {
-		samples, err := readSamples(h.proxy)
-		if err != nil {
-			return err
+	if err := kube.Eventually(3*time.Minute, func() error { return h.areSampled(old, slices) }); err != nil {
+		return err
+	}
+	added, manifests := h.objects(true)
+	if len(added) == 0 {
+		return nil
+	}
+	log.Print("Starting the new Service")
+	if err := kube.Apply(namespace, manifests); err != nil {
+		return err
+	}
+	_, err = awaitRoutes(added)
+	return err
+}
+
+// objects returns the Services that are new or those that are not, and their manifests.
+func (h *harmRun) objects(isNew bool) ([]service, string) {
+	var services []service
+	var manifests strings.Builder
+	for _, s := range h.services {
+		if s.isNew == isNew {
+			services = append(services, s.service)
+			manifests.WriteString(s.manifests())
 		}
-		for _, s := range services {
-			for _, endpoint := range kube.Ready(slices, s.name) {
-				if _, hasSample := samples[endpoint.TargetRef.Name]; !hasSample {
-					return fmt.Errorf("metrics-server has no sample of %s", endpoint.TargetRef.Name)
-				}
+	}
+	return services, manifests.String()
+}
+
+func (h *harmRun) areSampled(services []service, slices []kube.Slice) error {
+	samples, err := readSamples(h.proxy)
+	if err != nil {
+		return err
+	}
+	for _, s := range services {
+		for _, endpoint := range kube.Ready(slices, s.name) {
+			if _, hasSample := samples[endpoint.TargetRef.Name]; !hasSample {
+				return fmt.Errorf("metrics-server has no sample of %s", endpoint.TargetRef.Name)
 			}
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
-// startClients hands over the whole run, so a slow control plane can't change the traffic. It returns the start.
-func (h *harmRun) startClients() (time.Time, error) {
+// startClients hands over the whole run, so a slow control plane can't change the traffic.
+func (h *harmRun) startClients() error {
 	addresses, err := serviceAddresses()
 	if err != nil {
-		return time.Time{}, err
+		return err
 	}
-	start := time.Now().Add(3 * time.Second)
+	h.start = time.Now().Add(3 * time.Second)
 	for index, zone := range zones {
-		schedule := control.Schedule{Start: start, Seed: rand.Uint64(), Streams: map[string]control.Stream{}}
+		schedule := control.Schedule{Start: h.start, Seed: rand.Uint64(), Streams: map[string]control.Stream{}}
 		for _, s := range h.services {
-			lifetime := time.Duration(s.lifetime) * defaultWindow
-			schedule.Streams[s.name] = control.Stream{Address: addresses[s.name], Lifetime: lifetime, Rates: h.rates(s, index)}
+			schedule.Streams[s.name] = control.Stream{
+				Address:    addresses[s.name],
+				Lifetime:   time.Duration(s.lifetime) * defaultWindow,
+				UsesGoHTTP: s.usesGoHTTP,
+				Rates:      h.rates(s, index),
+			}
 		}
 		if err := h.proxy.Call(namespace, "client-"+zone, control.SchedulePath, schedule, &struct{}{}); err != nil {
-			return start, err
+			return err
 		}
 	}
-	return start, nil
+	return nil
 }
 
-// observe adds a period to all results. The index counts from the start of the phase, and the period from that of the run.
-func (h *harmRun) observe(p phase, index, period int) error {
+// perform waits for the time of an action. Its failure spoils only one row, so the run goes on.
+func (h *harmRun) perform(service string, a action) {
+	period := h.period(a.second)
+	h.sleepUntil(period)
+	result, err := a.do(h, service)
+
+	h.lock.Lock()
+	defer h.lock.Unlock()
+	if err != nil {
+		h.failures = append(h.failures, fmt.Errorf("the %s of %s: %w", a.name, service, err))
+		result = "**failed, so the row does not show its scene**"
+		log.Print(err)
+	}
+	note := fmt.Sprintf("%s, %s from second %d to %.0f: %s", service, a.name, period*periodSeconds, time.Since(h.start).Seconds(), result)
+	log.Print(note)
+	h.notes = append(h.notes, note)
+}
+
+// observe adds a period to all results.
+func (h *harmRun) observe(period int) error {
 	var r reading
 	err := kube.Eventually(time.Minute, func() (err error) {
 		r, err = read(h.proxy, period)
@@ -136,41 +190,43 @@ func (h *harmRun) observe(p phase, index, period int) error {
 		return err
 	}
 	var added []moment
-	for _, service := range h.services {
-		m := r.moment(service.name)
-		m.Phase = p.name
-		m.PhaseSecond = (index + 1) * periodSeconds
-		m.Load, _ = h.traffic(service, p, index)
+	for _, s := range h.services {
+		now := h.traffic(s, period)
+		m := r.moment(s.name, h.zoneOf)
+		m.Second = (period + 1) * periodSeconds
+		m.Load = now.load
+		m.Demand = now.demand
 		added = append(added, m)
-		h.timeline[service.name] = append(h.timeline[service.name], m)
-		h.files.appendJSON("timeline.jsonl", m)
-		h.files.append(timelineFile(service), timelineLine(m))
+		h.timeline[s.name] = append(h.timeline[s.name], m)
+		if m.Load > 0 {
+			h.files.appendJSON("timeline.jsonl", m)
+			h.files.append(timelineFile(s), timelineLine(m))
+		}
 	}
 	fmt.Print(progressLine(added))
-	h.files.write("summary.md", harmSummary(h.harmOptions, h.timeline))
+	h.writeSummary()
 	h.files.write("harm.svg", harmChart(h.harmOptions, h.timeline))
 	return nil
 }
 
-func (h *harmRun) inBackground(work func()) {
-	h.background.Go(func() {
-		h.turn.Lock()
-		defer h.turn.Unlock()
-		work()
-	})
+func (h *harmRun) writeSummary() string {
+	h.lock.Lock()
+	defer h.lock.Unlock()
+	text := harmSummary(h.harmOptions, h.timeline, slices.Sorted(slices.Values(h.notes)))
+	h.files.write("summary.md", text)
+	return text
 }
 
-// keep saves what zonewise says now.
-func (h *harmRun) keep(name string) {
-	raw := "raw/" + name + "-"
-	h.inBackground(func() {
+// keep saves what zonewise says at the start of a period.
+func (h *harmRun) keep(period int) {
+	raw := fmt.Sprintf("raw/%04d-", period*periodSeconds)
+	if !h.keeping.TryLock() {
+		log.Printf("%s* is missing, because the files of the minute before are still being read", raw)
+		return
+	}
+	h.background.Go(func() {
+		defer h.keeping.Unlock()
 		h.files.keepExplain(raw)
 		h.files.keepTheRest(raw)
 	})
-}
-
-// restoreWindow ends the warm-up. The new replicas know only what the old ones have stored on the slices.
-func (h *harmRun) restoreWindow() {
-	h.files.keepReplicaLogs("logs/warm-up.log")
-	h.restartErr = install(h.chart, defaultWindow)
 }

@@ -14,10 +14,10 @@ type moment struct {
 	// Time is when the slices and the samples were read: at the end of the period, unless the machine was too busy.
 	Time    time.Time `json:"time"`
 	Service string    `json:"service"`
-	Phase   string    `json:"phase"`
-	// PhaseSecond is the end of the period, from the start of its phase.
-	PhaseSecond int     `json:"phaseSecond"`
-	Load        float64 `json:"load"`
+	// Second is the end of the period, from the start of the run.
+	Second int     `json:"second"`
+	Load   float64 `json:"load"`
+	Demand demand  `json:"demand"`
 
 	// These figures are about the requests that were due in the period.
 	Requests          int      `json:"requests"`
@@ -41,7 +41,8 @@ type moment struct {
 type sampledPod struct {
 	Name string `json:"name"`
 	pod
-	Serves []string `json:"serves"`
+	IsReady bool     `json:"ready"`
+	Serves  []string `json:"serves"`
 	// SampleEnd and SampleWindow say which time the millicores cover.
 	SampleEnd    time.Time `json:"sampleEnd,omitzero"`
 	SampleWindow string    `json:"sampleWindow,omitzero"`
@@ -90,12 +91,11 @@ func readSamples(proxy *kube.Proxy) (map[string]podMetrics, error) {
 	return samples, err
 }
 
-// moment picks one Service from the reading. The caller adds the phase and the load.
-func (r reading) moment(service string) moment {
+// moment picks one Service from the reading. It adds its pods to zoneOf, and the caller adds the second and the traffic.
+func (r reading) moment(service string, zoneOf map[string]string) moment {
 	ready := kube.Ready(r.slices, service)
 	m := moment{Time: r.time, Service: service, Hints: kube.Hints(ready), Annotations: r.annotations(service)}
-	zoneOf := map[string]string{}
-	for _, endpoint := range ready {
+	for _, endpoint := range kube.Endpoints(r.slices, service) {
 		zoneOf[endpoint.TargetRef.Name] = endpoint.Zone
 		m.Pods = append(m.Pods, r.pod(service, endpoint))
 	}
@@ -131,7 +131,7 @@ func (r reading) annotations(service string) map[string]map[string]string {
 }
 
 func (r reading) pod(service string, endpoint kube.Endpoint) sampledPod {
-	p := sampledPod{Name: endpoint.TargetRef.Name, pod: *newPod(endpoint.Zone)}
+	p := sampledPod{Name: endpoint.TargetRef.Name, pod: *newPod(endpoint.Zone), IsReady: endpoint.Conditions.Ready}
 	for _, zone := range endpoint.Hints.ForZones {
 		p.Serves = append(p.Serves, zone.Name)
 	}
@@ -153,7 +153,7 @@ func (r reading) pod(service string, endpoint kube.Endpoint) sampledPod {
 	return p
 }
 
-// fullest is the highest sample, as a share of the limit.
+// fullest is the highest sample, as a share of the CPU request.
 func (m moment) fullest() *float64 {
 	var fullest *float64
 	for _, p := range m.Pods {
@@ -162,10 +162,10 @@ func (m moment) fullest() *float64 {
 	return fullest
 }
 
-// used is the pod's sample, as a share of the limit.
+// used is the pod's sample, as a share of its CPU request.
 func (p sampledPod) used() *float64 {
 	if p.Millicores == nil {
 		return nil
 	}
-	return new(*p.Millicores / limitMillicores)
+	return new(*p.Millicores / podMillicores)
 }

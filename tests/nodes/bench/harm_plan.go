@@ -5,169 +5,221 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"zonewise.dev/nodes/kube"
-	"zonewise.dev/nodes/workload/control"
 )
 
 const (
 	harmPods = 6
-	// limitMillicores is each pod's request and limit. With less, quiet pods would use under 5m, which zonewise takes for idle.
-	limitMillicores = 25
-	// requestCost fits into the 2.5 ms that the limit allows in one period of the kernel's scheduler.
+	// podMillicores is each pod's request, and its limit if it has one. It is small, so that a run needs less than one core.
+	// With less, pods at quietLoad would come near the 5m that zonewise takes for idle.
+	podMillicores = 15
+	// requestCost fits into the 1.5 ms that the limit allows in one period of the kernel's scheduler.
 	requestCost = time.Millisecond
-	// A load is the CPU that the requests need, as a share of the limits of all pods.
-	quietLoad = 0.22
-	busyLoad  = 0.62
+	// warmUpCost keeps a new pod at its limit for 6 s, and then adds a fifth of the limit, which fades within a minute.
+	warmUpCost = 90 * time.Millisecond
 	// defaultWindow is the chart's.
 	defaultWindow = time.Minute
 )
 
-// course is how the clients of a Service depart from the phases.
-type course int
-
+// A load is the CPU that the requests need, as a share of the CPU requests of all pods.
 const (
-	followsPhases course = iota
-	// startsBusy is busy with even clients until the move, so zonewise has learned nothing by then.
-	startsBusy
-	// waitsForStep stays quiet with the first demand until the step, so a threshold that has risen is still high then.
-	waitsForStep
-	// startsQuiet is quiet with even clients until the step, so zonewise has learned nothing and reads it once in a window.
-	startsQuiet
+	// quietLoad fills no pod under clients of 60:20:20.
+	quietLoad = 0.45
+	// halfLoad fills pods after a move to 80 %, and yet leaves room for a safe spread below 100 %.
+	halfLoad   = 0.5
+	busyLoad   = 0.6
+	steadyLoad = 0.75
 )
 
-type harmService struct {
-	service
-	course course
-}
-
-// controlService spreads its requests evenly, so only the machine can cause harm to it.
-const controlService = "no-hints"
-
-// sameZoneService has only local hints, so its traffic leaves the zone only if a node ignores them.
-const sameZoneService = "same-zone"
-
-const withTarget = kube.Overlap + ", zonewise.dev/target-cpu-utilization: '80%'"
-
-var harmServices = []harmService{
-	{service{name: controlService, title: "no hints", pods: harmPods, isKubernetes: true}, followsPhases},
-	{service{name: sameZoneService, title: "PreferSameZone", pods: harmPods, isKubernetes: true, distribution: "PreferSameZone"}, followsPhases},
-	{service{name: "new", title: "zonewise, new connections", pods: harmPods, annotations: kube.Overlap}, followsPhases},
-	{service{name: "pool-1m", title: "zonewise, pools of one minute", pods: harmPods, annotations: kube.Overlap, lifetime: 1}, followsPhases},
-	{service{name: "starts-busy", title: "zonewise, busy with even clients until the move", pods: harmPods, annotations: kube.Overlap}, startsBusy},
-	{service{name: "starts-quiet", title: "zonewise, quiet with even clients until the step", pods: harmPods, annotations: kube.Overlap}, startsQuiet},
-	{service{name: "target", title: "zonewise, CPU target of 80 %", pods: harmPods, annotations: withTarget}, followsPhases},
-	{service{name: "target-step", title: "zonewise, CPU target of 80 %, quiet until the step", pods: harmPods, annotations: withTarget}, waitsForStep},
-}
-
-func (s harmService) manifests() string {
-	resources := fmt.Sprintf("{requests: {cpu: %[1]dm}, limits: {cpu: %[1]dm}}", limitMillicores)
-	return kube.ServersWith(resources, s.name, s.pods, requestCost) + s.manifest(s.name)
-}
-
-// stage numbers the phases in their order.
-type stage int
-
+// These are seconds of a run. Most Services have traffic in only one of its two rounds, which halves its CPU.
 const (
-	warmUp stage = iota
-	quiet
-	ramp
-	busy
-	move
-	quietAgain
-	step
+	firstMove   = 150
+	secondRound = 750
+	secondMove  = 900
+	outage      = 1200
+	// runSeconds has two minutes without zonewise, after the 15 s for which its replicas delay their shutdown.
+	runSeconds = outage + 135
+	// rolloutLead is how long before a move a rollout starts, so that it ends about 20 s before the move.
+	rolloutLead = 70
 )
 
-type phase struct {
-	stage   stage
-	name    string
-	periods int
-	// The load changes evenly from firstLoad to lastLoad.
-	firstLoad float64
-	lastLoad  float64
+const (
+	// controlService spreads its requests evenly, so only the machine can cause harm to it.
+	controlService = "no-hints"
+	// sameZoneService has only local hints, so its traffic leaves the zone only if a node ignores them.
+	sameZoneService = "same-zone"
+)
+
+// recommended is the opt-in that the docs recommend.
+const recommended = "zonewise.dev/heuristic: Overlap"
+
+var (
+	evenClients = demand{1, 1, 1}
+	burst       = demand{50, 25, 25}
+)
+
+// step is the traffic of a Service from a second on, until its next step.
+type step struct {
+	second int
+	load   float64
 	// demand gives only the zones' shares.
 	demand demand
 }
 
-func (p phase) seconds() int {
-	return p.periods * periodSeconds
+// action is something that happens to a Service at a second.
+type action struct {
+	second int
+	name   string
+	// do returns what the summary says about it.
+	do func(h *harmRun, service string) (string, error)
+}
+
+// scene is one row of the results: a Service, and what happens to it.
+type scene struct {
+	service
+	steps   []step
+	actions []action
+	// The row counts the requests between these two seconds. The traffic ends with it.
+	from, until int
+	hasNoLimit  bool
+	// isNew delays the Deployment until the traffic is about to start.
+	isNew      bool
+	usesGoHTTP bool
+}
+
+// scenes returns all rows, for the clients after a plain move, after a far one, and after one that nearly empties a zone.
+func scenes(plain, far, skewed demand) []scene {
+	optedIn := func(name, title string) service {
+		return service{name: name, title: title, pods: harmPods, annotations: recommended}
+	}
+	firstSteps := []step{{0, busyLoad, evenClients}, {firstMove, busyLoad, plain}}
+	secondSteps := func(load float64, after demand) []step {
+		return []step{{secondRound, load, evenClients}, {secondMove, load, after}}
+	}
+	rollout := action{secondMove - rolloutLead, "rollout", (*harmRun).rollOut}
+	// The loop has followed these clients when the outage begins.
+	beforeOutage := []step{{secondMove + 60, busyLoad, plain}}
+	replacement := []action{{outage, "outage", (*harmRun).replacePodWithoutZonewise}}
+
+	control := service{name: controlService, title: "no hints", pods: harmPods, isKubernetes: true, isDrawn: true}
+	sameZone := service{name: sameZoneService, title: "PreferSameZone", pods: harmPods, isKubernetes: true, isDrawn: true}
+	sameZone.distribution = "PreferSameZone"
+	fresh := optedIn("new", "zonewise")
+	fresh.isDrawn = true
+	pooled := optedIn("pool-1m", "zonewise, pools of one minute")
+	pooled.lifetime = 1
+	withAuto := optedIn("down-auto", "the same, with `topology-mode: Auto`")
+	withAuto.annotations = kube.Overlap
+
+	return []scene{
+		{service: control, steps: slices.Concat(firstSteps, secondSteps(busyLoad, far)), actions: []action{rollout}, until: runSeconds},
+		{service: sameZone, steps: firstSteps, until: secondRound},
+		{service: fresh, steps: firstSteps, until: secondRound},
+		{service: pooled, steps: firstSteps, until: secondRound},
+		{service: optedIn("go", "zonewise, Go's default Transport"), steps: firstSteps, until: secondRound, usesGoHTTP: true},
+		{service: optedIn("new-service", "a new Service"), steps: []step{{0, busyLoad, plain}}, until: secondRound, isNew: true},
+		{
+			service: optedIn("rollout", "a move just after a rollout"),
+			steps:   secondSteps(busyLoad, plain), actions: []action{rollout}, from: secondRound, until: outage,
+		},
+		{service: optedIn("skewed", "a move that nearly empties a zone"), steps: secondSteps(busyLoad, skewed), from: secondRound, until: outage},
+		{service: optedIn("far", "a far move"), steps: secondSteps(busyLoad, far), from: secondRound, until: outage},
+		{
+			service: optedIn("far-learned", "a far move from learned weights"),
+			steps:   []step{{firstMove, quietLoad, plain}, {secondRound, busyLoad, plain}, {secondMove, busyLoad, far}},
+			from:    secondRound, until: outage,
+		},
+		{
+			service: optedIn("far-spread", "a far move under `zonewise.dev/spread`"),
+			// explain needs some windows of traffic to know the load.
+			steps:   []step{{secondRound - 180, halfLoad, evenClients}, {secondMove, halfLoad, far}},
+			actions: []action{{secondRound, "spread", (*harmRun).setSafeSpread}}, from: secondRound, until: outage,
+		},
+		{
+			service: optedIn("steady", "no limit, a burst of one minute, and a rollout"),
+			steps:   []step{{0, steadyLoad, evenClients}, {300, steadyLoad, burst}, {360, steadyLoad, evenClients}},
+			actions: []action{{600, "rollout", (*harmRun).rollOut}}, until: outage, hasNoLimit: true,
+		},
+		{service: optedIn("down", "zonewise is down, and a pod is replaced"), steps: beforeOutage, actions: replacement, from: outage, until: runSeconds},
+		{service: withAuto, steps: beforeOutage, actions: replacement, from: outage, until: runSeconds},
+	}
 }
 
 type harmOptions struct {
-	services []harmService
-	// phases is indexed by stage. The warm-up can have no periods.
-	phases       []phase
-	warmUpWindow time.Duration
+	services []scene
+	// scale is a factor for all seconds of the scenes.
+	scale float64
+	// spread replaces the value that explain gives, unless it is empty.
+	spread string
 }
 
-// harmFlags declares the flags of the part harm. The function that it returns reads them after they are parsed.
+// harmFlags declares the flags of the part harm. The function that it returns reads them after they are parsed, and
+// returns all scenes.
 func harmFlags(flags *flag.FlagSet) func() (harmOptions, error) {
-	shares := flags.String("harm-demands", "60:20:20 20:20:60 20:60:20", "harm: the zones' shares at first, from the move, and from the second quiet phase")
-	lengths := flags.String("seconds", "60:300:30:600:90:150", "harm: the lengths of quiet, ramp, busy, move, quiet-again and step")
-	scale := flags.Float64("scale", 1, "harm: a factor for those lengths; zonewise's window stays")
-	warmUpLength := flags.Duration("warm-up", 0, "harm: quiet time before the first phase")
-	warmUpWindow := flags.Duration("warm-up-window", defaultWindow, "harm: zonewise's window during the warm-up; another one restarts the replicas after it")
+	var o harmOptions
+	shares := flags.String("harm-demands", "60:20:20 10:10:80 60:30:10", "harm: the zones' shares after a plain, a far and a skewed move")
+	flags.Float64Var(&o.scale, "scale", 1, "harm: a factor for the length of the scenes; zonewise's window stays")
+	flags.StringVar(&o.spread, "spread", "", "harm: the spread of far-spread, such as 70% (default: what explain gives)")
 	return func() (harmOptions, error) {
-		o := harmOptions{warmUpWindow: *warmUpWindow}
 		demands, err := parseDemands(words(*shares))
 		if err != nil {
 			return o, err
 		}
-		seconds, err := parseNumbers(*lengths, 6, 1, 3600)
-		if err != nil {
-			return o, fmt.Errorf("the seconds %w", err)
+		if len(demands) != 3 {
+			return o, fmt.Errorf("the part harm needs three demands, such as '%s'", flags.Lookup("harm-demands").DefValue)
 		}
-		switch {
-		case len(demands) != 3:
-			return o, errors.New("the part harm needs three demands, such as '60:20:20 20:20:60 20:60:20'")
-		case !(*scale > 0 && *scale <= 10):
-			return o, errors.New("the scale must be above 0, and at most 10")
-		case *warmUpLength < 0 || *warmUpLength > 2*time.Hour:
-			return o, errors.New("the warm-up must be from 0 to 2h")
-		case *warmUpLength == 0 && *warmUpWindow != defaultWindow:
-			return o, errors.New("-warm-up-window needs -warm-up")
+		if !(o.scale >= 0.1 && o.scale <= 10) {
+			return o, errors.New("the scale must be from 0.1 to 10")
 		}
-		periods := func(seconds float64) int { return int(math.Ceil(seconds / control.Period.Seconds())) }
-		scaled := func(index int) int { return periods(seconds[index] * *scale) }
-		o.phases = []phase{
-			{warmUp, "warm-up", periods(warmUpLength.Seconds()), quietLoad, quietLoad, demands[0]},
-			{quiet, "quiet", scaled(0), quietLoad, quietLoad, demands[0]},
-			{ramp, "ramp", scaled(1), quietLoad, busyLoad, demands[0]},
-			{busy, "busy", scaled(2), busyLoad, busyLoad, demands[0]},
-			{move, "move", scaled(3), busyLoad, busyLoad, demands[1]},
-			{quietAgain, "quiet-again", scaled(4), quietLoad, quietLoad, demands[2]},
-			{step, "step", scaled(5), busyLoad, busyLoad, demands[2]},
-		}
-		return o, checkWindow(o.warmUpWindow)
+		o.services = scenes(demands[0], demands[1], demands[2])
+		return o, nil
 	}
 }
 
-// traffic returns the load and the demand of a Service in one period of a phase.
-func (o harmOptions) traffic(s harmService, p phase, period int) (float64, demand) {
-	switch {
-	case s.course == startsBusy && p.stage < move:
-		return busyLoad, demand{1, 1, 1}
-	case s.course == startsQuiet && p.stage < step:
-		return quietLoad, demand{1, 1, 1}
-	case s.course == waitsForStep && p.stage < step:
-		return quietLoad, o.phases[quiet].demand
-	case s.course == waitsForStep:
-		return busyLoad, o.phases[quiet].demand
+// period returns the period that starts at a second of the scenes.
+func (o harmOptions) period(second int) int {
+	return int(math.Round(float64(second) * o.scale / float64(periodSeconds)))
+}
+
+// periods is the length of the run, which ends with its last scene.
+func (o harmOptions) periods() int {
+	last := 0
+	for _, s := range o.services {
+		last = max(last, s.until)
 	}
-	progress := (float64(period) + 0.5) / float64(p.periods)
-	return p.firstLoad + (p.lastLoad-p.firstLoad)*progress, p.demand
+	return o.period(last)
+}
+
+// traffic returns the step that a scene is in. Before and after the scene, it has no load.
+func (o harmOptions) traffic(s scene, period int) step {
+	current := step{demand: evenClients}
+	if period >= o.period(s.until) {
+		return current
+	}
+	for _, next := range s.steps {
+		if period >= o.period(next.second) {
+			current = next
+		}
+	}
+	return current
 }
 
 // rates returns the requests a second from one zone to a Service, for each period of the run.
-func (o harmOptions) rates(s harmService, zone int) []float64 {
-	capacity := float64(s.pods) * limitMillicores / 1000 / requestCost.Seconds()
+func (o harmOptions) rates(s scene, zone int) []float64 {
+	capacity := float64(s.pods) * podMillicores / 1000 / requestCost.Seconds()
 	var rates []float64
-	for _, p := range o.phases {
-		for period := range p.periods {
-			load, demand := o.traffic(s, p, period)
-			rates = append(rates, load*capacity*demand[zone]/demand.total())
-		}
+	for period := range o.periods() {
+		now := o.traffic(s, period)
+		rates = append(rates, now.load*capacity*now.demand[zone]/now.demand.total())
 	}
 	return rates
+}
+
+// counted returns the moments so far that belong to the row of a scene.
+func (o harmOptions) counted(s scene, moments []moment) []moment {
+	end := min(o.period(s.until), len(moments))
+	return moments[min(o.period(s.from), end):end]
 }

@@ -8,19 +8,23 @@ import (
 	"time"
 )
 
-func progressHeader(services []harmService) string {
-	header := "Each cell has the traffic in zone and the fullest pod's share of its limit. ! marks harm.\nphase       second"
-	for _, service := range services {
-		header += fmt.Sprintf(" %12s", service.name)
+func progressHeader(scenes []scene) string {
+	header := "Each cell has the traffic in zone and the fullest pod's share of its CPU request. ! marks harm.\nsecond"
+	for _, s := range scenes {
+		header += fmt.Sprintf(" %11s", s.name)
 	}
 	return header + "\n"
 }
 
 // progressLine shows all Services in one period.
 func progressLine(moments []moment) string {
-	line := fmt.Sprintf("%-11s %6d", moments[0].Phase, moments[0].PhaseSecond)
+	line := fmt.Sprintf("%6d", moments[0].Second)
 	for _, m := range moments {
-		line += fmt.Sprintf(" %12s", fmt.Sprintf("%s%s %4s", harmMark(m), percent(m.InZone), percent(m.fullest())))
+		cell := ""
+		if m.Load > 0 {
+			cell = fmt.Sprintf("%s%s %4s", harmMark(m), percent(m.InZone), percent(m.fullest()))
+		}
+		line += fmt.Sprintf(" %11s", cell)
 	}
 	return line + "\n"
 }
@@ -42,19 +46,23 @@ func p99Text(t tally) string {
 	return "failed"
 }
 
-func timelineFile(service harmService) string {
-	return "timeline/" + service.name + ".txt"
+func timelineFile(s scene) string {
+	return "timeline/" + s.name + ".txt"
 }
 
-const timelineFormat = "%-8v %-11v %6v %4v %4v %7v %7v %4v %6v  %-29v  %-29v  %v\n"
+const timelineFormat = "%-8v %6v %-8v %4v %4v %7v %7v %4v %6v  %-35v  %-29v  %v\n"
 
 var timelineHeader = fmt.Sprintf(timelineFormat,
-	"time", "phase", "second", "load", "harm", "in zone", "p99", "slow", "failed", "each pod's CPU, of its limit", "hints", "annotations")
+	"time", "second", "clients", "load", "harm", "in zone", "p99", "slow", "failed", "each pod's CPU; * is not ready", "hints", "annotations")
 
 func timelineLine(m moment) string {
 	var used []string
 	for _, p := range m.Pods {
-		used = append(used, fmt.Sprintf("%4s", percent(p.used())))
+		mark := "*"
+		if p.IsReady {
+			mark = " "
+		}
+		used = append(used, fmt.Sprintf("%4s%s", percent(p.used()), mark))
 	}
 	var annotations []string
 	for _, slice := range slices.Sorted(maps.Keys(m.Annotations)) {
@@ -62,55 +70,51 @@ func timelineLine(m moment) string {
 			annotations = append(annotations, strings.TrimPrefix(key, "zonewise.dev/")+": "+m.Annotations[slice][key])
 		}
 	}
-	return fmt.Sprintf(timelineFormat, m.Time.Format(time.TimeOnly), m.Phase, m.PhaseSecond, percent(&m.Load), harmMark(m), percent(m.InZone),
-		p99Text(m.tally), m.Slow, m.Timeouts+m.Errors, strings.Join(used, " "), m.Hints, strings.Join(annotations, " | "))
+	return fmt.Sprintf(timelineFormat, m.Time.Format(time.TimeOnly), m.Second, m.Demand, percent(&m.Load), harmMark(m), percent(m.InZone),
+		p99Text(m.tally), m.Slow, m.tally.failed(), strings.Join(used, " "), m.Hints, strings.Join(annotations, " | "))
 }
 
-func momentsOf(moments []moment, p phase) []moment {
-	var found []moment
-	for _, m := range moments {
-		if m.Phase == p.name {
-			found = append(found, m)
-		}
-	}
-	return found
+// spacedPercent writes a share as the docs do.
+func spacedPercent(share *float64) string {
+	return strings.Replace(percent(share), "%", " %", 1)
 }
 
-// harmSummary has a Markdown table for each phase that has begun.
-func harmSummary(o harmOptions, timeline map[string][]moment) string {
-	var text strings.Builder
-	fmt.Fprintf(&text, "`harm` adds up the periods of %d s in which over %d %% of the requests took more than %d ms or failed.\n",
-		periodSeconds, harmfulPercent, slowMilliseconds)
-	text.WriteString("`until` is the end of the last such period. `at the end` is the traffic in zone in the last minute of the phase.\n")
-	for _, service := range o.services {
-		if service.course != followsPhases {
-			fmt.Fprintf(&text, "%s departs from the phases: %s.\n", service.name, service.title)
-		}
-	}
-	text.WriteString(validity(timeline))
-	for _, p := range o.phases {
-		if len(momentsOf(timeline[o.services[0].name], p)) == 0 {
+// clientsText lists the zones' shares in the counted steps of a scene, as in "even → 60/20/20".
+func clientsText(s scene) string {
+	var texts []string
+	for index, step := range s.steps {
+		if index+1 < len(s.steps) && s.steps[index+1].second <= s.from {
 			continue
 		}
-		load := percent(&p.firstLoad)
-		if p.lastLoad != p.firstLoad {
-			load += " to " + percent(&p.lastLoad)
+		text := strings.ReplaceAll(step.demand.String(), ":", "/")
+		if slices.Equal(step.demand, evenClients) {
+			text = "even"
 		}
-		fmt.Fprintf(&text, "\n%s: %d s at %s of the limit, with clients %s\n\n", p.name, p.seconds(), load, p.demand)
-		line := func(cells ...any) {
-			fmt.Fprintf(&text, "| %-11v | %7v | %10v | %7v | %8v | %8v | %6v | %5v | %5v |\n", cells...)
+		texts = append(texts, text)
+	}
+	return strings.Join(texts, " → ")
+}
+
+// harmSummary has a row for each scene that has begun, and the notes of the actions.
+func harmSummary(o harmOptions, timeline map[string][]moment, notes []string) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "*Harm* adds up the periods of %d s in which over %d %% of the requests took more than %d ms or failed.\n",
+		periodSeconds, harmfulPercent, slowMilliseconds)
+	text.WriteString(validity(timeline))
+	text.WriteString("\n| scene | clients | load | length | harm | failed requests | in zone | in its last minute |\n")
+	text.WriteString("|---|---|--:|--:|--:|--:|--:|--:|\n")
+	for _, s := range o.services {
+		moments := o.counted(s, timeline[s.name])
+		if len(moments) == 0 {
+			continue
 		}
-		line("Service", "in zone", "at the end", "p99", "requests", "timeouts", "errors", "harm", "until")
-		line("---", "--:", "--:", "--:", "--:", "--:", "--:", "--:", "--:")
-		for _, service := range o.services {
-			it := harmOf(momentsOf(timeline[service.name], p))
-			until := "-"
-			if it.harm > 0 {
-				until = fmt.Sprint(it.harmUntil, " s")
-			}
-			line(service.name, percent(it.all.inZone()), percent(it.end.inZone()), p99Text(it.all),
-				it.all.requests(), it.all.timeouts, it.all.errors, fmt.Sprint(it.harm, " s"), until)
-		}
+		it := harmOf(moments)
+		fmt.Fprintf(&text, "| `%s`: %s | %s | %s | %d s | %d s | %d | %s | %s |\n", s.name, s.title, clientsText(s), spacedPercent(&moments[0].Load),
+			len(moments)*periodSeconds, it.harm, it.all.failed(), spacedPercent(it.all.inZone()), spacedPercent(it.end.inZone()))
+	}
+	fmt.Fprintf(&text, "\nThe clients move at the seconds %d and %d.\n", o.period(firstMove)*periodSeconds, o.period(secondMove)*periodSeconds)
+	for _, note := range notes {
+		fmt.Fprintf(&text, "- %s.\n", note)
 	}
 	return text.String()
 }

@@ -13,7 +13,7 @@ const (
 	// A period is harmful if over harmfulPercent of its requests fail or take more than slowMilliseconds.
 	harmfulPercent   = 5
 	slowMilliseconds = 1000
-	// endPeriods is the end of a phase: its last minute.
+	// endPeriods is the end of a scene: its last minute.
 	endPeriods = int(time.Minute / control.Period)
 )
 
@@ -52,8 +52,12 @@ func (t *tally) add(other tally) {
 	}
 }
 
+func (t tally) failed() int {
+	return t.timeouts + t.errors
+}
+
 func (t tally) requests() int {
-	return t.answers + t.timeouts + t.errors
+	return t.answers + t.failed()
 }
 
 // inZone is a share of the answers, because a client does not learn which pod has failed it.
@@ -75,7 +79,7 @@ func (t tally) slow() int {
 }
 
 func (t tally) isHarmful() bool {
-	return (t.slow()+t.timeouts+t.errors)*100 > t.requests()*harmfulPercent
+	return (t.slow()+t.failed())*100 > t.requests()*harmfulPercent
 }
 
 // p99 returns the milliseconds within which 99 % of the requests had their answer. It is nil if they never had.
@@ -94,9 +98,8 @@ func (t tally) p99() *int {
 type harmOutcome struct {
 	all tally
 	end tally
-	// harm is the length of all harmful periods, and harmUntil the end of the last one. Both are in seconds.
-	harm      int
-	harmUntil int
+	// harm is the length of all harmful periods, in seconds.
+	harm int
 }
 
 func harmOf(moments []moment) harmOutcome {
@@ -108,7 +111,6 @@ func harmOf(moments []moment) harmOutcome {
 		}
 		if m.tally.isHarmful() {
 			result.harm += periodSeconds
-			result.harmUntil = (index + 1) * periodSeconds
 		}
 	}
 	return result

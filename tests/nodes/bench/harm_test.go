@@ -86,48 +86,98 @@ func TestHarmAddsUpPeriodsAndTheEndIsTheLastMinute(t *testing.T) {
 	moments[2].tally.timeouts = 1
 	moments[6].tally.errors = 10
 	it := harmOf(moments)
-	if it.harm != 10 || it.harmUntil != 35 || it.all.timeouts != 11 {
+	if it.harm != 10 || it.all.failed() != 21 {
 		t.Errorf("%+v", it)
 	}
 	expect(t, "the share in zone", it.all.inZone(), 0.6)
 	expect(t, "the share at the end", it.end.inZone(), 1)
 }
 
-func TestTheRatesGiveEachServiceItsLoadAndDemand(t *testing.T) {
-	o := parsed(t, "-seconds=5:10:5:5:5:5", "-warm-up=5s", "-harm-demands=6:2:2 1:1:8 0:1:0").harm
-	// Six pods with 25m answer 150 requests a second. The ramp's two periods have loads of 32 and 52 %.
+func TestTheRatesGiveEachSceneItsLoadAndDemand(t *testing.T) {
+	o := parsed(t, "-harm-demands=6:2:2 1:1:8 0:1:0").harm
+	seconds := []int{0, firstMove, secondRound, secondMove, outage}
+	// Six pods with 15m answer 90 requests a second.
 	for name, wanted := range map[string][]float64{
-		"new":          {19.8, 19.8, 28.8, 46.8, 55.8, 9.3, 0, 0},
-		"starts-busy":  {31, 31, 31, 31, 31, 9.3, 0, 0},
-		"starts-quiet": {11, 11, 11, 11, 11, 11, 11, 0},
-		"target-step":  {19.8, 19.8, 19.8, 19.8, 19.8, 19.8, 19.8, 55.8},
+		"no-hints":    {18, 32.4, 18, 5.4, 5.4},
+		"new":         {18, 32.4, 0, 0, 0},
+		"new-service": {32.4, 32.4, 0, 0, 0},
+		"skewed":      {0, 0, 18, 0, 0},
+		"far-learned": {0, 24.3, 32.4, 5.4, 0},
+		"far-spread":  {0, 0, 15, 4.5, 0},
+		"steady":      {22.5, 22.5, 22.5, 22.5, 0},
+		"down":        {0, 0, 0, 0, 32.4},
 	} {
-		index := slices.IndexFunc(o.services, func(s harmService) bool { return s.name == name })
-		found := o.rates(o.services[index], 0)
-		if !slices.EqualFunc(found, wanted, func(a, b float64) bool { return math.Abs(a-b) < 1e-9 }) {
-			t.Errorf("zone-a sends %v to %s instead of %v", found, name, wanted)
+		index := slices.IndexFunc(o.services, func(s scene) bool { return s.name == name })
+		rates := o.rates(o.services[index], 0)
+		for index, second := range seconds {
+			if found := rates[o.period(second)]; math.Abs(found-wanted[index]) > 1e-9 {
+				t.Errorf("at second %d, zone-a sends %v to %s instead of %v", second, found, name, wanted[index])
+			}
 		}
 	}
 }
 
-func TestTheScaleLeavesEachPhaseAPeriodAndSparesTheWarmUp(t *testing.T) {
-	var seconds []int
-	for _, p := range parsed(t, "-scale=0.1", "-warm-up=1m").harm.phases {
-		seconds = append(seconds, p.seconds())
-	}
-	if !slices.Equal(seconds, []int{60, 10, 30, 5, 60, 10, 15}) {
-		t.Error(seconds)
+func TestTheServersNeverNeedOverHalfACore(t *testing.T) {
+	o := parsed(t).harm
+	for period := range o.periods() {
+		millicores := 0.0
+		for _, s := range o.services {
+			millicores += o.traffic(s, period).load * float64(s.pods) * podMillicores
+		}
+		if millicores > 500 {
+			t.Fatalf("period %d needs %.0fm", period, millicores)
+		}
 	}
 }
 
+func TestARunEndsWithItsLastScene(t *testing.T) {
+	for flags, wanted := range map[string]int{"": 1335, "-scale=0.2": 265, "-services=new,go": 750} {
+		if found := parsed(t, strings.Fields(flags)...).harm.periods() * periodSeconds; found != wanted {
+			t.Errorf("%q takes %d s instead of %d", flags, found, wanted)
+		}
+	}
+}
+
+func TestARowCountsOnlyItsOwnSeconds(t *testing.T) {
+	o := parsed(t, "-services=far-learned,down").harm
+	moments := make([]moment, o.period(outage))
+	for index := range moments {
+		moments[index] = moment{Load: busyLoad, tally: answered(map[int]int{2: 100})}
+	}
+	moments[o.period(secondRound)-1].tally.timeouts = 50
+	moments[o.period(secondRound)].tally.timeouts = 7
+	moments[len(moments)-1].tally.answersInZone = 4
+	summary := harmSummary(o, map[string][]moment{"far-learned": moments, "down": moments}, nil)
+	if !strings.Contains(summary, "| 60/20/20 → 10/10/80 | 60 % | 450 s | 5 s | 7 | 99 % | 92 % |\n") || strings.Contains(summary, "`down`") {
+		t.Error(summary)
+	}
+}
+
+func TestTheSpreadComesFromExplainOrIsAnError(t *testing.T) {
+	if spread, err := safeSpread(`{"services": [{"spread": {"percent": 0, "safe": {"percent": 56}}}]}`); spread != "56%" || err != nil {
+		t.Error(spread, err)
+	}
+	for _, report := range []string{"", `{"services": []}`, `{"services": [{"spread": {"percent": 70}}]}`} {
+		if spread, err := safeSpread(report); err == nil {
+			t.Errorf("%q gives %s", report, spread)
+		}
+	}
+}
+
+func TestAnAnswerOfAPodThatHasEndedKeepsItsZone(t *testing.T) {
+	r := reading{results: map[string]control.Results{"zone-a": {"web": {Answers: map[string]int{"gone": 3}}}}}
+	expect(t, "the share in zone", r.moment("web", map[string]string{"gone": "zone-a"}).InZone, 1)
+}
+
 func TestAPartRunsOnlyWithOneOfItsServices(t *testing.T) {
+	all := len(scenes(evenClients, evenClients, evenClients))
 	for flags, wanted := range map[string][2]int{
-		"":                          {len(harmServices), len(allServices)},
-		"-parts=harm":               {len(harmServices), 0},
+		"":                          {all, len(allServices)},
+		"-parts=harm":               {all, 0},
 		"-parts=balance":            {0, len(allServices)},
 		"-services=new,pool-5m":     {1, 2},
 		"-services=forever":         {0, 1},
-		"-services=starts-busy":     {1, 0},
+		"-services=new-service":     {1, 0},
 		"-parts=harm -services=new": {1, 0},
 	} {
 		o := parsed(t, strings.Fields(flags)...)
@@ -140,9 +190,13 @@ func TestAPartRunsOnlyWithOneOfItsServices(t *testing.T) {
 	}
 }
 
-func TestTheChartOfHarmMarksEachHarmfulPeriodAfterTheWarmUp(t *testing.T) {
-	o := parsed(t, "-services=target", "-warm-up=5s").harm
-	svg := harmChart(o, map[string][]moment{"target": {{IsHarmful: true}, {}, {IsHarmful: true}, {}, {IsHarmful: true}}})
+func TestTheChartOfHarmMarksEachHarmfulPeriodOfTheFirstRound(t *testing.T) {
+	o := parsed(t, "-services=no-hints,go").harm
+	moments := make([]moment, o.periods())
+	for _, second := range []int{0, secondRound - periodSeconds, secondRound} {
+		moments[o.period(second)].IsHarmful = true
+	}
+	svg := harmChart(o, map[string][]moment{"no-hints": moments, "go": moments})
 	var picture struct {
 		Paths []struct {
 			Class string `xml:"class,attr"`
@@ -175,10 +229,10 @@ func TestAMomentHasZonewisesAnnotationsAndEachPodsSample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal([]byte(`{"web-1": {"containers": [{"usage": {"cpu": "20m"}}]}}`), &r.samples); err != nil {
+	if err := json.Unmarshal([]byte(`{"web-1": {"containers": [{"usage": {"cpu": "12m"}}]}}`), &r.samples); err != nil {
 		t.Fatal(err)
 	}
-	m := r.moment("web")
+	m := r.moment("web", map[string]string{})
 	expect(t, "the fullest pod", m.fullest(), 0.8)
 	if line := timelineLine(m); m.Hints != "a:b" || !strings.HasSuffix(line, "  other: o | weights: w\n") {
 		t.Error(line)

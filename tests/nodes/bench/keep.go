@@ -20,7 +20,10 @@ func (f files) keep(file string, command ...string) string {
 		log.Print(err)
 		return ""
 	}
-	f.write(file, output)
+	// Replicas that have ended print nothing, and their earlier logs must stay.
+	if output != "" {
+		f.write(file, output)
+	}
 	return output
 }
 
@@ -33,7 +36,7 @@ func (f files) keepTheRest(raw string) {
 	f.keep(raw+"explain.txt", "zonewise", "explain", "--live", "-n", namespace)
 	f.keep(raw+"check.json", "zonewise", "check", "--namespace", "zonewise", "-o", "json")
 	f.keep("raw/events.json", "kubectl", "get", "events", "-A", "--field-selector", "involvedObject.kind!=Pod", "-o", "json")
-	f.keepReplicaLogs("logs/zonewise.log")
+	f.keepReplicaLogs()
 	f.keep("logs/clients.log", "kubectl", "-n", namespace, "logs", "-l", "role=client", "--prefix", "--tail", "-1")
 	leader, err := kube.Leader()
 	if err == nil {
@@ -45,8 +48,8 @@ func (f files) keepTheRest(raw string) {
 	}
 }
 
-func (f files) keepReplicaLogs(file string) {
-	f.keep(file, "kubectl", "-n", "zonewise", "logs", "-l", "app.kubernetes.io/name=zonewise", "--prefix", "--tail", "-1")
+func (f files) keepReplicaLogs() {
+	f.keep("logs/zonewise.log", "kubectl", "-n", "zonewise", "logs", "-l", "app.kubernetes.io/name=zonewise", "--prefix", "--tail", "-1")
 }
 
 // keepSummary reads the status API, which listens only on the pod's loopback address.

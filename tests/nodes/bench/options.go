@@ -127,11 +127,9 @@ func (o *options) selectServices(parts, names []string) error {
 		}
 		return len(names) == 0 || slices.Contains(names, name)
 	}
-	for _, service := range harmServices {
-		if slices.Contains(parts, "harm") && isSelected(service.name) {
-			o.harm.services = append(o.harm.services, service)
-		}
-	}
+	o.harm.services = slices.DeleteFunc(o.harm.services, func(s scene) bool {
+		return !slices.Contains(parts, "harm") || !isSelected(s.name)
+	})
 	for _, service := range allServices {
 		if slices.Contains(parts, "balance") && isSelected(service.name) {
 			o.services = append(o.services, service)

@@ -42,20 +42,23 @@ func (s Slice) Weights() string {
 	return s.Metadata.Annotations["zonewise.dev/weights"]
 }
 
-// Ready returns the ready endpoints of a Service, by zone and name.
-func Ready(all []Slice, service string) []Endpoint {
-	var ready []Endpoint
+// Endpoints returns all endpoints of a Service, by zone and name.
+func Endpoints(all []Slice, service string) []Endpoint {
+	var endpoints []Endpoint
 	for _, slice := range all {
-		for _, endpoint := range slice.Endpoints {
-			if slice.Service() == service && endpoint.Conditions.Ready {
-				ready = append(ready, endpoint)
-			}
+		if slice.Service() == service {
+			endpoints = append(endpoints, slice.Endpoints...)
 		}
 	}
-	slices.SortFunc(ready, func(a, b Endpoint) int {
+	slices.SortFunc(endpoints, func(a, b Endpoint) int {
 		return strings.Compare(a.Zone+" "+a.TargetRef.Name, b.Zone+" "+b.TargetRef.Name)
 	})
-	return ready
+	return endpoints
+}
+
+// Ready returns the ready endpoints of a Service, by zone and name.
+func Ready(all []Slice, service string) []Endpoint {
+	return slices.DeleteFunc(Endpoints(all, service), func(endpoint Endpoint) bool { return !endpoint.Conditions.Ready })
 }
 
 // Hints shows the zones that each pod serves, as in "a:a,ab b:b,b c:-". Here the second pod of zone-a also serves zone-b,

@@ -10,7 +10,7 @@ import (
 	"zonewise.dev/nodes/workload/control"
 )
 
-// Overlap has the annotations that the docs recommend.
+// Overlap opts a Service in, with Kubernetes' Auto as its fallback.
 const Overlap = "service.kubernetes.io/topology-mode: Auto, zonewise.dev/heuristic: Overlap"
 
 // WorkloadImage names the image of tests/nodes/workload.
@@ -20,11 +20,6 @@ func WorkloadImage() string {
 
 // Servers returns a Deployment whose pods spread over the zones, have the label app=NAME, and use CPU for each request.
 func Servers(name string, pods int, cost time.Duration) string {
-	return ServersWith("{}", name, pods, cost)
-}
-
-// ServersWith is Servers with the resources of the container, in YAML.
-func ServersWith(resources, name string, pods int, cost time.Duration) string {
 	return fmt.Sprintf(`---
 apiVersion: apps/v1
 kind: Deployment
@@ -36,14 +31,14 @@ spec:
     metadata: {labels: {app: %[1]s}}
     spec:
       automountServiceAccountToken: false
-      containers: [{name: server, image: %[3]q, args: [server, -cost=%[4]s], resources: %[5]s}]
+      containers: [{name: server, image: %[3]q, args: [server, -cost=%[4]s]}]
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
           labelSelector: {matchLabels: {app: %[1]s}}
-`, name, pods, WorkloadImage(), cost, resources)
+`, name, pods, WorkloadImage(), cost)
 }
 
 // Client returns the pod client-ZONE. Without a request, it would get CPU only after all servers that have one.

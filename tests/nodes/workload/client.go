@@ -123,8 +123,12 @@ func (c *caller) dial(deadline time.Time) error {
 	lifetime := time.Duration((0.75 + rand.Float64()/2) * float64(c.target.Lifetime))
 	c.expires = time.Now().Add(lifetime - c.firstAge)
 	c.firstAge = 0
-	// A reset frees the entry in the conntrack table within seconds. An orderly close would keep it for two minutes.
-	return c.connection.SetLinger(0)
+	return resetOnClose(c.connection)
+}
+
+// resetOnClose frees the entry in the conntrack table within seconds. An orderly close would keep it for two minutes.
+func resetOnClose(connection *net.TCPConn) error {
+	return connection.SetLinger(0)
 }
 
 func (c *caller) hangUp() {

@@ -5,7 +5,7 @@
 //	workload client   calls Services, and counts which pods answer
 //
 // A request is its deadline on a TCP connection, as eight bytes of Unix nanoseconds. Its answer is one line. HTTP would cost
-// more CPU than the work itself.
+// more CPU than the work itself. For probes and for Go's own client, the same port also answers a GET.
 package main
 
 import (

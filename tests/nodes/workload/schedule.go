@@ -62,13 +62,16 @@ func (s *scheduler) results(period int) control.Results {
 }
 
 func send(schedule control.Schedule, stream control.Stream, records []*record) {
-	pool := newPool(stream)
+	call := newPool(stream).call
+	if stream.UsesGoHTTP {
+		call = newTransports(stream.Address).call
+	}
 	for period, r := range records {
 		start := schedule.Start.Add(time.Duration(period) * control.Period)
 		for _, offset := range arrivals(schedule.Seed, period, stream.Rates[period]) {
 			due := start.Add(offset)
 			time.Sleep(time.Until(due))
-			r.pending.Go(func() { r.measure(pool, due) })
+			r.pending.Go(func() { r.measure(call, due) })
 		}
 		r.pending.Done()
 	}
@@ -85,9 +88,9 @@ func arrivals(seed uint64, period int, rate float64) []time.Duration {
 }
 
 // measure sends one request. Its latency counts from the moment at which it was due, so a late client hides nothing.
-func (r *record) measure(pool pool, due time.Time) {
+func (r *record) measure(call func(deadline time.Time) (string, error), due time.Time) {
 	delay := time.Since(due)
-	pod, err := pool.call(due.Add(control.Timeout))
+	pod, err := call(due.Add(control.Timeout))
 	latency := time.Since(due)
 
 	r.lock.Lock()

@@ -33,14 +33,14 @@ func TestARequestEndsAsAnAnswerATimeoutOrAnError(t *testing.T) {
 	go func() {
 		// The server hangs up on its second connection.
 		if connection, err := listener.Accept(); err == nil {
-			go answer(connection, "web-1", &burner{}, 0)
+			go (&server{pod: "web-1", cpu: &burner{}}).serve(connection)
 		}
 		if connection, err := listener.Accept(); err == nil {
 			connection.Close()
 		}
 	}()
 	defer listener.Close()
-	connections := newPool(control.Stream{Address: listener.Addr().String()})
+	connections := newPool(control.Stream{Address: listener.Addr().String()}).call
 	r := record{result: control.Result{Answers: map[string]int{}, Latencies: map[int]int{}}}
 	r.measure(connections, time.Now())
 	r.measure(connections, time.Now())

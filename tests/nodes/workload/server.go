@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"encoding/binary"
 	"flag"
 	"fmt"
+	"io"
 	"log"
 	"net"
 	"os"
@@ -46,34 +48,60 @@ func (b *burner) burnBefore(deadline time.Time, amount time.Duration) bool {
 	return true
 }
 
+// maxCredit is how much of the overhead can count toward later work. Without a limit, the probes of a pod that has long been
+// idle would pay for its first requests.
+const maxCredit = 8 * time.Millisecond
+
 func (b *burner) spin(amount time.Duration) {
-	b.due += amount
+	b.due = max(b.due, usedCPU()-maxCredit) + amount
 	for usedCPU() < b.due {
 	}
 }
 
+// interval is how often a server does work that no request has caused.
+const interval = 500 * time.Millisecond
+
 func (b *burner) idle(millicores float64) {
-	const interval = 500 * time.Millisecond
 	for range time.Tick(interval) {
 		b.burn(time.Duration(millicores / 1000 * float64(interval)))
 	}
 }
 
+// fade burns an amount within a minute, at a rate that falls evenly to nothing, as a compiler at run time does.
+func (b *burner) fade(amount time.Duration) {
+	const turns = time.Minute / interval
+	for left := turns; left > 0; left-- {
+		time.Sleep(interval)
+		b.burn(amount * 2 * left / (turns * (turns + 1)))
+	}
+}
+
+type server struct {
+	pod  string
+	cpu  *burner
+	cost time.Duration
+}
+
 func startServer(arguments []string) {
 	flags := flag.NewFlagSet("server", flag.ExitOnError)
 	cost := flags.Duration("cost", 0, "CPU time for each request")
+	warmUp := flags.Duration("warm-up", 0, "CPU time before the server listens, and again in its first minute")
 	flags.Parse(arguments)
 	pod, err := os.Hostname()
 	if err != nil {
 		log.Fatal(err)
 	}
+	s := &server{pod: pod, cpu: &burner{due: usedCPU()}, cost: *cost}
+	if *warmUp > 0 {
+		s.cpu.burn(*warmUp)
+		go s.cpu.fade(*warmUp)
+	}
 	listener, err := net.Listen("tcp", fmt.Sprint(":", control.RequestPort))
 	if err != nil {
 		log.Fatal(err)
 	}
-	cpu := &burner{due: usedCPU()}
 	handle(control.IdlePath, func(millicores float64) struct{} {
-		go cpu.idle(millicores)
+		go s.cpu.idle(millicores)
 		return struct{}{}
 	})
 	go func() {
@@ -82,23 +110,36 @@ func startServer(arguments []string) {
 			if err != nil {
 				log.Fatal(err)
 			}
-			go answer(connection, pod, cpu, *cost)
+			go s.serve(connection)
 		}
 	}()
 }
 
-func answer(connection net.Conn, pod string, cpu *burner, cost time.Duration) {
+func (s *server) serve(connection net.Conn) {
 	defer connection.Close()
-	for {
-		var deadline int64
-		if err := binary.Read(connection, binary.BigEndian, &deadline); err != nil {
-			return
-		}
-		if !cpu.burnBefore(time.Unix(0, deadline), cost) {
-			return
-		}
-		if _, err := fmt.Fprintln(connection, pod); err != nil {
-			return
-		}
+	requests := bufio.NewReaderSize(connection, 256)
+	first, err := requests.Peek(1)
+	if err != nil {
+		return
 	}
+	answer := s.answer
+	// No deadline before the year 2132 starts with the first letter of GET.
+	if first[0] == 'G' {
+		answer = s.answerHTTP
+	}
+	for answer(requests, connection) {
+	}
+}
+
+// answer answers one request, and reports whether the connection stays open.
+func (s *server) answer(requests *bufio.Reader, answers io.Writer) bool {
+	var deadline int64
+	if err := binary.Read(requests, binary.BigEndian, &deadline); err != nil {
+		return false
+	}
+	if !s.cpu.burnBefore(time.Unix(0, deadline), s.cost) {
+		return false
+	}
+	_, err := fmt.Fprintln(answers, s.pod)
+	return err == nil
 }

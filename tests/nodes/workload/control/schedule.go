@@ -23,6 +23,8 @@ type Stream struct {
 	Address string
 	// Lifetime is that of a Target.
 	Lifetime time.Duration
+	// UsesGoHTTP leaves the connections to Go's default Transport. Lifetime then has no effect.
+	UsesGoHTTP bool
 	// Rates has the requests a second in each period.
 	Rates []float64
 }
