@@ -29,7 +29,7 @@ func TestOnRealNodes(t *testing.T) {
 		{"quickstart", theQuickstartWorksAsPrinted},
 		{"helm-test", helmTestPasses},
 		{"restart", aRollingRestartLosesNoHint},
-		{"upgrade", anUpgradeKeepsWeightsAndCertificates},
+		{"upgrade", anUpgradeAndARollbackKeepWeightsAndCertificates},
 		{"emergency", theEmergencyStopTakesTheHintsOutOfEffect},
 		{"uninstall", anUninstallLeavesNoHintsAndNoObjects},
 		// This test is the last, because its node stays dead.

@@ -4,17 +4,23 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"zonewise.dev/nodes/kube"
 )
 
-// With the hints by CPU, the pods of zone-a get 80 % more than the average.
-var unevenRates = rates{"zone-a": 60, "zone-b": 20, "zone-c": 20}
+// With the hints by CPU, the pods of the zone that sends most get 80 % more than the average.
+var (
+	unevenRates = rates{"zone-a": 60, "zone-b": 20, "zone-c": 20}
+	movedRates  = rates{"zone-a": 20, "zone-b": 20, "zone-c": 60}
+	noRates     = rates{"zone-a": 0, "zone-b": 0, "zone-c": 0}
+)
 
-func anUpgradeKeepsWeightsAndCertificates(t *testing.T) {
+func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	if _, err := kube.Run("kubectl", "get", "--raw", "/apis/metrics.k8s.io/v1beta1"); err != nil {
 		t.Fatal("This test needs metrics-server: ", err)
 	}
@@ -23,24 +29,58 @@ func anUpgradeKeepsWeightsAndCertificates(t *testing.T) {
 	createWeb(t, time.Millisecond)
 	createService(t, "web", kube.Overlap)
 	awaitHints(t, "web", inZone)
-	call(t, "web", unevenRates)
-	check(t, kube.Eventually(5*time.Minute, func() error { return hasLearnedHints(t) }))
-	t.Logf("The release has learned %s, with the hints %s", slicesOf(t, "web")[0].Weights(), kube.Hints(endpointsOf(t, "web")))
+	learn(t, unevenRates, "zone-a")
 	before := certificates(t)
 	oldImage := runningImage(t)
 
-	writer.during(t, func() {
-		// With a window of an hour, the new replicas can't learn the weights again.
-		run(t, "helm", "-n", "zonewise", "upgrade", "zonewise", chart, "--reset-then-reuse-values",
-			"--set", "image.tag=,loadWindowSeconds=3600,"+currentImage())
-		awaitReplicas(t)
-	})
+	helm := func(arguments ...string) {
+		writer.during(t, func() {
+			run(t, append([]string{"helm", "-n", "zonewise"}, arguments...)...)
+			awaitReplicas(t)
+		})
+		if after := certificates(t); after != before {
+			t.Errorf("helm %s has changed the certificates from\n%s\nto\n%s", arguments[0], before, after)
+		}
+	}
 
+	// With a window of an hour, the new replicas can't learn the weights again.
+	helm("upgrade", "zonewise", chart, "--reset-then-reuse-values", "--set", "image.tag=,loadWindowSeconds=3600,"+currentImage())
 	if runningImage(t) == oldImage {
 		t.Fatalf("the replicas still run %s", oldImage)
 	}
+	awaitStoredWeights(t, "zone-a")
+	settled := sliceVersions(t)
+	expectEvenLoad(t, unevenRates)
+	if now := sliceVersions(t); now != settled {
+		t.Errorf("the slice is still being written: its version %s became %s", settled, now)
+	}
+	run(t, "zonewise", "check", "--namespace", "zonewise")
 
-	// The versions may plan other hints for the same weights. Those must settle once the old replicas have gone.
+	// Now the new version learns other weights. Without traffic, the release can't learn them again.
+	helm("upgrade", "zonewise", chart, "--reuse-values", "--set", "loadWindowSeconds=15")
+	learn(t, movedRates, "zone-c")
+	call(t, "web", noRates)
+	helm("rollback", "zonewise", "1")
+	if image := runningImage(t); image != oldImage {
+		t.Fatalf("the replicas run %s instead of %s", image, oldImage)
+	}
+	// New pods get their hints from the release alone.
+	run(t, "kubectl", "-n", shop, "rollout", "restart", "deployment/web")
+	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
+	awaitStoredWeights(t, "zone-c")
+	expectEvenLoad(t, movedRates)
+}
+
+// learn lets the clients call until the weights follow them.
+func learn(t *testing.T, from rates, busiest string) {
+	call(t, "web", from)
+	check(t, kube.Eventually(5*time.Minute, func() error { return hasLearnedHints(t, busiest) }))
+	t.Logf("%s has learned %s, with the hints %s", runningImage(t), slicesOf(t, "web")[0].Weights(), kube.Hints(endpointsOf(t, "web")))
+}
+
+// awaitStoredWeights waits until the leader plans by the weights of another version. The versions may plan other hints for
+// the same weights. Those must settle once the old replicas have gone.
+func awaitStoredWeights(t *testing.T, busiest string) {
 	eventually(t, func() error {
 		report, err := explain("web", "--live")
 		if err == nil && (report.Drifted || report.Weights.Source != "Stored") {
@@ -48,32 +88,39 @@ func anUpgradeKeepsWeightsAndCertificates(t *testing.T) {
 		}
 		return err
 	})
-	check(t, hasLearnedHints(t))
-	settled := sliceVersions(t)
-	counted, err := measure(t, "web", unevenRates, 20*time.Second)
+	check(t, hasLearnedHints(t, busiest))
+}
+
+func expectEvenLoad(t *testing.T, from rates) {
+	counted, err := measure(t, "web", from, 20*time.Second)
 	check(t, err)
-	if now := sliceVersions(t); now != settled {
-		t.Errorf("the slice is still being written: its version %s became %s", settled, now)
-	}
 	// The loop tolerates +35 %, and chance adds about 6 points to each pod's 330 requests.
 	busiest := float64(6*slices.Max(slices.Collect(maps.Values(counted.byPod))))/float64(counted.total) - 1
-	t.Logf("After the upgrade, the hints are %s, and the busiest pod gets %+.0f %%", kube.Hints(endpointsOf(t, "web")), 100*busiest)
+	t.Logf("Under %s, the hints are %s, and the busiest pod gets %+.0f %%", runningImage(t), kube.Hints(endpointsOf(t, "web")), 100*busiest)
 	if busiest > 0.55 {
 		t.Errorf("the learned weights do not apply: the pods answered %v", counted.byPod)
 	}
-	if after := certificates(t); after != before {
-		t.Errorf("the certificates have changed from\n%s\nto\n%s", before, after)
-	}
-	run(t, "zonewise", "check", "--namespace", "zonewise")
 }
 
-func hasLearnedHints(t *testing.T) error {
+// hasLearnedHints checks that a zone has the highest stored weight, and more pods than its own.
+func hasLearnedHints(t *testing.T, busiest string) error {
 	stored := slicesOf(t, "web")
 	endpoints := kube.Ready(stored, "web")
-	if stored[0].Weights() == "" || serving(endpoints, "zone-a") <= 2 {
+	if heaviestZone(stored[0].Weights()) != busiest || serving(endpoints, busiest) <= 2 {
 		return fmt.Errorf("web has the weights %q and the hints %q", stored[0].Weights(), kube.Hints(endpoints))
 	}
 	return nil
+}
+
+// heaviestZone reads stored weights. It is empty if there are none.
+func heaviestZone(weights string) string {
+	heaviest, most := "", 0
+	for _, match := range regexp.MustCompile(`(zone-\w)=(\d+)`).FindAllStringSubmatch(weights, -1) {
+		if weight, _ := strconv.Atoi(match[2]); weight > most {
+			heaviest, most = match[1], weight
+		}
+	}
+	return heaviest
 }
 
 func runningImage(t *testing.T) string {
