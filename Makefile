@@ -95,7 +95,7 @@ help: ## List the targets
 	$(call help_group,Start here,demo test-core test lint ci)
 	$(call help_group,More tests,test-cluster chart-test test-page test-api quantities)
 	$(call help_group,Long tests,test-nodes full-size compat traffic faults soak fuzz)
-	$(call help_group,Benchmarks,bench memory-bench prometheus-bench simulate-bench bench-nodes)
+	$(call help_group,Benchmarks,scoreboard bench memory-bench prometheus-bench simulate-bench bench-nodes)
 	$(call help_group,Generated files,reference chart-readme replica-table screenshot fuzz-corpus docs)
 	$(call help_group,Release,release-check audit test-install package image record-release)
 	$(call help_group,Tools,controlplane chart-tools stores node-images clean help)
@@ -116,6 +116,10 @@ test: ## Run the tests that need no control plane
 test-core: ## Test only the rules (crates/core), without building the server's dependencies
 	$(call step,the core (CASES=$(CASES)))
 	@CASES=$(CASES) RUSTC_WORKSPACE_WRAPPER=$(abspath crates/core/tests/rustc-wrapper) cargo test -p zonewise-core --no-fail-fast
+
+.PHONY: scoreboard
+scoreboard: ## Score the load loop by traffic in zone and harm (SCENES="burst hot" selects by name; TRACE=1)
+	@cargo test --workspace --test core -- --ignored --nocapture --exact load::scoreboard::print
 
 test-library:
 	$(call step,the library (CASES=$(CASES)))

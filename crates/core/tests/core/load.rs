@@ -6,6 +6,7 @@ mod harmless;
 mod headroom;
 mod learning;
 mod response;
+mod scoreboard;
 mod world;
 
 use std::path::Path;

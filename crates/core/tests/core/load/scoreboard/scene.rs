@@ -1,0 +1,250 @@
+//! The words that scenes are written in.
+
+use super::super::world::{Autoscaler, Container, Pod, Router, TICKS_IN_WINDOW, World};
+use super::play::Play;
+use super::score::{Figure, Score};
+
+type Step = Box<dyn Fn(&mut Play) + Sync>;
+
+pub struct Scene {
+    pub name: String,
+    /// The count in each zone.
+    pods: Vec<usize>,
+    steps: Vec<Step>,
+    /// The least and the most that is right.
+    bounds: Vec<(Figure, f64, f64)>,
+}
+
+/// A Service with so many `pods` in each zone, each with [`APP`](super::play::APP) and on average `load` cores of traffic.
+/// The clients are even, and their connections follow the hints at once.
+pub fn scene(name: impl Into<String>, pods: &[usize], load: f64) -> Scene {
+    let scene = Scene {
+        name: name.into(),
+        pods: pods.to_vec(),
+        steps: Vec::new(),
+        bounds: Vec::new(),
+    };
+    scene.beside(1, load)
+}
+
+impl Scene {
+    pub fn play(&self, router: Router, seed: u64) -> Score {
+        self.run(Play::new(router, seed))
+    }
+
+    pub fn trace(&self, seed: u64) {
+        println!("=== {}, seed {seed}", self.name);
+        let mut play = Play::new(Router::Zonewise, seed);
+        play.is_traced = true;
+        self.run(play);
+    }
+
+    fn run(&self, mut play: Play) -> Score {
+        for step in &self.steps {
+            step(&mut play);
+        }
+        play.score
+    }
+
+    /// Describes each bound that one of the `scores` misses.
+    pub fn misses(&self, scores: &[Score]) -> Vec<String> {
+        let mut misses = Vec::new();
+        for &(figure, least, most) in &self.bounds {
+            let values: Vec<f64> = scores.iter().map(|it| it.get(figure).round()).collect();
+            if values.iter().any(|value| *value < least) {
+                misses.push(format!("{figure:?} {values:.0?} < {least}"));
+            } else if values.iter().any(|value| *value > most) {
+                misses.push(format!("{figure:?} {values:.0?} > {most}"));
+            }
+        }
+        misses
+    }
+
+    // === Bounds ===
+
+    pub fn at_least(mut self, figure: Figure, least: f64) -> Self {
+        self.bounds.push((figure, least, f64::INFINITY));
+        self
+    }
+
+    pub fn at_most(mut self, figure: Figure, most: f64) -> Self {
+        self.bounds.push((figure, f64::NEG_INFINITY, most));
+        self
+    }
+
+    // === Time ===
+
+    fn step(mut self, step: impl Fn(&mut Play) + Sync + 'static) -> Self {
+        self.steps.push(Box::new(step));
+        self
+    }
+
+    pub fn seconds(self, seconds: usize) -> Self {
+        self.step(move |play| play.run(seconds * TICKS_IN_WINDOW / 60))
+    }
+
+    pub fn wait(self, windows: usize) -> Self {
+        self.seconds(60 * windows)
+    }
+
+    /// The score covers these windows, and all time after them.
+    pub fn watch(self, windows: usize) -> Self {
+        self.step(|play| play.is_watched = true).wait(windows)
+    }
+
+    /// Waits until all pods have the newest revision.
+    pub fn finish_rollout(self) -> Self {
+        self.step(|play| {
+            let is_rolling = |it: &World| {
+                it.pods
+                    .iter()
+                    .any(|pod| pod.revision < it.workload.revision)
+            };
+            while is_rolling(&play.services[0]) {
+                play.run(1);
+            }
+        })
+    }
+
+    pub fn repeat(self, times: usize, steps: impl Fn(Self) -> Self) -> Self {
+        (0..times).fold(self, |scene, _| steps(scene))
+    }
+
+    // === The cluster ===
+
+    /// Adds Services with as many pods.
+    pub fn beside(self, services: usize, load: f64) -> Self {
+        let pods = self.pods.clone();
+        self.step(move |play| (0..services).for_each(|_| play.add_service(&pods, load)))
+    }
+
+    /// Changes the nodes, or every Service.
+    pub fn everywhere(self, change: impl Fn(&mut World) + Sync + 'static) -> Self {
+        self.step(move |play| {
+            for world in &mut play.services {
+                change(world);
+                world.publish();
+            }
+        })
+    }
+
+    /// The clients of every Service take these shares.
+    pub fn all_clients(self, shares: &[u32]) -> Self {
+        let shares = shares.to_vec();
+        self.everywhere(move |world| move_clients(world, &shares))
+    }
+
+    /// In every Service, the pods of zone c stay Ready but do no work.
+    pub fn zone_c_dies(self, has_samples: bool) -> Self {
+        self.everywhere(move |world| {
+            for pod in world.pods.iter_mut().filter(|pod| pod.zone == 'c') {
+                pod.is_broken = true;
+                pod.is_silent = !has_samples;
+            }
+        })
+    }
+
+    pub fn new_leader(self) -> Self {
+        self.step(Play::change_leader)
+    }
+
+    // === The scored Service ===
+
+    pub fn then(self, change: impl Fn(&mut World) + Sync + 'static) -> Self {
+        self.step(move |play| {
+            change(&mut play.services[0]);
+            play.services[0].publish();
+        })
+    }
+
+    /// The zones take these shares of the same traffic.
+    pub fn clients(self, shares: &[u32]) -> Self {
+        let shares = shares.to_vec();
+        self.then(move |world| move_clients(world, &shares))
+    }
+
+    pub fn even_clients(self) -> Self {
+        let shares = vec![1; self.pods.len()];
+        self.clients(&shares)
+    }
+
+    /// Multiplies the traffic of all zones.
+    pub fn traffic_times(self, factor: f64) -> Self {
+        self.then(move |world| world.demand.iter_mut().for_each(|it| *it *= factor))
+    }
+
+    /// All pods are alike, and samples have no noise.
+    pub fn exact(self) -> Self {
+        self.then(|world| {
+            world.pod_variation = 0.0;
+            world.noise = 0.0;
+        })
+    }
+
+    pub fn connections(self, minutes: usize) -> Self {
+        self.then(move |world| world.connection_minutes = minutes)
+    }
+
+    pub fn probes(self) -> Self {
+        self.then(|world| world.workload.has_probes = true)
+    }
+
+    /// Sets the containers of the template and of all pods, in place.
+    pub fn containers(self, containers: &[Container]) -> Self {
+        let containers = containers.to_vec();
+        self.then(move |world| {
+            world.workload.containers.clone_from(&containers);
+            for pod in &mut world.pods {
+                pod.containers.clone_from(&containers);
+            }
+        })
+    }
+
+    /// Changes the pod at this place in the slice.
+    pub fn pod(self, index: usize, change: impl Fn(&mut Pod) + Sync + 'static) -> Self {
+        self.then(move |world| change(&mut world.pods[index]))
+    }
+
+    pub fn pods_in(self, zone: char, change: impl Fn(&mut Pod) + Sync + 'static) -> Self {
+        self.then(move |world| {
+            world
+                .pods
+                .iter_mut()
+                .filter(|pod| pod.zone == zone)
+                .for_each(&change)
+        })
+    }
+
+    pub fn rollout(self) -> Self {
+        self.then(|world| world.workload.revision += 1)
+    }
+
+    /// The Service has no pods yet. They take so many seconds to be ready.
+    pub fn starts_in(self, seconds: usize) -> Self {
+        let replicas = self.pods.iter().sum();
+        let without_pods = self.then(|world| {
+            world.pods.clear();
+            world.workload.replicas = 0;
+        });
+        without_pods.wait(1).then(move |world| {
+            world.workload.replicas = replicas;
+            world.workload.start_up = seconds * TICKS_IN_WINDOW / 60;
+        })
+    }
+
+    /// `target` is a share of the request. The present pods are the fewest.
+    pub fn autoscaler(self, target: f64) -> Self {
+        self.then(move |world| {
+            world.workload.autoscaler = Some(Autoscaler {
+                target,
+                least: world.workload.replicas,
+                results: Vec::new(),
+            });
+        })
+    }
+}
+
+fn move_clients(world: &mut World, shares: &[u32]) {
+    let unit = world.demand.iter().sum::<f64>() / f64::from(shares.iter().sum::<u32>());
+    world.demand = shares.iter().map(|it| unit * f64::from(*it)).collect();
+}
