@@ -1,6 +1,6 @@
 //! Judges the load loop by traffic in zone and by harm, beside no hints and `PreferSameZone`.
 //!
-//! `make scoreboard` prints the table of all `scenes`. `SCENES="burst hot/6"` selects those whose names contain one of
+//! `make scoreboard` prints the table of all `scenes`. `SCENES="burst/once hot"` selects those whose names contain one of
 //! the words, `SEEDS` sets how often each is played, and `TRACE=1` prints every reading and change of the last seed.
 
 mod help;

@@ -17,7 +17,10 @@ pub fn random_scene(case: u32) -> Scene {
         &pods,
         dice.pick(&[0.6, 0.65, 0.7]),
     );
-    scene = scene.beside(dice.pick(&[0, 3, 4]), 0.5);
+    scene = scene.beside(dice.pick(&[0, 3]), 0.5);
+    if zones == 3 {
+        scene = scene.beside_without_c(dice.pick(&[0, 3]));
+    }
     let warm_up = dice.pick(&[0.0, 0.15]);
     scene = scene.containers(&[Container { warm_up, ..APP }]);
     if dice.one_in(2) {
@@ -50,6 +53,9 @@ pub fn random_scene(case: u32) -> Scene {
             dice.pick(&[[60, 20, 20], [60, 30, 10], [80, 10, 10]])
         };
         dice.shuffle(&mut shares[..2]);
+        if shares[1] < shares[0] && dice.one_in(3) {
+            scene = scene.b_falls_first();
+        }
         scene = scene.clients(&shares[..zones]).wait(4 + dice.below(10));
     }
     scene

@@ -118,6 +118,11 @@ impl Scene {
         self.step(move |play| (0..services).for_each(|_| play.add_service(&pods, load)))
     }
 
+    /// Adds Services without pods in zone c, which its failure therefore does not hold.
+    pub fn beside_without_c(self, services: usize) -> Self {
+        self.step(move |play| (0..services).for_each(|_| play.add_service(&[3, 3, 0], 0.5)))
+    }
+
     /// Changes the nodes, or every Service.
     pub fn everywhere(self, change: impl Fn(&mut World) + Sync + 'static) -> Self {
         self.step(move |play| {
@@ -161,6 +166,12 @@ impl Scene {
     pub fn clients(self, shares: &[u32]) -> Self {
         let shares = shares.to_vec();
         self.then(move |world| move_clients(world, &shares))
+    }
+
+    /// For 20 s, most clients of zone b send nothing, as they do while they move. They are back for the next step.
+    pub fn b_falls_first(self) -> Self {
+        let fallen = self.then(|world| world.demand[1] *= 0.4).seconds(20);
+        fallen.then(|world| world.demand[1] /= 0.4)
     }
 
     pub fn even_clients(self) -> Self {
@@ -211,7 +222,7 @@ impl Scene {
                 .pods
                 .iter_mut()
                 .filter(|pod| pod.zone == zone)
-                .for_each(&change)
+                .for_each(&change);
         })
     }
 

@@ -143,12 +143,15 @@ fn bursts() -> Vec<Scene> {
     let burst = |scene: Scene, shares, windows| scene.clients(shares).watch(windows).even_clients();
     let once = |scene: Scene, shares, windows| burst(scene.wait(5), shares, windows).wait(20).at_most(InZoneLoss, 5.);
     let mut scenes = Vec::new();
-    for (pods, percent) in [(THREE, 62), (SIX, 62), (SIX, 73), (SEVEN, 65), (NINE, 73), (THIRTY, 70)] {
+    for (pods, percent) in [(THREE, 62), (SIX, 73), (SEVEN, 65), (NINE, 73), (THIRTY, 70)] {
         scenes.push(once(sized("burst/once", pods, percent), TO_B, 1));
     }
-    // After these bursts, zones a and c are served by the same pods.
-    for (pods, percent) in [(THREE, 55), (FIVE, 55), (SIX, 55), (NINE, 55)] {
-        scenes.push(once(sized("burst/same-pods", pods, percent), &[12, 76, 12], 4));
+    // After these bursts, a step of the return can leave two zones on the same pods.
+    for (pods, percent) in [(FIVE, 58), (SIX, 58), (SIX, 62), (NINE, 62)] {
+        scenes.push(once(sized("burst/same-pods", pods, percent), TO_B, 1));
+    }
+    for pods in [THREE, NINE] {
+        scenes.push(once(sized("burst/long", pods, 55), &[12, 76, 12], 4));
     }
     scenes.extend([
         once(sized("burst/once", TWO_ZONES, 70), &[80, 20], 1),
@@ -186,7 +189,7 @@ fn moves() -> Vec<Scene> {
     let deployment = |name| sized(name, SIX, 60).probes();
     let learned = |scene: Scene| scene.clients(TO_A).wait(25);
     let rolled = |scene: Scene| scene.wait(5).rollout().finish_rollout().seconds(20);
-    let without_c = |name| sized(name, NINE, 43).beside(3, 0.4).wait(5).all_clients(&[1, 1, 0]);
+    let without_c = |name| sized(name, NINE, 43).beside_without_c(3).wait(5).all_clients(&[1, 1, 0]);
     let around = |scene: Scene| scene.clients(TO_B).wait(10).clients(TO_C).wait(10).clients(TO_A).wait(10);
     vec![
         to(deployment("move/to-60").wait(5), TO_A),
@@ -201,7 +204,9 @@ fn moves() -> Vec<Scene> {
         to(deployment("move/60-30-10-beside-three").beside(3, 0.5).wait(5), &[60, 30, 10]),
         to(sized("move/60-30-10-no-probes", SIX, 62).beside(3, 0.5).wait(5), &[60, 30, 10]),
         to(sized("move/80-20-beside-three", TWO_ZONES, 65).beside(3, 0.5).wait(5), &[80, 20]),
+        to(sized("move/80-20-b-falls-first", TWO_ZONES, 65).beside(3, 0.5).wait(5).b_falls_first(), &[80, 20]),
         to(without_c("move/zone-not-ready").everywhere(|it| it.fail_nodes("c")).wait(1), &[80, 20, 0]),
+        to(without_c("move/zone-not-ready-b-falls-first").everywhere(|it| it.fail_nodes("c")).wait(2).b_falls_first(), &[80, 20, 0]),
         to(without_c("move/zone-isolated").everywhere(|it| it.isolate('c')).wait(1), &[80, 20, 0]),
         to(deployment("move/with-canary").pod(1, |it| it.revision = 1).wait(5), TO_C),
         to(sized("move/request", SIX, 80).containers(&[unlimited(1., 1.3)]).wait(5), TO_A),
@@ -243,6 +248,7 @@ fn operations() -> Vec<Scene> {
 #[rustfmt::skip]
 fn nodes() -> Vec<Scene> {
     let joins = |scene: Scene| scene.wait(15).everywhere(|it| it.scene.nodes.push(node("a-2", 'a', 64)));
+    let node_fails = |name| sized(name, TWELVE, 55).probes().wait(5).everywhere(|it| it.fail_nodes("c-0"));
     vec![
         joins(sized("node/joins", SIX, 62)).watch(20).at_most(Over35, 0.).at_least(InZoneEnd, 90.),
         joins(sized("node/joins", NINE, 30)).watch(20).at_most(Over35, 0.).at_least(InZoneEnd, 90.),
@@ -251,7 +257,8 @@ fn nodes() -> Vec<Scene> {
         joins(sized("node/clients-follow", SIX, 62)).clients(&[5, 1, 1]).watch(20).at_most(Harm, 60.),
         joins(sized("node/clients-follow-slowly", SIX, 62)).clients(&[2, 1, 1]).watch(3).clients(&[3, 1, 1]).wait(3)
             .clients(&[5, 1, 1]).wait(14).at_most(Wait, 120.),
-        sized("node/not-ready", TWELVE, 55).probes().wait(5).everywhere(|it| it.fail_nodes("c-0")).watch(15).at_most(Harm, 60.),
+        node_fails("node/not-ready-clients-stay").watch(15).at_most(Wait, 120.),
+        node_fails("node/not-ready-with-its-clients").then(|it| it.demand[2] /= 2.).watch(15).at_most(Spreads, 0.),
     ]
 }
 

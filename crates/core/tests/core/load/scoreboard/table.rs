@@ -22,7 +22,7 @@ const COLUMNS: [(Router, &[Figure]); 3] = [
     (Router::PreferSameZone, OTHERS),
 ];
 
-const NAME_WIDTH: usize = 44;
+const NAME_WIDTH: usize = 43;
 const WIDTH: usize = 8;
 
 struct Row {
