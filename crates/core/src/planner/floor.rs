@@ -1,9 +1,10 @@
-//! The floor: under learned weights, each zone keeps as many endpoints as its capacity would need.
+//! The floor: the fewest endpoints that serve each zone, whatever its weight.
 //!
 //! Learned weights describe the past. Without a floor, a zone with few clients gets a single endpoint, which takes the
-//! whole jump when clients arrive. So a zone with the share `s` of its region's capacity is served by at least
-//! `⌈s · endpoints / (1 + threshold)⌉` endpoints. Whatever the clients then do, no load exceeds `(1 + threshold) / s`
-//! times the average, for the smallest `s`.
+//! whole jump when clients arrive. So if the smallest zone of a region has the share `s` of its capacity, each zone there
+//! is served by at least `⌈s · endpoints / (1 + threshold)⌉` endpoints. Whatever the clients then do, no load exceeds
+//! `(1 + threshold) / s` times the average. A higher floor for larger zones would not lower that bound, and would move
+//! hints whenever a large node joins.
 //!
 //! Example: three equal zones and nine endpoints. Each zone keeps `⌈9 / 3 / 1.2⌉ = 3` endpoints. If one zone suddenly sends
 //! all traffic, they carry three times the average. A single endpoint would carry nine times.
@@ -29,6 +30,8 @@ struct ZoneShare {
     capacity: u64,
     region: usize,
     region_capacity: u64,
+    /// The capacity of the region's smallest zone that has any.
+    smallest: u64,
 }
 
 impl Floor {
@@ -38,14 +41,21 @@ impl Floor {
             Some(regions) => usize::from(regions.by_zone[zone]),
             None => 0,
         };
-        let mut by_region = vec![0; regions.map_or(1, |regions| regions.names.len())];
-        for (zone, capacity) in capacity.iter().enumerate() {
-            by_region[region_of(zone)] += capacity;
+        let region_count = regions.map_or(1, |regions| regions.names.len());
+        let mut totals = vec![0; region_count];
+        let mut smallest = vec![u64::MAX; region_count];
+        for (zone, &capacity) in capacity.iter().enumerate() {
+            let region = region_of(zone);
+            totals[region] += capacity;
+            if capacity > 0 {
+                smallest[region] = smallest[region].min(capacity);
+            }
         }
         let share = |zone: usize| ZoneShare {
             capacity: capacity[zone],
             region: region_of(zone),
-            region_capacity: by_region[region_of(zone)],
+            region_capacity: totals[region_of(zone)],
+            smallest: smallest[region_of(zone)],
         };
         Self {
             zones: (0..capacity.len()).map(share).collect(),
@@ -95,7 +105,7 @@ impl Floor {
             return 0;
         }
         let by_capacity = minimum(
-            zone.capacity,
+            zone.smallest,
             zone.region_capacity,
             endpoints,
             self.threshold,
