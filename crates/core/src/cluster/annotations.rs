@@ -30,6 +30,8 @@ pub const WEIGHTS_FROM: &str = "zonewise.dev/weights-from";
 pub const CPU_CAPACITY: &str = "zonewise.dev/cpu-capacity";
 /// The share of its CPU request up to which the busiest pod may be loaded by a raised threshold.
 pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
+/// The least share of its region's pods that serves each zone.
+pub const SPREAD: &str = "zonewise.dev/spread";
 /// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
 pub const MODE: &str = "zonewise.dev/mode";
 /// The isolated zones and their expiries. It counts only on zonewise's own Namespace.
@@ -54,12 +56,12 @@ pub const ON_NAMESPACES: [&str; 5] = [
 
 /// The zonewise annotations that are valid on a Service.
 pub fn on_services() -> Vec<&'static str> {
-    [&ON_SERVICES[..], &[CPU_CAPACITY, TARGET_CPU]].concat()
+    [&ON_SERVICES[..], &[CPU_CAPACITY, TARGET_CPU, SPREAD]].concat()
 }
 
 /// The zonewise annotations that are valid on a Namespace.
 pub fn on_namespaces() -> Vec<&'static str> {
-    [&ON_NAMESPACES[..], &[TARGET_CPU]].concat()
+    [&ON_NAMESPACES[..], &[TARGET_CPU, SPREAD]].concat()
 }
 
 /// The prefix of zonewise's annotation keys and topology modes.

@@ -1,9 +1,12 @@
-//! The annotations that say how much CPU a Service's pods can take, and how much of it they may use.
+//! The annotations that say how much CPU a Service's pods can take, how much of it they may use, and how far their load
+//! must be spread.
 //!
 //! The released [`Annotations`](super::annotations::Annotations) can't grow, so these are read and cached beside it. An
-//! invalid value is reported, and leaves the Service with its pods' own figures and its configured threshold.
+//! invalid value is reported, and has no other effect.
 
-use super::annotations::{CPU_CAPACITY, InvalidValue, ParseResult, TARGET_CPU, error, invalid};
+use super::annotations::{
+    CPU_CAPACITY, InvalidValue, ParseResult, SPREAD, TARGET_CPU, error, invalid,
+};
 use super::loose::WireText;
 use super::wire::Metadata;
 use crate::planner::decimal;
@@ -43,6 +46,8 @@ pub struct CpuAnnotations {
     pub capacity: Option<ParseResult<f64>>,
     /// [`TARGET_CPU`].
     pub target: Option<ParseResult<CpuTarget>>,
+    /// [`SPREAD`], in percent.
+    pub(crate) spread: Option<ParseResult<u8>>,
 }
 
 impl CpuAnnotations {
@@ -52,6 +57,7 @@ impl CpuAnnotations {
         Self {
             capacity: annotation(CPU_CAPACITY).map(read_capacity),
             target: annotation(TARGET_CPU).map(read_target),
+            spread: annotation(SPREAD).map(read_spread),
         }
     }
 
@@ -63,7 +69,16 @@ impl CpuAnnotations {
 
     /// The invalid annotations of a Namespace.
     pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> + use<> {
-        error(self.target.as_ref()).into_iter()
+        let errors = [error(self.target.as_ref()), error(self.spread.as_ref())];
+        errors.into_iter().flatten()
+    }
+
+    /// The spread in percent; 0 if it is absent or invalid.
+    pub(crate) fn valid_spread(&self) -> u8 {
+        match self.spread {
+            Some(Ok(percent)) => percent,
+            _ => 0,
+        }
     }
 }
 
@@ -88,6 +103,17 @@ fn read_target(value: &str) -> ParseResult<CpuTarget> {
     CpuTarget::parse(value).ok_or_else(|| invalid(TARGET_CPU, value, problem()).into())
 }
 
+/// Rounds up to a whole percent, so that the bound of the written value holds.
+fn read_spread(value: &str) -> ParseResult<u8> {
+    if value.trim().eq_ignore_ascii_case("none") {
+        return Ok(0);
+    }
+    let millionths = decimal::typed(value, 1);
+    let percent = millionths.and_then(|it| u8::try_from(it.div_ceil(10_000)).ok());
+    let problem = "not a percentage from 0% to 100%, such as 60%, or none";
+    percent.ok_or_else(|| invalid(SPREAD, value, problem).into())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -100,6 +126,22 @@ mod tests {
         assert_eq!(read_target("None").unwrap().share(), None);
         for text in ["", "80", "0", "0.8%", "101%", "-80%", "much"] {
             assert!(read_target(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_spread_is_a_share_that_rounds_up_to_a_whole_percent() {
+        for (percent, texts) in [
+            (60, ["60%", " 60 % ", "0.6", "59.01%"]),
+            (100, ["100%", "1", "1.0", "99.9%"]),
+            (0, ["0", "0%", "none", " None\n"]),
+        ] {
+            for text in texts {
+                assert_eq!(read_spread(text), Ok(percent), "{text}");
+            }
+        }
+        for text in ["", "60", "100", "101%", "-60%", "0,6", "all"] {
+            assert!(read_spread(text).is_err(), "{text}");
         }
     }
 

@@ -23,7 +23,7 @@ pub(crate) use self::update::{ServiceUpdate, SliceUpdate};
 pub use self::writer::Writer;
 use super::annotations::{InvalidValue, ParseResult};
 use super::changes::Changes;
-use super::cpu_annotations::CpuTarget;
+use super::cpu_annotations::{CpuAnnotations, CpuTarget};
 use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
 use super::provider::Provider;
@@ -92,8 +92,8 @@ pub struct Cluster {
     /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
     namespace_labels: FastMap<NameHash, HashedLabels>,
-    /// The Namespaces that have `zonewise.dev/target-cpu-utilization`.
-    cpu_targets: FastMap<Box<str>, ParseResult<CpuTarget>>,
+    /// Only Namespaces that have any of these annotations.
+    namespace_cpu: FastMap<Box<str>, Arc<CpuAnnotations>>,
     zones_of_nodes: FastMap<NameHash, NameHash>,
     /// Sorted.
     node_addresses: ArcSwap<Vec<Address>>,
@@ -177,10 +177,14 @@ impl Cluster {
         {
             return own.clone();
         }
-        match self.cpu_targets.pin().get(split(service).0) {
-            Some(inherited) => inherited.clone(),
-            None => Ok(self.options.cpu_target),
-        }
+        let inherited = self.inherited_cpu(service);
+        let target = inherited.and_then(|cpu| cpu.target.clone());
+        target.unwrap_or(Ok(self.options.cpu_target))
+    }
+
+    /// The annotations that the Service `namespace/name` inherits from its Namespace.
+    pub(crate) fn inherited_cpu(&self, service: &str) -> Option<Arc<CpuAnnotations>> {
+        self.namespace_cpu.pin().get(split(service).0).cloned()
     }
 
     /// How much of their CPU capacity the pods of each measured Service use.

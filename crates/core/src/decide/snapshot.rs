@@ -111,6 +111,15 @@ impl<'a> Snapshot<'a> {
         self.cluster.cpu_target(name).ok()?.share()
     }
 
+    /// `zonewise.dev/spread` of the Service `namespace/name`, in percent; 0 if it has none. The Namespace's value is a
+    /// lower limit too, so that one annotation evens all of its Services.
+    pub(crate) fn fixed_spread(&self, name: &str) -> u8 {
+        let own = self.service.as_ref().and_then(|state| state.cpu.clone());
+        let inherited = self.cluster.inherited_cpu(name);
+        let annotations = [own, inherited].into_iter().flatten();
+        annotations.map(|it| it.valid_spread()).max().unwrap_or(0)
+    }
+
     /// The zone capacity at the time of the snapshot.
     pub fn capacity(&self) -> &Arc<MeasuredCapacity> {
         &self.capacity

@@ -1,8 +1,9 @@
 //! The table of the annotations and labels that zonewise reads or writes.
 
 use zonewise_core::cluster::annotations::{
-    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, OWN_PREFIX, TARGET_CPU,
-    TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS, on_namespaces, on_services,
+    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, OWN_PREFIX, SPREAD,
+    TARGET_CPU, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS, on_namespaces,
+    on_services,
 };
 use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, SERVICE_NAME_LABEL, TRIGGER_TIME};
 use zonewise_core::cluster::tuning::TUNING;
@@ -59,6 +60,12 @@ const KEYS: &[[&str; 4]] = &[
         VALIDATED,
         "1% to 100%, or `none`",
         "Replaces `--target-cpu-utilization`",
+    ],
+    [
+        SPREAD,
+        VALIDATED,
+        "0% to 100%, or `none`",
+        "[The least share of its region's pods that serves each zone](how-it-works.md#a-fixed-spread). `100%` evens the load",
     ],
     [
         MODE,

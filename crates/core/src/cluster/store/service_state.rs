@@ -26,7 +26,7 @@ pub struct ServiceState {
     pub(crate) spread: OnceLock<CallerSpread>,
     /// Whether a load balancer sends to the pods' addresses.
     pub(crate) has_pod_targets: bool,
-    /// `None` for the many Services that have neither annotation.
+    /// `None` for the many Services that have none of these annotations.
     pub(crate) cpu: Option<Arc<CpuAnnotations>>,
 }
 

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use super::Writer;
-use crate::cluster::annotations::ParseResult;
-use crate::cluster::cpu_annotations::{CpuAnnotations, CpuTarget};
+use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::isolation::Isolation;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
@@ -19,7 +18,7 @@ impl Writer {
         self.report_malformed(Resource::Namespaces, &name, wire.malformed_field());
         self.namespaces.insert(name.as_str().into(), ());
         self.update_namespace(&name, NamespaceRecord::read(wire));
-        self.update_cpu_target(&name, CpuAnnotations::read(wire.metadata()).target);
+        self.update_cpu(&name, CpuAnnotations::read(wire.metadata()));
         if self.is_own_namespace(&name) {
             self.request_isolation(Isolation::read(wire.metadata()));
         }
@@ -42,7 +41,7 @@ impl Writer {
             .pin()
             .remove(&NameHash::of(name));
         self.update_namespace(name, NamespaceRecord::default());
-        self.update_cpu_target(name, None);
+        self.update_cpu(name, CpuAnnotations::default());
         if self.is_own_namespace(name) {
             self.request_isolation(Ok(Isolation::default()));
         }
@@ -67,15 +66,17 @@ impl Writer {
         self.note_services_in(name);
     }
 
-    fn update_cpu_target(&mut self, name: &str, target: Option<ParseResult<CpuTarget>>) {
-        let targets = self.cluster.cpu_targets.pin();
-        if targets.get(name) == target.as_ref() {
+    fn update_cpu(&mut self, name: &str, cpu: CpuAnnotations) {
+        let all = self.cluster.namespace_cpu.pin();
+        let before = all.get(name).cloned().unwrap_or_default();
+        if *before == cpu {
             return;
         }
-        match target {
-            Some(target) => targets.insert(name.into(), target),
-            None => targets.remove(name),
-        };
+        if cpu == CpuAnnotations::default() {
+            all.remove(name);
+        } else {
+            all.insert(name.into(), Arc::new(cpu));
+        }
         self.note_services_in(name);
     }
 
