@@ -1,5 +1,6 @@
 //! `zonewise demo`.
 
+mod burst;
 mod comparison;
 mod sample_bytes;
 mod server;
@@ -84,14 +85,17 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
 
     // 3. Send each slice to the webhook.
     let mut writer = objects.load(StoreRules::default(), Timestamp::now());
-    let demo = DemoServer::start(page_state(input, settings, traffic), &writer, args.port)?;
+    let page = page_state(input, settings, traffic);
+    if is_sample {
+        burst::play(&input.objects, &page);
+    }
+    let demo = DemoServer::start(page, &writer, args.port)?;
     let patched = submit_all(&objects, &demo, &mut writer).await?;
 
     // 4. Print the results.
     let out = &mut anstream::stdout();
     if !args.once {
-        let printed = writeln!(out, "Status page: {}\n", demo.page_url());
-        printed.or_else(super::ignore_closed_pipe)?;
+        show_links(out, &demo.page_url(), is_sample).or_else(super::ignore_closed_pipe)?;
     }
     show_cluster(out, &before, is_sample).or_else(super::ignore_closed_pipe)?;
     if is_sample {
@@ -253,6 +257,15 @@ async fn settle<'a>(
         }
     }
     Ok(all)
+}
+
+fn show_links(out: &mut impl Write, page: &str, is_sample: bool) -> io::Result<()> {
+    writeln!(out, "Status page: {page}")?;
+    if is_sample {
+        let service = burst::SERVICE;
+        writeln!(out, "A burst and the return: {page}#/services/{service}")?;
+    }
+    writeln!(out)
 }
 
 /// Prints the list of Services, and their gains.

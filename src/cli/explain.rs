@@ -309,6 +309,7 @@ async fn explain(
         Vec::new()
     };
     let basis = Basis {
+        timelines: std::collections::BTreeMap::new(),
         input,
         has_samples: sampling.is_some(),
         bytes: status,

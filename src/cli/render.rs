@@ -7,6 +7,7 @@ mod placement;
 mod service;
 mod stages;
 mod table;
+mod timeline;
 mod totals;
 mod traffic;
 
@@ -21,6 +22,7 @@ pub(super) use self::list::{gain_notes, gain_rows, gains, list, losses, rows};
 pub(super) use self::no_gain::{no_gains, withheld};
 pub(super) use self::service::service;
 pub(super) use self::table::{Cell, Column, Table, UNLIMITED};
+pub(super) use self::timeline::timeline;
 pub(super) use self::totals::totals;
 pub(super) use self::traffic::{how_to_get_bytes, method as traffic_method, without_bytes};
 use zonewise_core::decide::Verdict;

@@ -2,12 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use hyper::StatusCode;
 use kube::Client;
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::{Installation, ReplicaError, ReplicaPod};
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
 use zonewise_client::status_api::summary::ReplicaSummary;
+use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::report::Filter;
 use zonewise_core::words;
@@ -65,6 +68,24 @@ impl LiveReplica {
             next = page.next;
         }
         Ok(services)
+    }
+
+    /// `None` if the replica does not measure the Service `namespace/name`, or is too old to have timelines.
+    pub(crate) async fn timeline(
+        &self,
+        service: &str,
+    ) -> Result<Option<TimelineReport>, ReplicaError> {
+        #[derive(Deserialize)]
+        struct Record {
+            timeline: Option<TimelineReport>,
+        }
+        let path = format!("/api/v1/services/{}", encode(service));
+        match self.pod.json::<Record>(&path).await {
+            Ok(record) => Ok(record.timeline),
+            // The Service has just been deleted.
+            Err(ReplicaError::Status { status, .. }) if status == StatusCode::NOT_FOUND => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// The replica's own problems, each with advice.

@@ -48,7 +48,7 @@ fn prometheus_understands_its_queries() {
     let rule = |(number, query): (usize, &String)| {
         let query = query
             .replace("$__rate_interval", "5m")
-            .replace("$namespace", "a")
+            .replace("$installation", "a")
             .replace("$job", "b");
         json!({"record": format!("query:{number}"), "expr": query})
     };
@@ -57,6 +57,17 @@ fn prometheus_understands_its_queries() {
     let rules = json!({"groups": [{"name": "queries", "rules": rules}]});
     promtool(&["check", "rules", "rules.json"], &folder, &rules)
         .unwrap_or_else(|output| panic!("{output}"));
+}
+
+#[test]
+fn every_query_about_single_services_follows_the_variables() {
+    let filter = r#"service_namespace=~"$namespace",service_name=~"$service""#;
+    let mut queries = queries(&dashboard());
+    queries.retain(|query| query.contains("service_name"));
+    assert!(!queries.is_empty());
+    for query in queries {
+        assert!(query.contains(filter), "{query}");
+    }
 }
 
 #[test]

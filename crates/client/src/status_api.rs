@@ -3,6 +3,7 @@
 pub mod list;
 pub mod load;
 pub mod summary;
+pub mod timeline;
 pub mod traffic;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

@@ -40,6 +40,7 @@ use tokio::net::TcpListener;
 pub use self::indexer::Indexer;
 pub use self::routes::router;
 pub use self::state::StatusState;
+pub use crate::controller::load::replay::Replay;
 use crate::server::connection::Timeouts;
 use crate::server::{Limits, Server, bind, drain};
 use crate::telemetry::Metrics;

@@ -6,6 +6,7 @@ use super::bytes::ByteStatus;
 use super::input::InputReport;
 use super::invalid::Mistake;
 use crate::cli::{Failure, warn};
+use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
@@ -55,6 +56,8 @@ impl FailOn {
 
 /// What the rows are based on.
 pub(super) struct Basis {
+    /// The leader's timelines, by `namespace/name`.
+    pub timelines: BTreeMap<String, TimelineReport>,
     /// Only for files.
     pub input: Option<InputReport>,
     /// Whether samples of the pods' load were read.

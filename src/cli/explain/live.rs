@@ -1,5 +1,6 @@
 //! `explain --live`: builds the report from a replica's answers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::bytes::ByteStatus;
@@ -11,10 +12,11 @@ use crate::cli::{Failure, warn};
 use crate::replicas::live::LiveReplica;
 use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::ReplicaSummary;
+use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_core::report::{
-    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow, Sort,
-    Totals,
+    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceReport,
+    ServiceRow, Sort, Totals,
 };
 use zonewise_core::words;
 
@@ -37,7 +39,6 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let if_empty = services::empty_message(&filter, &known, true);
     // `show` consumes the replica, but these warnings come last.
     let warnings = replica.warnings();
-    warn_of_failing_load(&replica.summary);
     let traffic = replica.summary.traffic.as_ref();
     if let Some(warning) = traffic.and_then(TrafficSummary::warning) {
         warn(&warning);
@@ -47,6 +48,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         mistakes: Vec::new(),
+        timelines: BTreeMap::new(),
         has_zones: !replica.summary.capacity.zones.is_empty(),
     };
     let explained = show(args, replica, &filter, &if_empty, basis).await;
@@ -62,11 +64,12 @@ async fn show(
     replica: LiveReplica,
     filter: &Filter,
     if_empty: &str,
-    basis: Basis,
+    mut basis: Basis,
 ) -> Result<(), Failure> {
     let all = with_all_gains(filter);
     if let ExplainOutput::Patch = args.output {
         let patches: Vec<ServicePatch> = replica.services(&all, Detail::Patches).await?;
+        warn_of_failing_load(&replica.summary, patches.iter().map(|patch| &patch.row));
         let report = report(replica.summary, patches, &all, args.sort(), |patch| {
             &patch.row
         });
@@ -77,6 +80,11 @@ async fn show(
         if !args.needs_causes(filter, &records) {
             for record in &mut records {
                 explain_unmeasured(&replica.summary.totals, &mut record.row);
+            }
+            warn_of_failing_load(&replica.summary, records.iter().map(|record| &record.row));
+            // Each timeline takes a request, so only named Services get theirs.
+            if args.services.has_names() {
+                basis.timelines = timelines(&replica, &records).await?;
             }
             let mut report = report(replica.summary, records, filter, args.sort(), |record| {
                 &record.row
@@ -92,6 +100,7 @@ async fn show(
     for row in &mut rows {
         explain_unmeasured(&replica.summary.totals, row);
     }
+    warn_of_failing_load(&replica.summary, rows.iter());
     let mode = replica.summary.mode;
     let report = report(replica.summary, rows, &all, args.sort(), |row| row);
     args.show_list(report, filter, if_empty, mode, basis)
@@ -118,12 +127,33 @@ async fn known_names(
     Ok(known)
 }
 
-fn warn_of_failing_load(summary: &ReplicaSummary) {
+/// Warns of a problem of the source only if one of the `rows` lacks samples.
+fn warn_of_failing_load<'a>(summary: &ReplicaSummary, rows: impl Iterator<Item = &'a ServiceRow>) {
+    let mut reasons = rows.filter_map(|row| row.measured.as_ref()?.reason.as_deref());
     if let Some(load) = &summary.load
         && let Some(problem) = &load.problem
+        && reasons.any(|reason| matches!(reason, "MissingSamples" | "StaleSamples"))
     {
         warn(&format!("measuring fails: {}", problem.message));
     }
+}
+
+/// The timelines of the measured Services, by `namespace/name`.
+async fn timelines(
+    replica: &LiveReplica,
+    records: &[ServiceReport],
+) -> Result<BTreeMap<String, TimelineReport>, Failure> {
+    let mut timelines = BTreeMap::new();
+    for record in records.iter().filter(|it| it.row.measured.is_some()) {
+        let service = record.row.key();
+        // A Service has a record for each address type.
+        if !timelines.contains_key(&service)
+            && let Some(timeline) = replica.timeline(&service).await?
+        {
+            timelines.insert(service, timeline);
+        }
+    }
+    Ok(timelines)
 }
 
 async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, Failure> {

@@ -1,5 +1,6 @@
 //! Prints the result of `explain` in the requested format, and then checks `--fail-on`.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use serde::Serialize;
@@ -10,6 +11,7 @@ use super::input::InputReport;
 use super::patch::PatchFile;
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::{Failure, ignore_closed_pipe, render};
+use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::report::{
     CapacityReport, Filter, Report, Reporter, Savings, ServicePatch, ServiceReport, ServiceRow,
     Sort, Totals,
@@ -170,8 +172,14 @@ impl ExplainArgs {
         basis.add_rows(rows(), &report.totals);
 
         print_full(report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
-        self.show_bytes(&report.totals, basis.bytes.as_ref())?;
         let is_text = self.is_text();
+        if is_text {
+            for (service, timeline) in &basis.timelines {
+                render::timeline(&mut anstream::stdout(), service, timeline)
+                    .or_else(ignore_closed_pipe)?;
+            }
+        }
+        self.show_bytes(&report.totals, basis.bytes.as_ref())?;
         if is_text && basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
             render::without_bytes(&mut anstream::stdout(), &report.services)
                 .or_else(ignore_closed_pipe)?;
@@ -260,11 +268,14 @@ fn print_full(
         input: Option<&'a InputReport>,
         #[serde(skip_serializing_if = "Option::is_none")]
         traffic: Option<&'a ByteStatus>,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        timelines: &'a BTreeMap<String, TimelineReport>,
     }
     let document = Document {
         report,
         input: basis.input.as_ref(),
         traffic: basis.bytes.as_ref(),
+        timelines: &basis.timelines,
     };
     let out = &mut anstream::stdout().lock();
     match output {

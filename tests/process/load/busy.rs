@@ -78,10 +78,14 @@ async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
         "{note}"
     );
     let notes = status(&serve, "services/shop/web", "/services/0/notes").to_string();
-    assert!(
-        notes.contains(note) && notes.contains("95% of its CPU limit"),
-        "{notes}"
+    assert!(notes.contains("95% of its CPU limit"), "{notes}");
+    let help = status(&serve, "services/shop/web", "/timeline/changes/0");
+    assert_eq!(
+        (&help["help"], &help["spread"]),
+        (&json!(true), &json!(1.0))
     );
+    let peak = serve.metrics().values("zonewise_load_cpu_peak_ratio", &[]);
+    assert_eq!(peak, [0.95], "the glance counts");
     let log = serve.log_text();
     assert!(log.contains(note) && !log.contains("hunter2"), "{log}");
 }

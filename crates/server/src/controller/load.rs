@@ -16,10 +16,12 @@ mod history;
 pub(crate) mod metrics;
 mod notices;
 pub(crate) mod proposals;
+pub(crate) mod replay;
 mod state;
 pub(crate) mod store;
 mod summary;
 mod targets;
+pub(crate) mod timeline;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -352,6 +354,7 @@ impl LoadLoop {
             settings: &self.decisions,
             samples,
             zones,
+            loads: &self.loads,
             now: Timestamp::now(),
             window: self.window(),
         };

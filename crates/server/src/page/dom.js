@@ -42,10 +42,12 @@ function flatten(children, path) {
   });
 }
 
+const SVG_TAGS = ["svg", "path"];
+
 function create({ selector }) {
   if (!selector) return document.createTextNode("");
   const [tag, ...classes] = selector.split(".");
-  const element = document.createElement(tag);
+  const element = SVG_TAGS.includes(tag) ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
   element.classList.add(...classes);
   return element;
 }

@@ -30,14 +30,15 @@ const source = ({ oneSample }) => (oneSample ? "one sample" : "the last window")
 
 /**
  * Says why the replica measures nothing, or too little.
- * @param {{ load?: { state: string, problem?: Problem }, leader?: string }} summary
+ * @param {{ load?: { state: string }, leader?: string }} summary
+ * @param {Problem | null} [problem] that of the source, if it affects what the view shows
  */
-export function sourceNotice({ load, leader }) {
+export function sourceNotice({ load, leader }, problem) {
+  if (problem) return notice("Measuring fails.", `Nothing is learned where samples are missing: ${problem.message}; ${problem.remedy}.`);
   const follower = `Only the leader${leader ? ` (${leader})` : ""} measures. zonewise dashboard shows its page.`;
   return {
     Follower: notice("This replica measures no load.", follower, "info"),
     Pending: notice("No load is measured yet.", "The first window is running.", "info"),
-    Failing: notice("Measuring fails.", `Nothing is learned: ${load?.problem?.message}; ${load?.problem?.remedy}.`),
   }[load?.state ?? ""];
 }
 

@@ -57,7 +57,7 @@ export const overview = {
   draw: (app) => [
     h("h1", { tabindex: -1 }, "Traffic that stays in its zone"),
     clusterNotices(app.summary),
-    sourceNotice(app.summary),
+    sourceNotice(app.summary, app.summary.load?.problem),
     holdNotices(app.summary),
     trafficNotice(app.summary),
     totals(app.summary),

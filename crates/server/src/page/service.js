@@ -5,9 +5,10 @@ import { h } from "./dom.js";
 import { measuredLoad, sourceNotice } from "./measured.js";
 import { demandCard, serviceCosts, trafficNotice } from "./money.js";
 import {
-  busiest, card, count, decidedChanges, effect, empty, figure, heuristic, notice, rowBadge, serviceName, setting, share,
+  busiest, card, count, decidedChanges, empty, figure, heuristic, notice, rowBadge, serviceName, setting, share,
 } from "./parts.js";
 import { placementCard } from "./placement.js";
+import { past, presentState } from "./timeline.js";
 import { traffic } from "./traffic.js";
 
 const WEIGHTS = {
@@ -37,7 +38,7 @@ export const serviceView = {
         h("h1", { tabindex: -1 }, service ? serviceName(service) : app.path.replace("services/", "")),
         service && rowBadge(service),
         records.length > 1 && h("nav.tabs", { "aria-label": "Address types" }, records.map(tab))),
-      h("div", { role: "status" }, service ? h("p.lead", service.cause) : absent(answer)),
+      h("div", { role: "status" }, service ? lead(service, answer) : absent(answer)),
       service && details(service, answer, app),
     ];
   },
@@ -49,7 +50,11 @@ function absent({ status, error }) {
   return empty(error);
 }
 
-const time = (text) => h("time", { datetime: text }, new Date(text).toLocaleString([], { dateStyle: "medium", timeStyle: "medium" }));
+/** The leader knows the present state of a Service that it measures. For any other, the cause of the decision leads. */
+function lead(service, { timeline }) {
+  if (!timeline || service.now.inZoneShare == null) return h("p.lead", service.cause);
+  return [h("p.lead", presentState(service, timeline)), h("p.hint", service.cause)];
+}
 
 /** @param {{learns?: boolean, source: string}} weights */
 const hasLearned = ({ learns, source }) => Boolean(learns) && source === "Stored";
@@ -59,16 +64,17 @@ function details(service, answer, app) {
     notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries have stopped" : ""}. Run zonewise check.`);
   const costs = serviceCosts(service, app.summary);
   const lacksCeiling = service.problem && !service.drifted && service.category === "LeftToKubernetes";
+  const changes = past(service.addressType, answer);
   return [
     lacksCeiling && !service.measured?.overloaded && notice("Planned overload.", "The hints of Kubernetes have no ceiling."),
     service.drifted && notice("Drifted.", "The stored slices differ from this decision."),
     service.mode === "Observe" && service.changes && notice("Mode Observe.", "zonewise does not apply this decision.", "info"),
     answer.failingSlices.map(failing),
-    sourceNotice(app.summary),
+    sourceNotice(app.summary, answer.loadProblem),
     trafficNotice(app.summary),
     figures(service, costs.figure),
     costs.basis,
-    service.notes.map((note) => notice("Note:", note, "info")),
+    answer.timeline ? changes : service.notes.map((note) => notice("Note:", note, "info")),
     service.ifDown && h("p.hint.outage", service.ifDown.message),
     measuredLoad(service, app),
     demandCard(service, app),
@@ -77,7 +83,7 @@ function details(service, answer, app) {
     h("div.pair", remedies(service, app), tradeOff(service, app)),
     !lacksCeiling && placementCard(service, app),
     traffic(service),
-    h("div.pair", callers(service.weights), lastDecisions(service, answer)),
+    h("div.pair", callers(service.weights), answer.timeline ? notes(service.notes) : changes),
   ];
 }
 
@@ -101,6 +107,16 @@ function figures(service, cost) {
       h("p", `${count(service.readyEndpoints, "ready endpoint")}, ${service.addressType}, in ${count(service.slices.length, "slice")}`)));
 }
 
+/** @param {string[]} all */
+const notes = (all) => all.length > 0 && card("Notes", null, h("ul.items.notes", all.map((note) => h("li", note))));
+
+/** @param {string} stored a value of `zonewise.dev/weights`, such as `2026-01-05T11:40:00Z zone-a=64.2,zone-b=35.8` */
+function storedShares(stored) {
+  const zones = stored.slice(stored.indexOf(" ") + 1).split(",").map((item) => item.split("="));
+  const total = zones.reduce((sum, [, weight]) => sum + Number(weight), 0);
+  return zones.map(([zone, weight]) => `${share(weight / total)} from ${zone}`).join(", ");
+}
+
 function callers(weights) {
   const item = ({ name, factor, problem, zones, onWindows }) =>
     h("li",
@@ -108,17 +124,7 @@ function callers(weights) {
       h("p.muted", CALLER_PROBLEMS[problem] ?? Object.entries(zones).map(([zone, ready]) => `${ready} in ${zone}`).join(", ")),
       onWindows > 0 && h("p.hint", `Left out: ${count(onWindows, "endpoint")} on Windows nodes`));
   const list = weights.callers.length > 0 && h("ul.items", weights.callers.map(item));
-  const source = hasLearned(weights) ? `the measured load, as learned: ${weights.stored}` : WEIGHTS[weights.source];
+  const source = hasLearned(weights) ? `the measured load, as learned: ${storedShares(weights.stored)}` : WEIGHTS[weights.source];
   const until = weights.learns && weights.source !== "Stored" ? ": these starting weights apply until the measured load shows a lasting overload" : "";
   return (list || weights.learns || weights.source !== "Capacity") && card("Source of traffic", `The zones' shares follow ${source}${until}.`, list);
-}
-
-function lastDecisions(service, { history, withoutHintsSince }) {
-  const item = (entry) =>
-    h("li", { key: entry.time },
-      h("div.between", h("span", h("b", entry.decision === "Strip" ? "No hints" : entry.decision), " ", entry.reason), effect(entry.after)),
-      h("p.hint", time(entry.time), entry.heuristic && ` · ${heuristic(entry.heuristic)}`, ` · ${count(entry.readyEndpoints, "ready endpoint")}`));
-  const since = withoutHintsSince && [" Without hints since ", time(withoutHintsSince), "."];
-  return card("Last decisions", ["Changes since this replica started.", since],
-    h("ol.items.history", history.filter((entry) => entry.addressType === service.addressType).map(item)));
 }

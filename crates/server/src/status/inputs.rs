@@ -61,10 +61,6 @@ impl ReportInputs<'_> {
             }
         })?;
         self.complete(records.iter_mut().map(|record| &mut record.row));
-        for record in &mut records {
-            let last_change = self.loads.and_then(|loads| loads.last_change(service));
-            record.notes.extend(last_change);
-        }
         Some(records)
     }
 

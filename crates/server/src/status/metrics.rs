@@ -1,5 +1,6 @@
 //! Exports the planned in-zone share and overload as metrics. They come from the same rows as the API.
 
+mod load;
 mod money;
 
 use std::fmt;
@@ -139,6 +140,7 @@ impl Collector for OutcomeCollector {
             metric.encode_services(&mut encoder, &services)?;
         }
         encode_placement_by_service(&mut encoder, &services)?;
+        load::encode_services(&mut encoder, &services, &self.state.controller.loads)?;
         if traffic.is_some() {
             money::encode_services(&mut encoder, &services)?;
         }

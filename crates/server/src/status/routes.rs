@@ -20,6 +20,8 @@ use super::summary;
 use crate::controller::work_queue::FailingSlice;
 use crate::page;
 use zonewise_client::docs::doc_link;
+use zonewise_client::samples::source::SourceError;
+use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::report::{CapacityReport, ServiceReport};
 
 type SharedStatus = State<Arc<StatusState>>;
@@ -74,9 +76,11 @@ struct ServiceDetail<'a> {
     failing_slices: &'a [FailingSlice],
     without_hints_since: Option<Time>,
     history: &'a [PastDecision],
+    timeline: Option<TimelineReport>,
+    load_problem: Option<SourceError>,
 }
 
-/// Answers with the full records of the Service `namespace/name`, its history and its failing slices.
+/// Answers with the full records of the Service `namespace/name`, its past and its failing slices.
 fn describe(state: &StatusState, name: &str) -> JsonResult {
     let index = state.synced_index()?;
     let services = state.records(name)?;
@@ -95,5 +99,7 @@ fn describe(state: &StatusState, name: &str) -> JsonResult {
         failing_slices: failing.get(name).map(Vec::as_slice).unwrap_or_default(),
         without_hints_since: indexed.without_hints_since.map(Time),
         history: &indexed.history,
+        timeline: state.controller.loads.timeline(name),
+        load_problem: state.controller.loads.problem_of(name),
     }))
 }

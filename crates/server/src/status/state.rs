@@ -10,6 +10,7 @@ use super::index::ServiceIndex;
 use super::inputs::ReportInputs;
 use super::response::{HttpError, JsonResult};
 use super::traffic::Traffic;
+use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
 use zonewise_client::status_api::traffic::TrafficState;
 use zonewise_core::cluster::store::Cluster;
@@ -71,6 +72,11 @@ impl StatusState {
             table: Some(Arc::new(table)),
             ..Traffic::default()
         });
+    }
+
+    /// Lets the caller play a sample timeline for the Service `namespace/name`.
+    pub fn replay(&self, service: &str) -> Replay {
+        Replay::new(service, self.controller.loads.clone())
     }
 
     pub(super) fn synced_index(&self) -> Result<Arc<ServiceIndex>, HttpError> {

@@ -64,8 +64,9 @@ impl DriftController {
     fn report_stored(&self, name: &str, uid: &str, proposal: &Proposal) {
         let message = proposal.message.clone();
         log::info!(service = name, "{message}");
-        let last_change = format!("Last change, at {}: {message}.", proposal.weights.time());
-        self.deps.state.loads.set_last_change(name, last_change);
+        if let Some(change) = &proposal.change {
+            self.deps.state.loads.add_change(name, change.clone());
+        }
         if proposal.needs_event {
             let state = EventState::WeightsChanged(proposal.weights.as_str().into());
             self.deps.events.announce(name, uid, state, message);

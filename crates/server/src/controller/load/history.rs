@@ -8,10 +8,10 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::gaps::Gaps;
-use super::notices;
 use super::proposals::Proposal;
 use super::state::{HoldReason, LoopStatus};
-use super::store::Entry;
+use super::store::{Entry, LoadStore};
+use super::timeline::{LoopChange, Reading};
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::samples::Samples;
@@ -21,7 +21,7 @@ use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::policy::{PlanParams, Policy};
 use zonewise_core::decide::{Snapshot, params_for};
 use zonewise_core::load::{
-    Change, ChangeCause, Hold, NamespaceLoad, Stance, TOLERANCE, Tracker, ZoneWatch,
+    Change, ChangeCause, Hold, NamespaceLoad, Silence, Stance, TOLERANCE, Tracker, ZoneWatch,
 };
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::report::ServiceLoad;
@@ -58,6 +58,8 @@ pub(super) struct NamespaceRead<'a> {
     pub settings: &'a Settings,
     pub samples: &'a Samples,
     pub zones: &'a ZoneWatch,
+    /// Gets the readings for the timelines.
+    pub loads: &'a LoadStore,
     pub now: Timestamp,
     pub window: Duration,
 }
@@ -96,7 +98,7 @@ impl NamespaceHistory {
         let mut proposals = Vec::new();
         for service in self.services.iter_mut().filter(|it| it.needs_glances()) {
             let change = service.tracker.glance(&load, &service.name, read.now);
-            service.share_utilization(read.cluster);
+            service.share_reading(read, true);
             if let Some((change, weights)) = change
                 && let Some(proposal) = service.propose(&change, weights, read)
             {
@@ -196,7 +198,7 @@ impl ServiceHistory {
         self.is_active = is_active;
         let was_busy = self.tracker.lasting_pressure() == Some(Pressure::Busy);
         let observation = self.tracker.observe(load, &self.name, read.now);
-        self.share_utilization(read.cluster);
+        self.share_reading(read, false);
         let lasting_pressure = self.tracker.lasting_pressure();
         let is_busy = lasting_pressure == Some(Pressure::Busy);
         let announces_busy_pods = is_active && is_busy && !was_busy;
@@ -239,7 +241,12 @@ impl ServiceHistory {
             state = Some(LoopStatus { is_learned, reason });
         }
         let utilization = self.tracker.utilization();
+        let lacks_samples = matches!(
+            observation.measurement,
+            Err(Silence::MissingSamples { .. } | Silence::StaleSamples)
+        );
         let entry = Entry {
+            lacks_samples: lacks_samples && self.has_pods,
             load: ServiceLoad {
                 measurement: observation.measurement,
                 hold: observation.hold,
@@ -265,11 +272,17 @@ impl ServiceHistory {
         self.is_active && self.tracker.needs_glances()
     }
 
-    /// Lets reports and advice know how full the pods are.
-    fn share_utilization(&self, cluster: &Cluster) {
-        cluster
-            .utilizations()
-            .set(&self.name, self.tracker.utilization());
+    /// Lets reports, advice and the timeline know how full the pods are.
+    fn share_reading(&self, read: &NamespaceRead<'_>, is_glance: bool) {
+        let utilizations = read.cluster.utilizations();
+        utilizations.set(&self.name, self.tracker.utilization());
+        let reading = Reading {
+            time: read.now,
+            window: read.window,
+            is_glance,
+            ..Reading::of(&self.name, &self.tracker, read.cluster, read.settings)
+        };
+        read.loads.add_reading(&self.name, reading);
     }
 
     /// The proposal for the change that the tracker has just returned.
@@ -290,8 +303,11 @@ impl ServiceHistory {
         let is_learned = self.tracker.has_learned();
         let needs_event = is_learned != has_learned(&snapshot, params.as_ref())
             || matches!(cause, ChangeCause::Busy | ChangeCause::Move);
+        let mut record = LoopChange::new(read.now, cause, tunings);
+        record.set_weights(change, is_learned);
         Some(Proposal {
-            message: notices::describe(change, cause, is_learned, tunings),
+            message: record.describe(change),
+            change: Some(record),
             cluster_hold: Hold::of_cluster(snapshot.capacity()),
             weights,
             is_learned,

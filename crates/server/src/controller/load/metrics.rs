@@ -7,6 +7,7 @@ use std::sync::Arc;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use strum::VariantArray as _;
 
@@ -17,7 +18,7 @@ use crate::admin::{Descriptor, gauge, gauges, number};
 use zonewise_client::samples::source::Cause;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::utilization::Pressure;
+use zonewise_core::cluster::utilization::{Basis, Pressure};
 
 #[derive(Debug)]
 pub(crate) struct LoadCollector {
@@ -31,6 +32,7 @@ impl Collector for LoadCollector {
             encode_counts(&mut encoder, loads)?;
             encode_zones(&mut encoder, loads, &self.cluster)?;
             encode_overloads(&mut encoder, &loads.overloaded())?;
+            encode_timelines(&mut encoder, loads, &self.cluster)?;
             encode_utilization(&mut encoder, loads)
         })
     }
@@ -128,6 +130,44 @@ fn encode_utilization(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt
         help: "Share of its CPU capacity that the busiest pod uses, for the 100 Services where it is highest",
     };
     by_service(encoder, shares, &loads.by_utilization())
+}
+
+/// The totals of the metrics that `--service-metrics` exports for each Service.
+fn encode_timelines(
+    encoder: &mut DescriptorEncoder<'_>,
+    loads: &Loads,
+    cluster: &Cluster,
+) -> fmt::Result {
+    let mut highest: f64 = 0.0;
+    let mut spread = 0;
+    for (service, timeline) in &loads.timelines {
+        let recent = timeline.recent();
+        if recent.spread > 0.0 {
+            spread += 1;
+        }
+        // Pods that always run above a small request would hide every other peak.
+        let pods = cluster.utilizations().get(service);
+        if !pods.is_some_and(|it| it.basis == Basis::Request && it.mean > 1.0) {
+            highest = highest.max(recent.peak_cpu.unwrap_or_default());
+        }
+    }
+
+    let peak = Descriptor {
+        name: "zonewise_load_cpu_peak_ratio",
+        help: "The highest zonewise_service_cpu_peak_ratio, except of Services whose average pod exceeds its request and has no limit",
+    };
+    gauge(encoder, peak, highest)?;
+
+    let services = Descriptor {
+        name: "zonewise_load_spread_services",
+        help: "Services whose traffic the load loop spreads at present",
+    };
+    gauge(encoder, services, number(spread))?;
+
+    let name = "zonewise_load_helps";
+    let help = "Times that the load loop spread the traffic of a Service because pods were full";
+    let helps = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+    ConstCounter::new(loads.helps).encode(helps)
 }
 
 /// Encodes a series for each of the first Services.

@@ -2,56 +2,12 @@
 
 use crate::log;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::tuning::Tuning;
 use zonewise_core::cluster::utilization::Utilization;
-use zonewise_core::load::{Change, ChangeCause, FailingZone};
+use zonewise_core::load::FailingZone;
 use zonewise_core::report::HoldReport;
 use zonewise_core::words;
 
 use crate::controller::events::{EventState, Events};
-
-/// Says what changes and why. `tunings` are those before and after the change.
-pub(super) fn describe(
-    change: &Change,
-    cause: ChangeCause,
-    is_learned: bool,
-    [old, new]: [Tuning; 2],
-) -> String {
-    let Change {
-        weights, before, ..
-    } = change;
-    let mut changes = Vec::new();
-    if is_learned && weights != before {
-        changes.push(format!(
-            "the zone weights changed from {before} to {weights}"
-        ));
-    } else if weights != before {
-        changes.push(format!(
-            "the zone weights returned from {before} to the starting weights {weights}"
-        ));
-    }
-    if new.spread > 0 && new.spread != old.spread {
-        let pods = words::at_least_of_pods(new.spread);
-        changes.push(format!("each zone now uses {pods}"));
-    } else if new.spread != old.spread {
-        changes.push("the usual plan applies again".to_owned());
-    }
-    if new.threshold > 0 && new.threshold != old.threshold {
-        changes.push(format!("the threshold is now {}%", new.threshold));
-    } else if new.threshold != old.threshold {
-        changes.push("the configured threshold applies again".to_owned());
-    }
-    if changes.is_empty() {
-        changes.push(format!("the zone weights are {weights}"));
-    }
-
-    let mut message = format!("Because {cause}, {}", changes.join(", and "));
-    if matches!(cause, ChangeCause::Overload | ChangeCause::Move) {
-        let overload = words::busiest(Some(change.overload));
-        message = format!("{message}. Busiest pod before, by the estimated demand: {overload}");
-    }
-    message
-}
 
 pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: HoldReport) {
     let message = format!("The zone weights stay, because {}.", hold.message);

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
+use super::timeline::LoopChange;
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::load::Hold;
 
@@ -20,6 +21,8 @@ pub(crate) struct Proposal {
     pub is_learned: bool,
     /// What to log once the weights are stored.
     pub message: String,
+    /// What the timeline gets then.
+    pub change: Option<LoopChange>,
     pub needs_event: bool,
     /// No further write may begin. An earlier one may still store the weights, even after its timeout, and is then reported.
     pub is_withdrawn: bool,

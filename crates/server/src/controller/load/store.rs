@@ -7,7 +7,9 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 use super::state::{HoldReason, LoopStatus};
+use super::timeline::{LoopChange, Reading, Recent, Timeline};
 use zonewise_client::samples::source::SourceError;
+use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
@@ -27,8 +29,9 @@ pub(super) struct Loads {
     /// How many Services the leader measures. Followers count them too.
     pub wanted: usize,
     pub services: BTreeMap<Arc<str>, Box<Entry>>,
-    /// The last change that this leader has stored for each Service, as a sentence.
-    last_changes: BTreeMap<Box<str>, Box<str>>,
+    pub timelines: BTreeMap<Arc<str>, Box<Timeline>>,
+    /// How many helps this process has stored, in all its terms.
+    pub helps: u64,
     /// Each namespace that was read.
     pub namespaces: BTreeMap<Arc<str>, SourceReport>,
     /// Why the cluster has no source of load, if no Service asks for one.
@@ -64,6 +67,8 @@ pub(super) struct Entry {
     /// The mean share, as of the last time that it moved far enough to change the advice.
     pub mean_share: Option<f64>,
     pub lacks_capacity: bool,
+    /// Whether the samples of its pods are missing or stale.
+    pub lacks_samples: bool,
     pub lasting_pressure: Option<Pressure>,
 }
 
@@ -116,13 +121,49 @@ impl LoadStore {
             .is_some_and(|entry| entry.is_lasting)
     }
 
-    pub(crate) fn set_last_change(&self, service: &str, sentence: String) {
-        let last_changes = &mut self.loads().last_changes;
-        last_changes.insert(service.into(), sentence.into());
+    /// Adds to the timeline of a Service. Without a source of load, there are no timelines.
+    pub(super) fn add_reading(&self, service: &Arc<str>, reading: Reading) {
+        let mut loads = self.loads();
+        if loads.unavailable.is_some() {
+            return;
+        }
+        let start = || Box::new(Timeline::new(&reading));
+        let timeline = loads.timelines.entry(service.clone()).or_insert_with(start);
+        if timeline.uid != reading.uid {
+            *timeline = start();
+        }
+        timeline.add_reading(reading);
     }
 
-    pub(crate) fn last_change(&self, service: &str) -> Option<String> {
-        Some(self.loads().last_changes.get(service)?.to_string())
+    /// Records a change that a slice has stored.
+    pub(crate) fn add_change(&self, service: &str, change: LoopChange) {
+        let mut loads = self.loads();
+        if change.is_help() {
+            loads.helps += 1;
+        }
+        if let Some(timeline) = loads.timelines.get_mut(service) {
+            timeline.add_change(change);
+            // The page reads a timeline again only after the index has changed.
+            self.changed.notify_one();
+        }
+    }
+
+    pub(crate) fn timeline(&self, service: &str) -> Option<TimelineReport> {
+        Some(self.loads().timelines.get(service)?.report())
+    }
+
+    pub(crate) fn recent(&self, service: &str) -> Option<Recent> {
+        Some(self.loads().timelines.get(service)?.recent())
+    }
+
+    /// The problem of the source that leaves this Service without samples.
+    pub(crate) fn problem_of(&self, service: &str) -> Option<SourceError> {
+        let loads = self.loads();
+        if !loads.services.get(service)?.lacks_samples {
+            return None;
+        }
+        let report = loads.namespaces.get(split(service).0)?;
+        report.problem.as_deref().cloned()
     }
 
     /// Adds why the weights stay. [`ServiceLoad`] has only some of the reasons.
@@ -147,6 +188,7 @@ impl LoadStore {
             busiest_share: None,
             mean_share: None,
             lacks_capacity: false,
+            lacks_samples: false,
             lasting_pressure: None,
         };
         self.set_entry(service, entry);
@@ -188,7 +230,7 @@ impl LoadStore {
         let gone = loads.services.extract_if(.., |name, _| !keep(name));
         loads.outdated.extend(gone.map(|(name, _)| name));
         loads.outdated_advice.retain(|name| keep(name));
-        loads.last_changes.retain(|name, _| keep(name));
+        loads.timelines.retain(|name, _| keep(name));
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
         loads.namespaces.retain(|name, _| left.contains(&**name));

@@ -37,6 +37,7 @@ impl Fixture {
 
     fn propose(&self, weights: &str) {
         let proposal = Proposal {
+            change: None,
             weights: StoredWeights::parse(weights).unwrap(),
             cluster_hold: None,
             is_learned: true,

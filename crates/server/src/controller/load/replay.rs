@@ -1,0 +1,57 @@
+//! Runs the loop on a clock and on samples that the caller makes up, for the demo.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::history::{NamespaceHistory, NamespaceRead};
+use super::store::LoadStore;
+use zonewise_core::cluster::samples::Samples;
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::cluster::weights::StoredWeights;
+use zonewise_core::load::ZoneWatch;
+use zonewise_core::settings::Settings;
+
+/// Follows one Service, and writes its timeline.
+pub struct Replay {
+    service: Arc<str>,
+    history: NamespaceHistory,
+    loads: Arc<LoadStore>,
+}
+
+impl Replay {
+    pub const WINDOW: Duration = Duration::from_mins(1);
+
+    pub(crate) fn new(service: &str, loads: Arc<LoadStore>) -> Self {
+        Self {
+            service: service.into(),
+            history: NamespaceHistory::default(),
+            loads,
+        }
+    }
+
+    /// Ends a window at `now`. The caller must store the weights that it returns.
+    pub fn observe(
+        &mut self,
+        cluster: &Cluster,
+        samples: &Samples,
+        now: Timestamp,
+    ) -> Option<StoredWeights> {
+        let read = NamespaceRead {
+            cluster,
+            settings: &Settings::default(),
+            samples,
+            zones: &ZoneWatch::default(),
+            loads: &self.loads,
+            now,
+            window: Self::WINDOW,
+        };
+        let services = std::slice::from_ref(&self.service);
+        let proposal = self.history.observe(services, &read).pop()?.proposal?;
+        if let Some(change) = proposal.change {
+            self.loads.add_change(&self.service, change);
+        }
+        Some(proposal.weights)
+    }
+}

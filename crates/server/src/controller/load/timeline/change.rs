@@ -1,0 +1,138 @@
+//! A change by the loop, and the sentences that the log, the Event and the timeline have for it.
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+
+use super::{Percent, time};
+use zonewise_client::status_api::timeline::ChangeReport;
+use zonewise_core::cluster::tuning::Tuning;
+use zonewise_core::load::{Change, ChangeCause};
+use zonewise_core::words;
+
+#[derive(Debug, Clone)]
+pub(crate) struct LoopChange {
+    second: i64,
+    cause: ChangeCause,
+    weights: Weights,
+    /// Before and after the change.
+    tunings: [Tuning; 2],
+    /// The pod that led to the change, and its CPU.
+    pod: Option<Box<str>>,
+    cpu: Percent,
+}
+
+/// What happens to the zone weights. Their figures would double the size of a change, so only the log and the Event have them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Weights {
+    Same,
+    Learned,
+    Starting,
+}
+
+impl LoopChange {
+    /// A change of the tuning alone. `tunings` are those before and after it.
+    pub(crate) fn new(time: Timestamp, cause: ChangeCause, tunings: [Tuning; 2]) -> Self {
+        Self {
+            second: time.as_second(),
+            cause,
+            weights: Weights::Same,
+            tunings,
+            pod: None,
+            cpu: Percent::UNKNOWN,
+        }
+    }
+
+    pub(crate) fn set_weights(&mut self, change: &Change, is_learned: bool) {
+        self.weights = if change.weights == change.before {
+            Weights::Same
+        } else if is_learned {
+            Weights::Learned
+        } else {
+            Weights::Starting
+        };
+    }
+
+    pub(crate) fn set_trigger(&mut self, pod: &str, cpu: f64) {
+        self.pod = Some(pod.into());
+        self.cpu = Percent::of(Some(cpu));
+    }
+
+    pub(crate) fn is_help(&self) -> bool {
+        self.cause == ChangeCause::Busy
+    }
+
+    pub(super) fn time(&self) -> Time {
+        time(self.second)
+    }
+
+    /// The spread after the change, as a fraction.
+    pub(super) fn spread(&self) -> f64 {
+        f64::from(self.tunings[1].spread) / 100.0
+    }
+
+    pub(super) fn report(&self) -> ChangeReport {
+        let weights = match self.weights {
+            Weights::Same => None,
+            Weights::Learned => Some("the zone weights changed".to_owned()),
+            Weights::Starting => Some("the starting weights apply again".to_owned()),
+        };
+        ChangeReport {
+            time: self.time(),
+            cause: format!("{:?}", self.cause).into(),
+            help: self.is_help(),
+            pod: self.pod.as_deref().map(str::to_owned),
+            cpu: self.cpu.fraction(),
+            spread: self.spread(),
+            message: self.sentences(weights) + ".",
+        }
+    }
+
+    /// For the log and the Event, with the figures of the `change`.
+    pub(crate) fn describe(&self, change: &Change) -> String {
+        let Change {
+            weights, before, ..
+        } = change;
+        let weights = match self.weights {
+            Weights::Same => None,
+            Weights::Learned => Some(format!(
+                "the zone weights changed from {before} to {weights}"
+            )),
+            Weights::Starting => Some(format!(
+                "the zone weights returned from {before} to the starting weights {weights}"
+            )),
+        };
+        let message = self.sentences(weights);
+        if !matches!(self.cause, ChangeCause::Overload | ChangeCause::Move) {
+            return message;
+        }
+        let overload = words::busiest(Some(change.overload));
+        format!("{message}. Busiest pod before, by the estimated demand: {overload}")
+    }
+
+    /// Says what changes and why, without a final period. `weights` is the clause about them.
+    fn sentences(&self, weights: Option<String>) -> String {
+        let [old, new] = self.tunings;
+        let mut changes = Vec::from_iter(weights);
+        if new.spread > 0 && new.spread != old.spread {
+            let pods = words::at_least_of_pods(new.spread);
+            changes.push(format!("each zone now uses {pods}"));
+        } else if new.spread != old.spread {
+            changes.push("the usual plan applies again".to_owned());
+        }
+        if new.threshold > 0 && new.threshold != old.threshold {
+            changes.push(format!("the threshold is now {}%", new.threshold));
+        } else if new.threshold != old.threshold {
+            changes.push("the configured threshold applies again".to_owned());
+        }
+        if changes.is_empty() {
+            changes.push("the zone weights were stored again".to_owned());
+        }
+
+        let message = format!("Because {}, {}", self.cause, changes.join(", and "));
+        let Some(pod) = &self.pod else {
+            return message;
+        };
+        let cpu = words::share(self.cpu.fraction());
+        format!("{message}. Pod {pod} used {cpu} of its CPU capacity")
+    }
+}

@@ -1,0 +1,84 @@
+//! What one read of the samples adds to a timeline.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+
+use zonewise_client::status_api::timeline::SpreadReport;
+use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::cluster::slice::{AddressType, SliceRecord};
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::decide::traffic::{by_port, quality};
+use zonewise_core::decide::{Snapshot, params_for};
+use zonewise_core::load::Tracker;
+use zonewise_core::settings::Settings;
+
+/// CPU is a fraction of a pod's capacity.
+#[derive(Debug, Default)]
+pub(crate) struct Reading {
+    pub uid: Option<NameHash>,
+    pub time: Timestamp,
+    pub window: Duration,
+    pub is_glance: bool,
+    pub in_zone_share: Option<f64>,
+    pub mean_cpu: Option<f64>,
+    pub busiest_cpu: Option<f64>,
+    pub spread: Option<SpreadReport>,
+}
+
+impl Reading {
+    /// The figures of the Service `name`, whose `tracker` has just seen new samples. The caller adds the times.
+    pub(crate) fn of(
+        name: &str,
+        tracker: &Tracker,
+        cluster: &Cluster,
+        settings: &Settings,
+    ) -> Self {
+        let snapshot = Snapshot::take(cluster, Some(name));
+        let uid = snapshot.service().and_then(|state| state.uid.as_deref());
+        let utilization = tracker.utilization();
+        Self {
+            uid: NameHash::of_present(uid),
+            in_zone_share: in_zone_share(&snapshot, name, settings),
+            mean_cpu: utilization.map(|it| it.mean),
+            busiest_cpu: utilization.map(|it| it.busiest),
+            spread: spread(&snapshot, tracker),
+            ..Self::default()
+        }
+    }
+}
+
+fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<SpreadReport> {
+    tracker.stance()?;
+    let stored = snapshot.service()?.stored_weights()?;
+    let percent = stored.tuning().spread;
+    if percent == 0 {
+        return None;
+    }
+    Some(SpreadReport {
+        share: f64::from(percent) / 100.0,
+        since: Time(stored.time().parse().ok()?),
+        why: None,
+    })
+}
+
+/// The planned share under the stored hints, on the worst port of any address type.
+fn in_zone_share(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<f64> {
+    let capacity = snapshot.capacity();
+    let params = params_for(snapshot, name, settings);
+    let own_weights = params.map(|params| params.zones(capacity).weights);
+    let weights = own_weights.as_deref().unwrap_or(&capacity.weights);
+
+    let mut ports = Vec::new();
+    for address_type in [AddressType::Ipv4, AddressType::Ipv6] {
+        let slices = snapshot.service()?.slices.iter().map(|slice| &**slice);
+        let slices: Vec<&SliceRecord> = slices
+            .filter(|slice| slice.address_type == address_type)
+            .collect();
+        if !slices.is_empty() {
+            ports.extend(by_port(snapshot, &slices, weights));
+        }
+    }
+    Some(quality(&ports)?.in_zone)
+}

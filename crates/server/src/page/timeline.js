@@ -1,0 +1,171 @@
+// @ts-check
+// The past of a Service: its present state in one sentence, a chart of the leader's timeline, and the changes.
+
+import { h } from "./dom.js";
+import { card, count, effect, heuristic, share } from "./parts.js";
+
+/**
+ * @typedef {{ time: string, inZoneShare: number | null, meanCpu: number | null, peakCpu: number | null }} Point
+ * @typedef {{ time: string, help: boolean, message: string }} Change
+ * @typedef {object} Timeline
+ * @property {string} since
+ * @property {number} stepSeconds
+ * @property {Point[]} points
+ * @property {Change[]} changes
+ * @property {number | null} cpu
+ * @property {{ share: number, since: string, why: string | null } | null} spread
+ * @typedef {object} Decision
+ * @property {string} time
+ * @property {string} addressType
+ * @property {string} decision
+ * @property {string | null} reason
+ * @property {string | null} heuristic
+ * @property {number} readyEndpoints
+ * @property {object} after
+ * @typedef {{ history: Decision[], timeline?: Timeline | null, withoutHintsSince: string | null }} Answer
+ * @typedef {{ from: number, to: number, step: number }} Span the times of the chart, in milliseconds
+ */
+
+/** The height of a plot in its own units. Its width is 100. */
+const HEIGHT = 100;
+
+/** A young timeline is drawn over at least so many steps. */
+const MIN_STEPS = 10;
+
+/**
+ * @param {string | number} when
+ * @param {Intl.DateTimeFormatOptions} format
+ */
+function time(when, format = { dateStyle: "medium", timeStyle: "medium" }) {
+  const date = new Date(when);
+  return h("time", { datetime: date.toISOString() }, date.toLocaleString([], format));
+}
+
+/** @param {string | number} when */
+const shortTime = (when) => time(when, { weekday: "short", hour: "numeric", minute: "2-digit" });
+
+/**
+ * One sentence on where the traffic goes now, and why.
+ * @param {{ now: { inZoneShare: number | null } }} service
+ * @param {Timeline} timeline
+ */
+export function presentState({ now }, { spread, cpu }) {
+  const inZone = `${share(now.inZoneShare)} of the traffic stays in its zone`;
+  if (!spread) return `${inZone}${cpu == null ? "" : `, and the busiest pod uses ${share(cpu)} of its CPU capacity`}.`;
+  const pods = spread.share < 1 ? `at least ${share(spread.share)} of the pods` : "all pods";
+  return ["Spread since ", shortTime(spread.since), `: each zone uses ${pods}, so ${inZone}`, spread.why && `; ${spread.why}`, "."];
+}
+
+/**
+ * The timeline and the decisions of one address type. Without a timeline, only the decisions.
+ * @param {string} addressType
+ * @param {Answer} answer
+ */
+export function past(addressType, { history, timeline, withoutHintsSince }) {
+  const decisions = history.filter((entry) => entry.addressType === addressType);
+  const entries = [
+    ...(timeline?.changes ?? []).map((change) => ({ when: change.time, item: changeItem(change) })),
+    ...decisions.map((decision) => ({ when: decision.time, item: decisionItem(decision) })),
+  ];
+  entries.sort((one, other) => Date.parse(other.when) - Date.parse(one.when));
+  const list = h("ol.items.history", entries.map((entry) => entry.item));
+  const unhinted = withoutHintsSince && [" Without hints since ", time(withoutHintsSince), "."];
+  if (!timeline) return card("Last decisions", ["Changes since this replica started.", unhinted], list);
+  const since = ["This leader has measured since ", time(timeline.since), ", and keeps a day.", unhinted];
+  return card("Timeline", since, h("div.timeline", timeline.points.length > 0 && chart(timeline), list));
+}
+
+/** @param {Change} change */
+function changeItem(change) {
+  return h("li", { key: `change ${change.time} ${change.message}` },
+    h("p.hint", change.help && [h("span.badge.bad", "Help"), " · "], time(change.time)),
+    h("p", change.message));
+}
+
+/** @param {Decision} entry */
+function decisionItem(entry) {
+  return h("li", { key: entry.time },
+    h("div.between", h("span", h("b", entry.decision === "Strip" ? "No hints" : entry.decision), " ", entry.reason), effect(entry.after)),
+    h("p.hint", time(entry.time), entry.heuristic && ` · ${heuristic(entry.heuristic)}`, ` · ${count(entry.readyEndpoints, "ready endpoint")}`));
+}
+
+/** @param {Timeline} timeline */
+function chart({ points, changes, stepSeconds }) {
+  const step = stepSeconds * 1000;
+  const from = Date.parse(points[0].time);
+  const ends = [Date.parse(points[points.length - 1].time) + step, from + MIN_STEPS * step, ...changes.map((it) => Date.parse(it.time))];
+  const span = { from, to: Math.max(...ends), step };
+  const marks = changes.filter((change) => Date.parse(change.time) >= from).map((change) => mark(change, span));
+
+  const peaks = points.flatMap((point) => point.peakCpu ?? []);
+  const shares = points.flatMap((point) => point.inZoneShare ?? []);
+  const peak = Math.max(...peaks);
+  // Pods can exceed a request.
+  const top = Math.max(1, Math.ceil(peak * 2) / 2);
+  const cpu = [line(points, "peakCpu", span, top), line(points, "meanCpu", span, top)];
+  return h("div.chart",
+    peaks.length > 0
+      ? plot([h("b", "CPU"), key("peakCpu", `Busiest pod, at most ${share(peak)}`), key("meanCpu", "Average pod")], top, cpu, marks)
+      : h("p.hint", "The pods' CPU capacity is unknown, or they have no samples."),
+    shares.length > 0 &&
+      plot([h("b", "Traffic in zone"), key("inZoneShare", `Planned, at least ${share(Math.min(...shares))}`)], 1, line(points, "inZoneShare", span, 1), marks),
+    h("p.between.hint.axis", shortTime(span.from), shortTime(span.to)),
+    marks.length > 0 && h("p.inline.hint", key("help", "Help for full pods"), key("change", "Other change")));
+}
+
+/**
+ * @param {string} kind
+ * @param {string} label
+ */
+const key = (kind, label) => h(`span.key.${kind}`, label);
+
+/**
+ * The caption and the list of changes say what matters in a plot, so screen readers skip its drawing.
+ * @param {unknown} caption
+ * @param {number} top the figure at the upper edge
+ * @param {unknown} lines
+ * @param {unknown} marks
+ */
+function plot(caption, top, lines, marks) {
+  return h("figure",
+    h("figcaption.inline.hint", caption),
+    h("div.plot", { "aria-hidden": "true" },
+      h("div.scale", [top, top / 2, 0].map((figure) => h("span", share(figure)))),
+      h("svg", { viewBox: `0 0 100 ${HEIGHT}`, preserveAspectRatio: "none" },
+        h("path.grid", { d: `M0 0H100M0 ${HEIGHT / 2}H100M0 ${HEIGHT}H100` }), marks, lines)));
+}
+
+/**
+ * @param {number} when
+ * @param {Span} span
+ */
+const x = (when, { from, to }) => ((100 * (when - from)) / (to - from)).toFixed(2);
+
+/**
+ * @param {Change} change
+ * @param {Span} span
+ */
+const mark = (change, span) => h(change.help ? "path.help" : "path.change", { d: `M${x(Date.parse(change.time), span)} 0V${HEIGHT}` });
+
+/**
+ * A line with one level for each point. It breaks where the figure is unknown.
+ * @param {Point[]} points
+ * @param {"peakCpu" | "meanCpu" | "inZoneShare"} figure
+ * @param {Span} span
+ * @param {number} top
+ */
+function line(points, figure, span, top) {
+  let path = "";
+  let end = -Infinity;
+  for (const point of points) {
+    const value = point[figure];
+    if (value == null) continue;
+    const start = Date.parse(point.time);
+    const y = (HEIGHT * (1 - value / top)).toFixed(1);
+    // Windows are a little longer than their setting, so a single step without a reading is no gap.
+    path += start - end > span.step ? `M${x(start, span)} ${y}` : `H${x(start, span)}V${y}`;
+    end = start + span.step;
+    path += `H${x(end, span)}`;
+  }
+  return h(`path.${figure}`, { d: path });
+}

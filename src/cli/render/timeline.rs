@@ -1,0 +1,63 @@
+//! Prints the leader's timeline of a Service: the present spread, the highest CPU, and the loop's changes.
+
+use std::io::{self, Write};
+
+use super::{BOLD, DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
+use zonewise_client::status_api::timeline::{SpreadReport, TimelineReport};
+use zonewise_core::words::share;
+
+pub(in crate::cli) fn timeline(
+    out: &mut impl Write,
+    service: &str,
+    timeline: &TimelineReport,
+) -> io::Result<()> {
+    writeln!(out)?;
+    let heading = format!("Timeline of {service}, since {}", timeline.since.0);
+    wrapped(out, BOLD, &heading)?;
+    if let Some(spread) = &timeline.spread {
+        paragraph(out, YELLOW, Indent::BLOCK, &about_spread(spread))?;
+    }
+    if let Some(peak) = about_peak(timeline) {
+        paragraph(out, PLAIN, Indent::BLOCK, &peak)?;
+    }
+    if timeline.changes.is_empty() {
+        paragraph(
+            out,
+            DIM,
+            Indent::BLOCK,
+            "The load loop has changed nothing.",
+        )?;
+    }
+    for change in timeline.changes.iter().rev() {
+        let style = if change.help { YELLOW } else { PLAIN };
+        let text = format!("{}: {}", change.time.0, change.message);
+        paragraph(out, style, Indent::BULLET, &text)?;
+    }
+    Ok(())
+}
+
+fn about_spread(spread: &SpreadReport) -> String {
+    let pods = if spread.share < 1.0 {
+        format!("at least {} of the pods", share(Some(spread.share)))
+    } else {
+        "all pods".to_owned()
+    };
+    let since = spread.since.0;
+    let state = format!("The traffic has been spread since {since}, and each zone uses {pods}");
+    match &spread.why {
+        Some(why) => format!("{state}: {why}."),
+        None => format!("{state}."),
+    }
+}
+
+/// Names the last point with the highest CPU. `None` if the pods' capacity is unknown.
+fn about_peak(timeline: &TimelineReport) -> Option<String> {
+    let points = timeline.points.iter();
+    let known = points.filter_map(|point| Some((point.peak_cpu?, point.time.0)));
+    let (peak, from) = known.max_by(|(one, _), (other, _)| one.total_cmp(other))?;
+    let step = jiff::SignedDuration::from_secs(timeline.step_seconds.into());
+    Some(format!(
+        "The busiest pod peaked at {} of its CPU capacity, in the {step:#} after {from}.",
+        share(Some(peak))
+    ))
+}

@@ -1,0 +1,48 @@
+//! What the leader reports about each measured Service: its timeline, its metrics, and the problems that affect it.
+
+use serde_json::{Value, json};
+
+use super::busy::set_limit;
+use super::{EVEN, add, cluster, report, shows, start, status, until, wait_for_problem};
+use crate::api_server::Fault;
+
+#[tokio::test]
+async fn a_problem_of_the_source_shows_only_for_the_services_that_it_affects() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    add(&api, "shop/unsampled", "Overlap", "load");
+    report(&api, EVEN);
+    let serve = start(&api, &[]).await;
+    wait_for_problem(&serve, "Partial").await;
+    let cause = "/loadProblem/cause";
+    shows(&serve, "services/shop/unsampled", cause, json!("Partial")).await;
+    shows(&serve, "services/shop/web", cause, Value::Null).await;
+
+    api.set_metrics(|_| Fault::status(403, "Forbidden"));
+    shows(&serve, "services/shop/web", cause, json!("Forbidden")).await;
+}
+
+#[tokio::test]
+async fn a_timeline_ends_with_its_term_and_its_metrics_follow_the_limit() {
+    let api = cluster();
+    for service in ["shop/web", "shop/cart", "shop/pay"] {
+        add(&api, service, "Overlap", "load");
+    }
+    set_limit(&api, "250m");
+    report(&api, EVEN);
+    let serve = start(&api, &[("--service-metrics", "2")]).await;
+    let values = |name| serve.metrics().values(name, &[]);
+    let peaks = || values("zonewise_service_cpu_peak_ratio");
+    until("two Services have a peak", peaks, vec![0.4; 2]).await;
+    assert_eq!(values("zonewise_service_spread_ratio"), [0.0; 2]);
+    assert_eq!(values("zonewise_service_helps_total"), [0.0; 2]);
+
+    let point = status(&serve, "services/shop/web", "/timeline/points/0");
+    let figures = ["inZoneShare", "meanCpu", "peakCpu"].map(|key| point[key].as_f64());
+    assert_eq!(figures, [1.0, 0.4, 0.4].map(Some));
+
+    let taken = json!({"holderIdentity": "another", "leaseDurationSeconds": 600});
+    api.lease.write(&taken);
+    shows(&serve, "services/shop/web", "/timeline", Value::Null).await;
+    until("a follower has no peaks", peaks, vec![]).await;
+}
