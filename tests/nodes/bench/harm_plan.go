@@ -14,7 +14,7 @@ import (
 const (
 	harmPods = 6
 	// podMillicores is each pod's request, and its limit if it has one. It is small, so that a run needs less than one core.
-	// With less, pods at quietLoad would come near the 5m that zonewise takes for idle.
+	// With much less, the pods would come near the 5m that zonewise takes for idle.
 	podMillicores = 15
 	// requestCost fits into the 1.5 ms that the limit allows in one period of the kernel's scheduler.
 	requestCost = time.Millisecond
@@ -26,8 +26,6 @@ const (
 
 // A load is the CPU that the requests need, as a share of the CPU requests of all pods.
 const (
-	// quietLoad fills no pod under clients of 60:20:20.
-	quietLoad = 0.45
 	// halfLoad fills pods after a move to 80 %, and yet leaves room for a safe spread below 100 %.
 	halfLoad   = 0.5
 	busyLoad   = 0.6
@@ -49,7 +47,7 @@ const (
 const (
 	// controlService spreads its requests evenly, so only the machine can cause harm to it.
 	controlService = "no-hints"
-	// sameZoneService has only local hints, so its traffic leaves the zone only if a node ignores them.
+	// sameZoneService has only local hints, so its traffic leaves the zone only if a node ignores them, or probes fail.
 	sameZoneService = "same-zone"
 )
 
@@ -127,11 +125,6 @@ func scenes(plain, far, skewed demand) []scene {
 		},
 		{service: optedIn("skewed", "a move that nearly empties a zone"), steps: secondSteps(busyLoad, skewed), from: secondRound, until: outage},
 		{service: optedIn("far", "a far move"), steps: secondSteps(busyLoad, far), from: secondRound, until: outage},
-		{
-			service: optedIn("far-learned", "a far move from learned weights"),
-			steps:   []step{{firstMove, quietLoad, plain}, {secondRound, busyLoad, plain}, {secondMove, busyLoad, far}},
-			from:    secondRound, until: outage,
-		},
 		{
 			service: optedIn("far-spread", "a far move under `zonewise.dev/spread`"),
 			// explain needs some windows of traffic to know the load.

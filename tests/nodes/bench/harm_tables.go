@@ -79,13 +79,10 @@ func spacedPercent(share *float64) string {
 	return strings.Replace(percent(share), "%", " %", 1)
 }
 
-// clientsText lists the zones' shares in the counted steps of a scene, as in "even → 60/20/20".
+// clientsText lists the zones' shares in the steps of a scene, as in "even → 60/20/20".
 func clientsText(s scene) string {
 	var texts []string
-	for index, step := range s.steps {
-		if index+1 < len(s.steps) && s.steps[index+1].second <= s.from {
-			continue
-		}
+	for _, step := range s.steps {
 		text := strings.ReplaceAll(step.demand.String(), ":", "/")
 		if slices.Equal(step.demand, evenClients) {
 			text = "even"
@@ -100,7 +97,7 @@ func harmSummary(o harmOptions, timeline map[string][]moment, notes []string) st
 	var text strings.Builder
 	fmt.Fprintf(&text, "*Harm* adds up the periods of %d s in which over %d %% of the requests took more than %d ms or failed.\n",
 		periodSeconds, harmfulPercent, slowMilliseconds)
-	text.WriteString(validity(timeline))
+	text.WriteString(validity(o, timeline))
 	text.WriteString("\n| scene | clients | load | length | harm | failed requests | in zone | in its last minute |\n")
 	text.WriteString("|---|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, s := range o.services {
@@ -120,7 +117,7 @@ func harmSummary(o harmOptions, timeline map[string][]moment, notes []string) st
 }
 
 // validity says whether the machine itself may have spoiled the results.
-func validity(timeline map[string][]moment) string {
+func validity(o harmOptions, timeline map[string][]moment) string {
 	var delay int64
 	for _, moments := range timeline {
 		for _, m := range moments {
@@ -128,8 +125,9 @@ func validity(timeline map[string][]moment) string {
 		}
 	}
 	text := fmt.Sprintf("The clients sent each request at most %d ms late. ", delay)
-	if sameZone := harmOf(timeline[sameZoneService]).all; sameZone.answersInZone < sameZone.answers {
-		text += "**Traffic of " + sameZoneService + " left its zone: a node ignored the hints.** "
+	beforeMove := o.counted(scene{until: firstMove}, timeline[sameZoneService])
+	if sameZone := harmOf(beforeMove).all; sameZone.answersInZone < sameZone.answers {
+		text += "**Traffic of " + sameZoneService + " left its zone before the move: a node ignored the hints.** "
 	}
 	control, hasControl := timeline[controlService]
 	switch {

@@ -102,7 +102,7 @@ func TestTheRatesGiveEachSceneItsLoadAndDemand(t *testing.T) {
 		"new":         {18, 32.4, 0, 0, 0},
 		"new-service": {32.4, 32.4, 0, 0, 0},
 		"skewed":      {0, 0, 18, 0, 0},
-		"far-learned": {0, 24.3, 32.4, 5.4, 0},
+		"far":         {0, 0, 18, 5.4, 0},
 		"far-spread":  {0, 0, 15, 4.5, 0},
 		"steady":      {22.5, 22.5, 22.5, 22.5, 0},
 		"down":        {0, 0, 0, 0, 32.4},
@@ -139,7 +139,7 @@ func TestARunEndsWithItsLastScene(t *testing.T) {
 }
 
 func TestARowCountsOnlyItsOwnSeconds(t *testing.T) {
-	o := parsed(t, "-services=far-learned,down").harm
+	o := parsed(t, "-services=far,down").harm
 	moments := make([]moment, o.period(outage))
 	for index := range moments {
 		moments[index] = moment{Load: busyLoad, tally: answered(map[int]int{2: 100})}
@@ -147,8 +147,8 @@ func TestARowCountsOnlyItsOwnSeconds(t *testing.T) {
 	moments[o.period(secondRound)-1].tally.timeouts = 50
 	moments[o.period(secondRound)].tally.timeouts = 7
 	moments[len(moments)-1].tally.answersInZone = 4
-	summary := harmSummary(o, map[string][]moment{"far-learned": moments, "down": moments}, nil)
-	if !strings.Contains(summary, "| 60/20/20 → 10/10/80 | 60 % | 450 s | 5 s | 7 | 99 % | 92 % |\n") || strings.Contains(summary, "`down`") {
+	summary := harmSummary(o, map[string][]moment{"far": moments, "down": moments}, nil)
+	if !strings.Contains(summary, "| even → 10/10/80 | 60 % | 450 s | 5 s | 7 | 99 % | 92 % |\n") || strings.Contains(summary, "`down`") {
 		t.Error(summary)
 	}
 }
