@@ -57,7 +57,7 @@ ifeq ($(origin CASES),undefined)
 CASES = 0.25
 ci: CASES = 1
 endif
-SHELL_SCRIPTS := .ci/package-chart .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/install.sh tests/released/api tests/released/record tests/released/links
+SHELL_SCRIPTS := .ci/package-chart .ci/require .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/install.sh tests/released/api tests/released/record tests/released/links
 SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 GO_MODULES := tests/controlplane tests/nodes tests/quantities benches/peers
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
@@ -75,11 +75,11 @@ step = @printf '\n== %s (%d s so far)\n' '$(1)' $$(($$(date +%s) - $(BEGAN)))
 # Waits for the last background job, and prints progress every 20 s. Ctrl-C ends the job.
 wait_for_job = trap 'kill -- -$$! 2>/dev/null || true' EXIT; while kill -0 $$! 2>/dev/null; do sleep 1; (( SECONDS % 20 )) || echo "  still building, $$SECONDS s"; done; wait $$!
 # Installs Go package $(1) with flags $(2). The target's folder names the version. An interrupted build leaves no file.
-go_install = @mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) $(call fast_go,install) -ldflags '-s -w' $(2) $(1)@$(notdir $(@D)) & $(wait_for_job)
+go_install = @.ci/require go; mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) $(call fast_go,install) -ldflags '-s -w' $(2) $(1)@$(notdir $(@D)) & $(wait_for_job)
 
 # Each step is a target. All steps run, and the last lines name those that failed.
 run_steps = MAKE='$(MAKE)' CASES=$(CASES) .ci/steps
-TEST_STEPS := test-library test-docs test-process test-chart
+TEST_STEPS := test-library test-docs test-process test-chart test-others
 LINT_STEPS := format-check lint-scripts lint-page lint-rust lint-layers lint-go
 CI_STEPS := prometheus-tools stores chart-tools quantities $(LINT_STEPS) docs test-api test-peers test test-ignored test-page test-cluster-ci
 RELEASE_STEPS := fuzz-build test-panic test-install test-traffic test-load-loop
@@ -106,26 +106,32 @@ help: ## List the targets
 		FUZZ_TARGETS 'fuzz targets to run (all)' \
 		CASES 'share of the random cases that tests try (0.25; 1 in ci)'
 
-demo: ## Run the demo, without a cluster (ARGS=--once exits when done)
+# Each fails with the command that installs what is missing. Tools that are built already need no Go.
+.PHONY: need-rust need-go need-rust-and-go
+need-rust: ; @.ci/require rust
+need-go: ; @.ci/require go
+need-rust-and-go: ; @.ci/require rust go
+
+demo: need-rust ## Run the demo, without a cluster (ARGS=--once exits when done)
 	@cargo run -- demo $(ARGS)
 
-test: ## Run the tests that need no control plane
+test: need-rust ## Run the tests that need no control plane
 	@mkdir -p $(TARGET)
 	@status=0; $(run_steps) $(TEST_STEPS) 2>&1 | tee $(TARGET)/test.log || status=$$?; tests/count $(TARGET)/test.log; exit $$status
 
-test-core: ## Test only the rules (crates/core), without building the server's dependencies
+test-core: need-rust ## Test only the rules (crates/core), without building the server's dependencies
 	$(call step,the core (CASES=$(CASES)))
 	@CASES=$(CASES) RUSTC_WORKSPACE_WRAPPER=$(abspath crates/core/tests/rustc-wrapper) cargo test -p zonewise-core --no-fail-fast
 
 .PHONY: scoreboard
-scoreboard: ## Score the load loop by traffic in zone and harm (SCENES="burst hot" selects by name; TRACE=1)
+scoreboard: need-rust ## Score the load loop by traffic in zone and harm (SCENES="burst hot" selects by name; TRACE=1)
 	@cargo test --workspace --test core -- --ignored --nocapture --exact load::scoreboard::print
 
-test-library:
+test-library: need-rust
 	$(call step,the library (CASES=$(CASES)))
 	@CASES=$(CASES) cargo test --workspace --lib --bins --examples --test core --no-fail-fast
 
-test-docs:
+test-docs: need-rust
 	$(call step,examples in the documentation)
 	@cargo test --workspace --doc
 
@@ -139,15 +145,22 @@ stores: $(STORES) ## Build Prometheus 3 and VictoriaMetrics, for the tests of qu
 	@rm -rf $(CACHE)/stores && mkdir -p $(CACHE)/stores
 	@$(foreach store,$(STORES),ln -s $(patsubst $(CACHE)/%,../%,$(store)) $(CACHE)/stores;)
 
-test-process:
+test-process: need-rust
 	$(call step,the binary against scripted servers)
 	@$(NEED_PROMETHEUS) || true
 	@cargo test --workspace --test process --no-fail-fast -- --test-threads 12
 
-test-chart:
-	$(call step,the chart with helm 4)
-	@if [ -x $(HELM) ]; then $(CHART_ENV) cargo test --workspace --test chart --no-fail-fast; \
-		else echo 'SKIPPED: the tests of the chart (`make chart-tools` builds helm)'; fi
+test-chart: need-rust
+	$(call step,the chart)
+	@if helm=$$(command -v $(abspath $(HELM)) || command -v helm); then \
+		ZONEWISE_HELM=$$helm cargo test --workspace --test chart --no-fail-fast; \
+		else echo 'SKIPPED: the chart (install helm, or run `make chart-tools`)'; fi
+
+# tests/count repeats these in the last line of `make test`.
+test-others:
+	$(call step,suites with a target of their own)
+	@printf 'SKIPPED: %s\n' 'the control plane (`make test-cluster`)' 'the status page (`make test-page`)' \
+		'the public API (`make test-api`)' 'the Go programs (`make test-peers quantities`)' 'real nodes (`make test-nodes`)'
 
 test-page: page-tools ## Test the status page in a browser (needs Node.js, Chromium and chromedriver)
 	$(call step,the status page in Chromium)
@@ -157,7 +170,7 @@ screenshot: page-tools ## Write docs/dashboard.png and docs/three-zones.svg
 	@$(PAGE_NODE) tests/page/pictures.js
 
 # `cargo build` selects other features than the tests do, and would compile dependencies again.
-page-tools: $(PAGE_MODULES)
+page-tools: need-rust $(PAGE_MODULES)
 	@command -v chromedriver >/dev/null || { echo 'Install Chromium and its driver; on Debian: apt-get install chromium chromium-driver'; exit 1; }
 	@cargo test --quiet --workspace --no-run --test process
 
@@ -165,54 +178,54 @@ $(PAGE_MODULES): tests/page/package-lock.json
 	@command -v npm >/dev/null || { echo 'Install Node.js 20.11 or newer, with npm'; exit 1; }
 	@cd tests/page && npm ci
 
-test-cluster: prometheus-tools $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
+test-cluster: need-rust prometheus-tools $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
 
-ci: ## Run all checks that a change must pass
+ci: need-rust-and-go ## Run all checks that a change must pass
 	@$(run_steps) $(CI_STEPS)
 
-test-peers:
+test-peers: need-go
 	$(call step,the Go peer that benchmarks compare with)
 	@cd benches/peers && $(call fast_go,test) ./...
 
-test-ignored: $(CHART_TOOLS)
+test-ignored: need-rust $(CHART_TOOLS)
 	$(call step,the chart with helm 3 and promtool and helm-docs; inputs at the limit of their size)
 	@$(CHART_ENV) cargo test --workspace --test chart --test process --no-fail-fast -- --ignored
 
-test-cluster-ci: $(CONTROLPLANE) $(CHART_TOOLS)
+test-cluster-ci: need-rust $(CONTROLPLANE) $(CHART_TOOLS)
 	$(call step,on the control plane (CASES=$(CASES)))
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster -- --include-ignored --skip long:: --skip traffic:: $(TEST_THREADS)
 
 .PHONY: release-check
-release-check: ## Run the slow checks that a release must pass, besides those of ci (Linux, as root)
+release-check: need-rust-and-go ## Run the slow checks that a release must pass, besides those of ci (Linux, as root)
 	@$(run_steps) $(RELEASE_STEPS)
 
-test-panic:
+test-panic: need-rust
 	$(call step,the release build survives a panic)
 	@cargo build --release
 	@ZONEWISE_TEST_BINARY=$(TARGET)/release/zonewise \
 		cargo test --workspace --test process -- --exact $(PANIC_TEST) | tee $(TARGET)/panic-test.log
 	@grep -q '1 passed' $(TARGET)/panic-test.log
 
-test-traffic: traffic-tools $(CONTROLPLANE)
+test-traffic: need-rust traffic-tools $(CONTROLPLANE)
 	$(call step,real connections through kube-proxy)
 	@$(CLUSTER_ENV) cargo test --workspace --test cluster -- --ignored --skip long:: traffic::
 
-test-load-loop: $(CONTROLPLANE)
+test-load-loop: need-rust $(CONTROLPLANE)
 	$(call step,the load loop for 240 windows)
 	@cargo build --release
 	@$(CLUSTER_ENV) ZONEWISE_TEST_BINARY=$(TARGET)/release/zonewise \
 		cargo test --workspace --test cluster -- --ignored long::load_loop:: $(TEST_THREADS)
 
-full-size: $(CONTROLPLANE) ## Run five scenarios of test-cluster at full size: rotations for 3 minutes, 300 nodes, rollouts, 1,000 Services
+full-size: need-rust $(CONTROLPLANE) ## Run five scenarios of test-cluster at full size: rotations for 3 minutes, 300 nodes, rollouts, 1,000 Services
 	$(call step,at full size)
 	@mkdir -p $(TARGET)
 	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --workspace --test cluster -- --test-threads 1 --exact $(FULL_SIZE) | tee $(TARGET)/full-size.log
 	@grep -q '$(words $(FULL_SIZE)) passed' $(TARGET)/full-size.log
 
 .PHONY: soak
-soak: $(CONTROLPLANE) ## Check two replicas for leaks and drift under churn (Linux; SOAK_MINUTES=60)
+soak: need-rust $(CONTROLPLANE) ## Check two replicas for leaks and drift under churn (Linux; SOAK_MINUTES=60)
 	$(call step,the release build)
 	@cargo build --release
 	$(call step,the soak)
@@ -222,7 +235,9 @@ soak: $(CONTROLPLANE) ## Check two replicas for leaks and drift under churn (Lin
 controlplane: $(CONTROLPLANE) ## Build the test control plane and print how to start it
 	@printf '%s\n' 'Start it with this; it prints a line of JSON with its kubeconfig, and Ctrl-C ends it:' '  $(CONTROLPLANE) up'
 
-$(CONTROLPLANE): $(CONTROLPLANE_SOURCES)
+# The path has a hash of the sources, so their times do not matter.
+$(CONTROLPLANE):
+	@.ci/require go
 	$(call step,building the control plane of Kubernetes $(KUBERNETES): about 6 minutes the first time)
 	@mkdir -p $(dir $@)
 	@set -m; cd tests/controlplane && $(call fast_go,build) -ldflags '$(CONTROLPLANE_LDFLAGS)' -o $(abspath $@).new . & $(wait_for_job)
@@ -232,7 +247,7 @@ $(CONTROLPLANE): $(CONTROLPLANE_SOURCES)
 fault-tools: prometheus-tools
 	@.ci/need faketime:faketime
 
-faults: fault-tools $(CONTROLPLANE) ## Run the fault table of docs/performance.md (Linux; FAULTS="api_ disk_full" selects by name)
+faults: need-rust fault-tools $(CONTROLPLANE) ## Run the fault table of docs/performance.md (Linux; FAULTS="api_ disk_full" selects by name)
 	$(call step,the release build)
 	@cargo build --release
 	$(call step,the faults)
@@ -240,10 +255,11 @@ faults: fault-tools $(CONTROLPLANE) ## Run the fault table of docs/performance.m
 		cargo test --workspace --test cluster -- --ignored --nocapture long::faults::
 
 .PHONY: compat
-compat: $(CONTROLPLANE) $(HELM) $(foreach it,$(VERSIONS),$(call components_of,$(it))) ## Test on Kubernetes 1.33, 1.35 and 1.37 (or VERSIONS=v1.35.12)
+compat: need-rust $(CONTROLPLANE) $(HELM) $(foreach it,$(VERSIONS),$(call components_of,$(it))) ## Test on Kubernetes 1.33, 1.35 and 1.37 (or VERSIONS=v1.35.12)
 	@$(CLUSTER_ENV) tests/compat.sh $(TARGET) $(foreach it,$(VERSIONS),$(it)=$(abspath $(call components_of,$(it))))
 
 $(VERSIONED):
+	@.ci/require go
 	$(call step,building Kubernetes $*: about 5 minutes the first time)
 	@mkdir -p $(@D)
 	@tests/controlplane/versioned/write-modfile $* >$(@D)/go.mod
@@ -254,7 +270,7 @@ $(VERSIONED):
 chart-tools: $(CHART_TOOLS) ## Build the tools for the chart tests: helm 4 and 3, helm-docs, promtool, CRDs
 
 .PHONY: chart-test
-chart-test: $(CONTROLPLANE) $(CHART_TOOLS) ## Test only the chart, with helm 4 and 3 and on the control plane
+chart-test: need-rust $(CONTROLPLANE) $(CHART_TOOLS) ## Test only the chart, with helm 4 and 3 and on the control plane
 	$(call step,the chart)
 	@$(CHART_ENV) cargo test --workspace --test chart -- --include-ignored
 	@$(CLUSTER_ENV) cargo test --workspace --test cluster chart:: -- --include-ignored $(TEST_THREADS)
@@ -286,6 +302,7 @@ $(VICTORIA_METRICS): ; $(call step,building VictoriaMetrics $(notdir $(@D)): abo
 	$(call go_install,github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics)
 
 $(CHART_CRDS): ; $(call step,fetching the CRDs of the Prometheus operator and of cert-manager)
+	@.ci/require go
 	@mkdir -p $@.new
 	@dir=$$(go mod download -json $(PROMETHEUS_OPERATOR) | sed -n 's/^\t"Dir": "\(.*\)",$$/\1/p'); \
 		cp $$dir/example/prometheus-operator-crd/monitoring.coreos.com_{servicemonitors,prometheusrules}.yaml $@.new
@@ -293,27 +310,27 @@ $(CHART_CRDS): ; $(call step,fetching the CRDs of the Prometheus operator and of
 		cp $$dir/deploy/crds/cert-manager.io_{certificates,issuers}.yaml $@.new
 	@rm -rf $@ && mv $@.new $@
 
-quantities: ## Check the CPU vectors against apimachinery's parser
+quantities: need-go ## Check the CPU vectors against apimachinery's parser
 	$(call step,CPU quantities by apimachinery)
 	@cd tests/quantities && $(call fast_go,run) . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
 
 .PHONY: fuzz fuzz-corpus
-fuzz-build:
+fuzz-build: need-rust
 	$(call step,building the fuzz targets)
 	@$(FUZZ) build
 
-fuzz: ## Fuzz each kind of input for FUZZ_SECONDS of CPU time (needs a C++ compiler)
+fuzz: need-rust ## Fuzz each kind of input for FUZZ_SECONDS of CPU time (needs a C++ compiler)
 	@$(FUZZ) campaign $(FUZZ_TARGETS)
 
-fuzz-corpus: ## Write fuzz/corpus: the fewest inputs that cover what `make fuzz` reached
+fuzz-corpus: need-rust ## Write fuzz/corpus: the fewest inputs that cover what `make fuzz` reached
 	@$(FUZZ) minimize $(FUZZ_TARGETS)
 
-format-check:
+format-check: need-rust-and-go
 	$(call step,format)
 	@cargo fmt --check
 	@unformatted=$$(gofmt -l $(GO_MODULES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 
-lint: ## Fail on code that is not formatted, and on warnings
+lint: need-rust-and-go ## Fail on code that is not formatted, and on warnings
 	@$(run_steps) $(LINT_STEPS)
 
 lint-scripts: $(ACTIONLINT)
@@ -327,22 +344,22 @@ lint-page: $(PAGE_MODULES)
 	@tests/page/node_modules/.bin/eslint --config tests/page/eslint.config.js --max-warnings 0 crates/server/src/page tests/page
 	@tests/page/node_modules/.bin/tsc --project tests/page
 
-lint-rust:
+lint-rust: need-rust
 	$(call step,lint: Rust)
 	@cargo clippy --workspace --all-targets -- -D warnings
 
-lint-layers:
+lint-layers: need-rust
 	$(call step,lint: dependencies between modules and on other crates)
 	@cargo test --quiet --workspace --test core layers
 	@packages=$$(cargo tree -p zonewise-core --prefix none); ! grep -E '^(tokio|kube|k8s-openapi|hyper|axum|rustls|clap) ' <<<"$$packages" || \
 		{ echo 'zonewise-core must not depend on these crates'; exit 1; }
 
-lint-go:
+lint-go: need-go
 	$(call step,lint: Go)
 	@for module in $(GO_MODULES); do (cd $$module && $(call fast_go,vet) ./...); done
 
 .PHONY: audit
-audit: $(CARGO_DENY) $(CARGO_AUDIT) ## Check the crates' licenses, sources and advisories (ADVISORY_DB names a local database)
+audit: need-rust $(CARGO_DENY) $(CARGO_AUDIT) ## Check the crates' licenses, sources and advisories (ADVISORY_DB names a local database)
 	$(call step,licenses and sources)
 	@$(CARGO_DENY) --locked check bans licenses sources
 	@.ci/crates $(TARGET)/audit
@@ -354,11 +371,11 @@ $(CARGO_DENY) $(CARGO_AUDIT) $(SEMVER_CHECKS): ; $(call step,building $(@F): 1 t
 	@CARGO_PROFILE_DEV_DEBUG=false cargo install --locked --debug --no-default-features \
 		--config 'profile.dev.package."*".opt-level=0' --root $(@D:/bin=) $(@F)@$(notdir $(@D:/bin=))
 
-docs: ## Build the documentation of the code
+docs: need-rust ## Build the documentation of the code
 	$(call step,docs)
 	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
 
-bench: $(CONTROLPLANE) ## Compare speed with a Go peer and a handler that only reads (Linux, needs wrk)
+bench: need-rust-and-go $(CONTROLPLANE) ## Compare speed with a Go peer and a handler that only reads (Linux, needs wrk)
 	@.ci/need wrk:wrk
 	@ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) benches/run.sh
 
@@ -367,7 +384,7 @@ traffic-tools:
 	@[ "$${ZONEWISE_NO_TRAFFIC:-}" = 1 ] || .ci/need ip:iproute2 iptables:iptables nft:nftables || \
 		{ echo 'ZONEWISE_NO_TRAFFIC=1 skips the traffic test.' >&2; exit 1; }
 
-traffic: traffic-tools $(CONTROLPLANE) ## Count real connections through kube-proxy, with and without zonewise (Linux, as root)
+traffic: need-rust traffic-tools $(CONTROLPLANE) ## Count real connections through kube-proxy, with and without zonewise (Linux, as root)
 	$(call step,real connections: about 16 minutes of CPU time)
 	@rm -rf $(TARGET)/traffic
 	@$(CLUSTER_ENV) ZONEWISE_FULL_SIZE=1 cargo test --workspace --test cluster -- --ignored --nocapture long::traffic::
@@ -393,13 +410,13 @@ node-tools:
 	@.ci/need ip:iproute2 nft:nftables openssl:openssl
 	@tests/nodes/cluster/fetch $(CACHE)/nodes
 
-nodes-binary:
+nodes-binary: $(if $(NODES_BINARY),,need-rust)
 	@$(if $(NODES_BINARY),'$(abspath $(NODES_BINARY))' --version,cargo build --release)
 
-bench-nodes-flags:
+bench-nodes-flags: need-go
 	@go run -C tests/nodes ./bench -check $(BENCH_NODES_FLAGS)
 
-bench-nodes: node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; an hour, or PARTS=harm)
+bench-nodes: need-go node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; an hour, or PARTS=harm)
 	$(call step,the benchmark on real nodes)
 	@$(PREPARE_NODES)
 	@$(NODES_ENV) $(WITH_NODES) bench -output $(NODES_FOLDER) $(BENCH_NODES_FLAGS)
@@ -412,7 +429,7 @@ node-images: nodes-binary $(HELM) $(RELEASED_BUILD)/zonewise ## Write the images
 	@$(PREPARE_NODES)
 	@tests/nodes/cluster/image $(NODES_FOLDER)/images/released.tar registry.example.com/zonewise:released $(RELEASED_BUILD)/zonewise
 
-test-nodes: $(if $(NODES_KUBECONFIG),,node-tools $(CONTROLPLANE)) node-images ## Test the chart and the image on three real nodes (Linux, as root; or NODES_KUBECONFIG)
+test-nodes: need-go $(if $(NODES_KUBECONFIG),,node-tools $(CONTROLPLANE)) node-images ## Test the chart and the image on three real nodes (Linux, as root; or NODES_KUBECONFIG)
 	$(call step,on real nodes)
 	@go test -C tests/nodes ./bench ./workload
 	@$(NODES_ENV) NODES_RELEASED_CHART=$(abspath $(RELEASED_BUILD))/chart \
@@ -420,27 +437,27 @@ test-nodes: $(if $(NODES_KUBECONFIG),,node-tools $(CONTROLPLANE)) node-images ##
 		go test -C tests/nodes -v -count 1 -timeout 40m -run '/$(TESTS)'
 	@$(if $(NODES_KUBECONFIG)$(TESTS),,$(NODES_ENV) tests/nodes/test-cleanup $(NODES_FOLDER))
 
-simulate-bench: ## Compare hints on random traces with Kubernetes' own (ARGS of `zonewise simulate`, `callers`, `demand` or `day`)
+simulate-bench: need-rust-and-go ## Compare hints on random traces with Kubernetes' own (ARGS of `zonewise simulate`, `callers`, `demand` or `day`)
 	@benches/simulate.sh $(ARGS)
 
 .PHONY: reference
-reference: ## Write docs/reference.md from the flags, annotations and metrics (Linux)
+reference: need-rust ## Write docs/reference.md from the flags, annotations and metrics (Linux)
 	@GOLDEN_WRITE=1 cargo test --quiet --workspace --test process docs::reference
 
-replica-table: ## Write the table of docs/how-it-works.md: hints by number of pods, with Kubernetes' own
+replica-table: need-rust-and-go ## Write the table of docs/how-it-works.md: hints by number of pods, with Kubernetes' own
 	@cd benches/peers && go run . replicas >../../crates/core/tests/vectors/replicas.jsonl
 	@GOLDEN_WRITE=1 cargo test --quiet --workspace --test core replica_table
 
 .PHONY: prometheus-bench
-prometheus-bench: prometheus-tools ## Time `explain` for 10,000 Services, with and without Prometheus
+prometheus-bench: need-rust prometheus-tools ## Time `explain` for 10,000 Services, with and without Prometheus
 	@PATH="$(abspath $(CACHE))/prometheus:$$PATH" benches/prometheus.sh
 
-memory-bench: $(CONTROLPLANE) ## Compare a replica's memory on a large cluster with controller-runtime's caches (Linux)
+memory-bench: need-rust-and-go $(CONTROLPLANE) ## Compare a replica's memory on a large cluster with controller-runtime's caches (Linux)
 	@ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) benches/memory.sh
 
 .PHONY: package
 # test-install compiles the crates, so cargo need not verify them.
-package: $(HELM) ## Write the crates and the chart archive to target/package
+package: need-rust $(HELM) ## Write the crates and the chart archive to target/package
 	$(call step,the crates and the chart archive)
 	@rm -f $(TARGET)/package/*.{crate,tgz}
 	@cargo package --quiet --workspace --locked --allow-dirty --no-verify
@@ -452,16 +469,16 @@ test-install: package ## Install from the crates and from a git URL, outside the
 	@ZONEWISE_HELM=$(abspath $(HELM)) tests/install.sh $(TARGET)
 
 .PHONY: record-release
-test-api: $(SEMVER_CHECKS) ## Compare the public API of zonewise-core with that of the latest release (needs Rust 1.93)
+test-api: need-rust $(SEMVER_CHECKS) ## Compare the public API of zonewise-core with that of the latest release (needs Rust 1.93)
 	$(call step,the public API of zonewise-core)
 	@tests/released/api $(abspath $(SEMVER_CHECKS)) $(RELEASED) $(TARGET)/released
 
-record-release: $(CONTROLPLANE) ## Record what this version offers in tests/released/RELEASE (RELEASE=0.2.0)
+record-release: need-rust $(CONTROLPLANE) ## Record what this version offers in tests/released/RELEASE (RELEASE=0.2.0)
 	@$(CLUSTER_ENV) tests/released/record '$(RELEASE)'
 
 image: ## Build the container image with docker, podman or buildah (.ci/image lists its variables)
 	@.ci/image
 
-clean: ## Remove build output and cached tools
+clean: need-rust ## Remove build output and cached tools
 	@cargo clean
 	@rm -rf $(CACHE) tests/page/node_modules
