@@ -38,6 +38,13 @@ jobs:
           go-version: "1.26.8"
           cache-dependency-path: "**/go.sum"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - uses: Swatinem/rust-cache@6323deb102c322ba6fcbdcafc7e3dddab59af2b6 # v2.9.2
+      # The path of each tool has its version, so make builds only those that an older cache lacks.
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: .cache
+          key: checks-tools-${{ hashFiles('Makefile', 'tests/controlplane/**') }}
+          restore-keys: checks-tools-
       # The builds take about as much disk as a runner guarantees, 14 GB.
       - run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
       # Some tests imitate a pod in a user namespace, which Ubuntu denies to other users than root.
@@ -55,6 +62,11 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: .cache
+          key: audit-tools-${{ hashFiles('Makefile') }}
+          restore-keys: audit-tools-
       - run: make audit
 
   msrv:
@@ -69,6 +81,7 @@ jobs:
           version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
           rustup run --install "$version.0" cargo build --locked
 
+  # A release publishes these archives, so they are built without a cache.
   cli:
     name: cli (${{ matrix.platform }})
     strategy:
