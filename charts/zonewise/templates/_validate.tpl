@@ -179,7 +179,7 @@ certificates.certManager.caDuration ({{ .caDuration }}) is less than twice certi
 {{- end -}}
 
 {{- define "zonewise.reservedFlags" -}}
-{{- $flags := list "--tls-cert-file" "--tls-private-key-file" "--certificate-secret" "--certificate-names" "--certificate-lifetime" "--ca-lifetime" "--client-ca-file" "--client-subject-names" "--owner-deployment" "--lease-namespace" "--lease-name" "--webhook-configuration" "--validating-webhook-configuration" "--replica-name" "--kubeconfig" "--context" "--from-files" "--panic-on-service" "--watch-life-seconds" "--ignored-slice-managers" "--capacity-node-selector" "--honor-traffic-distribution" "--default-heuristic" -}}
+{{- $flags := (.Files.Get "files/reserved-flags.yaml" | fromYaml).always -}}
 {{- range printf "%s\n%s" (include "zonewise.decisionArgs" .) (include "zonewise.args" .) | fromYamlArray -}}
 {{- $flags = append $flags (splitList "=" . | first) -}}
 {{- end -}}
@@ -187,19 +187,16 @@ certificates.certManager.caDuration ({{ .caDuration }}) is less than twice certi
 {{- end -}}
 
 {{/*
-The remedy for a reserved flag.
+The remedy for a reserved flag. Takes the context and the flag.
 */}}
 {{- define "zonewise.flagRemedy" -}}
-{{- $flag := trimPrefix "--" . -}}
-{{- $values := dict "validation" "validation.mode" "controller" "controller.enabled" "callers-settle" "callersSettleSeconds" "load-window" "loadWindowSeconds" "certificate-lifetime" "certificates.selfManaged.certificateLifetime" "ca-lifetime" "certificates.selfManaged.caLifetime" "certificate-secret" "certificates.mode" "tls-cert-file" "certificates.mode and certificates.provided" "tls-private-key-file" "certificates.mode and certificates.provided" "certificate-names" "fullnameOverride" "client-ca-file" "clientAuthentication.caConfigMap" "client-subject-names" "clientAuthentication.subjectNames" "webhook-bind-address" "listenAddress and ports.webhook" "metrics-bind-address" "listenAddress and ports.metrics" "status-api" "statusApi.enabled" "status-bind-address" "ports.status" "service-metrics" "serviceMetrics" "shutdown-delay-duration" "shutdownDelaySeconds" "log-level" "log.level" "log-format" "log.format" "honor-traffic-distribution" "trafficDistribution" "default-heuristic" "trafficDistribution" -}}
-{{- range list "mode" "traffic-distribution" "default-mode" "overload-threshold" "region-label" "region-overload" "node-grace" "freeze-not-ready" "excluded-node-labels" "ignored-slice-managers" "capacity" "capacity-node-selector" "node-info-tolerance" "callers-across-namespaces" "measure-load" "weights-from" "target-cpu-utilization" -}}
-{{- $_ := set $values . (camelcase . | untitle) -}}
+{{- $files := (first .).Files -}}
+{{- $value := get ($files.Get "files/reserved-flags.yaml" | fromYaml).values (last .) -}}
+{{- $namesake := last . | trimPrefix "--" | camelcase | untitle -}}
+{{- if and (not $value) (hasKey ($files.Get "files/fallback-values.yaml" | fromYaml) $namesake) -}}
+{{- $value = $namesake -}}
 {{- end -}}
-{{- range $name, $value := dict "url" "url" "header" "headers" "header-file" "secretHeaders" "token-file" "bearerToken" "username" "basicAuth" "password-file" "basicAuth" "ca-file" "ca" "match" "matchers" "window" "window" "interval" "intervalSeconds" -}}
-{{- $_ := set $values (print "prometheus-" $name) (print "prometheus." $value) -}}
-{{- end -}}
-{{- $values = merge $values (dict "traffic-query" "prometheus.trafficQuery" "load-query" "prometheus.loadQuery" "price-per-gb" "prometheus.pricePerGB") -}}
-{{- with get $values $flag -}}
+{{- with $value -}}
 which the chart sets: set {{ . }} instead.
 {{- else -}}
 which the chart sets or which does not apply in a pod: remove it.
@@ -216,7 +213,7 @@ which the chart sets or which does not apply in a pod: remove it.
 extraArgs has {{ $flag }}, which is not a flag of this version: remove it, or look up its name in docs/reference.md.
 {{- end }}
 {{- if has $flag $reserved }}
-extraArgs has {{ $flag }}, {{ include "zonewise.flagRemedy" $flag }}
+extraArgs has {{ $flag }}, {{ include "zonewise.flagRemedy" (list $ $flag) }}
 {{- end }}
 {{- if has $flag $seen }}
 extraArgs has {{ $flag }} twice: remove one of them.
@@ -233,7 +230,7 @@ extraEnv has {{ printf "%q" .name }}: give each variable a name without spaces.
 {{- end }}
 {{- $flag := printf "--%s" (.name | trimPrefix "ZONEWISE_" | lower | replace "_" "-") }}
 {{- if and (hasPrefix "ZONEWISE_" .name) (has $flag $reserved) }}
-extraEnv has {{ .name }}, {{ include "zonewise.flagRemedy" $flag }}
+extraEnv has {{ .name }}, {{ include "zonewise.flagRemedy" (list $ $flag) }}
 {{- end }}
 {{- if hasPrefix "ZONEWISE_KEEP_" .name }}
 extraEnv has {{ .name }}: give {{ $flag }} in extraArgs, so that the helm test gets it too.
