@@ -62,8 +62,11 @@ fn all_pods_get_the_settings_that_a_policy_may_need(helm: &Helm) {
         "hostAliases": [{"ip": "10.0.0.1", "hostnames": ["api.example"]}],
     });
     let metadata = json!({"podLabels": {"cost-center": "007"}, "podAnnotations": {"example.com/owner": "platform"}});
-    let values = with_cleanup(&merged(&spec, &metadata));
+    let resources = json!({"requests": {"cpu": "100m", "memory": "200Mi"}, "limits": {"cpu": 1, "memory": "300Mi"}});
+    let mut values = with_cleanup(&merged(&spec, &metadata));
+    values["resources"] = resources.clone();
     for pod in pods(&helm.objects(&Release::usual(), &values)) {
+        assert_eq!(pod["spec"]["containers"][0]["resources"], resources);
         assert_eq!(pod["metadata"]["labels"]["cost-center"], "007");
         let annotations = &pod["metadata"]["annotations"];
         assert_eq!(annotations["example.com/owner"], "platform");

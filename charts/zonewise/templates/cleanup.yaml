@@ -59,8 +59,6 @@ args:
   {{- with include "zonewise.selectorText" .context.Values.webhook.namespaceSelector }}
   - {{ printf "--namespace-selector=%s" . | quote }}
   {{- end }}
-resources:
-  {{- toYaml .context.Values.resources | nindent 2 }}
 {{- end }}
 
 {{- define "zonewise.cleanup.ClusterRole" -}}

@@ -22,12 +22,6 @@ args:
   {{- include "zonewise.checkArgs" .context | nindent 2 }}
 env:
   {{- include "zonewise.decisionEnv" .context | trim | nindent 2 }}
-resources:
-  requests:
-    cpu: 10m
-    memory: 32Mi
-  limits:
-    memory: 128Mi
 {{- end }}
 
 {{- define "zonewise.check.ClusterRole" -}}
