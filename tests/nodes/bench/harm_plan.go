@@ -41,7 +41,7 @@ const (
 	// runSeconds has two minutes without zonewise, after the 15 s for which its replicas delay their shutdown.
 	runSeconds = outage + 135
 	// rolloutLead is how long before a move a rollout starts, so that it ends about 20 s before the move.
-	rolloutLead = 70
+	rolloutLead = 75
 )
 
 const (
