@@ -105,6 +105,10 @@ pub async fn the_job_does_nothing_after_a_move_from_helm_to_manifests() {
             "--set podLabels.by=argo",
             format!("{server_side}=argocd-controller"),
         ),
+        (
+            "--set podLabels.by=fleet",
+            format!("{server_side}=fleetagent"),
+        ),
         ("--api-versions v1/Pod", String::new()),
     ] {
         apply(&env, helm_flags, &kubectl_flags).await;
