@@ -40,8 +40,8 @@ const (
 	outage      = 1200
 	// runSeconds has two minutes without zonewise, after the 15 s for which its replicas delay their shutdown.
 	runSeconds = outage + 135
-	// rolloutLead is how long before a move a rollout starts, so that it ends about 20 s before the move.
-	rolloutLead = 75
+	// rolloutLead is how long before a move a rollout starts, so that it ends about 20 s before it. A rollout takes 35 to 55 s.
+	rolloutLead = 65
 )
 
 const (
