@@ -3,13 +3,13 @@
 //! While hints are in force, an endpoint's load is the sum of `demand(zone) / endpoints(zone)` over the zones that it
 //! serves. zonewise solves this for the demand:
 //!
-//! 1. `routing` finds the zones that each pod serves, and `sampling` selects their current samples.
+//! 1. `routing` finds the zones that each pod serves, `pods` since when, and `sampling` selects the samples that fit.
 //! 2. `measurement` reports the samples, and has `estimator` fit the demand to them, without `outliers`.
-//! 3. `response` checks that the load follows the hints, and `arrival` waits while it is on its way. `baseline` and
-//!    `failing` find a zone whose load dropped.
+//! 3. `response` checks that the load follows the hints, `arrival` waits while it is on its way, and `lag` pauses if it
+//!    never comes. `baseline` and `failing` find a zone whose load dropped.
 //! 4. `demand` carries an estimate from window to window, `learning` decides when it becomes weights, and `change` which.
-//! 5. `busy` compares the pods' CPU with their capacity. `spread` lends pods while the estimate can't be trusted, and
-//!    `headroom` raises the threshold while pods have CPU to spare.
+//! 5. `fullness` compares the pods' CPU with their capacity, and `busy` says when they need help. `spread` lends pods while
+//!    the estimate can't be trusted, and `headroom` raises the threshold while pods have CPU to spare.
 //! 6. `lasting` tells an overload that deserves an alert from noise.
 //!
 //! [`NamespaceLoad`] runs steps 1 and 2, and a [`Tracker`] adds the others for each window. Nothing here reads a clock.
@@ -20,6 +20,7 @@
 //! | peers | pods with the same hints |
 //! | lag | load that has not followed the hints |
 //! | tuning | what the loop stores beside the weights: a *spread*, which is a higher floor, or a raised threshold |
+//! | spared zone | a zone whose pods a spread does not lend, because they may do no work |
 //! | glance | a read of the samples between two windows |
 //! | `Hold` | what in the cluster keeps learned weights as they are |
 //! | `Stance` | the loop's state for a Service |
@@ -33,14 +34,17 @@ mod change;
 mod demand;
 mod estimator;
 mod failing;
+mod fullness;
 mod headroom;
 mod hold;
 mod hold_clock;
+mod lag;
 mod lasting;
 mod learning;
 mod measurement;
 mod namespace;
 mod outliers;
+mod pods;
 mod prediction;
 mod response;
 mod routing;
@@ -52,10 +56,10 @@ mod stance;
 mod tracker;
 mod zone_means;
 
-pub(crate) use self::busy::{BUSY, would_be_busy};
 pub use self::cause::ChangeCause;
 pub use self::change::Change;
 pub use self::failing::{FailingZone, ZoneWatch};
+pub(crate) use self::fullness::{BUSY, would_be_busy};
 pub(crate) use self::headroom::RISE_WINDOWS;
 pub use self::hold::Hold;
 pub use self::hold_clock::NOT_READY_WINDOWS;
@@ -64,8 +68,10 @@ pub use self::learning::TOLERANCE;
 pub(crate) use self::measurement::is_overload;
 pub use self::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};
 pub use self::namespace::NamespaceLoad;
+pub(crate) use self::routing::has_twin_zones;
 pub use self::sampling::{Moment, windows_per_sample};
 pub(crate) use self::shares::{learnable, learned_weights, suggested_weights};
 pub use self::silence::Silence;
+pub use self::spread::{SpreadState, SpreadWait};
 pub use self::stance::Stance;
 pub use self::tracker::{Observation, Tracker, respect_holds};

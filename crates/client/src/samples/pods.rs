@@ -1,5 +1,8 @@
 //! Reads the CPU requests and limits of pods: one pod of each template, by name. It neither lists nor watches pods.
 //!
+//! A pod can be resized while its template stays the same. So a pod that stands out is read too. Its figures then also stand
+//! for its template, because they are the newest.
+//!
 //! A pod's answer has its environment values. Only the CPU figures are kept, and nothing of it is logged.
 
 use std::collections::BTreeMap;
@@ -29,6 +32,14 @@ const CONCURRENT_READS: usize = 4;
 /// because a pod can be resized, and its template stays the same.
 const RETRY: Duration = Duration::from_mins(10);
 
+/// A pod that stands out is read again after this time.
+const RECHECK: Duration = Duration::from_mins(2);
+
+/// Of the pods that stand out, at most so many are read for a Service at once, and so many for all Services in each
+/// [`BUDGET`] of time.
+const SINGLE_READS_FOR_SERVICE: usize = 4;
+const SINGLE_READS: usize = 20;
+
 /// All other figures are read again after this time. An old one can make a full pod look quiet.
 const REFRESH: Duration = Duration::from_hours(1);
 
@@ -36,6 +47,12 @@ const REFRESH: Duration = Duration::from_hours(1);
 const UNUSED: Duration = Duration::from_hours(2);
 
 const UNSAFE_IN_NAMES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.');
+
+/// The figures of each template or single pod, and when they were read.
+type Figures = BTreeMap<Revision, (Arc<PodResources>, Instant)>;
+
+/// The name of a pod to read, and the templates that it stands for.
+type Due = (Box<str>, [Revision; 2]);
 
 /// What is known about the pods of one namespace.
 #[derive(Clone)]
@@ -50,6 +67,8 @@ pub(super) struct PodReader {
     namespaces: Mutex<BTreeMap<NameHash, Known>>,
     /// When the API server last refused a read. The chart grants the permission for all namespaces or none.
     refused_at: Mutex<Option<Instant>>,
+    /// When the present period for single reads began, and how many it has left.
+    single_reads: Mutex<(Instant, usize)>,
 }
 
 impl PodReader {
@@ -58,6 +77,7 @@ impl PodReader {
             client,
             namespaces: Mutex::default(),
             refused_at: Mutex::default(),
+            single_reads: Mutex::new((Instant::now(), SINGLE_READS)),
         }
     }
 
@@ -71,9 +91,10 @@ impl PodReader {
     ) -> Result<(), SourceError> {
         let key = NameHash::of(namespace);
         let known = lock(&self.namespaces).get(&key).cloned();
-        let mut templates = BTreeMap::new();
+        let mut templates = Figures::new();
         for (template, resources, read_at) in known.into_iter().flat_map(|it| it.templates) {
-            if wanted.by_template.contains_key(&template) {
+            if wanted.by_template.contains_key(&template) || read_at.elapsed() < RETRY {
+                samples.set_resources(template, resources.clone());
                 templates.insert(template, (resources, read_at));
             }
         }
@@ -87,9 +108,10 @@ impl PodReader {
             };
             let known = templates.get(template);
             if known.is_none_or(|(_, read_at)| read_at.elapsed() > lifetime) {
-                due.push((*template, pod.clone()));
+                due.push((pod.clone(), [*template; 2]));
             }
         }
+        due.extend(self.standing_out(wanted, samples, &templates));
         let result = self.read_all(namespace, due, &mut templates).await;
 
         let mut kept = Vec::with_capacity(templates.len());
@@ -102,6 +124,38 @@ impl PodReader {
             self.remember(key, kept);
         }
         result
+    }
+
+    /// The pods that stand out and were not read lately, as far as the limits allow.
+    fn standing_out(&self, wanted: &WantedPods, samples: &Samples, known: &Figures) -> Vec<Due> {
+        let mut due = Vec::new();
+        for pods in &wanted.by_service {
+            let mut candidates = samples.standing_out(pods);
+            candidates.retain(|sample| {
+                let own = known.get(&sample.own_template());
+                // The first read of a template is due anyway.
+                known.contains_key(&sample.template())
+                    && own.is_none_or(|(_, read_at)| read_at.elapsed() > RECHECK)
+            });
+            for sample in candidates.into_iter().take(SINGLE_READS_FOR_SERVICE) {
+                due.push((
+                    sample.pod.clone(),
+                    [sample.own_template(), sample.template()],
+                ));
+            }
+        }
+        // Several Services can have the same pods.
+        due.sort_unstable();
+        due.dedup();
+
+        let (began, left) = &mut *lock(&self.single_reads);
+        if began.elapsed() > BUDGET {
+            *began = Instant::now();
+            *left = SINGLE_READS;
+        }
+        due.truncate(*left);
+        *left -= due.len();
+        due
     }
 
     fn remember(
@@ -121,8 +175,8 @@ impl PodReader {
     async fn read_all(
         &self,
         namespace: &str,
-        due: Vec<(Revision, Box<str>)>,
-        templates: &mut BTreeMap<Revision, (Arc<PodResources>, Instant)>,
+        due: Vec<Due>,
+        templates: &mut Figures,
     ) -> Result<(), SourceError> {
         if due.is_empty() {
             return Ok(());
@@ -132,15 +186,18 @@ impl PodReader {
         }
 
         let deadline = Instant::now() + BUDGET;
-        let reads = stream::iter(due).map(|(template, pod)| async move {
+        let reads = stream::iter(due).map(|(pod, stands_for)| async move {
             let result = self.read(namespace, &pod).await;
-            (template, result)
+            (stands_for, result)
         });
         let mut reads = reads.buffer_unordered(CONCURRENT_READS);
-        while let Ok(Some((template, result))) = timeout_at(deadline, reads.next()).await {
+        while let Ok(Some((stands_for, result))) = timeout_at(deadline, reads.next()).await {
             match result {
                 Ok(resources) => {
-                    templates.insert(template, (resources.into(), Instant::now()));
+                    let resources = Arc::new(resources);
+                    for template in stands_for {
+                        templates.insert(template, (resources.clone(), Instant::now()));
+                    }
                 }
                 // The pod has just ended. The next call picks another.
                 Err(ApiError::NotFound(_)) => {}

@@ -1,7 +1,8 @@
-//! Picks the pods whose CPU requests and limits are read: one of each template.
+//! Picks the pods whose CPU requests and limits are read: one of each template, and those that stand out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::samples::{Revision, Samples};
 use zonewise_core::cluster::store::Cluster;
 
@@ -12,10 +13,13 @@ pub struct WantedPods {
     pub(super) by_template: BTreeMap<Revision, Box<str>>,
     /// The templates whose figures must be recent.
     pub(super) recent: BTreeSet<Revision>,
+    /// The pods of each Service, which are compared with each other.
+    pub(super) by_service: Vec<Vec<PodId>>,
 }
 
 impl WantedPods {
-    /// Adds the ready pods of the Service `namespace/name` that have a sample, unless an annotation gives their capacity.
+    /// Adds the pods of the Service `namespace/name` that have a sample, unless an annotation gives their capacity. A pod that
+    /// is not ready counts, because it may be full.
     pub fn add(
         &mut self,
         cluster: &Cluster,
@@ -30,8 +34,9 @@ impl WantedPods {
             return;
         }
         let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
-        let ready = endpoints.filter(|endpoint| endpoint.ready);
-        for sample in ready.filter_map(|endpoint| samples.of(endpoint.pod?)) {
+        let staying = endpoints.filter(|endpoint| !endpoint.terminating);
+        let pods: Vec<PodId> = staying.filter_map(|endpoint| endpoint.pod).collect();
+        for sample in pods.iter().filter_map(|pod| samples.of(*pod)) {
             let template = sample.template();
             self.by_template
                 .entry(template)
@@ -40,5 +45,6 @@ impl WantedPods {
                 self.recent.insert(template);
             }
         }
+        self.by_service.push(pods);
     }
 }

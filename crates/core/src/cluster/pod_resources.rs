@@ -1,6 +1,7 @@
 //! How much CPU a pod can take, by its requests and limits.
 //!
-//! As for Kubernetes' autoscaler, the containers and the native sidecars count, and pod-level resources replace their sum.
+//! Each container and native sidecar has a capacity of its own: its limit, or else its request. It can't use another's.
+//! Pod-level resources are a capacity that all of them share.
 
 use serde_json::Value;
 
@@ -11,42 +12,121 @@ use crate::planner::quantity::parse_cores;
 /// The CPU figures of a pod, in cores. Nothing else of the pod is kept.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct PodResources {
-    /// `None` if a container has no request.
+    /// As for Kubernetes' autoscaler, `None` if a container has no request.
     request: Option<f64>,
-    /// The sum of each container's limit, or else its request. `None` if a container has neither.
-    capacity: Option<(f64, Basis)>,
-    container_limits: Box<[(NameHash, f64)]>,
+    /// The pod-level figure, or else the sum of those of the containers.
+    whole: Option<(f64, Basis)>,
+    has_pod_level: bool,
+    containers: Box<[(NameHash, f64, Basis)]>,
+}
+
+/// What a container or a whole pod uses, and what it has.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Usage {
+    /// `None` for the whole pod.
+    pub container: Option<NameHash>,
+    pub cores: f64,
+    /// The cores of the figure that `basis` names.
+    size: f64,
+    pub basis: Basis,
+}
+
+impl Usage {
+    pub(crate) fn of_pod(cores: f64, size: f64, basis: Basis) -> Self {
+        Self {
+            container: None,
+            cores,
+            size,
+            basis,
+        }
+    }
+
+    /// The share of the limit, the request or the annotation, as reports show it.
+    pub(crate) fn share(&self) -> f64 {
+        self.cores / self.size
+    }
+
+    /// The share of the capacity.
+    pub(crate) fn fullness(&self) -> f64 {
+        self.share() / self.basis.capacity_factor()
+    }
+}
+
+/// The CPU of a container, or of the pod as a whole.
+#[derive(Clone, Copy, Default, PartialEq)]
+struct Figures {
+    request: Option<f64>,
+    limit: Option<f64>,
+}
+
+impl Figures {
+    /// The status has what is in force, while the spec may ask for a resize that has not happened.
+    fn read(spec: &Value, status: &Value) -> Self {
+        let read = |owner: &Value| Self {
+            request: cores(&owner["resources"]["requests"]),
+            limit: cores(&owner["resources"]["limits"]),
+        };
+        let in_force = read(status);
+        if in_force == Self::default() {
+            return read(spec);
+        }
+        in_force
+    }
+
+    fn size(self) -> Option<(f64, Basis)> {
+        match self.limit {
+            Some(limit) => Some((limit, Basis::Limit)),
+            None => Some((self.request?, Basis::Request)),
+        }
+    }
 }
 
 impl PodResources {
     /// Reads a `v1` Pod. A figure that is absent, malformed or zero is unknown.
     pub fn read(pod: &Value) -> Self {
-        let spec = &pod["spec"];
-        let list = |key: &str| spec[key].as_array().into_iter().flatten();
-        let sidecars = list("initContainers").filter(|it| it["restartPolicy"] == "Always");
-        let containers: Vec<&Value> = list("containers").chain(sidecars).collect();
-        let sum = |figure: fn(&Value) -> Option<f64>| {
-            let total: f64 = containers.iter().copied().map(figure).sum::<Option<_>>()?;
+        let (spec, status) = (&pod["spec"], &pod["status"]);
+        let sidecars = list(&spec["initContainers"]).filter(|it| it["restartPolicy"] == "Always");
+        let mut all = Vec::new();
+        for container in list(&spec["containers"]).chain(sidecars) {
+            let name = &container["name"];
+            let mut statuses =
+                list(&status["containerStatuses"]).chain(list(&status["initContainerStatuses"]));
+            let status = statuses.find(|it| it["name"] == *name);
+            let figures = Figures::read(container, status.unwrap_or(&Value::Null));
+            all.push((NameHash::of(name.as_str().unwrap_or_default()), figures));
+        }
+        let sum = |figure: fn(Figures) -> Option<f64>| {
+            let total: f64 = all.iter().map(|(_, it)| figure(*it)).sum::<Option<_>>()?;
             if total > 0.0 { Some(total) } else { None }
         };
 
-        let limit = limit_of(spec).or_else(|| sum(limit_of));
-        let capacity = if let Some(limit) = limit {
-            Some((limit, Basis::Limit))
-        } else {
-            let by_container = sum(|container| limit_of(container).or(request_of(container)));
-            let cores = request_of(spec).or(by_container);
-            cores.map(|cores| (cores, Basis::Request))
+        // The status of a pod without pod-level resources can have the sum of its containers.
+        let mut pod_level = Figures::read(spec, &Value::Null);
+        let has_pod_level = pod_level != Figures::default();
+        if has_pod_level {
+            pod_level = Figures::read(spec, status);
+        }
+        let whole = Figures {
+            request: pod_level
+                .request
+                .or_else(|| sum(|it| it.limit.or(it.request))),
+            limit: pod_level.limit.or_else(|| sum(|it| it.limit)),
         };
 
-        let limits = containers.iter().filter_map(|container| {
-            let name = container["name"].as_str()?;
-            Some((NameHash::of(name), limit_of(container)?))
-        });
+        let mut containers = Vec::new();
+        for (name, figures) in &all {
+            // Under pod-level resources, only a limit keeps a container from using all of them.
+            if let Some((size, basis)) = figures.size()
+                && (basis == Basis::Limit || !has_pod_level)
+            {
+                containers.push((*name, size, basis));
+            }
+        }
         Self {
-            request: request_of(spec).or_else(|| sum(request_of)),
-            capacity,
-            container_limits: limits.collect(),
+            request: pod_level.request.or_else(|| sum(|it| it.request)),
+            whole: whole.size(),
+            has_pod_level,
+            containers: containers.into(),
         }
     }
 
@@ -55,36 +135,35 @@ impl PodResources {
         self.request
     }
 
-    /// The share of its capacity that the pod uses with `cores` in all. A container can't use another's limit, so the
-    /// fullest of `containers` counts if its share is higher.
-    pub(crate) fn share(&self, cores: f64, containers: &[(NameHash, f64)]) -> Option<(f64, Basis)> {
-        let of_limits = self.share_of_limits(containers);
-        let Some((capacity, basis)) = self.capacity else {
-            return of_limits;
-        };
-        if of_limits.is_some_and(|(share, _)| share > cores / capacity) {
-            return of_limits;
+    /// What the pod uses of each capacity, given its `cores` in all and those of its `containers`. If the source does not name
+    /// the containers, the pod counts as a whole.
+    pub(crate) fn usages(
+        &self,
+        cores: f64,
+        containers: impl Iterator<Item = (NameHash, f64)>,
+    ) -> Vec<Usage> {
+        let mut usages = Vec::new();
+        for (name, cores) in containers {
+            if let Some(&(_, size, basis)) = self.containers.iter().find(|(it, ..)| *it == name) {
+                usages.push(Usage {
+                    container: Some(name),
+                    cores,
+                    size,
+                    basis,
+                });
+            }
         }
-        Some((cores / capacity, basis))
-    }
-
-    /// The highest share that one of `containers` uses of its own limit.
-    pub(crate) fn share_of_limits(&self, containers: &[(NameHash, f64)]) -> Option<(f64, Basis)> {
-        let shares = containers.iter().filter_map(|(name, cores)| {
-            let (_, limit) = self.container_limits.iter().find(|(it, _)| it == name)?;
-            Some(cores / limit)
-        });
-        Some((shares.max_by(f64::total_cmp)?, Basis::Limit))
+        if let Some((size, basis)) = self.whole
+            && (self.has_pod_level || usages.is_empty())
+        {
+            usages.push(Usage::of_pod(cores, size, basis));
+        }
+        usages
     }
 }
 
-/// `owner` is a container, or the pod's spec.
-fn limit_of(owner: &Value) -> Option<f64> {
-    cores(&owner["resources"]["limits"])
-}
-
-fn request_of(owner: &Value) -> Option<f64> {
-    cores(&owner["resources"]["requests"])
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
 }
 
 fn cores(resources: &Value) -> Option<f64> {
@@ -102,57 +181,69 @@ mod tests {
         json!({"name": name, "resources": {"requests": {"cpu": request}, "limits": {"cpu": limit}}})
     }
 
-    /// The share if `app` and `proxy` use these cores.
-    fn share(spec: &Value, app: f64, proxy: f64) -> Option<(f64, Basis)> {
+    /// The shares if `app` and `proxy` use these cores.
+    fn shares(pod: &Value, app: f64, proxy: f64) -> Vec<(f64, Basis)> {
         let containers = [(NameHash::of("app"), app), (NameHash::of("proxy"), proxy)];
-        PodResources::read(&json!({"spec": spec})).share(app + proxy, &containers)
+        let usages = PodResources::read(pod).usages(app + proxy, containers.into_iter());
+        usages.iter().map(|it| (it.share(), it.basis)).collect()
     }
 
     #[test]
     fn the_limit_counts_before_the_request() {
-        let spec = |request, limit| json!({"containers": [container("app", request, limit)]});
-        let both = spec(Some("1"), Some("2"));
-        assert_eq!(share(&both, 1.0, 0.0), Some((0.5, Basis::Limit)));
-        let request = spec(Some("500m"), Some("0"));
-        assert_eq!(share(&request, 1.0, 0.0), Some((2.0, Basis::Request)));
-        assert_eq!(share(&spec(None, Some("much")), 1.0, 0.0), None);
-        assert_eq!(share(&json!({}), 1.0, 0.0), None);
+        let pod =
+            |request, limit| json!({"spec": {"containers": [container("app", request, limit)]}});
+        let both = pod(Some("1"), Some("2"));
+        assert_eq!(shares(&both, 1.0, 0.0), [(0.5, Basis::Limit)]);
+        let request = pod(Some("500m"), Some("0"));
+        assert_eq!(shares(&request, 1.0, 0.0), [(2.0, Basis::Request)]);
+        assert_eq!(shares(&pod(None, Some("much")), 1.0, 0.0), []);
+        assert_eq!(shares(&json!({}), 1.0, 0.0), []);
     }
 
     #[test]
     fn a_native_sidecar_counts_and_another_init_container_does_not() {
         let mut proxy = container("proxy", Some("1"), None);
         proxy["restartPolicy"] = "Always".into();
-        let spec = json!({
+        let pod = json!({"spec": {
             "containers": [container("app", Some("1"), None)],
             "initContainers": [container("migrate", Some("8"), None), proxy],
-        });
-        assert_eq!(share(&spec, 0.5, 0.5), Some((0.5, Basis::Request)));
-        let pod = PodResources::read(&json!({"spec": spec}));
-        assert_eq!(pod.request(), Some(2.0));
+        }});
+        let expected = [(0.5, Basis::Request), (0.25, Basis::Request)];
+        assert_eq!(shares(&pod, 0.5, 0.25), expected);
+        assert_eq!(PodResources::read(&pod).request(), Some(2.0));
     }
 
     #[test]
-    fn a_container_at_its_own_limit_makes_the_pod_full() {
-        for app in [Some("4"), None] {
+    fn a_sidecar_neither_adds_to_the_capacity_of_the_app_nor_voids_it() {
+        for limit in [Some("4"), None] {
             let containers = [
-                container("app", None, app),
-                container("proxy", None, Some("1")),
+                container("app", Some("1"), None),
+                container("proxy", None, limit),
             ];
-            let spec = json!({"containers": containers});
-            assert_eq!(share(&spec, 1.0, 1.0), Some((1.0, Basis::Limit)));
+            let pod = json!({"spec": {"containers": containers}});
+            assert_eq!(shares(&pod, 1.0, 0.1)[0], (1.0, Basis::Request));
         }
     }
 
     #[test]
-    fn pod_level_resources_replace_the_sum() {
+    fn the_status_counts_before_the_spec() {
+        let mut pod = json!({"spec": {"containers": [container("app", None, Some("2"))]}});
+        for (limit, share) in [(Some("1"), 1.0), (None, 0.5)] {
+            pod["status"] = json!({"containerStatuses": [container("app", None, limit)]});
+            assert_eq!(shares(&pod, 1.0, 0.0), [(share, Basis::Limit)]);
+        }
+    }
+
+    #[test]
+    fn pod_level_resources_replace_the_requests_of_the_containers() {
         let mut spec = container("", Some("2"), Some("4"));
         spec["containers"] = json!([
             container("app", Some("1"), None),
-            container("proxy", None, None)
+            container("proxy", None, Some("1"))
         ]);
-        assert_eq!(share(&spec, 1.0, 1.0), Some((0.5, Basis::Limit)));
-        let pod = PodResources::read(&json!({"spec": spec}));
-        assert_eq!(pod.request(), Some(2.0));
+        let pod = json!({"spec": spec});
+        let expected = [(1.0, Basis::Limit), (0.5, Basis::Limit)];
+        assert_eq!(shares(&pod, 1.0, 1.0), expected);
+        assert_eq!(PodResources::read(&pod).request(), Some(2.0));
     }
 }

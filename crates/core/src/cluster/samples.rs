@@ -8,8 +8,10 @@ use jiff::Timestamp;
 
 use super::name_hash::NameHash;
 use super::pod_id::PodId;
-use super::pod_resources::PodResources;
+use super::pod_resources::{PodResources, Usage};
 use super::signs::PodSign;
+use super::utilization::Basis;
+use crate::planner::counts::ratio;
 
 /// The load of one pod during an interval.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,8 +31,12 @@ pub struct Sample {
 impl Sample {
     /// Equal for pods with the same resources. A pod without a revision is a template of its own.
     pub fn template(&self) -> Revision {
-        self.revision
-            .unwrap_or_else(|| Revision::new(&self.pod, ""))
+        self.revision.unwrap_or_else(|| self.own_template())
+    }
+
+    /// The template of this pod alone, for resources that differ from those of its revision.
+    pub fn own_template(&self) -> Revision {
+        Revision::new(&self.pod, "")
     }
 }
 
@@ -48,6 +54,10 @@ impl Revision {
             workload: PodId::of(workload),
             template: PodId::of(template),
         }
+    }
+
+    pub(crate) fn workload(self) -> PodId {
+        self.workload
     }
 
     /// Whether any workload appears with two templates.
@@ -111,7 +121,7 @@ impl Samples {
     }
 
     /// The cores that each container of a pod uses, if the source knows them.
-    pub(crate) fn containers(&self, pod: PodId) -> impl Iterator<Item = (NameHash, f64)> {
+    fn containers(&self, pod: PodId) -> impl Iterator<Item = (NameHash, f64)> {
         let first = self.containers.partition_point(|(other, ..)| *other < pod);
         let own = self.containers[first..]
             .iter()
@@ -119,13 +129,61 @@ impl Samples {
         own.map(|(_, name, cores)| (*name, *cores))
     }
 
-    /// Records the requests and limits of the pods with this [`Sample::template`].
+    /// Records the requests and limits of the pods with this [`Sample::template`] or [`Sample::own_template`].
     pub fn set_resources(&mut self, template: Revision, resources: Arc<PodResources>) {
         self.resources.insert(template, resources);
     }
 
     pub(crate) fn resources(&self, sample: &Sample) -> Option<&PodResources> {
-        Some(self.resources.get(&sample.template())?)
+        let own = self.resources.get(&sample.own_template());
+        Some(own.or_else(|| self.resources.get(&sample.template()))?)
+    }
+
+    /// What the pod's containers use of their capacity, as far as that is known.
+    pub(crate) fn usages(&self, sample: &Sample) -> Vec<Usage> {
+        match self.resources(sample) {
+            Some(resources) => {
+                resources.usages(sample.load, self.containers(PodId::of(&sample.pod)))
+            }
+            None => Vec::new(),
+        }
+    }
+
+    /// The sample of a pod, unless no pod could have used so much CPU. A counter that jumps gives such samples.
+    pub(crate) fn possible(&self, pod: PodId) -> Option<&Sample> {
+        /// No node has this many cores.
+        const MAX_CORES: f64 = 1000.0;
+        /// The times of a sample are not exact, so it can exceed a limit, but not by this factor.
+        const MAX_SHARE: f64 = 2.0;
+        let sample = self.of(pod)?;
+        let exceeds_limit =
+            |usage: &Usage| usage.basis == Basis::Limit && usage.share() > MAX_SHARE;
+        if self.is_cpu()
+            && (sample.load >= MAX_CORES || self.usages(sample).iter().any(exceeds_limit))
+        {
+            return None;
+        }
+        Some(sample)
+    }
+
+    /// The samples of those `pods` of one Service whose own resources are worth a read, the highest first. A pod can be
+    /// resized, so it may be full although its revision says otherwise, or the reverse.
+    pub fn standing_out(&self, pods: &[PodId]) -> Vec<&Sample> {
+        /// A plan with the default threshold puts no pod this far above the mean.
+        const ABOVE_MEAN: f64 = 1.25;
+        /// Pods are busy only well above this share of their capacity.
+        const FULLNESS: f64 = 0.85;
+        let mut samples: Vec<&Sample> = pods.iter().filter_map(|pod| self.of(*pod)).collect();
+        let total: f64 = samples.iter().map(|sample| sample.load).sum();
+        let mean = total * ratio(1, samples.len() as u64);
+        samples.retain(|sample| {
+            let usages = self.usages(sample);
+            let looks_full = |it: &Usage| it.fullness() > FULLNESS && it.basis == Basis::Limit;
+            let stands_out = sample.load > ABOVE_MEAN * mean || usages.iter().any(looks_full);
+            stands_out && sample.load > self.idle_below
+        });
+        samples.sort_by(|one, other| other.load.total_cmp(&one.load));
+        samples
     }
 
     /// Whether the load is CPU. Only CPU has an idle level, and only CPU can be compared with a pod's capacity.

@@ -5,10 +5,14 @@
 
 use std::fmt;
 
+use super::name_hash::NameHash;
 use crate::planner::allocation::Threshold;
 
 /// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
 pub const TUNING: &str = "zonewise.dev/tuning";
+
+/// The key of the spared zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
+pub(super) const SPARED: &str = "except";
 
 /// The loop's demands on the plan of one Service. The default demands nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,6 +22,8 @@ pub struct Tuning {
     pub spread: u8,
     /// A threshold in percent, which applies if it is above the configured one.
     pub threshold: u8,
+    /// The zone whose endpoints the spread does not lend to other zones.
+    pub(crate) spared: Option<NameHash>,
 }
 
 impl Tuning {
@@ -28,6 +34,7 @@ impl Tuning {
             match item.split_once('=')? {
                 ("spread", value) => tuning.spread = value.parse().ok()?,
                 ("threshold", value) => tuning.threshold = value.parse().ok()?,
+                (SPARED, zone) => tuning.spared = Some(NameHash::of(zone)),
                 // A later release may store more.
                 _ => {}
             }
@@ -46,7 +53,9 @@ impl Tuning {
 
 impl fmt::Display for Tuning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { spread, threshold } = self;
+        let Self {
+            spread, threshold, ..
+        } = self;
         match (spread, threshold) {
             (_, 0) => write!(f, "spread={spread}"),
             (0, _) => write!(f, "threshold={threshold}"),
@@ -64,7 +73,11 @@ mod tests {
     #[test]
     fn a_value_reads_as_it_was_written() {
         for (spread, threshold) in [(100, 0), (0, 200), (65, 35)] {
-            let tuning = Tuning { spread, threshold };
+            let tuning = Tuning {
+                spread,
+                threshold,
+                spared: None,
+            };
             let text = format!("{TIME} {tuning},later=1");
             assert_eq!(Tuning::parse(&text, TIME), Some(tuning));
         }

@@ -16,6 +16,16 @@ pub enum Basis {
     Request,
 }
 
+impl Basis {
+    /// The capacity, as a multiple of this figure. A request is no limit: nodes usually have some CPU to spare.
+    pub(crate) fn capacity_factor(self) -> f64 {
+        match self {
+            Self::Annotation | Self::Limit => 1.0,
+            Self::Request => 1.25,
+        }
+    }
+}
+
 /// Whether pods are short of CPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -36,7 +46,8 @@ impl Pressure {
     }
 }
 
-/// What one reading shows about the pods of a Service. Shares are fractions of a pod's capacity.
+/// What one reading shows about the pods of a Service. Shares are fractions of the figure that `basis` names, for the container
+/// that limits the pods most.
 #[derive(Debug, Clone, Copy, PartialEq)]
 #[non_exhaustive]
 pub struct Utilization {
@@ -50,6 +61,16 @@ pub struct Utilization {
     pub basis: Basis,
     /// `None` if pods have room and none is busy.
     pub pressure: Option<Pressure>,
+}
+
+impl Utilization {
+    /// The mean as a share of the capacity. `None` if the pods run above their request, which then says nothing.
+    pub(crate) fn mean_fullness(&self) -> Option<f64> {
+        if self.basis == Basis::Request && self.mean > 1.0 {
+            return None;
+        }
+        Some(self.mean / self.basis.capacity_factor())
+    }
 }
 
 /// The newest [`Utilization`] of each Service, by `namespace/name`. Whoever measures the load keeps it up to date. It

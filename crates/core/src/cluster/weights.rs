@@ -1,14 +1,17 @@
 //! The zone weights that the leader derives from callers or measured load, and stores on a Service's slices.
 //!
 //! Learned weights are percentages with decimals. The stored format has no other way to tell them from the counts of
-//! callers, which keep their own settling.
+//! callers, which keep their own settling. Weights by capacity that the load has confirmed add up to less than 1. A release
+//! that does not know these takes them for learned weights, and so plans with them too.
 
 use std::sync::Arc;
 
 use jiff::Timestamp;
 
 use super::loose::WireText;
-use super::tuning::{TUNING, Tuning};
+use super::name_hash::NameHash;
+use super::store::MeasuredCapacity;
+use super::tuning::{SPARED, TUNING, Tuning};
 use super::wire::{EndpointSlice, Wire as _};
 use crate::planner::capacity::MAX_ZONES;
 use crate::planner::decimal;
@@ -81,7 +84,11 @@ impl StoredWeights {
         if let Some(weights) = weights
             && weights.tuning() != Tuning::default()
         {
-            tuning = Some(format!("{} {}", weights.time(), weights.tuning()));
+            let text = format!("{} {}", weights.time(), weights.tuning());
+            tuning = Some(match weights.spared_zone() {
+                Some(zone) => format!("{text},{SPARED}={zone}"),
+                None => text,
+            });
         }
         let weights = weights.map(|weights| weights.as_str().to_owned());
         [(WEIGHTS, weights), (TUNING, tuning)]
@@ -92,8 +99,20 @@ impl StoredWeights {
         self.1
     }
 
+    /// The zone whose endpoints the spread does not lend to other zones.
+    pub fn spared_zone(&self) -> Option<&str> {
+        let spared = self.1.spared?;
+        let mut names = self.zones().map(|(name, _)| name);
+        names.find(|name| NameHash::of(name) == spared)
+    }
+
+    /// Only a spread can spare a zone, and only one that the weights name.
     pub(crate) fn with_tuning(self, tuning: Tuning) -> Self {
-        Self(self.0, tuning)
+        let mut value = Self(self.0, tuning);
+        if tuning.spread == 0 || value.spared_zone().is_none() {
+            value.1.spared = None;
+        }
+        value
     }
 
     /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays.
@@ -111,8 +130,8 @@ impl StoredWeights {
         let value = Self::parse(format!("{time} {weights}").trim_end())?;
         let threshold = previous.map_or(0, |previous| previous.tuning().threshold);
         Some(value.with_tuning(Tuning {
-            spread: 0,
             threshold,
+            ..Tuning::default()
         }))
     }
 
@@ -168,6 +187,29 @@ impl StoredWeights {
             *first = first.saturating_sub(HUNDREDTH);
         }
         Self::after(previous, now, &marked.into_iter().collect())
+    }
+
+    /// Whether the value is a capacity that the load has confirmed.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        let total: u64 = self.zones().map(|(_, weight)| weight).sum();
+        (1..ONE).contains(&total)
+    }
+
+    /// Like [`Self::after`] for the zones' capacity, so that [`Self::is_confirmed`] holds: 16, 16 and 32 cores become 0.16,
+    /// 0.16 and 0.32. Unlike percentages, these have the exact proportions, and so the same plan.
+    pub(crate) fn confirmed(
+        previous: Option<&Self>,
+        now: Timestamp,
+        capacity: &MeasuredCapacity,
+    ) -> Option<Self> {
+        let total: u64 = capacity.weights.iter().sum();
+        let digits = total.checked_ilog10()? + 1;
+        let zones = capacity.capacity.zones.iter().zip(&capacity.weights);
+        let weights = zones.map(|(zone, weight)| {
+            let scaled = u128::from(*weight) * u128::from(ONE) / 10_u128.pow(digits);
+            (&*zone.name, u64::try_from(scaled).unwrap_or(ONE).max(1))
+        });
+        Self::after(previous, now, &weights.collect()).filter(Self::is_confirmed)
     }
 
     pub(crate) fn timestamp(&self) -> Option<Timestamp> {

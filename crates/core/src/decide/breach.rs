@@ -96,7 +96,9 @@ impl Breach {
         let isolated = Isolated::plan(merged);
         if let Some(isolated) = &isolated {
             for port in &merged.ports {
-                if let Some(zone) = isolated.entered_zone(port) {
+                if let Some(zone) = isolated.entered_zone(port)
+                    && Some(zone) != merged.zones.spared
+                {
                     return Some(Self::EntersIsolatedZone {
                         zone: merged.zones.name(zone.into()),
                         port: port.name().map(Into::into),

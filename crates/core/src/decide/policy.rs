@@ -29,6 +29,7 @@ use crate::cluster::split;
 use crate::cluster::store::MeasuredCapacity;
 use crate::cluster::weights::StoredWeights;
 use crate::planner::allocation::Threshold;
+use crate::planner::capacity::Zone;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::planner::zone_weights::ZoneWeights;
@@ -129,7 +130,7 @@ fn with_current_weights(
     settings: &Settings,
 ) -> Result<PlanParams, NoPlan> {
     let weights: ZoneWeights = if let Some(stored) = &snapshot.weights
-        && (params.callers.is_some() || params.has_learned(stored))
+        && uses_stored(&params, stored, snapshot)
     {
         stored.zones().collect()
     } else if let Some(callers) = &params.callers {
@@ -153,6 +154,29 @@ fn with_current_weights(
         None
     };
     Ok(params)
+}
+
+/// Whether `stored` replaces the weights of `params`. A confirmed capacity replaces only capacity, and only until a zone is
+/// added.
+fn uses_stored(params: &PlanParams, stored: &StoredWeights, snapshot: &Snapshot<'_>) -> bool {
+    if !stored.is_confirmed() {
+        return params.callers.is_some() || params.has_learned(stored);
+    }
+    let is_by_capacity = params.callers.is_none() && params.zone_weights.is_none();
+    let is_named = |zone: &Zone| stored.zones().any(|(name, _)| *name == *zone.name);
+    params.learns() && is_by_capacity && snapshot.capacity.capacity.zones.iter().all(is_named)
+}
+
+/// Whether the weights in `params`, as [`Policy::of`] gives them, are a capacity that the load has confirmed.
+pub(crate) fn uses_confirmed(params: &PlanParams, snapshot: &Snapshot<'_>) -> bool {
+    // A Service that learns has no `zone-weights` of its own, so these come from the slices.
+    params.learns()
+        && params.callers.is_none()
+        && matches!(params.zone_weights, Some((Owner::Service, _)))
+        && snapshot
+            .weights
+            .as_ref()
+            .is_some_and(StoredWeights::is_confirmed)
 }
 
 /// Gives `params` the threshold that the load loop has stored, while the Service still asks for one.
@@ -251,7 +275,7 @@ impl PlanParams {
         self.learns()
             && match self.callers {
                 Some(_) => stored.is_learned(),
-                None => stored.zones().next().is_some(),
+                None => stored.zones().next().is_some() && !stored.is_confirmed(),
             }
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::decision::{Action, Decision};
 use super::kept::KeptHints;
 use super::merge::{self, Merged};
-use super::policy::{OptInSource, PlanParams, Policy, configured_threshold};
+use super::policy::{OptInSource, PlanParams, Policy, configured_threshold, uses_confirmed};
 use super::siblings::{is_ignored, with_siblings};
 use super::snapshot::Snapshot;
 use super::stored::StoredHints;
@@ -280,7 +280,14 @@ pub(super) fn usable_zones<'a>(
         && params.has_learned(stored)
     {
         let threshold = configured_threshold(snapshot, settings);
-        return Ok(zones.with_floor(threshold, stored.tuning().spread));
+        let mut zones = zones.with_floor(threshold, stored.tuning().spread);
+        let spared = stored.tuning().spared;
+        zones.spared = spared.and_then(|zone| snapshot.capacity.zone_number(zone));
+        return Ok(zones);
+    }
+    // So do confirmed weights, once the capacity has changed.
+    if uses_confirmed(params, snapshot) {
+        return Ok(zones.with_floor(params.threshold, 0));
     }
     Ok(zones)
 }

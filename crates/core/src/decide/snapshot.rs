@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{EndpointRecord, Location, SliceRecord};
@@ -118,6 +119,11 @@ impl<'a> Snapshot<'a> {
         let inherited = self.cluster.inherited_cpu(name);
         let annotations = [own, inherited].into_iter().flatten();
         annotations.map(|it| it.valid_spread()).max().unwrap_or(0)
+    }
+
+    /// Whether the node is NotReady or gone.
+    pub(crate) fn is_node_down(&self, node: NameHash) -> bool {
+        self.capacity.facts.not_ready.contains(&node) || self.cluster.zone_of_node(node).is_none()
     }
 
     /// The zone capacity at the time of the snapshot.

@@ -41,7 +41,7 @@ impl Arrival {
         }
     }
 
-    /// Counts a window under the new hints. `demand` has the shares that they were planned for.
+    /// Counts a window under the new hints. `demand` has the estimated shares.
     pub(super) fn is_under_way(&mut self, pod_loads: &PodLoads<'_>, demand: &[f64]) -> bool {
         let Some(covered) = self.covered(pod_loads, demand) else {
             return false;

@@ -3,79 +3,92 @@
 
 use std::sync::Arc;
 
-use super::demand::NEAR;
 use super::failing::LoadDrop;
+use super::lag::NO_WORK;
 use super::lasting::WINDOWS;
 use super::measurement::PodLoads;
 use super::namespace::CachedService;
 use super::zone_means::{ZoneMean, quietest, zone_means};
 
-/// The zone's load must be below this fraction of that of every other zone in its region.
-const BELOW_OTHERS: f64 = 0.5;
-
-/// It must also be below this fraction of its own baseline. So a zone that never had clients has no drop, and a surge
-/// elsewhere causes none either.
+/// The load has dropped below this fraction of the zone's own baseline. So a zone that never had clients has no drop, and a
+/// surge elsewhere causes none either.
 const BELOW_BASELINE: f64 = 0.75;
+
+/// Below this fraction, it has fallen to idle.
+const IDLE: f64 = 1.0 / 3.0;
 
 /// The weight of each new window in the baseline.
 const SMOOTHING: f64 = 0.2;
 
 /// An exponential moving average of the mean load of each zone's pods. A new leader has none.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Baseline {
     zones: Box<[(Arc<str>, f64)]>,
-    /// The windows since the last change of the weights, up to [`WINDOWS`].
-    windows: usize,
+    /// The window in which new hints last moved the load.
+    moved_in: usize,
+    /// The zone whose load had fallen to idle in the last window.
+    pub idle_zone: Option<Arc<str>>,
 }
 
 impl Baseline {
+    pub(super) fn new(window: usize) -> Self {
+        Self {
+            zones: Box::default(),
+            moved_in: window,
+            idle_zone: None,
+        }
+    }
+
+    /// New hints move the load, which must not count as a drop.
+    pub(super) fn restart(&mut self, window: usize) {
+        self.moved_in = window;
+    }
+
     /// Adds a window, and returns the zone whose load has dropped.
     pub(super) fn observe(
         &mut self,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
+        window: usize,
     ) -> Option<LoadDrop> {
-        // In the first windows after a change of the weights, the load still moves, so the average starts again.
-        if self.windows < WINDOWS {
-            self.windows += 1;
-            self.zones = Box::default();
+        let is_settled = window - self.moved_in >= WINDOWS;
+        let means = zone_means(pod_loads);
+        let name_of = |mean: &ZoneMean| service.zones()[mean.zone].name.clone();
+
+        let mut load_drop = None;
+        self.idle_zone = None;
+        if let Some((quietest, remaining)) = quietest(&means)
+            && let zone = name_of(&quietest)
+            && let Some(baseline) = self.of(&zone)
+            && remaining < NO_WORK
+        {
+            if quietest.load < IDLE * baseline {
+                self.idle_zone = Some(zone.clone());
+            }
+            // The load of a zone that has borrowed pods also drops when its demand returns to normal.
+            if quietest.load < BELOW_BASELINE * baseline
+                && is_settled
+                && !service.has_borrowed(quietest.zone)
+            {
+                load_drop = Some(LoadDrop { zone, remaining });
+            }
         }
 
-        let means = zone_means(pod_loads);
-        let load_drop = self.find_drop(service, &means);
-
+        // The zone with the drop keeps its baseline, so that the drop lasts until the load returns.
+        let dropped = load_drop.as_ref().map(|it| &it.zone);
+        let dropped = dropped.or(self.idle_zone.as_ref());
+        let smoothing = if is_settled { SMOOTHING } else { 1.0 };
         let mut updated = Vec::with_capacity(means.len());
         for mean in &means {
-            let name = service.zones()[mean.zone].name.clone();
+            let name = name_of(mean);
             let mut baseline = self.of(&name).unwrap_or(mean.load);
-            // The zone with the drop keeps its baseline, so that the drop lasts until the load returns.
-            let has_dropped = load_drop.as_ref().is_some_and(|found| found.zone == name);
-            if !has_dropped {
-                baseline += SMOOTHING * (mean.load - baseline);
+            if dropped != Some(&name) {
+                baseline += smoothing * (mean.load - baseline);
             }
             updated.push((name, baseline));
         }
         self.zones = updated.into();
         load_drop
-    }
-
-    /// Whether [`Self::observe`] would find a drop.
-    pub(super) fn has_drop(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> bool {
-        self.find_drop(service, &zone_means(pod_loads)).is_some()
-    }
-
-    fn find_drop(&self, service: &CachedService<'_>, means: &[ZoneMean]) -> Option<LoadDrop> {
-        let (quietest, remaining) = quietest(means)?;
-        let zone = service.zones()[quietest.zone].name.clone();
-        let baseline = self.of(&zone)?;
-
-        // A zone with a high learned share has borrowed pods, so its load also drops when its demand returns to normal.
-        let has_borrowed =
-            service.present[quietest.zone] > (1.0 + NEAR) * service.starting[quietest.zone];
-        if remaining < BELOW_OTHERS && quietest.load < BELOW_BASELINE * baseline && !has_borrowed {
-            return Some(LoadDrop { zone, remaining });
-        }
-        None
     }
 
     fn of(&self, zone: &str) -> Option<f64> {

@@ -1,357 +1,191 @@
-//! Compares the pods' CPU with what they can take, and decides when some are *busy*.
+//! Decides from one reading after another when pods need help, and when a Service needs each new sample.
 //!
-//! Pods are judged in groups with the same hints and zone, by the lower median. So one heavy connection does not make
-//! a pod's group busy, unless the pod is alone in it. A pod that has just started does not count at all.
+//! Chance makes a pod busy in single samples. So pods need help if:
 //!
-//! If the capacity is only a request, pods are busy only while their average is below [`BUSY`].
+//! - one pod is busy in two samples in a row;
+//! - several are busy at 95 % in one sample;
+//! - a busy pod loses readiness; or
+//! - several pods of one zone lose readiness in a loaded Service. Full pods often fail their probes before a sample shows them.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::measurement::MARGIN;
-use super::namespace::{CachedService, NamespaceLoad};
-use super::outliers;
-use super::routing::mean;
-use super::sampling::{is_current, is_new};
-use crate::cluster::name_hash::NameHash;
+use super::cause::ChangeCause;
+use super::fullness::{PodUsage, assess};
+use super::lasting::WINDOWS;
+use super::namespace::CachedService;
+use super::pods::{PodHistory, pods};
+use super::sampling::is_new;
 use crate::cluster::pod_id::PodId;
-use crate::cluster::pod_resources::PodResources;
-use crate::cluster::samples::Sample;
-use crate::cluster::utilization::{Basis, Pressure, Utilization};
+use crate::cluster::utilization::{Pressure, Utilization};
 use crate::planner::counts::ROUNDING;
 
-/// Pods are busy above this share of their capacity, if they are also [`ABOVE_AVERAGE`].
-pub(crate) const BUSY: f64 = 0.8;
-const ABOVE_AVERAGE: f64 = 0.15;
+/// Chance does not bring several pods to this share of their capacity at once.
+const FULL: f64 = 0.95;
 
-/// Busy pods get help once their samples in a row exceed [`BUSY`] by this much in all: after one sample at 90 %, or two at
-/// 85 %. A plan may put pods just below the mark, and chance then lifts single samples above it.
-const EXCESS: f64 = 0.1;
-
-/// A plan that is predicted to come this near to [`BUSY`] would soon be found busy.
-const NOISE: f64 = 0.02;
-
-/// Above this mean share, a move of the clients can fill pods, so the Service needs each new sample.
+/// Above this mean share, a move of the clients can fill pods.
 const WATCHED: f64 = 0.4;
-
-/// For this long after it is first ready, a pod may use CPU to fill caches and compile code.
-const WARM_UP_SECONDS: u32 = 180;
 
 /// A pressure lasts if this many windows in a row show it. By then, new hints have had two windows to work.
 const LASTING_WINDOWS: usize = 3;
 
-/// Whether pods at this `share` are busy, if the mean of their region is `mean`.
-fn is_busy(share: f64, mean: f64, basis: Basis) -> bool {
-    share > BUSY && share > (1.0 + ABOVE_AVERAGE) * mean && is_telling(mean, basis)
-}
-
-/// Pods that run above a small request all the time are not short of CPU, so their share says nothing.
-fn is_telling(mean: f64, basis: Basis) -> bool {
-    basis != Basis::Request || mean < BUSY
-}
-
-/// Whether hints that plan this `overload` would make pods busy.
-pub(crate) fn would_be_busy(utilization: &Utilization, overload: f64) -> bool {
-    let Utilization { mean, basis, .. } = *utilization;
-    let share = mean * (1.0 + overload);
-    // With a very high mean, even a small overload fills pods. They could then not rise far enough above it to be noticed.
-    let is_near = overload > ABOVE_AVERAGE && share > BUSY - NOISE;
-    let is_filled = overload > MARGIN && share > BUSY + EXCESS;
-    (is_near || is_filled) && is_telling(mean, basis)
-}
-
-/// A ready pod whose CPU and capacity are known.
-struct PodShare<'a> {
-    region: Option<u16>,
-    hints: &'a [NameHash],
-    zone: Option<u16>,
-    share: f64,
-    basis: Basis,
-    of_request: Option<f64>,
-    sample: &'a Sample,
-}
-
-/// What one reading shows.
-struct Assessment {
-    utilization: Utilization,
-    /// The share of the busiest group that is busy, and the interval of the sample that shows it.
-    busy: Option<(f64, Range<Timestamp>)>,
-}
-
-impl NamespaceLoad<'_> {
-    /// What one sample shows about the pods of the Service `namespace/name`. It can't tell which have just started.
-    pub(crate) fn utilization(&self, name: &str, now: Timestamp) -> Option<Utilization> {
-        let service = self.service(name, now);
-        Some(assess(pod_shares(&service)?, |_| true)?.utilization)
-    }
-}
-
-/// Only the pods that pass `is_warm` count. `None` if there are none.
-fn assess(
-    mut pods: BTreeMap<PodId, PodShare<'_>>,
-    is_warm: impl Fn(PodId) -> bool,
-) -> Option<Assessment> {
-    let busiest = pods
-        .values()
-        .max_by(|one, other| one.share.total_cmp(&other.share))?;
-    let mut utilization = Utilization {
-        busiest: busiest.share,
-        basis: busiest.basis,
-        mean: 0.0,
-        mean_of_request: Some(0.0),
-        pressure: None,
-    };
-    pods.retain(|id, _| is_warm(*id));
-    let mut pods: Vec<PodShare<'_>> = pods.into_values().collect();
-    if pods.is_empty() {
-        return None;
-    }
-    pods.sort_by_key(|pod| (pod.region, pod.hints, pod.zone));
-
-    let mut busy: Option<(f64, Range<Timestamp>)> = None;
-    let mut is_full = false;
-    for region in pods.chunk_by(|one, other| one.region == other.region) {
-        let average = mean(region.iter().map(|pod| pod.share));
-        utilization.mean = utilization.mean.max(average);
-        let of_request: Option<Vec<f64>> = region.iter().map(|pod| pod.of_request).collect();
-        utilization.mean_of_request = match (utilization.mean_of_request, of_request) {
-            (Some(highest), Some(shares)) => Some(highest.max(mean(shares.into_iter()))),
-            _ => None,
-        };
-
-        let groups = typical_pods(region);
-        is_full |= groups
-            .iter()
-            .all(|(share, pod)| *share > BUSY && pod.basis != Basis::Request);
-        for (share, pod) in groups {
-            let is_highest = busy.as_ref().is_none_or(|(highest, _)| share > *highest);
-            if is_highest && is_busy(share, average, pod.basis) {
-                busy = Some((share, pod.sample.from..pod.sample.to));
-            }
-        }
-    }
-
-    if busy.is_some() {
-        utilization.pressure = Some(Pressure::Busy);
-    } else if is_full {
-        utilization.pressure = Some(Pressure::Full);
-    }
-    Some(Assessment { utilization, busy })
-}
-
-/// The ready pods with a current sample and a capacity. `None` unless they are half of all.
-fn pod_shares<'a>(service: &'a CachedService<'_>) -> Option<BTreeMap<PodId, PodShare<'a>>> {
-    let pods = pod_shares_by(service, PodResources::share)?;
-    let average = mean(pods.values().map(|pod| pod.share));
-    if pods.values().all(|pod| is_telling(average, pod.basis)) {
-        return Some(pods);
-    }
-    // A container that always runs above its request must not hide another that reaches its limit.
-    let by_limits = pod_shares_by(service, |pod, _, containers| {
-        pod.share_of_limits(containers)
-    });
-    by_limits.or(Some(pods))
-}
-
-/// `share_of` gets a pod's figures, its cores, and those of each container. The pods of an isolated zone can't help others,
-/// so they are left out.
-fn pod_shares_by<'a>(
-    service: &'a CachedService<'_>,
-    share_of: impl Fn(&PodResources, f64, &[(NameHash, f64)]) -> Option<(f64, Basis)>,
-) -> Option<BTreeMap<PodId, PodShare<'a>>> {
-    let samples = service.samples();
-    if !samples.is_cpu() {
-        return None;
-    }
-    let capacity = service.snapshot.capacity();
-    let annotated = service.snapshot.service()?.cpu_capacity();
-
-    let mut pods = BTreeMap::new();
-    let mut known = 0;
-    let mut unknown = 0;
-    for endpoint in service.endpoints().filter(|endpoint| endpoint.ready) {
-        let zone = service.snapshot.zone_of(endpoint).counted();
-        if zone.is_some_and(|zone| service.is_isolated(zone)) {
-            continue;
-        }
-        let measure = |id: PodId| {
-            let sample = samples.of(id).filter(|it| is_current(it, service.now))?;
-            let resources = samples.resources(sample);
-            let (share, basis) = if let Some(cores) = annotated {
-                (sample.load / cores, Basis::Annotation)
-            } else {
-                let containers: Vec<_> = samples.containers(id).collect();
-                share_of(resources?, sample.load, &containers)?
-            };
-            let request = annotated.or_else(|| resources?.request());
-            let pod = PodShare {
-                region: capacity.region_of(zone, endpoint.node),
-                hints: endpoint.hints.zones(),
-                zone,
-                share,
-                basis,
-                of_request: request.map(|cores| sample.load / cores),
-                sample,
-            };
-            Some((id, pod))
-        };
-        match endpoint.pod.and_then(measure) {
-            Some((id, pod)) => {
-                // A pod has an endpoint for each address type, and the first stands for it.
-                pods.entry(id).or_insert(pod);
-                known += 1;
-            }
-            None => unknown += 1,
-        }
-    }
-    if known == 0 || known < unknown {
-        return None;
-    }
-    Some(pods)
-}
-
-/// Whether some zone has ready pods, and none of them has a current sample.
-pub(super) fn has_silent_zone(service: &CachedService<'_>) -> bool {
-    let mut is_sampled = BTreeMap::new();
-    for endpoint in service.endpoints().filter(|endpoint| endpoint.ready) {
-        if let Some(zone) = service.snapshot.zone_of(endpoint).counted()
-            && !service.is_isolated(zone)
-        {
-            let sample = endpoint.pod.and_then(|pod| service.samples().of(pod));
-            *is_sampled.entry(zone).or_insert(false) |=
-                sample.is_some_and(|it| is_current(it, service.now));
-        }
-    }
-    is_sampled.values().any(|is_sampled| !is_sampled)
-}
-
-/// The lower median of each group with the same hints and zone, and the pod that has it. `pods` are sorted by both.
-fn typical_pods<'a>(pods: &'a [PodShare<'a>]) -> Vec<(f64, &'a PodShare<'a>)> {
-    let mut medians = Vec::new();
-    for peers in pods.chunk_by(|one, other| one.hints == other.hints) {
-        let shares: Vec<Option<f64>> = peers.iter().map(|pod| Some(pod.share)).collect();
-        let typical = outliers::replace(&shares).into_iter().flatten();
-        let mut typical: Vec<(f64, &PodShare<'_>)> = typical.zip(peers).collect();
-        for group in typical.chunk_by_mut(|(_, one), (_, other)| one.zone == other.zone) {
-            group.sort_by(|(one, _), (other, _)| one.total_cmp(other));
-            medians.push(group[(group.len() - 1) / 2]);
-        }
-    }
-    medians
-}
+/// Kubernetes notices a dead node within this many windows. Samples that are missing for longer have another cause.
+const SILENT_WINDOWS: usize = 2;
 
 /// Follows the pods of one Service from reading to reading.
 #[derive(Debug, Default)]
 pub(super) struct BusyWatch {
-    /// Since which Unix second each pod has been ready, sorted. `None` before the first reading.
-    ready_since: Option<Box<[(PodId, u32)]>>,
     /// That of the last reading.
     pub utilization: Option<Utilization>,
-    /// Whether it is unknown only because all pods have just started.
-    pub is_warming_up: bool,
-    /// By how much the busy samples in a row have exceeded [`BUSY`] in all.
-    excess: f64,
-    /// The end of the last sample that added to it.
-    counted_until: Option<Timestamp>,
-    /// The pressure of the last window, and the windows in a row that have shown it.
-    streak: (Option<Pressure>, usize),
+    /// The name of the pod behind [`Utilization::busiest`].
+    pub busiest: Option<Box<str>>,
+    /// Why pods need help.
+    pub need: Option<ChangeCause>,
+    busy: Box<[BusyPod]>,
+    /// The last window in which pods could fill up.
+    loaded_in: Option<usize>,
+    /// A zone whose ready pods have no samples, and the window in which that began.
+    silent: Option<(u16, usize)>,
+    /// The pressure of the last window, and the first window in a row that showed it.
+    pressure: Option<(Pressure, usize)>,
+}
+
+#[derive(Debug)]
+struct BusyPod {
+    pod: PodId,
+    zone: Option<u16>,
+    /// The end of the first sample in a row in which it was busy.
+    since: Timestamp,
 }
 
 impl BusyWatch {
-    /// Adds a reading, at the end of a window or between two.
-    pub(super) fn observe(&mut self, service: &CachedService<'_>) {
-        let now = u32::try_from(service.now.as_second()).unwrap_or_default();
-        self.note_ready_pods(service, now);
-        let is_warm = |pod: PodId| {
-            self.ready_since(pod)
-                .is_some_and(|since| since == 0 || now.abs_diff(since) >= WARM_UP_SECONDS)
-        };
-        let pods = pod_shares(service);
-        let has_capacity = pods.is_some();
-        let assessment = pods.and_then(|pods| assess(pods, is_warm));
-
-        self.is_warming_up = has_capacity && assessment.is_none();
+    /// Adds a reading, at the end of `window` or during it.
+    pub(super) fn observe(
+        &mut self,
+        service: &CachedService<'_>,
+        history: &PodHistory,
+        window: usize,
+    ) {
+        let assessment = assess(service, history);
         self.utilization = assessment.as_ref().map(|it| it.utilization);
-        let Some((share, span)) = assessment.and_then(|it| it.busy) else {
-            self.excess = 0.0;
-            return;
-        };
-        if is_new(&span, self.counted_until) {
-            self.counted_until = Some(span.end);
-            self.excess += share - BUSY;
-        } else {
-            self.excess = self.excess.max(share - BUSY);
-        }
-    }
+        self.busiest = assessment.as_ref().map(|it| it.busiest.into());
+        let busy = assessment.map(|it| it.busy).unwrap_or_default();
 
-    /// Counts the last reading as that of a window.
-    pub(super) fn end_window(&mut self) {
-        let (last, windows) = self.streak;
-        if self.pressure() == last {
-            self.streak = (last, windows + 1);
-        } else {
-            self.streak = (self.pressure(), 1);
+        let fullness = self.utilization.and_then(|it| it.mean_fullness());
+        if !busy.is_empty() || fullness.is_some_and(|fullness| fullness > WATCHED) {
+            self.loaded_in = Some(window);
         }
-    }
 
-    /// A pod that fails its probes under load keeps its time, because it is still listed.
-    fn note_ready_pods(&mut self, service: &CachedService<'_>, now: u32) {
-        let samples = service.samples();
-        let mut pods = Vec::new();
-        for endpoint in service.endpoints() {
-            let Some(pod) = endpoint.pod else {
-                continue;
-            };
-            // A new leader can't know how old the pods are. It takes them for old, unless others have a sample and they
-            // have none yet.
-            let is_old = self.ready_since.is_none()
-                && (samples.of(pod).is_some() || samples.iter().next().is_none());
-            if let Some(since) = self.ready_since(pod) {
-                pods.push((pod, since));
-            } else if endpoint.ready {
-                pods.push((pod, if is_old { 0 } else { now }));
+        self.need = None;
+        if self.is_beyond_chance(&busy) {
+            self.need = Some(ChangeCause::Busy);
+        } else if self.is_at_risk(history, window) && history.has_lost_several(&service.snapshot) {
+            self.need = Some(ChangeCause::Unready);
+            // The pods that remain may look quiet, but the Service is not.
+            if let Some(utilization) = &mut self.utilization {
+                utilization.pressure.get_or_insert(Pressure::Busy);
             }
         }
-        pods.sort_unstable();
-        pods.dedup();
-        self.ready_since = Some(pods.into());
+
+        let busy = busy.iter().map(|it| BusyPod {
+            pod: it.pod,
+            zone: it.zone,
+            since: self.busy_since(it.pod).unwrap_or(it.sample.to),
+        });
+        self.busy = busy.collect();
+
+        let silent = silent_zone(service, history);
+        if silent != self.silent.map(|(zone, _)| zone) {
+            self.silent = silent.map(|zone| (zone, window));
+        }
     }
 
-    fn ready_since(&self, pod: PodId) -> Option<u32> {
-        let pods = self.ready_since.as_ref()?;
-        let index = pods.binary_search_by_key(&pod, |(id, _)| *id).ok()?;
-        Some(pods[index].1)
+    fn is_beyond_chance(&self, busy: &[PodUsage<'_>]) -> bool {
+        let mut full = BTreeSet::new();
+        for PodUsage {
+            pod,
+            sample,
+            usage,
+            is_lost,
+            ..
+        } in busy
+        {
+            let since = self.busy_since(*pod);
+            let is_second_sample = since.is_some() && is_new(&(sample.from..sample.to), since);
+            if is_second_sample || *is_lost {
+                return true;
+            }
+            if usage.fullness() > FULL - ROUNDING {
+                full.insert(*pod);
+            }
+        }
+        full.len() > 1
     }
 
-    fn pressure(&self) -> Option<Pressure> {
-        self.utilization?.pressure
+    fn busy_since(&self, pod: PodId) -> Option<Timestamp> {
+        Some(self.busy.iter().find(|it| it.pod == pod)?.since)
     }
 
-    /// Whether the last reading shows busy pods.
-    pub(super) fn is_busy(&self) -> bool {
-        self.pressure() == Some(Pressure::Busy)
-    }
-
-    /// Whether they are busy beyond chance.
-    pub(super) fn needs_help(&self) -> bool {
-        self.excess > EXCESS - ROUNDING
-    }
-
-    pub(super) fn lasting_pressure(&self) -> Option<Pressure> {
-        let (pressure, windows) = self.streak;
-        if windows < LASTING_WINDOWS {
+    /// Counts the last reading as that of a window. Returns its pressure if that lasts.
+    pub(super) fn end_window(&mut self, window: usize) -> Option<Pressure> {
+        let pressure = self.utilization.and_then(|it| it.pressure);
+        if pressure != self.pressure.map(|(pressure, _)| pressure) {
+            self.pressure = pressure.map(|pressure| (pressure, window));
+        }
+        let (pressure, since) = self.pressure?;
+        if window + 1 - since < LASTING_WINDOWS {
             return None;
         }
-        pressure
+        Some(pressure)
     }
 
-    /// Whether pods could fill up before the next window.
-    pub(super) fn is_at_risk(&self) -> bool {
-        let Some(Utilization { mean, basis, .. }) = self.utilization else {
-            return false;
-        };
-        self.is_busy() || (mean > WATCHED && is_telling(mean, basis))
+    /// Whether the last reading shows busy pods, even if only by chance.
+    pub(super) fn is_busy(&self) -> bool {
+        self.need.is_some() || !self.busy.is_empty()
     }
+
+    pub(super) fn is_busy_in(&self, zone: usize) -> bool {
+        let mut zones = self.busy.iter().filter_map(|it| it.zone);
+        zones.any(|busy| usize::from(busy) == zone)
+    }
+
+    /// Whether the utilization is unknown while pods are young, and so may just lack their first sample.
+    pub(super) fn is_warming_up(&self, history: &PodHistory) -> bool {
+        self.utilization.is_none() && history.has_young_pods()
+    }
+
+    /// Whether pods could fill up before the next window. That lasts for some windows, because the pods that remain look
+    /// quiet while full ones fail their probes.
+    pub(super) fn is_at_risk(&self, history: &PodHistory, window: usize) -> bool {
+        self.is_warming_up(history) || self.loaded_in.is_some_and(|it| window - it <= WINDOWS)
+    }
+
+    /// The zone whose samples have just ended. Pods on nodes that can't be reached stay ready until Kubernetes notices.
+    pub(super) fn newly_silent_zone(&self, window: usize) -> Option<usize> {
+        let (zone, since) = self.silent?;
+        if window - since > SILENT_WINDOWS {
+            return None;
+        }
+        Some(zone.into())
+    }
+}
+
+/// A zone in which no ready pod has a current sample, although pods in others have. Young pods may just lack their first.
+fn silent_zone(service: &CachedService<'_>, history: &PodHistory) -> Option<u16> {
+    let mut is_sampled = BTreeMap::new();
+    for (pod, endpoint) in pods(&service.snapshot) {
+        let has_sample = service.current_sample(pod).is_some();
+        if let Some(zone) = service.snapshot.zone_of(endpoint).counted()
+            && endpoint.ready
+            && (has_sample || !history.is_young(pod))
+        {
+            *is_sampled.entry(zone).or_insert(false) |= has_sample;
+        }
+    }
+    if !is_sampled.values().any(|is_sampled| *is_sampled) {
+        return None;
+    }
+    let (zone, _) = is_sampled.into_iter().find(|(_, is_sampled)| !is_sampled)?;
+    Some(zone)
 }

@@ -32,6 +32,21 @@ pub enum ChangeCause {
     NoSpareCpu,
     /// The threshold falls or the spread narrows, for lack of samples.
     Unmeasured,
+    /// Several pods of one zone have lost readiness under load.
+    Unready,
+    /// A spread stops lending the pods of one zone, because they do no work.
+    IdlePods,
+    /// `zonewise.dev/spread` is wider than the loop's spread.
+    FixedSpread,
+    /// The load agrees with the weights by capacity, so they stay when nodes come and go.
+    Confirmed,
+}
+
+impl ChangeCause {
+    /// Whether the change spreads the traffic for pods that are short of CPU.
+    pub fn is_help(self) -> bool {
+        matches!(self, Self::Busy | Self::Unready)
+    }
 }
 
 impl fmt::Display for ChangeCause {
@@ -50,6 +65,10 @@ impl fmt::Display for ChangeCause {
             Self::SpareCpu => "the pods have had CPU to spare",
             Self::NoSpareCpu => "the pods' CPU or the CPU target no longer allows that threshold",
             Self::Unmeasured => "the load is not measured",
+            Self::Unready => "several pods of one zone lost readiness under load",
+            Self::IdlePods => "the pods of one zone do no work",
+            Self::FixedSpread => "zonewise.dev/spread asks for it",
+            Self::Confirmed => "the load agrees with the nodes' capacity",
         })
     }
 }

@@ -66,6 +66,7 @@ impl<'a> Comparison<'a> {
 
     pub(super) fn with_spread(mut self, spread: u8) -> Self {
         self.tuning.spread = spread;
+        self.tuning.spared = None;
         self
     }
 
@@ -97,15 +98,17 @@ impl<'a> Comparison<'a> {
             .find(|shares| self.with(Some(shares)).is_some_and(|it| it.has_plan))
     }
 
-    /// The update for busy pods, unless it would send more traffic to a failing zone. The pods of a cordoned zone still
-    /// work, so they help too.
-    pub(super) fn lend(&self, target: &[f64]) -> Option<WeightsUpdate> {
-        let shares = self.nearest_with_plan(target)?;
-        let prediction = self.with(Some(&shares))?;
-        if self.burdens_failing_zone(&prediction) {
+    /// The update to a wider spread. Its `tuning` spares a zone that needs that. The pods of a cordoned zone still work, so
+    /// they help too.
+    pub(super) fn lend(mut self, tuning: Tuning, cause: ChangeCause) -> Option<WeightsUpdate> {
+        self.tuning = tuning;
+        let shares = self.nearest_with_plan(self.demand)?;
+        let update = self.update_to(Some(&shares), cause)?;
+        // Weights that do not name a zone can't spare it, and must not be stored again and again.
+        if update.stored.tuning() == self.service.tuning() {
             return None;
         }
-        self.update_to(Some(&shares), ChangeCause::Busy)
+        Some(update)
     }
 
     /// Whether the pods of a failing zone would get more traffic.

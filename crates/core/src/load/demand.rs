@@ -4,21 +4,28 @@
 //! If the samples are close to what the estimate predicts, it moves only a little, which smooths out noise. A large
 //! difference means that the clients have moved, so the estimate follows almost at once.
 //!
+//! If the starting weights explain the samples as well as the estimate does, they soon replace it. That happens where the load
+//! can't tell zones apart, as when two use the same pods.
+//!
 //! A pod uses some CPU without any request. The estimate assumes that this is 40 % of what the least busy pods use. If the
 //! true part is larger, the loop corrects only larger overloads. If it is smaller, the loop lends a busy zone a few more
-//! pods than it needs.
+//! pods than it needs. Under a spread, a small difference in load stands for a large one in demand, so a wrong guess would
+//! move the estimate far. It then assumes the part up to 40 % that fits best.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::estimator::{Peers, Prior, estimate, total_load};
-use super::measurement::PodLoads;
+use super::measurement::{MARGIN, PodLoads};
 use super::routing::{Routing, float};
 use super::shares::normalize;
 use crate::planner::capacity::Zone;
 
 /// How far each window moves the estimate toward the starting weights.
 const FADE: f64 = 0.01;
+
+/// The same for an estimate that the samples do not support.
+const FAST_FADE: f64 = 0.25;
 
 /// The last estimate weighs as much as the samples of this many pods in each zone.
 const PRIOR_PODS: f64 = 2.5;
@@ -37,9 +44,9 @@ pub(super) const NEAR: f64 = 0.1;
 /// A share up to this is near any starting share, also one of zero.
 const NEGLIGIBLE_SHARE: f64 = 0.02;
 
-/// Idle CPU hides a part of each difference in traffic. How much is unknown, but no pod uses less than its idle CPU. The
-/// estimate takes this fraction of the least busy pods' CPU for idle.
-const IDLE_FRACTION: f64 = 0.4;
+/// No pod uses less than its idle CPU, so that is a fraction of the least busy pods' CPU. The first of these is the usual
+/// guess.
+const IDLE_FRACTIONS: [f64; 5] = [0.4, 0.3, 0.2, 0.1, 0.0];
 
 /// No share becomes quite zero. The estimator gives no demand to a zone that has no share and uses all pods, so such a
 /// zone could never get its demand back.
@@ -116,8 +123,17 @@ impl DemandEstimate {
     }
 
     pub(super) fn fade(&mut self) {
+        self.fade_by(FADE);
+    }
+
+    /// Fades fast, because the samples do not support the estimate against the starting weights.
+    pub(super) fn distrust(&mut self) {
+        self.fade_by(FAST_FADE);
+    }
+
+    fn fade_by(&mut self, way: f64) {
         for zone in &mut self.0 {
-            zone.share += FADE * (zone.starting - zone.share);
+            zone.share += way * (zone.starting - zone.share);
         }
     }
 
@@ -131,10 +147,13 @@ impl DemandEstimate {
     pub(super) fn learn(&mut self, pod_loads: &PodLoads<'_>, has_spread: bool) {
         let routing = pod_loads.routing;
         let shares = self.shares();
-        let loads = without_idle_cpu(pod_loads);
+        let mut fractions = &IDLE_FRACTIONS[..];
+        if !has_spread {
+            fractions = &fractions[..1];
+        }
+        let (loads, residual) = best_work(pod_loads, &shares, fractions);
 
-        let prior_pods = if has_spread || largest_residual(routing, &loads, &shares) > MAX_RESIDUAL
-        {
+        let prior_pods = if has_spread || residual > MAX_RESIDUAL {
             PRIOR_PODS_IN_DOUBT
         } else {
             PRIOR_PODS
@@ -151,11 +170,13 @@ impl DemandEstimate {
         if demand.iter().sum::<f64>() > 0.0 {
             self.set(normalize(demand.into_iter()));
         }
-    }
 
-    pub(super) fn is_near_start(&self) -> bool {
-        let limit = |starting: f64| NEGLIGIBLE_SHARE.max(starting * (1.0 + NEAR));
-        self.0.iter().all(|zone| zone.share <= limit(zone.starting))
+        let residual_of = |shares: &[f64]| largest_residual(routing, &loads, shares);
+        let starting: Vec<f64> = self.0.iter().map(|zone| zone.starting).collect();
+        // The steps of a spread need what earlier steps have shown.
+        if !has_spread && residual_of(&starting) < residual_of(&self.shares()) + MARGIN {
+            self.distrust();
+        }
     }
 
     fn set(&mut self, shares: Vec<f64>) {
@@ -163,6 +184,23 @@ impl DemandEstimate {
             zone.share = share;
         }
     }
+}
+
+/// Whether `shares` are near the `starting` ones.
+pub(super) fn is_near(shares: &[f64], starting: &[f64]) -> bool {
+    let mut zones = shares.iter().zip(starting);
+    zones.all(|(share, starting)| *share <= NEGLIGIBLE_SHARE.max(starting * (1.0 + NEAR)))
+}
+
+/// The loads without the idle part that suits `shares` best, and their [`largest_residual`].
+fn best_work(pod_loads: &PodLoads<'_>, shares: &[f64], fractions: &[f64]) -> (Vec<Peers>, f64) {
+    let candidates = fractions.iter().map(|fraction| {
+        let loads = without_idle_cpu(pod_loads, *fraction);
+        let residual = largest_residual(pod_loads.routing, &loads, shares);
+        (loads, residual)
+    });
+    let best = candidates.min_by(|(_, one), (_, other)| one.total_cmp(other));
+    best.expect("there is a fraction")
 }
 
 /// The most by which `shares` miss the load of a group of peers, as a fraction of the average.
@@ -182,8 +220,9 @@ fn largest_residual(routing: &Routing, groups: &[Peers], shares: &[f64]) -> f64 
 
 /// The loads without their idle part. Regions differ in their load, so each has an idle part of its own.
 ///
-/// Example: two groups use 100 and 200 millicores for each pod. 40 count as idle, which leaves 60 and 160.
-fn without_idle_cpu(pod_loads: &PodLoads<'_>) -> Vec<Peers> {
+/// Example: two groups use 100 and 200 millicores for each pod. With a `fraction` of 0.4, 40 count as idle,
+/// which leaves 60 and 160.
+fn without_idle_cpu(pod_loads: &PodLoads<'_>, fraction: f64) -> Vec<Peers> {
     let mut groups = pod_loads.peers.clone();
     if !pod_loads.is_cpu {
         return groups;
@@ -195,7 +234,7 @@ fn without_idle_cpu(pod_loads: &PodLoads<'_>) -> Vec<Peers> {
         *least = least.min(group.load);
     }
     for (pods, group) in pod_loads.routing.peers().zip(&mut groups) {
-        group.load -= IDLE_FRACTION * least_by_region[&pods[0].region];
+        group.load -= fraction * least_by_region[&pods[0].region];
     }
     groups
 }

@@ -62,19 +62,12 @@ pub struct ZoneWatch {
     failing: Vec<FailingZone>,
     /// The zones that outlasted their hold. They get no other until their load has returned.
     expired: Vec<Arc<str>>,
-    /// The sets of pods that the last window measured.
-    measured: usize,
 }
 
 impl ZoneWatch {
     /// The zones that seem to fail.
     pub fn failing(&self) -> &[FailingZone] {
         &self.failing
-    }
-
-    /// Whether enough Services are measured to show a failing zone.
-    pub(super) fn has_enough_services(&self) -> bool {
-        self.measured >= LEAST_SERVICES
     }
 
     /// Starts and ends holds, given the last window of each measured Service.
@@ -93,8 +86,6 @@ impl ZoneWatch {
                 pod_sets.insert(report.pod_set, load_drop.remaining);
             }
         }
-
-        self.measured = measured.len();
 
         for failing in self.failing.extract_if(.., |failing| failing.until <= now) {
             self.expired.push(failing.zone);

@@ -3,13 +3,13 @@
 //! Example: the target is 80 % of the request, and the pods use 35 % on average. The busiest may then be 80 / 35 - 1 = 129 %
 //! above the average, which rounds down to 100 %.
 //!
-//! That threshold applies if it is above the configured one, and would make no pod busy. `learning/tuning.rs` lowers it by
+//! That threshold applies if it is above the configured one, and would make no pod busy. `learning/help.rs` lowers it by
 //! one step in each window without samples, and ends it at once if pods are busy. But it stays while a lower one would send
 //! more traffic to a failing zone.
 //!
 //! Thresholds here are in percent, and 0 stands for the configured one.
 
-use super::busy::would_be_busy;
+use super::fullness::would_be_busy;
 use super::namespace::CachedService;
 use crate::cluster::utilization::Utilization;
 use crate::planner::counts::ROUNDING;

@@ -9,29 +9,33 @@ use super::namespace::CachedService;
 /// elsewhere, so the load shows a demand that will last.
 pub const NOT_READY_WINDOWS: usize = 15;
 
-/// The NotReady zones in which the Service has pods, each with the windows for which that has been so.
+/// The NotReady zones in which the Service has pods, each with the window in which that began.
 #[derive(Debug, Default)]
-pub(super) struct HoldClock(Box<[(Arc<str>, usize)]>);
+pub(super) struct HoldClock {
+    zones: Box<[(Arc<str>, usize)]>,
+    /// The first of them that still holds the weights.
+    holding: Option<Arc<str>>,
+}
 
 impl HoldClock {
-    pub(super) fn count_window(&mut self, service: &CachedService<'_>) {
+    pub(super) fn observe(&mut self, service: &CachedService<'_>, window: usize) {
         let mut zones = Vec::new();
         for zone in &service.snapshot.capacity().facts.not_ready_zones {
             if service.has_endpoint_in(zone) {
-                let known = self.0.iter().find(|(name, _)| name == zone);
-                let windows = known.map_or(0, |(_, windows)| *windows);
-                zones.push((zone.clone(), windows + 1));
+                let known = self.zones.iter().find(|(name, _)| name == zone);
+                let since = known.map_or(window, |(_, since)| *since);
+                zones.push((zone.clone(), since));
             }
         }
-        self.0 = zones.into();
+        let is_recent = |(_, since): &&(Arc<str>, usize)| window - since < NOT_READY_WINDOWS;
+        self.holding = zones.iter().find(is_recent).map(|(zone, _)| zone.clone());
+        self.zones = zones.into();
     }
 
     pub(super) fn hold(&self, service: &CachedService<'_>) -> Option<Hold> {
         if let Some(hold) = Hold::of_all_services(service.snapshot.capacity()) {
             return Some(hold);
         }
-        let mut zones = self.0.iter();
-        let (zone, _) = zones.find(|(_, windows)| *windows <= NOT_READY_WINDOWS)?;
-        Some(Hold::ZoneNotReady(zone.clone()))
+        self.holding.clone().map(Hold::ZoneNotReady)
     }
 }

@@ -1,16 +1,18 @@
 //! The load loop of one Service: all that the leader remembers about it, and the order of its rules.
 //!
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks their result, and can also
-//! happen between two windows. If nothing else changes, the Service may keep more traffic in its zone again. Both of these
-//! are in `tuning`.
+//! happen between two windows (`help`). If nothing else changes, the Service may keep more traffic in its zone again
+//! (`tuning`).
 
+mod confirm;
+mod help;
 mod tuning;
 mod weights;
 
 use std::ops::RangeInclusive;
 
-use self::weights::Evidence;
 pub use self::weights::TOLERANCE;
+use self::weights::{Evidence, Streak, is_slight};
 use super::arrival::Arrival;
 use super::baseline::Baseline;
 use super::busy::BusyWatch;
@@ -21,55 +23,56 @@ use super::failing::ServiceReport;
 use super::headroom::Rise;
 use super::hold::Hold;
 use super::hold_clock::HoldClock;
+use super::lag::Response;
 use super::measurement::PodLoads;
 use super::namespace::CachedService;
+use super::pods::PodHistory;
 use super::response::StepTest;
-use super::spread::Narrowing;
+use super::spread::{Patience, SpreadState, SpreadWait};
 use super::stance::Stance;
+use super::zone_means::mean_load;
 use crate::cluster::weights::StoredWeights;
 
 /// What one read of the source shows about a Service.
 #[derive(Clone, Copy)]
 pub(super) struct ServiceReading<'a> {
+    /// The number of the window during which it was made, or which it ends.
+    pub window: usize,
     /// `None` if the samples can't be used to estimate the demand.
     pub pod_loads: Option<&'a PodLoads<'a>>,
     /// Whether they cover time that no window has counted.
     pub is_new: bool,
     pub busy: &'a BusyWatch,
+    pub pods: &'a PodHistory,
 }
 
 /// What the leader remembers about a Service whose weights follow its load.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Learner {
     config_hash: u64,
+    /// As of the last window.
     pub stance: Stance,
     /// Whether the Service has learned weights, once the last change is stored.
     pub is_learned: bool,
     /// The same for a raised threshold.
     pub has_raised_threshold: bool,
+    /// The same for a spread. Few Services have one, so it is boxed.
+    pub spread: Option<Box<SpreadState>>,
     pub last_cause: Option<ChangeCause>,
     /// The proposals that a slice may still get: from the last that was seen stored, or else the first, to the newest.
     proposed: Option<RangeInclusive<StoredWeights>>,
 
     demand: DemandEstimate,
-    /// The windows since a sample last moved the estimate.
-    gap: usize,
-    /// The windows in a row with an overload.
-    overloaded_windows: usize,
-    /// The windows in a row in which the learned weights were not worth keeping.
-    suboptimal_windows: usize,
+    /// The last window with usable samples and without a hold.
+    measured_in: usize,
+    streak: Streak,
     /// Whether learned weights are still stored although they no longer apply, for example because the callers changed.
     is_dropping: bool,
 
-    /// The windows in which the load did not follow the hints, minus those in which it did.
-    lag_count: usize,
+    response: Response,
     step_test: Option<StepTest>,
     /// Set from a change until the load has followed it, or has stopped doing so.
     arrival: Option<Arrival>,
-    /// The windows that remain of a pause.
-    pause_left: usize,
-    /// The spread that the last pause ended.
-    paused_under: u8,
 
     holds: HoldClock,
     /// The cordon that held the last change that was due.
@@ -77,20 +80,35 @@ pub(super) struct Learner {
     baseline: Baseline,
     /// `None` if the last window was not measured.
     pub last_report: Option<ServiceReport>,
-    /// The windows in a row in which the load of a zone had dropped.
-    drop_windows: usize,
 
-    narrowing: Narrowing,
+    patience: Patience,
     rise: Rise,
 }
 
 impl Learner {
     /// Continues from the stored weights, as a new leader does.
-    pub(super) fn new(service: &CachedService<'_>, config_hash: u64) -> Self {
+    pub(super) fn new(service: &CachedService<'_>, config_hash: u64, window: usize) -> Self {
         Self {
             config_hash,
-            demand: DemandEstimate::new(service.zones(), &service.starting, &service.present),
-            ..Self::default()
+            stance: Stance::Content,
+            is_learned: false,
+            has_raised_threshold: false,
+            spread: None,
+            last_cause: None,
+            proposed: None,
+            demand: stored_estimate(service),
+            measured_in: window,
+            streak: Streak::default(),
+            is_dropping: false,
+            response: Response::default(),
+            step_test: None,
+            arrival: None,
+            holds: HoldClock::default(),
+            cordon: None,
+            baseline: Baseline::new(window),
+            last_report: None,
+            patience: Patience::new(window),
+            rise: Rise::default(),
         }
     }
 
@@ -102,8 +120,8 @@ impl Learner {
             && proposed.contains(stored)
         {
             *proposed = stored.clone()..=proposed.end().clone();
-        } else if service.is_learned() {
-            self.demand = Self::new(service, self.config_hash).demand;
+        } else if service.is_learned() || service.is_confirmed() {
+            self.demand = stored_estimate(service);
             // The estimate no longer belongs to any earlier proposal.
             self.proposed = None;
         }
@@ -116,35 +134,47 @@ impl Learner {
         config_hash: u64,
         reading: ServiceReading<'_>,
     ) -> Review {
+        let window = reading.window;
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
         if self.config_hash != config_hash {
             *self = Self {
                 // A proposal for the old annotations may still be stored, and must not pass for that of another leader.
                 proposed: self.proposed.take(),
-                ..Self::new(service, config_hash)
+                ..Self::new(service, config_hash, window)
             };
             self.drop_weights();
         }
         self.is_learned = service.is_learned();
         self.has_raised_threshold = service.tuning().threshold > 0;
-        self.holds.count_window(service);
-        self.narrowing.count_window(reading.is_new);
-        self.count_rise(service, reading);
-        if reading.busy.is_busy() || self.needs_lent_pods(service, reading) {
-            self.keep_lending(reading.busy.needs_help());
-        }
 
+        // 1. What depends only on time, and so must happen whatever the window brings.
+        self.holds.observe(service, window);
+        self.patience.forgive(service.tuning().spread, window);
+        let load_of = |zone: &str| mean_load(reading.pod_loads?, service.zone_number(zone)?);
+        self.response.end_pause_if_due(window, load_of);
+        self.forget_after_gap(window);
+        self.count_rise(service, reading);
+
+        // 2. The rules, of which the most urgent wins.
         let mut review = self.review(service, reading);
+        let mut wait = None;
         if let Some(urgent) = self.react_in_window(service, reading) {
             review = Ok(Some(urgent));
+        } else if let Err(hold) = &review {
+            wait = Some(SpreadWait::Hold(hold.clone()));
         } else if matches!(review, Ok(None)) {
-            review = Ok(self
-                .raise_threshold(service)
-                .or_else(|| self.narrow(service, reading)));
+            match self.narrow(service, reading) {
+                Ok(step) => review = Ok(step.or_else(|| self.raise_threshold(service))),
+                Err(reason) => wait = Some(reason),
+            }
         }
-        if let Ok(Some(update)) = &review {
-            self.note(service, update, reading);
+
+        // 3. What reports show.
+        match &review {
+            Ok(Some(update)) => self.note(service, update, reading),
+            _ => self.note_spread(service, service.stored.as_ref(), wait, reading),
         }
+        self.stance = self.present_stance();
         review
     }
 
@@ -169,9 +199,10 @@ impl Learner {
         let review = if let Some(hold) = self.holds.hold(service) {
             self.observe_hold(service, hold)
         } else if let Some(pod_loads) = reading.pod_loads {
-            self.review_samples(service, pod_loads, reading.is_new)
+            self.measured_in = reading.window;
+            self.review_samples(service, pod_loads, reading)
         } else {
-            self.observe_load(service, Evidence::Unmeasured)
+            self.observe_load(service, Evidence::Unmeasured, reading)
         };
 
         // Only a window with new samples reviews the weights. In between, a cordon goes on holding them.
@@ -192,30 +223,24 @@ impl Learner {
         &mut self,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
-        is_new: bool,
+        reading: ServiceReading<'_>,
     ) -> Review {
         // A failing zone spoils the window only if its load has dropped in this Service too.
-        let load_drop = self.baseline.observe(service, pod_loads);
-        let mut failing = None;
-        if let Some(load_drop) = &load_drop {
-            failing = service.failing(&load_drop.zone);
-            self.drop_windows += 1;
-        } else {
-            self.drop_windows = 0;
-        }
+        let load_drop = self.baseline.observe(service, pod_loads, reading.window);
+        let failing = load_drop.as_ref().and_then(|it| service.failing(&it.zone));
         self.last_report = Some(ServiceReport {
             pod_set: pod_loads.routing.pod_set(service.namespace()),
             load_drop,
         });
 
-        let evidence = if !is_new {
+        let evidence = if !reading.is_new {
             Evidence::Repeated
         } else if failing.is_some() {
             Evidence::ZoneFails(pod_loads)
         } else {
             Evidence::Measured(pod_loads)
         };
-        let update = self.observe_load(service, evidence)?;
+        let update = self.observe_load(service, evidence, reading)?;
         // The failing zone is reported as the reason why the weights stay, so only a window without an update has this hold.
         if update.is_none()
             && let Some(failing) = failing
@@ -225,6 +250,16 @@ impl Learner {
         Ok(update)
     }
 
+    fn present_stance(&self) -> Stance {
+        if let Some(stance) = self.response.stance() {
+            return stance;
+        }
+        if self.arrival.is_some() || self.streak.leads_to_change() {
+            return Stance::Correcting;
+        }
+        Stance::Content
+    }
+
     /// Takes note of the update that the Service is about to get.
     fn note(
         &mut self,
@@ -232,31 +267,73 @@ impl Learner {
         update: &WeightsUpdate,
         reading: ServiceReading<'_>,
     ) {
+        let tuning = update.stored.tuning();
         self.is_learned = update.is_learned;
-        self.has_raised_threshold = update.stored.tuning().threshold > 0;
+        self.has_raised_threshold = tuning.threshold > 0;
         self.last_cause = Some(update.cause);
         let oldest = match &self.proposed {
             Some(proposed) => proposed.start(),
             None => &update.stored,
         };
         self.proposed = Some(oldest.clone()..=update.stored.clone());
+
         // Only under a spread can the loop afford to wait for the load.
         self.arrival = None;
         if let Some(pod_loads) = reading.pod_loads
-            && update.stored.tuning().spread > 0
+            && tuning.spread > 0
         {
             self.arrival = Some(Arrival::new(pod_loads, &service.present));
         }
-        self.narrowing
-            .note_change(update.cause, service.tuning().spread);
+        let is_setback = match update.cause {
+            ChangeCause::Overload => {
+                tuning.spread == 0 && !is_slight(service, update.change.overload)
+            }
+            ChangeCause::FixedSpread => false,
+            _ => tuning.spread > service.tuning().spread,
+        };
+        self.patience.note(update.cause, is_setback, reading.window);
+        self.note_spread(service, Some(&update.stored), None, reading);
 
-        // New hints move the load, which must not count as a drop, so the baseline starts again. A drop that has already
-        // begun needs the old baseline to go on. Help for busy pods evens the load out, so it causes no drop, and it may
-        // come before any window has seen one.
+        // A drop that has already begun needs the baseline to go on. Help evens the load out, so it causes no drop, and it may
+        // come before any window has seen one. Confirmed weights move no load.
         let report = self.last_report.as_ref();
         let has_drop = report.is_some_and(|report| report.load_drop.is_some());
-        if !has_drop && update.cause != ChangeCause::Busy {
-            self.baseline = Baseline::default();
+        if !has_drop && !update.cause.is_help() && update.cause != ChangeCause::Confirmed {
+            self.baseline.restart(reading.window);
         }
     }
+
+    /// Records the spread in `stored` for reports. Without another reason, its next step waits for calm windows.
+    fn note_spread(
+        &mut self,
+        service: &CachedService<'_>,
+        stored: Option<&StoredWeights>,
+        wait: Option<SpreadWait>,
+        reading: ServiceReading<'_>,
+    ) {
+        let earlier = self.spread.take();
+        let Some(stored) = stored else {
+            return;
+        };
+        let percent = stored.tuning().spread;
+        if percent == 0 {
+            return;
+        }
+        let windows = self.patience.windows_left(reading.window);
+        let since = earlier.map(|it| it.since).or(stored.timestamp());
+        let wait = if percent <= service.fixed_spread() {
+            SpreadWait::Fixed
+        } else {
+            wait.unwrap_or(SpreadWait::Calm(windows.max(1)))
+        };
+        self.spread = Some(Box::new(SpreadState {
+            percent,
+            since: since.unwrap_or(service.now),
+            wait,
+        }));
+    }
+}
+
+fn stored_estimate(service: &CachedService<'_>) -> DemandEstimate {
+    DemandEstimate::new(service.zones(), &service.starting, &service.present)
 }

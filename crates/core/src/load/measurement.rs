@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use super::estimator::{Peers, Prior, estimate};
 use super::outliers;
+use super::pods::PodHistory;
 use super::routing::{Routing, mean};
 use super::sampling::{Moment, current_samples};
 use super::shares::suggested_weights;
@@ -118,9 +119,10 @@ pub(super) fn measure<'a>(
     present: &[f64],
     samples: &Samples,
     moment: Moment,
+    history: &PodHistory,
 ) -> Result<PodLoads<'a>, Silence> {
     let results = routings.iter().map(|routing| {
-        let current = current_samples(routing, samples, moment)?;
+        let current = current_samples(routing, samples, moment, history)?;
         measure_routing(routing, capacity, present, &current, samples)
     });
     let error = |result: &Result<PodLoads<'_>, Silence>| match result {

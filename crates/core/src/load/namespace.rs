@@ -5,20 +5,23 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
+use super::demand::NEAR;
 use super::failing::{FailingZone, ZoneWatch};
 use super::measurement::{self, Measurement, PodLoads};
+use super::pods::PodHistory;
 use super::routing::Routing;
-use super::sampling::Moment;
+use super::sampling::{Moment, is_current};
 use super::shares::learned_weights;
 use super::silence::Silence;
 use crate::cluster::name_hash::NameHash;
-use crate::cluster::samples::Samples;
+use crate::cluster::pod_id::PodId;
+use crate::cluster::samples::{Sample, Samples};
 use crate::cluster::slice::{EndpointRecord, Location};
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
-use crate::decide::policy::{PlanParams, configured_threshold};
+use crate::decide::policy::{PlanParams, configured_threshold, uses_confirmed};
 use crate::decide::{Snapshot, Verdict, decide_all, params_for};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
@@ -84,7 +87,9 @@ impl<'a> NamespaceLoad<'a> {
         if service.routings.is_ok() && service.endpoints().any(|it| it.terminating) {
             return Err(Silence::Rollout);
         }
-        Ok(service.pod_loads(moment.steady_since)?.fit)
+        Ok(service
+            .pod_loads(moment.steady_since, &PodHistory::default())?
+            .fit)
     }
 
     pub(super) fn service(&'a self, name: &'a str, now: Timestamp) -> CachedService<'a> {
@@ -123,23 +128,32 @@ fn shares(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> Vec<f64> {
 }
 
 impl<'a> CachedService<'a> {
-    /// Every sample must begin at `since` or later.
-    pub(super) fn pod_loads(&self, since: Option<Timestamp>) -> Result<PodLoads<'_>, Silence> {
+    /// A sample must begin at `since` or later.
+    pub(super) fn pod_loads(
+        &self,
+        since: Option<Timestamp>,
+        history: &PodHistory,
+    ) -> Result<PodLoads<'_>, Silence> {
         let routings = self.routings.as_ref().map_err(Clone::clone)?;
         let moment = Moment {
             now: self.now,
             steady_since: since,
         };
         let capacity = self.snapshot.capacity();
-        measurement::measure(routings, capacity, &self.present, self.load.samples, moment)
+        measurement::measure(
+            routings,
+            capacity,
+            &self.present,
+            self.load.samples,
+            moment,
+            history,
+        )
     }
 
-    /// Differs if a pod or a hint differs.
-    pub(super) fn fingerprint(&self) -> u64 {
-        match &self.routings {
-            Ok(routings) => Routing::fingerprint(routings),
-            Err(_) => 0,
-        }
+    /// The sample of a pod, unless it is stale or impossible.
+    pub(super) fn current_sample(&self, pod: PodId) -> Option<&'a Sample> {
+        let sample = self.load.samples.possible(pod);
+        sample.filter(|sample| is_current(sample, self.now))
     }
 
     /// Differs if the starting weights come from other annotations. `None` unless the weights follow the load.
@@ -171,8 +185,13 @@ impl<'a> CachedService<'a> {
         all.iter().find(|failing| *failing.zone == *zone)
     }
 
-    pub(super) fn can_notice_failing_zones(&self) -> bool {
-        self.load.zones.is_some_and(ZoneWatch::has_enough_services)
+    pub(super) fn zone_number(&self, name: &str) -> Option<usize> {
+        self.zones().iter().position(|zone| *zone.name == *name)
+    }
+
+    /// Whether the zone's share is clearly above its starting share, so that it probably uses the pods of others.
+    pub(super) fn has_borrowed(&self, zone: usize) -> bool {
+        self.present[zone] > (1.0 + NEAR) * self.starting[zone]
     }
 
     pub(super) fn is_isolated(&self, zone: u16) -> bool {
@@ -209,6 +228,11 @@ impl<'a> CachedService<'a> {
         self.snapshot.cpu_target(self.name)
     }
 
+    /// `zonewise.dev/spread` in percent, or 0.
+    pub(super) fn fixed_spread(&self) -> u8 {
+        self.snapshot.fixed_spread(self.name)
+    }
+
     /// What is stored beside the weights.
     pub(super) fn tuning(&self) -> Tuning {
         let stored = self.stored.as_ref();
@@ -241,6 +265,19 @@ impl<'a> CachedService<'a> {
         }
     }
 
+    /// Whether the Service is planned with an earlier capacity, which its load has confirmed.
+    pub(super) fn is_confirmed(&self) -> bool {
+        let params = self.params.as_ref();
+        params.is_some_and(|params| uses_confirmed(params, &self.snapshot))
+    }
+
+    /// Whether the Service is planned with the present capacity.
+    pub(super) fn follows_nodes(&self) -> bool {
+        let params = self.params.as_ref();
+        params.is_some_and(|it| it.zone_weights.is_none() && it.callers.is_none())
+            && !self.is_learned()
+    }
+
     /// The present shares, if they are learned.
     pub(super) fn learned_shares(&self) -> Option<&[f64]> {
         if self.is_learned() {
@@ -253,17 +290,24 @@ impl<'a> CachedService<'a> {
     pub(super) fn to_store(&self, shares: Option<&[f64]>, tuning: Tuning) -> Option<StoredWeights> {
         let Some(shares) = shares else {
             let tuning = Tuning {
-                spread: 0,
-                ..tuning
+                threshold: tuning.threshold,
+                ..Tuning::default()
             };
-            return Some(self.starting_value()?.with_tuning(tuning));
+            let weights = match &self.stored {
+                Some(stored) if self.is_confirmed() => {
+                    StoredWeights::after(Some(stored), self.now, &stored.zones().collect())?
+                }
+                _ => self.starting_value()?,
+            };
+            return Some(weights.with_tuning(tuning));
         };
         let capacity = self.snapshot.capacity();
         let weights = learned_weights(shares, capacity, self.stored.as_ref(), self.now)?;
         Some(weights.with_tuning(tuning))
     }
 
-    fn starting_value(&self) -> Option<StoredWeights> {
+    /// What to store for the starting weights, without a confirmation.
+    pub(super) fn starting_value(&self) -> Option<StoredWeights> {
         let stored = self.stored.as_ref();
         // The counts of callers are stored. For any other starting weights, the value is a time without weights.
         match &self.starting_params.as_ref()?.zone_weights {

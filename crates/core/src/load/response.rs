@@ -11,7 +11,9 @@
 
 use std::collections::BTreeMap;
 
+use super::lag::Lag;
 use super::measurement::PodLoads;
+use super::namespace::CachedService;
 use super::routing::{Pod, float, mean};
 use super::zone_means::{quietest, zone_means};
 use crate::cluster::pod_id::PodId;
@@ -25,20 +27,12 @@ const LEAST_EFFECT: f64 = 0.35;
 /// If the hints should move less than this fraction of the average load, noise would decide the test.
 const LEAST_PLAN: f64 = 0.1;
 
-/// The zone whose pods have the least load, in a window in which the load does not follow the hints.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Lag {
-    pub zone: usize,
-    /// Their load, as a fraction of that of other pods.
-    pub remaining: f64,
-}
-
 /// The zone whose pods have far less load than the pods of other zones that serve the same clients or fewer. No demand
 /// explains that.
 ///
 /// Example: a pod in zone a serves a and uses 300 millicores. A pod in zone c serves a and c, so the hints give it at least
 /// as much traffic. If it uses 100, the load does not follow them.
-pub(super) fn find_lag(pod_loads: &PodLoads<'_>) -> Option<Lag> {
+pub(super) fn find_lag(service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
     // The pods of a group run in the same zone and serve the same zones, so one of them stands for all.
     let mut groups: BTreeMap<_, (&Pod, Vec<f64>)> = BTreeMap::new();
     for (pod, load) in pod_loads.routing.pods.iter().zip(&pod_loads.by_pod) {
@@ -72,7 +66,7 @@ pub(super) fn find_lag(pod_loads: &PodLoads<'_>) -> Option<Lag> {
     }
 
     let all_zones = sums.into_iter().map(|(zone, (measured, expected))| Lag {
-        zone,
+        zone: service.zones()[zone].name.clone(),
         remaining: measured / expected,
     });
     let lagging = all_zones.filter(|lag| lag.remaining < LEAST_OF_OTHERS);
@@ -115,14 +109,18 @@ impl StepTest {
         self.before = pods;
     }
 
-    /// Like [`find_lag`], for a window under the learned `weights`. If the pods were replaced meanwhile, or their hints
+    /// Like [`find_lag`], for a window under the learned weights. If the pods were replaced meanwhile, or their hints
     /// barely changed, it finds nothing.
     ///
     /// Example: the hints should move two pods from 1.8 and 0.6 to 1.2 each. If they measure 1.7 and 0.7, the load has
     /// moved by a sixth of the plan, which is too little.
-    pub(super) fn find_lag(&self, pod_loads: &PodLoads<'_>, weights: &[f64]) -> Option<Lag> {
+    pub(super) fn find_lag(
+        &self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+    ) -> Option<Lag> {
         let mut moves = Vec::new();
-        for (pod, now) in relative_loads(pod_loads, weights) {
+        for (pod, now) in relative_loads(pod_loads, &service.present) {
             if let Some(before) = self.before(pod) {
                 moves.push(Load {
                     measured: now.measured - before.measured,
@@ -146,7 +144,7 @@ impl StepTest {
 
         let (quietest, remaining) = quietest(&zone_means(pod_loads))?;
         Some(Lag {
-            zone: quietest.zone,
+            zone: service.zones()[quietest.zone].name.clone(),
             remaining,
         })
     }

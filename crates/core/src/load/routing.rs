@@ -13,7 +13,7 @@ use crate::planner::zone_set::ZoneSet;
 pub(super) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
 
 /// The ready pods of one address type, with the zones that they serve.
-#[derive(Debug, PartialEq, Eq, Hash)]
+#[derive(Debug, PartialEq, Eq)]
 pub(super) struct Routing {
     /// Sorted, so that pods with the same hints follow each other.
     pub pods: Vec<Pod>,
@@ -21,7 +21,7 @@ pub(super) struct Routing {
     pub serving: Vec<u32>,
 }
 
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 // The order of the fields is the sort order, and `Routing::peers` needs `serves` first.
 pub(super) struct Pod {
     /// The zones that use this pod, without those that use all pods.
@@ -144,11 +144,21 @@ impl Routing {
         // The hints decide the order of the pods, and a sum does not depend on it.
         self.pods.iter().map(hash).fold(0, u64::wrapping_add)
     }
+}
 
-    /// Differs if a pod or a hint differs.
-    pub(super) fn fingerprint(routings: &[Self]) -> u64 {
-        foldhash::quality::FixedState::default().hash_one(routings)
-    }
+/// Whether two zones use the same pods while others use different ones. The load then shows only the sum of their demand.
+pub(crate) fn has_twin_zones(snapshot: &Snapshot<'_>) -> bool {
+    let has_twins = |routing: &Routing| {
+        let mut uses: Vec<Vec<bool>> = Vec::new();
+        for zone in (0..).take(routing.serving.len()) {
+            let groups = routing.peers().map(|pods| pods[0].serves.contains(zone));
+            uses.push(groups.collect());
+        }
+        uses.sort_unstable();
+        uses.dedup();
+        (2..routing.serving.len()).contains(&uses.len())
+    };
+    Routing::all(snapshot).is_ok_and(|routings| routings.iter().any(has_twins))
 }
 
 /// The ports of one address type that have ready endpoints, with their traffic if the zones send `weights`.

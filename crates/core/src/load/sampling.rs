@@ -1,10 +1,12 @@
 //! Selects the samples that describe a Service's present pods and hints.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::pods::PodHistory;
 use super::routing::Routing;
 use super::silence::Silence;
 use crate::cluster::samples::{Revision, Sample, Samples};
@@ -21,7 +23,7 @@ const OVERLAP: i32 = 4;
 pub struct Moment {
     /// A sample that ended [`Samples::MAX_AGE`] before this is stale.
     pub now: Timestamp,
-    /// Since when the pods and hints are as they are, if that is known. Every sample must begin later.
+    /// Since when the pods and hints are as they are, if that is known. A sample must begin later.
     pub steady_since: Option<Timestamp>,
 }
 
@@ -30,8 +32,9 @@ pub(super) fn current_samples<'a>(
     routing: &Routing,
     samples: &'a Samples,
     moment: Moment,
+    history: &PodHistory,
 ) -> Result<Vec<Option<&'a Sample>>, Silence> {
-    let found = routing.pods.iter().map(|pod| samples.of(pod.id?));
+    let found = routing.pods.iter().map(|pod| samples.possible(pod.id?));
     let mut found: Vec<Option<&Sample>> = found.collect();
     if !are_enough(routing, &found) {
         return Err(Silence::MissingSamples {
@@ -40,35 +43,56 @@ pub(super) fn current_samples<'a>(
         });
     }
 
-    // Two templates can differ in their CPU for each request, which would look like a difference in demand.
-    if Revision::are_mixed(found.iter().flatten().filter_map(|sample| sample.revision)) {
-        return Err(Silence::Rollout);
-    }
-
     for slot in &mut found {
-        if slot.is_some_and(|sample| !is_current(sample, moment.now)) {
-            *slot = None;
-        }
+        slot.take_if(|sample| !is_current(sample, moment.now));
     }
     // Enough samples existed above, so only their age can be the cause now.
     if !are_enough(routing, &found) {
         return Err(Silence::StaleSamples);
     }
 
-    if let Some(since) = moment.steady_since
-        && found.iter().flatten().any(|sample| sample.from < since)
-    {
+    // A young pod may still warm up, and may not have its share of the connections yet.
+    for (slot, pod) in found.iter_mut().zip(&routing.pods) {
+        let is_young = pod.id.is_some_and(|pod| history.is_young(pod));
+        slot.take_if(|sample| is_young || Some(sample.from) < moment.steady_since);
+    }
+    if !are_enough(routing, &found) {
         return Err(Silence::RecentChange);
     }
-    Ok(found)
+    Ok(without_canaries(routing, &found))
 }
 
-/// Whether the sample is not stale.
-pub(super) fn is_current(sample: &Sample, now: Timestamp) -> bool {
-    match now.checked_sub(Samples::MAX_AGE) {
-        Ok(oldest) => sample.to >= oldest,
-        Err(_) => true,
+/// Two templates can differ in their CPU for each request, which would look like a difference in demand. So only the revision
+/// with most pods counts for each workload, unless no pod with the same hints has it.
+fn without_canaries<'a>(
+    routing: &Routing,
+    found: &[Option<&'a Sample>],
+) -> Vec<Option<&'a Sample>> {
+    let mut pods: BTreeMap<Revision, usize> = BTreeMap::new();
+    for revision in found.iter().flatten().filter_map(|sample| sample.revision) {
+        *pods.entry(revision).or_default() += 1;
     }
+    let mut by_size: Vec<(Revision, usize)> = pods.into_iter().collect();
+    by_size.sort_by_key(|(_, pods)| *pods);
+    // The map keeps the last revision of each workload.
+    let main = by_size.into_iter().map(|(it, _)| (it.workload(), it));
+    let main: BTreeMap<_, Revision> = main.collect();
+    let is_main = |sample: &&Sample| sample.revision.is_none_or(|it| main[&it.workload()] == it);
+
+    let mut kept = Vec::with_capacity(found.len());
+    for peers in routing.by_peers(found) {
+        if peers.iter().flatten().any(is_main) {
+            kept.extend(peers.iter().map(|sample| sample.filter(is_main)));
+        } else {
+            kept.extend(peers);
+        }
+    }
+    kept
+}
+
+/// Whether the sample is neither stale nor as far in the future.
+pub(super) fn is_current(sample: &Sample, now: Timestamp) -> bool {
+    now.duration_since(sample.to).unsigned_abs() <= Samples::MAX_AGE
 }
 
 /// A source may repeat its samples, or average over several windows. One burst must count once.

@@ -24,10 +24,9 @@ pub enum Silence {
     /// Never returned: shared pods are measured like others.
     #[doc(hidden)]
     SharedPods(Arc<str>),
-    /// A workload runs two templates, which may need different CPU for a request. For a single sample, a terminating
-    /// endpoint is enough.
+    /// An endpoint is terminating. Only a single sample has this reason.
     Rollout,
-    /// New weights changed the hints after a sample began. For a single sample, any change of pods or hints counts.
+    /// Pods or hints changed after the samples began, or over a fifth of the pods are young.
     RecentChange,
     /// Over a fifth of the pods have no sample. A sample of only a pod's sidecar counts as none.
     MissingSamples {

@@ -1,4 +1,4 @@
-//! The spread: a zone gets pods at once, but gives them up only after several windows agree.
+//! The spread: a zone gets pods at once, but gives them up only in steps.
 //!
 //! Weights are only as good as the estimate. A full pod understates its demand, one reading can mix the time before and after
 //! a move, and old connections follow earlier hints. A spread does not depend on the estimate: if each zone is served by
@@ -6,35 +6,35 @@
 //!
 //! Example: six pods, of which those of one zone are busy. Each zone gets all six at once. After two calm windows it has
 //! at least four, and after two more at least three. Then the usual plan returns. The load under each step shows the
-//! demand for the next.
+//! demand for the next. If it shows that the starting weights would do, they return at once.
 //!
-//! The spread stays while the load is still on its way to new hints, and before a step that would make pods busy. A step
-//! after which they became busy waits ten windows the next time. `learning/tuning.rs` applies these rules, and
-//! `learning/weights.rs` starts a spread of 65 % when the clients move.
+//! If a step ends in a clear overload, that is a *relapse*. The first step then waits ten windows, and twice as long
+//! after each further relapse. `learning/tuning.rs` applies these rules.
+
+use std::fmt;
+
+use jiff::Timestamp;
 
 use super::cause::ChangeCause;
+use super::hold::Hold;
+use crate::words;
 
-/// The percentages of its region's pods that serve each zone, from the widest spread to none.
-pub(super) const STEPS: [u8; 4] = [WIDEST, AFTER_MOVE, 50, 0];
-
-/// The spread for busy pods.
+/// The spread for busy pods, as a percentage of the region's pods that serves each zone.
 pub(super) const WIDEST: u8 = 100;
 
 /// The spread for learned weights that take more than [`MOVE`] of all traffic from one zone.
 pub(super) const AFTER_MOVE: u8 = 65;
 const MOVE: f64 = 0.1;
 
-/// The calm windows before each step.
-const CALM_WINDOWS: usize = 2;
+/// The steps from the widest spread to none.
+const STEPS: [u8; 3] = [AFTER_MOVE, 50, 0];
 
-/// Without samples, nothing shows whether a step would make pods busy. After so many windows, the spread narrows anyway.
-const BLIND_WINDOWS: u8 = 60;
+/// The calm windows before the first step, by the number of relapses. Later steps take the first of these.
+const WAITS: [usize; 7] = [2, 10, 20, 40, 80, 160, 320];
 
-/// A step has failed if pods become busy within so many windows after it.
-const TRIAL_WINDOWS: u8 = 30;
-
-/// The calm windows before a step that has failed is tried again.
-const CALM_WINDOWS_TO_RETRY: usize = 10;
+/// After so many windows, the past says nothing about a step: a spread narrows even without samples, and a step that has
+/// stood for so long has not failed.
+pub(super) const HOUR: usize = 60;
 
 /// Whether new shares differ so much from the `present` ones that the clients must be moving.
 pub(super) fn is_move(present: &[f64], shares: &[f64]) -> bool {
@@ -42,69 +42,141 @@ pub(super) fn is_move(present: &[f64], shares: &[f64]) -> bool {
     zones.any(|(present, share)| present - share > MOVE)
 }
 
-/// Decides when the spread of a Service narrows.
-#[derive(Debug, Default)]
-pub(super) struct Narrowing {
-    calm_windows: usize,
-    /// The windows since the last new samples.
-    blind_windows: u8,
-    /// The windows that remain of the last step's trial.
-    trial_left: u8,
-    /// The spread of the last step that failed, until the Service is back there.
-    failed: Option<u8>,
+/// The spread of a Service, and why it stays.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct SpreadState {
+    /// Each zone is served by at least this percentage of its region's pods.
+    pub percent: u8,
+    /// When the Service last had no spread. A new leader knows only the time of the last change.
+    pub since: Timestamp,
+    /// What the next step waits for.
+    pub wait: SpreadWait,
 }
 
-impl Narrowing {
-    pub(super) fn count_window(&mut self, has_new_samples: bool) {
-        self.trial_left = self.trial_left.saturating_sub(1);
-        if has_new_samples {
-            self.blind_windows = 0;
+/// Why a spread stays. It displays as a lowercase clause that also says what would end it.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub enum SpreadWait {
+    /// Pods are busy.
+    Busy,
+    /// The next step needs so many more calm windows.
+    Calm(usize),
+    /// The load has not followed the hints.
+    Lag,
+    /// There are no new samples.
+    Unmeasured,
+    /// The next step would make pods busy.
+    NoRoom,
+    /// The pods of a zone do no work.
+    IdlePods,
+    /// The cluster holds the weights.
+    Hold(Hold),
+    /// `zonewise.dev/spread` asks for it.
+    Fixed,
+}
+
+impl fmt::Display for SpreadWait {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Busy => f.write_str(
+                "pods are busy; it narrows once they have room, which can need new connections or more pods",
+            ),
+            Self::Calm(windows) => {
+                let windows = words::count(*windows, "more calm window");
+                write!(f, "it narrows in steps; the next comes after {windows}")
+            }
+            Self::Lag => f.write_str(
+                "the load has not followed the hints yet; it narrows once the clients have reconnected",
+            ),
+            Self::Unmeasured => write!(
+                f,
+                "there are no usable samples; it narrows once they return, or after {HOUR} windows without them"
+            ),
+            Self::NoRoom => f.write_str(
+                "the next step would make pods busy; it narrows once the load falls or there are more pods",
+            ),
+            Self::IdlePods => f.write_str(
+                "the pods of one zone do no work, and serve only that zone; it narrows once they work again",
+            ),
+            Self::Hold(hold) => write!(f, "{hold}; it narrows once that ends"),
+            Self::Fixed => f.write_str("zonewise.dev/spread asks for it; it narrows once you lower that"),
+        }
+    }
+}
+
+/// Remembers how often more traffic in zone has ended in an overload, and so how long the next attempt must wait.
+#[derive(Debug, Default)]
+pub(super) struct Patience {
+    relapses: usize,
+    /// The window of the last attempt, until it fails.
+    tried_in: Option<usize>,
+    /// The last window in which pods needed help or the hints changed.
+    calm_since: usize,
+}
+
+impl Patience {
+    /// A new leader begins to wait in its first `window`.
+    pub(super) fn new(window: usize) -> Self {
+        Self {
+            calm_since: window,
+            ..Self::default()
+        }
+    }
+
+    /// The calm windows count from this one.
+    pub(super) fn restart(&mut self, window: usize) {
+        self.calm_since = window;
+    }
+
+    /// Forgets all relapses once the last attempt has stood for an hour without a spread.
+    pub(super) fn forgive(&mut self, spread: u8, window: usize) {
+        if spread == 0 && self.tried_in.is_some_and(|it| window - it >= HOUR) {
+            *self = Self::new(self.calm_since);
+        }
+    }
+
+    /// Takes note of a change. A `setback` is one that ends a clear overload.
+    pub(super) fn note(&mut self, cause: ChangeCause, is_setback: bool, window: usize) {
+        if is_setback && self.tried_in.is_some() {
+            self.relapses += 1;
+            self.tried_in = None;
+        }
+        if matches!(
+            cause,
+            ChangeCause::Calm | ChangeCause::Locality | ChangeCause::NearStart
+        ) {
+            self.tried_in = Some(window);
+        }
+        // Small corrections of the weights must not keep a spread for ever.
+        if cause != ChangeCause::Overload {
+            self.restart(window);
+        }
+    }
+
+    /// The calm windows that the next step still needs.
+    pub(super) fn windows_left(&self, window: usize) -> usize {
+        let is_first_step = self.tried_in.is_none();
+        let windows = if is_first_step {
+            wait(self.relapses)
         } else {
-            self.blind_windows = self.blind_windows.saturating_add(1);
-        }
-    }
-
-    /// The cause of a step in this window. `None` if the window does not count toward one.
-    pub(super) fn cause(&self) -> Option<ChangeCause> {
-        match self.blind_windows {
-            0 => Some(ChangeCause::Calm),
-            1..BLIND_WINDOWS => None,
-            _ => Some(ChangeCause::Unmeasured),
-        }
-    }
-
-    /// Takes note of a change of the hints that the loop makes under the `present` spread.
-    pub(super) fn note_change(&mut self, cause: ChangeCause, present: u8) {
-        match cause {
-            // Small corrections of the weights must not keep a spread for ever.
-            ChangeCause::Overload => return,
-            ChangeCause::Calm => self.trial_left = TRIAL_WINDOWS,
-            ChangeCause::Busy if self.trial_left > 0 => self.failed = Some(present),
-            _ => {}
-        }
-        self.restart();
-    }
-
-    /// The calm windows count from zero again.
-    pub(super) fn restart(&mut self) {
-        self.calm_windows = 0;
-    }
-
-    /// Counts a calm window under the `present` spread. Returns the next spread once it is due.
-    pub(super) fn count_calm(&mut self, present: u8) -> Option<u8> {
-        if self.failed.is_some_and(|spread| spread >= present) {
-            self.failed = None;
-        }
-        let next = STEPS.into_iter().find(|step| *step < present)?;
-        let needed = if self.failed == Some(next) {
-            CALM_WINDOWS_TO_RETRY
-        } else {
-            CALM_WINDOWS
+            WAITS[0]
         };
-        self.calm_windows += 1;
-        if self.calm_windows < needed {
-            return None;
-        }
-        Some(next)
+        (self.calm_since + windows).saturating_sub(window)
     }
+
+    /// The windows in a row in which other weights must promise more traffic in zone. No spread protects such a change, so it
+    /// waits as if there had been one more relapse.
+    pub(super) fn gain_windows(&self) -> usize {
+        wait(self.relapses + 1)
+    }
+}
+
+/// The steps below the `present` spread, the widest first.
+pub(super) fn steps_below(present: u8) -> impl Iterator<Item = u8> {
+    STEPS.into_iter().filter(move |step| *step < present)
+}
+
+fn wait(relapses: usize) -> usize {
+    WAITS[relapses.min(WAITS.len() - 1)]
 }

@@ -21,7 +21,7 @@ pub enum Stance {
         /// The load of its pods, as a fraction of that of the others.
         remaining: f64,
     },
-    /// That lasted, so the starting weights apply.
+    /// That lasted, so the starting weights apply. Under a spread, the pods of `zone` serve no other zone instead.
     #[non_exhaustive]
     Paused {
         /// The zone whose pods had the least load.

@@ -5,7 +5,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::busy::BusyWatch;
 use super::cause::ChangeCause;
@@ -16,27 +16,38 @@ use super::lasting::OverloadedPods;
 use super::learning::{Learner, ServiceReading};
 use super::measurement::Measurement;
 use super::namespace::{CachedService, NamespaceLoad};
+use super::pods::PodHistory;
 use super::sampling::is_new;
+use super::spread::SpreadState;
 use super::stance::Stance;
+use crate::cluster::store::Cluster;
 use crate::cluster::utilization::{Pressure, Utilization};
 use crate::cluster::weights::StoredWeights;
+use crate::decide::Snapshot;
+
+/// Until a second window shows the true length.
+const DEFAULT_WINDOW: SignedDuration = SignedDuration::from_mins(1);
 
 /// The leader's history of one Service.
 #[derive(Debug, Default)]
 pub struct Tracker {
+    /// The number of the present window. Every wait stores the window in which it began.
+    window: usize,
+    /// When the last window ended, and how long it was.
+    last_window: Option<(Timestamp, SignedDuration)>,
     /// The time of the last reading.
     observed_at: Option<Timestamp>,
-    /// A hash of the pods and hints in the last reading.
-    fingerprint: u64,
     /// The stored weights in the last reading.
     weights: Option<StoredWeights>,
-    /// When new weights last changed the hints. A sample that began earlier says nothing about them.
-    replanned_at: Option<Timestamp>,
+    pods: PodHistory,
     /// The end of the last sample that counted.
     counted_until: Option<Timestamp>,
     has_new_samples: bool,
     overloaded: OverloadedPods,
     busy: BusyWatch,
+    lasting_pressure: Option<Pressure>,
+    /// The busiest pod and its share of its capacity, when the last change was made.
+    last_trigger: Option<(Box<str>, f64)>,
     /// Only a Service whose weights follow its load has one.
     learner: Option<Box<Learner>>,
 }
@@ -63,9 +74,14 @@ impl Tracker {
         now: Timestamp,
     ) -> Observation {
         let service = load.service(name, now);
-        self.notice_weights(&service);
+        let length = match self.last_window {
+            Some((ended, _)) => now.duration_since(ended),
+            None => DEFAULT_WINDOW,
+        };
+        self.last_window = Some((now, length));
+        self.look(&service);
 
-        let pod_loads = service.pod_loads(self.replanned_at);
+        let pod_loads = service.pod_loads(self.pods.steady_since, &self.pods);
         if let Ok(pod_loads) = &pod_loads {
             self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
             if self.has_new_samples {
@@ -78,17 +94,21 @@ impl Tracker {
             self.overloaded.skip();
         }
 
-        self.busy.observe(&service);
-        self.busy.end_window();
+        let window = self.window;
+        self.window += 1;
+        self.busy.observe(&service, &self.pods, window);
+        self.lasting_pressure = self.busy.end_window(window);
 
         let mut review = Ok(None);
         if let Some(config_hash) = service.config_hash() {
             let reading = ServiceReading {
+                window,
                 pod_loads: pod_loads.as_ref().ok(),
                 is_new: self.has_new_samples,
                 busy: &self.busy,
+                pods: &self.pods,
             };
-            let start = || Box::new(Learner::new(&service, config_hash));
+            let start = || Box::new(Learner::new(&service, config_hash, window));
             let learner = self.learner.get_or_insert_with(start);
             review = learner.observe(&service, config_hash, reading);
         } else {
@@ -111,6 +131,7 @@ impl Tracker {
         };
         match review {
             Ok(Some(update)) => {
+                self.note_trigger();
                 observation.change = Some(update.change);
                 observation.writes.push((name.clone(), update.stored));
             }
@@ -128,23 +149,47 @@ impl Tracker {
         now: Timestamp,
     ) -> Option<(Change, StoredWeights)> {
         let service = load.service(name, now);
-        self.notice_weights(&service);
-        self.busy.observe(&service);
+        self.look(&service);
+        self.busy.observe(&service, &self.pods, self.window);
 
-        let pod_loads = service.pod_loads(self.replanned_at).ok();
+        let pod_loads = service.pod_loads(self.pods.steady_since, &self.pods).ok();
         let reading = ServiceReading {
+            window: self.window,
             pod_loads: pod_loads.as_ref(),
             is_new: false,
             busy: &self.busy,
+            pods: &self.pods,
         };
         let update = self.learner.as_mut()?.glance(&service, reading)?;
+        self.note_trigger();
         Some((update.change, update.stored))
+    }
+
+    /// Looks at the slices alone, which is cheap. Returns whether they call for a [`Self::glance`] at once: several pods have
+    /// just lost readiness, or new ones have become ready.
+    pub fn watch_pods(&mut self, cluster: &Cluster, name: &str, now: Timestamp) -> bool {
+        let was_watched = self.needs_glances();
+        if !was_watched && !self.pods.has_starting_pods {
+            return false;
+        }
+        let snapshot = Snapshot::take(cluster, Some(name));
+        let had_lost_pods = self.pods.has_lost_several(&snapshot);
+        self.pods.look(&snapshot, now, self.window_length(), None);
+        if !was_watched {
+            return self.needs_glances();
+        }
+        !had_lost_pods && self.pods.has_lost_several(&snapshot)
     }
 
     /// Whether the Service needs a [`Self::glance`] at each new sample, because its pods could fill up within a window.
     pub fn needs_glances(&self) -> bool {
-        let learner = self.learner.as_ref();
-        learner.is_some_and(|learner| learner.has_raised_threshold || self.busy.is_at_risk())
+        let Some(learner) = &self.learner else {
+            return false;
+        };
+        // The first samples of young pods can look quiet, because they began before the pods had traffic.
+        learner.has_raised_threshold
+            || self.pods.has_young_pods()
+            || self.busy.is_at_risk(&self.pods, self.window)
     }
 
     /// How much of their capacity the pods used in the last reading, if it is known.
@@ -152,14 +197,30 @@ impl Tracker {
         self.busy.utilization
     }
 
-    /// Whether the pods' capacity is known, but all of them have just started.
+    /// The name of the pod behind [`Utilization::busiest`].
+    pub fn busiest_pod(&self) -> Option<&str> {
+        self.busy.busiest.as_deref()
+    }
+
+    /// The busiest pod and its share of its capacity, when this tracker returned its last change.
+    pub fn last_trigger(&self) -> Option<(&str, f64)> {
+        let (pod, share) = self.last_trigger.as_ref()?;
+        Some((pod, *share))
+    }
+
+    /// The loop's spread and why it stays, once the last change is stored.
+    pub fn spread(&self) -> Option<SpreadState> {
+        self.learner.as_ref()?.spread.as_deref().cloned()
+    }
+
+    /// Whether the utilization is unknown while pods have just started.
     pub fn is_warming_up(&self) -> bool {
-        self.busy.is_warming_up
+        self.busy.is_warming_up(&self.pods)
     }
 
     /// Whether pods have been short of CPU for longer than new hints need to work. Only a window changes the answer.
     pub fn lasting_pressure(&self) -> Option<Pressure> {
-        self.busy.lasting_pressure()
+        self.lasting_pressure
     }
 
     /// The reason for the last change that this tracker returned.
@@ -188,24 +249,33 @@ impl Tracker {
         self.learner.as_ref().is_some_and(|it| it.is_learned)
     }
 
-    /// Records when new weights changed the hints. Other changes of pods or hints do not make the loop skip samples.
-    fn notice_weights(&mut self, service: &CachedService<'_>) {
-        let has_changed = service.stored != self.weights;
-        if has_changed && let Some(learner) = &mut self.learner {
-            learner.notice_weights(service);
-        }
+    fn window_length(&self) -> SignedDuration {
+        self.last_window
+            .map_or(DEFAULT_WINDOW, |(_, length)| length)
+    }
 
-        let fingerprint = service.fingerprint();
-        // New weights that change no hint leave the samples valid.
-        if has_changed && fingerprint != self.fingerprint {
+    fn note_trigger(&mut self) {
+        let share = self.busy.utilization.map(|it| it.busiest);
+        self.last_trigger = self.busy.busiest.clone().zip(share);
+    }
+
+    /// Takes note of new weights, pods and hints.
+    fn look(&mut self, service: &CachedService<'_>) {
+        let mut replanned_at = None;
+        if service.stored != self.weights {
+            if let Some(learner) = &mut self.learner {
+                learner.notice_weights(service);
+            }
             // The stored time has whole seconds, and may come from another clock. But the change happened between the
-            // last window and this one, so the time is clamped to that range.
+            // last reading and this one, so the time is clamped to that range.
             let stored_at = service.stored.as_ref().and_then(StoredWeights::timestamp);
             let at_most_now = stored_at.map(|time| time.min(service.now));
-            self.replanned_at = at_most_now.max(self.observed_at);
+            replanned_at = at_most_now.max(self.observed_at);
         }
+        let window = self.window_length();
+        self.pods
+            .look(&service.snapshot, service.now, window, replanned_at);
         self.weights.clone_from(&service.stored);
-        self.fingerprint = fingerprint;
         self.observed_at = Some(service.now);
     }
 }

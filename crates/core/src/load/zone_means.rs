@@ -37,6 +37,12 @@ pub(super) fn zone_means(pod_loads: &PodLoads<'_>) -> Vec<ZoneMean> {
     means
 }
 
+/// The mean load of the pods in one zone, if any has a sample.
+pub(super) fn mean_load(pod_loads: &PodLoads<'_>, zone: usize) -> Option<f64> {
+    let mut means = zone_means(pod_loads).into_iter();
+    Some(means.find(|mean| mean.zone == zone)?.load)
+}
+
 /// The zone that is furthest below all others of its region, and its load as a fraction of that of the next. `means` is
 /// sorted as [`zone_means`] returns it.
 ///

@@ -9,6 +9,7 @@ use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::decide::drift::SliceWrite;
+use crate::decide::policy::uses_confirmed;
 use crate::decide::policy::{PlanParams, configured_threshold};
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::{Action, Decision, Snapshot, Verdict, decide_stored, is_ignored};
@@ -184,6 +185,12 @@ impl<'a> DryRun<'a> {
             Some(params) => params.zones(self.snapshot.capacity()).weights.into_owned(),
             None => self.overall.weights(),
         }
+    }
+
+    /// Whether the weights come from the nodes, as they are or as the load has confirmed them.
+    pub fn is_by_capacity(&self) -> bool {
+        let params = self.params.as_ref();
+        params.is_none_or(|it| it.zone_weights.is_none() || uses_confirmed(it, self.snapshot))
     }
 
     pub fn threshold(&self) -> Threshold {

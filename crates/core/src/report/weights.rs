@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::dry_run::DryRun;
+use crate::cluster::weights::StoredWeights;
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::PlanParams;
 use crate::planner::counts::ratio;
@@ -93,7 +94,7 @@ impl WeightsReport {
             !learns || params.is_some_and(|params| params.has_learned(stored))
         });
 
-        let source = if params.is_none_or(|params| params.zone_weights.is_none()) {
+        let source = if run.is_by_capacity() {
             WeightsSource::Capacity
         } else if uses_stored {
             WeightsSource::Stored
@@ -110,6 +111,11 @@ impl WeightsReport {
         }
     }
 
+    fn is_confirmed(&self) -> bool {
+        let stored = self.stored.as_deref().and_then(StoredWeights::parse);
+        stored.is_some_and(|stored| stored.is_confirmed())
+    }
+
     /// One sentence for the source and one for each caller; empty unless the weights follow callers or load.
     pub fn sentences(&self) -> Vec<String> {
         let source = match (self.source, &self.stored) {
@@ -118,6 +124,9 @@ impl WeightsReport {
             }
             (source, _) if self.learns => {
                 let start = match source {
+                    WeightsSource::Capacity if self.is_confirmed() => {
+                        "the capacity that the load has confirmed"
+                    }
                     WeightsSource::Capacity => "capacity",
                     WeightsSource::ZoneWeights => "the Namespace's zone-weights",
                     WeightsSource::Callers | WeightsSource::Stored => "the callers",

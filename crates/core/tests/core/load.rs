@@ -1,10 +1,12 @@
 //! Tests measured load: what samples say, when they say nothing, and when the weights change.
 
 mod busy;
+mod confirmed;
 mod failing;
 mod harmless;
 mod headroom;
 mod learning;
+mod readiness;
 mod response;
 mod scoreboard;
 mod world;

@@ -370,7 +370,6 @@ impl LoadLoop {
 
         history.next_glance = None;
         if history.at_risk().next().is_some()
-            && self.source.reads_by_namespace()
             && let Some(interval) = glances::interval(samples, self.window())
         {
             history.next_glance = Some(Instant::now() + interval);

@@ -1,154 +1,18 @@
-//! The rules that change the spread and the threshold of a Service. Caution comes at once, and savings come slowly.
-//!
-//! One case delays the help for busy pods. If a zone's samples have just ended, or its load has just fallen to under half of
-//! the others', they wait up to two windows to see whether that zone fails.
+//! The rules that narrow the spread of a Service and change its threshold. Savings come slowly, and never at the price of busy
+//! pods.
 
-use super::Learner;
-use super::ServiceReading;
-use super::weights::{NO_WORK, tolerance};
-use crate::load::busy::{BusyWatch, has_silent_zone, would_be_busy};
+use super::weights::tolerance;
+use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
-use crate::load::demand::DemandEstimate;
+use crate::load::fullness::would_be_busy;
+use crate::load::headroom;
+use crate::load::lag::{NO_WORK, Response};
+use crate::load::measurement::is_overload;
 use crate::load::namespace::CachedService;
-use crate::load::stance::Stance;
-use crate::load::{headroom, response, spread};
-
-/// After a zone's load has dropped for this many windows, the other Services have shown whether the zone fails.
-const WINDOWS_TO_TELL: usize = 2;
+use crate::load::spread::{self, SpreadWait};
 
 impl Learner {
-    /// What can't wait, in a window whose samples the estimate has already seen.
-    pub(super) fn react_in_window(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
-        let present = service.tuning().threshold;
-        let allowed = headroom::allowed(service, reading.busy.utilization)
-            .unwrap_or_else(|| headroom::step_below(service, present));
-        self.react(service, reading, &self.demand.shares(), allowed)
-    }
-
-    /// The same between two windows. The samples move the estimate only if they lead to a change.
-    pub(super) fn react_between_windows(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
-        let present = service.tuning().threshold;
-        let allowed = headroom::allowed(service, reading.busy.utilization).unwrap_or(present);
-        let estimate = self.estimate_with(service, reading);
-        let update = self.react(service, reading, &estimate.shares(), allowed)?;
-        self.demand = estimate;
-        Some(update)
-    }
-
-    fn estimate_with(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> DemandEstimate {
-        let mut estimate = self.demand.clone();
-        estimate.rebase(service.zones(), &service.starting, service.has_callers());
-        if let Some(pod_loads) = reading.pod_loads
-            && pod_loads.fit.reveals_demand
-            && self.stance.follows_hints()
-            && self.arrival.is_none()
-            && self.holds.hold(service).is_none()
-            && response::find_lag(pod_loads).is_none()
-        {
-            estimate.learn(pod_loads, service.tuning().spread > 0);
-        }
-        estimate
-    }
-
-    /// `estimate` has each zone's share, and `allowed` is the highest threshold that may stay.
-    fn react(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-        estimate: &[f64],
-        allowed: u8,
-    ) -> Option<WeightsUpdate> {
-        if reading.busy.needs_help() && self.may_have_lost_zone(service, reading) {
-            return None;
-        }
-        let demand = match self.holds.hold(service) {
-            Some(_) => &service.present,
-            None => estimate,
-        };
-        if let Some(update) = self.help_busy_pods(service, reading, demand) {
-            return Some(update);
-        }
-        // Busy pods end a raised threshold, even if they can't have more pods.
-        let allowed = if reading.busy.needs_help() {
-            0
-        } else {
-            allowed
-        };
-        if allowed < service.tuning().threshold {
-            let cause = match reading.busy.utilization {
-                Some(_) => ChangeCause::NoSpareCpu,
-                None => ChangeCause::Unmeasured,
-            };
-            return lower_threshold(service, demand, allowed, cause);
-        }
-        restore_hints(service)
-    }
-
-    /// Spreads the traffic as widely as it can without sending more of it into a failing zone.
-    fn help_busy_pods(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-        demand: &[f64],
-    ) -> Option<WeightsUpdate> {
-        // Without hints, the traffic is spread already.
-        if !reading.busy.needs_help() || service.lacks_hints() || self.has_lent_in_vain() {
-            return None;
-        }
-
-        let present = service.tuning().spread;
-        let mut wider = spread::STEPS.into_iter().filter(|step| *step > present);
-        let update = wider.find_map(|step| {
-            let comparison = Comparison::new(service, demand).with_threshold(0);
-            comparison.with_spread(step).lend(demand)
-        })?;
-        self.keep_lending(true);
-        self.is_dropping = false;
-        Some(update)
-    }
-
-    /// The pods of a zone that has just failed look like spare capacity, and its clients make the other zones busy.
-    fn may_have_lost_zone(&self, service: &CachedService<'_>, reading: ServiceReading<'_>) -> bool {
-        let Some(pod_loads) = reading.pod_loads else {
-            // Pods on nodes that can't be reached have no samples, and stay ready until Kubernetes notices.
-            return self.gap <= WINDOWS_TO_TELL && has_silent_zone(service);
-        };
-        service.can_notice_failing_zones()
-            && self.drop_windows < WINDOWS_TO_TELL
-            && self.baseline.has_drop(service, pod_loads)
-    }
-
-    /// Whether the load does not follow the hints, but the pods that lag do work, and a pause would make others busy.
-    pub(super) fn needs_lent_pods(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> bool {
-        let Stance::Doubting { remaining, .. } = self.stance else {
-            return false;
-        };
-        if service.tuning().spread == 0 || remaining < NO_WORK {
-            return false;
-        }
-        let demand = self.demand.shares();
-        let comparison = Comparison::new(service, &demand);
-        let pause = comparison.update_to(None, ChangeCause::Pause);
-        pause.is_some_and(|pause| makes_pods_busy(&comparison, &pause, reading.busy))
-    }
-
     /// Counts a window toward a higher threshold.
     pub(super) fn count_rise(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) {
         let present = service.tuning();
@@ -168,34 +32,119 @@ impl Learner {
         review.ok()?
     }
 
-    /// Counts a window in which nothing else changes, and takes the next step toward the usual plan once it is due.
+    /// The next step toward the usual plan; `None` if the loop has no spread to narrow.
+    ///
+    /// # Errors
+    /// What the step waits for.
     pub(super) fn narrow(
         &mut self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
-        // While all pods warm up, nothing shows whether a step would make them busy.
-        let is_calm = !reading.busy.is_busy() && !reading.busy.is_warming_up;
-        if !is_calm || self.stance != Stance::Content {
-            self.narrowing.restart();
-            return None;
+    ) -> Result<Option<WeightsUpdate>, SpreadWait> {
+        let present = service.tuning().spread;
+        if present <= service.fixed_spread() {
+            return Ok(None);
         }
-        let cause = self.narrowing.cause()?;
-        let next = self.narrowing.count_calm(service.tuning().spread)?;
+
+        if reading.busy.is_busy() {
+            return Err(SpreadWait::Busy);
+        }
+        if let Some(wait) = self.wait_for_load() {
+            self.patience.restart(reading.window);
+            return Err(wait);
+        }
+        let windows = self.patience.windows_left(reading.window);
+        if windows > 0 {
+            return Err(SpreadWait::Calm(windows));
+        }
+        let cause = if reading.is_new {
+            ChangeCause::Calm
+        } else if reading.window - self.measured_in >= spread::HOUR {
+            ChangeCause::Unmeasured
+        } else {
+            return Err(SpreadWait::Unmeasured);
+        };
 
         let demand = self.demand.shares();
-        let comparison = Comparison::new(service, &demand).with_spread(next);
-        let review = comparison.change_to(Some(&demand), cause);
-        let update = review.ok()??;
-        if makes_pods_busy(&comparison, &update, reading.busy) {
-            return None;
+        let mut steps = spread::steps_below(present).map(|step| step.max(service.fixed_spread()));
+        let step_to = |spread: u8, weights: &[f64]| {
+            let comparison = Comparison::new(service, &demand).with_spread(spread);
+            let review = comparison.change_to(Some(weights), cause);
+            let update = review.map_err(SpreadWait::Hold)?;
+            Ok(update.filter(|it| !makes_pods_busy(&comparison, it, reading)))
+        };
+
+        if reading.pod_loads.is_some_and(|it| it.fit.reveals_demand) {
+            if let Some(update) = step_to_start(service, &demand, reading) {
+                return Ok(Some(update));
+            }
+            // The plan of a step can be less even than that of a later one.
+            for step in steps {
+                if let Some(update) = step_to(step, &demand)? {
+                    return Ok(Some(update));
+                }
+            }
+            return Err(SpreadWait::NoRoom);
         }
-        Some(update)
+
+        // Under equal hints, nothing shows whether the clients have moved for good or only for a burst, so the step must suit
+        // both. The plan for the starting weights comes first, because its load shows the difference best.
+        let step = steps.next().unwrap_or(0);
+        let as_at_start = Comparison::new(service, &service.starting);
+        let mut candidates = vec![&demand];
+        if present == spread::WIDEST {
+            candidates.insert(0, &service.starting);
+        }
+        for weights in candidates {
+            if let Some(update) = step_to(step, weights)?
+                && !makes_pods_busy(&as_at_start, &update, reading)
+            {
+                return Ok(Some(update));
+            }
+        }
+        // No sample can correct the estimate, so it would refuse the step for ever.
+        self.demand.distrust();
+        Err(SpreadWait::NoRoom)
+    }
+
+    /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
+    fn wait_for_load(&self) -> Option<SpreadWait> {
+        match &self.response {
+            Response::Sparing { .. } => Some(SpreadWait::IdlePods),
+            Response::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
+            _ if self.arrival.is_some() => Some(SpreadWait::Lag),
+            _ => None,
+        }
     }
 }
 
-fn makes_pods_busy(comparison: &Comparison<'_>, update: &WeightsUpdate, busy: &BusyWatch) -> bool {
-    let Some(utilization) = &busy.utilization else {
+/// The return to the starting weights, if their plan keeps the threshold under this `demand`.
+fn step_to_start(
+    service: &CachedService<'_>,
+    demand: &[f64],
+    reading: ServiceReading<'_>,
+) -> Option<WeightsUpdate> {
+    if service.fixed_spread() > 0 {
+        return None;
+    }
+    let comparison = Comparison::new(service, demand);
+    let update = comparison.change_to(None, ChangeCause::Calm).ok()??;
+    let planned = comparison.predict(update.stored.clone()).quality()?;
+    if is_overload(planned.worst_overload, service.threshold())
+        || makes_pods_busy(&comparison, &update, reading)
+    {
+        return None;
+    }
+    Some(update)
+}
+
+/// Whether the `update` would, under the demand of the `comparison`.
+pub(super) fn makes_pods_busy(
+    comparison: &Comparison<'_>,
+    update: &WeightsUpdate,
+    reading: ServiceReading<'_>,
+) -> bool {
+    let Some(utilization) = &reading.busy.utilization else {
         return false;
     };
     let planned = comparison.predict(update.stored.clone()).quality();
@@ -204,7 +153,7 @@ fn makes_pods_busy(comparison: &Comparison<'_>, update: &WeightsUpdate, busy: &B
 
 /// While the threshold was high, no overload made the weights follow the estimate. So they do now, if they need to. The
 /// threshold stays if a lower one would send more traffic to a failing zone.
-fn lower_threshold(
+pub(super) fn lower_threshold(
     service: &CachedService<'_>,
     demand: &[f64],
     threshold: u8,
@@ -226,20 +175,4 @@ fn lower_threshold(
         return None;
     }
     Some(same_weights)
-}
-
-/// Other pods or nodes can leave learned weights without a plan. The loop would then see no demand any more.
-fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate> {
-    let present = service.learned_shares()?;
-    if !service.lacks_hints() {
-        return None;
-    }
-    let comparison = Comparison::new(service, present);
-    if comparison.with(Some(present))?.has_plan {
-        return None;
-    }
-    comparison.update_to(
-        Some(&comparison.nearest_with_plan(present)?),
-        ChangeCause::NoPlan,
-    )
 }

@@ -3,66 +3,33 @@
 //! In each window:
 //!
 //! 1. The estimate of the demand fades toward the starting weights.
-//! 2. If the load does not follow the hints, the window teaches nothing. If that lasts, the Service returns to its starting
-//!    weights and pauses. Nor does a window teach anything while the load is still on its way to new hints.
+//! 2. If the load does not follow the hints, or is still on its way to them, the window teaches nothing. `lag.rs` says what
+//!    happens if that lasts.
 //! 3. Any other window moves the estimate by one step.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 //!
-//! | the weights change | when | by default |
-//! |---|---|---|
-//! | from starting to learned | by the estimate, a pod is 15 percentage points above the threshold for five windows | above +35 % |
-//! | to other learned weights | a pod is above the threshold, and by the estimate 5 points above it | above +25 % |
-//! | to other learned weights | for ten windows, the new weights would keep 10 points more traffic in its zone | |
-//! | back to the starting weights | the estimate is near them for ten windows | |
-//!
-//! Under a spread, only the first row's 15 points change the weights here, and one window is enough. The steps of the spread
-//! bring the other changes (`tuning.rs`).
-//!
-//! If the clients move while a Service has learned weights, the new weights come with a spread of 65 %. The clients count
-//! as moving if a pod is 15 points above the threshold, and a zone's share falls by over a tenth of all traffic.
-//!
-//! No pause begins while pods are busy. Under a spread, none begins that would make them busy, unless the lent pods have
-//! under half of the others' load. Busy pods end a pause, except one that began because pods did so little under the widest
-//! spread.
-//!
-//! While the cluster holds the weights, learned ones still end if `callers` or `zone-weights` change, or if over a tenth of
-//! the callers move.
+//! The table in docs/load.md has the figures.
 
-use super::Learner;
+use super::tuning::makes_pods_busy;
+use super::{Learner, ServiceReading, confirm};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
+use crate::load::demand::is_near;
 use crate::load::hold::Hold;
+use crate::load::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, Response};
 use crate::load::lasting::WINDOWS;
 use crate::load::measurement::{MARGIN, PodLoads};
 use crate::load::namespace::CachedService;
-use crate::load::response::{self, Lag};
-use crate::load::spread;
-use crate::load::stance::Stance;
+use crate::load::zone_means::mean_load;
+use crate::load::{response, spread};
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 
 /// The loop leaves the starting weights once an overload lasts more than this above the threshold.
 pub const TOLERANCE: f64 = 0.15;
 
-/// Learned weights are replaced after so many windows in which the estimate would keep this much more traffic in its zone.
-/// They end after as many windows in which the estimate is near the starting weights.
+/// Learned weights are not worth keeping if the estimate would keep this much more traffic in its zone.
 const GAIN: f64 = 0.1;
-const GAIN_WINDOWS: usize = 10;
-
-/// The loop pauses when [`Learner::lag_count`] reaches this.
-const MAX_LAG_COUNT: usize = 7;
-
-/// A window does not add to that count if the pods that lag have gained this fraction of the others' load since the last.
-const MIN_PROGRESS: f64 = 0.05;
-
-/// The first learned weights begin with this count, so that one lucky window does not pass their step test.
-const INITIAL_LAG_COUNT: usize = 2;
-
-/// Pods with less than this fraction of the others' load may do no work at all. A faster CPU does not explain so much.
-pub(super) const NO_WORK: f64 = 0.5;
-
-/// The length of a pause.
-const PAUSE_WINDOWS: usize = 120;
 
 /// During a hold, learned weights end if the callers move more than this share of their pods.
 const MAX_CALLER_SHIFT: f64 = 0.1;
@@ -79,6 +46,37 @@ pub(super) enum Evidence<'a> {
     Measured(&'a PodLoads<'a>),
 }
 
+/// What the estimate says about the present weights.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Verdict {
+    #[default]
+    Fine,
+    Overloaded,
+    /// Other weights would keep more traffic in its zone, or the starting weights would do.
+    Suboptimal,
+}
+
+/// The reviews in a row with the same verdict. It counts evidence and not time, so a window without a review adds nothing.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Streak {
+    verdict: Verdict,
+    reviews: usize,
+}
+
+impl Streak {
+    fn add(&mut self, verdict: Verdict) {
+        if verdict != self.verdict {
+            self.verdict = verdict;
+            self.reviews = 0;
+        }
+        self.reviews += 1;
+    }
+
+    pub(super) fn leads_to_change(self) -> bool {
+        self.verdict != Verdict::Fine
+    }
+}
+
 impl Learner {
     /// Returns to the starting weights, whatever holds them.
     pub(super) fn drop_weights(&mut self) {
@@ -88,10 +86,24 @@ impl Learner {
 
     fn forget(&mut self) {
         self.demand.forget();
-        self.lag_count = 0;
         self.step_test = None;
-        self.overloaded_windows = 0;
-        self.suboptimal_windows = 0;
+        self.arrival = None;
+        self.streak = Streak::default();
+    }
+
+    /// After more windows without samples than a rollout or a restart explains, an earlier overload or lag says nothing about
+    /// the present.
+    pub(super) fn forget_after_gap(&mut self, window: usize) {
+        if window - self.measured_in <= WINDOWS + 1 {
+            return;
+        }
+        if self.streak.verdict == Verdict::Overloaded {
+            self.streak = Streak::default();
+        }
+        if let Response::Follows { .. } | Response::Lags { .. } = self.response {
+            self.response = Response::default();
+        }
+        self.arrival = None;
     }
 
     /// A window in which the cluster holds all weights. Callers would act without the loop, so if they have moved far, the
@@ -105,8 +117,6 @@ impl Learner {
         if self.is_dropping && service.is_learned() {
             return Ok(start_anew(service));
         }
-        self.count_gap();
-        self.end_lag_after_gap();
         Err(hold)
     }
 
@@ -115,6 +125,7 @@ impl Learner {
         &mut self,
         service: &CachedService<'_>,
         evidence: Evidence<'_>,
+        reading: ServiceReading<'_>,
     ) -> Review {
         let callers_moved =
             self.demand
@@ -126,62 +137,53 @@ impl Learner {
         }
         self.is_dropping = false;
 
-        // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
-        if self.pause_left > 0 {
-            self.pause_left -= 1;
-            return return_to_start(service, ChangeCause::Pause);
-        }
-        if matches!(self.stance, Stance::Paused { .. }) {
-            self.stance = Stance::Content;
-        }
-
         // 1. Fade. A spread can hide the demand, and needs the last estimate for its next step.
         let has_spread = service.tuning().spread > 0;
-        if !matches!(evidence, Evidence::Repeated) {
-            if !has_spread {
-                self.demand.fade();
-            }
-            self.count_gap();
-        }
-        if matches!(evidence, Evidence::Unmeasured) {
-            self.end_lag_after_gap();
+        if !has_spread && !matches!(evidence, Evidence::Repeated) {
+            self.demand.fade();
         }
 
         // 2. Check that the load follows the hints.
-        if let Evidence::Measured(pod_loads) = evidence {
-            self.arrival
-                .take_if(|arrival| !arrival.is_under_way(pod_loads, &service.present));
-            if let Some(lag) = self.find_lag(service, pod_loads) {
-                return self.count_lag(service, lag);
+        if let Evidence::Measured(pod_loads) = evidence
+            && let Response::Follows { .. } | Response::Lags { .. } = self.response
+        {
+            self.check_response(service, pod_loads, reading);
+        }
+        match self.response {
+            // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
+            Response::Paused { .. } => {
+                self.forget();
+                return return_to_start(service, ChangeCause::Pause);
             }
-            self.lag_count = self.lag_count.saturating_sub(1);
-            if self.arrival.is_some() {
-                self.stance = Stance::Correcting;
-                return Ok(None);
-            }
-            self.stance = Stance::Content;
+            Response::Sparing { .. } => return Ok(None),
+            Response::Follows { .. } if self.arrival.is_none() => {}
+            _ if matches!(evidence, Evidence::Measured(_)) => return Ok(None),
+            _ => {}
         }
 
-        // 3 and 4. Learn, and review the weights. If there is nothing to learn, only learned weights can need a change.
+        // 3 and 4. Learn, and review the weights. If there is nothing to learn, only stored weights can need a change.
+        let has_stored_weights = service.is_learned() || service.is_confirmed();
         match evidence {
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand => {
                 self.demand.learn(pod_loads, has_spread);
-                self.gap = 0;
                 // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
-                let review = self.review_weights(service, is_uneven || callers_moved);
+                let review = self.review_weights(service, is_uneven || callers_moved, reading);
                 self.update_step_test(service, pod_loads, &review);
                 review
             }
-            Evidence::Measured(_) | Evidence::Unmeasured if service.is_learned() => {
-                self.review_weights(service, callers_moved)
+            Evidence::Measured(_) | Evidence::Unmeasured if has_stored_weights => {
+                self.review_weights(service, callers_moved, reading)
             }
             Evidence::Repeated if service.is_learned() && callers_moved => {
-                self.review_weights(service, true)
+                self.review_weights(service, true, reading)
             }
-            // Pods of the failing zone serve other zones and do no work, so the loop does not wait for the lag to end.
-            Evidence::ZoneFails(pod_loads) if response::find_lag(pod_loads).is_some() => {
+            // Pods of the failing zone serve other zones and do no work, so the loop does not wait for the lag to end. Under a
+            // spread, the other pods need each other, and `help.rs` takes back only those of that zone.
+            Evidence::ZoneFails(pod_loads)
+                if !has_spread && response::find_lag(service, pod_loads).is_some() =>
+            {
                 self.forget();
                 return_to_start(service, ChangeCause::FailingZone)
             }
@@ -189,85 +191,41 @@ impl Learner {
         }
     }
 
-    /// Counts a window that has taught nothing so far. As for a lasting overload, a short gap does not end a streak.
-    fn count_gap(&mut self) {
-        if self.has_long_gap() {
-            self.overloaded_windows = 0;
-        }
-        self.gap += 1;
-    }
-
-    /// Whether the estimate has had no sample for more windows than a rollout or a restart explains.
-    fn has_long_gap(&self) -> bool {
-        self.gap > WINDOWS
-    }
-
-    /// After a long time without a usable window, earlier lag says nothing about the present.
-    fn end_lag_after_gap(&mut self) {
-        if self.has_long_gap() {
-            self.lag_count = 0;
-            if matches!(self.stance, Stance::Doubting { .. }) {
-                self.stance = Stance::Content;
-            }
-        }
-    }
-
-    /// Busy pods keep what was lent, even if their connections stay open. The next reconnect then ends the overload.
-    pub(super) fn keep_lending(&mut self, needs_help: bool) {
-        self.lag_count = 0;
-        if needs_help && !self.has_lent_in_vain() {
-            self.pause_left = 0;
-        }
-    }
-
-    /// Whether the loop pauses because lent pods got requests and did no work.
-    pub(super) fn has_lent_in_vain(&self) -> bool {
-        let Stance::Paused { remaining, .. } = self.stance else {
-            return false;
+    /// Rule 2.
+    fn check_response(
+        &mut self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+        reading: ServiceReading<'_>,
+    ) {
+        let demand = self.demand.shares();
+        self.arrival
+            .take_if(|arrival| !arrival.is_under_way(pod_loads, &demand));
+        let Some(lag) = self.find_lag(service, pod_loads) else {
+            self.response.add_success();
+            return;
         };
-        self.pause_left > 0 && self.paused_under == spread::WIDEST && remaining < NO_WORK
+        let zone = service.zone_number(&lag.zone);
+        let load = zone.and_then(|zone| mean_load(pod_loads, zone));
+        let now = Circumstances {
+            window: reading.window,
+            has_spread: service.tuning().spread > 0,
+            is_busy: reading.busy.is_busy(),
+            load: load.unwrap_or_default(),
+            has_fallen_to_idle: self.baseline.idle_zone.as_ref() == Some(&lag.zone),
+        };
+        self.response.add_lag(lag, now);
     }
 
     /// Looks for load that does not follow the hints: by the step test while that runs, and then by comparing zones.
     fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
         if let Some(test) = &self.step_test
             && service.is_learned()
-            && let Some(lag) = test.find_lag(pod_loads, &service.present)
+            && let Some(lag) = test.find_lag(service, pod_loads)
         {
             return Some(lag);
         }
-        response::find_lag(pod_loads)
-    }
-
-    /// Rule 2, for a window in which the load does not follow the hints.
-    fn count_lag(&mut self, service: &CachedService<'_>, lag: Lag) -> Review {
-        let zone = service.zones()[lag.zone].name.clone();
-        let remaining = lag.remaining;
-
-        // While pools recycle their connections, the gap closes from window to window. Waiting is then all that it takes.
-        let is_closing = match self.stance {
-            Stance::Doubting {
-                remaining: before, ..
-            } => remaining > before + MIN_PROGRESS,
-            _ => false,
-        };
-        if !is_closing {
-            self.lag_count += 1;
-        }
-        if self.lag_count < MAX_LAG_COUNT {
-            self.stance = Stance::Doubting { zone, remaining };
-            return Ok(None);
-        }
-
-        self.pause_left = PAUSE_WINDOWS;
-        self.paused_under = service.tuning().spread;
-        self.forget();
-        self.stance = Stance::Paused {
-            zone,
-            remaining,
-            windows: PAUSE_WINDOWS,
-        };
-        return_to_start(service, ChangeCause::Pause)
+        response::find_lag(service, pod_loads)
     }
 
     /// The step test records the overloaded windows under the starting weights. It ends when the overload does, or when the
@@ -278,86 +236,119 @@ impl Learner {
         pod_loads: &PodLoads<'_>,
         review: &Review,
     ) {
-        if !service.is_learned() && self.overloaded_windows > 0 {
+        if !service.is_learned() && self.streak.verdict == Verdict::Overloaded {
             let test = self.step_test.get_or_insert_default();
-            test.record(
-                pod_loads,
-                &self.demand.shares(),
-                // The cap keeps the mean recent if a hold delays the change.
-                self.overloaded_windows.min(WINDOWS),
-            );
-            let weights_change = matches!(review, Ok(Some(_)));
-            if weights_change {
-                self.lag_count = INITIAL_LAG_COUNT;
+            // The cap keeps the mean recent if a hold delays the change.
+            let windows = self.streak.reviews.min(WINDOWS);
+            test.record(pod_loads, &self.demand.shares(), windows);
+            if matches!(review, Ok(Some(_))) {
+                let count = COUNT_AFTER_CHANGE;
+                self.response = Response::Follows { count };
             }
-        } else if !service.is_learned() || self.lag_count == 0 {
+        } else if !service.is_learned() || self.response.count() == 0 {
             self.step_test = None;
         }
     }
 
     /// Rule 4. `has_evidence` says that the samples exceed the threshold, or that callers moved. Without that, the estimate
     /// shows no overload.
-    fn review_weights(&mut self, service: &CachedService<'_>, has_evidence: bool) -> Review {
+    fn review_weights(
+        &mut self,
+        service: &CachedService<'_>,
+        has_evidence: bool,
+        reading: ServiceReading<'_>,
+    ) -> Review {
         let demand = self.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
             return Ok(None);
         };
 
-        // Learned weights have proved that the load follows the hints, so they change sooner.
-        let is_learned = service.is_learned();
-        let needed_windows = if is_learned { 1 } else { WINDOWS };
-
         let limit = service.threshold().as_fraction() + tolerance(service);
-        let is_overloaded = has_evidence && now.worst_overload > limit;
-        let is_near_start = self.demand.is_near_start();
-        // A spread gives traffic back to its zone in steps of its own.
-        let is_suboptimal = is_learned
-            && service.tuning().spread == 0
-            && !is_overloaded
-            && (is_near_start || keeps_more_in_zone(&comparison, now, &demand));
-        if is_overloaded {
-            self.overloaded_windows += 1;
-            self.suboptimal_windows = 0;
-            self.stance = Stance::Correcting;
-        } else if is_suboptimal {
-            self.overloaded_windows = 0;
-            self.suboptimal_windows += 1;
-            self.stance = Stance::Correcting;
+        let verdict = if has_evidence && now.worst_overload > limit {
+            Verdict::Overloaded
+        } else if is_suboptimal(service, &comparison, now, &demand) {
+            Verdict::Suboptimal
         } else {
-            self.overloaded_windows = 0;
-            self.suboptimal_windows = 0;
-            self.stance = Stance::Content;
-        }
-        if self.overloaded_windows < needed_windows && self.suboptimal_windows < GAIN_WINDOWS {
+            Verdict::Fine
+        };
+        self.streak.add(verdict);
+        let needed = match verdict {
+            // Learned weights have proved that the load follows the hints, so they change sooner.
+            Verdict::Overloaded if service.is_learned() => 1,
+            Verdict::Overloaded | Verdict::Fine => WINDOWS,
+            Verdict::Suboptimal => self.patience.gain_windows(),
+        };
+        if self.streak.reviews < needed {
             return Ok(None);
         }
+        if verdict == Verdict::Fine {
+            return Ok(confirm::confirm(service));
+        }
 
-        self.suboptimal_windows = 0;
-        // Slow pools lag after each change. That must not add up to a pause.
-        self.lag_count = self.lag_count.min(INITIAL_LAG_COUNT);
+        if let Response::Follows { count } = &mut self.response {
+            *count = COUNT_AFTER_CHANGE.min(*count);
+        }
         // An overload never leads back to the starting weights. While clients move, the estimate can pass near them, and
         // leaving them again would take another five windows.
-        if is_suboptimal && is_near_start {
-            return comparison.change_to(None, ChangeCause::NearStart);
+        if verdict == Verdict::Overloaded {
+            return end_overload(service, now, &demand, reading);
         }
-        if is_suboptimal {
-            return comparison.change_to(Some(&demand), ChangeCause::Locality);
+        self.streak.reviews = 0;
+        if service.is_confirmed() {
+            return Ok(confirm::end(service));
         }
-        // The first learned weights rest on five windows. Later ones rest on one, which may show only half of a move. If no
-        // sample moved the estimate, the callers did, and their counts are exact. A slight overload shows no move: the guess
-        // of the idle CPU alone can shift the estimate that far.
-        let is_slight = now.worst_overload <= service.threshold().as_fraction() + TOLERANCE;
-        if is_learned && self.gap == 0 && !is_slight && spread::is_move(&service.present, &demand) {
-            let wider = service.tuning().spread.max(spread::AFTER_MOVE);
-            let spread = Comparison::new(service, &demand).with_spread(wider);
-            // Beside a protected zone, only the weights can change.
-            if let Ok(Some(update)) = spread.change_to(Some(&demand), ChangeCause::Move) {
-                return Ok(Some(update));
-            }
-        }
-        comparison.change_to(Some(&demand), ChangeCause::Overload)
+        let update = if is_near(&demand, &service.starting) {
+            comparison.change_to(None, ChangeCause::NearStart)?
+        } else {
+            comparison.change_to(Some(&demand), ChangeCause::Locality)?
+        };
+        Ok(update.filter(|update| !makes_pods_busy(&comparison, update, reading)))
     }
+}
+
+/// Whether stored weights that overload no pod should still give way. A spread gives traffic back in steps of its own.
+fn is_suboptimal(
+    service: &CachedService<'_>,
+    comparison: &Comparison<'_>,
+    now: Quality,
+    demand: &[f64],
+) -> bool {
+    let is_near_start = is_near(demand, &service.starting);
+    if service.is_confirmed() {
+        return is_near_start && !is_near(&service.present, &service.starting);
+    }
+    service.is_learned()
+        && service.tuning().spread == 0
+        && (is_near_start || keeps_more_in_zone(comparison, now, demand))
+}
+
+/// Makes the estimate the weights. The first learned weights rest on five windows. Later ones rest on one, which may show only
+/// half of a move, so they come with a spread.
+fn end_overload(
+    service: &CachedService<'_>,
+    now: Quality,
+    demand: &[f64],
+    reading: ServiceReading<'_>,
+) -> Review {
+    // Without new samples, the callers moved the estimate, and their counts are exact.
+    let is_move = reading.is_new
+        && !is_slight(service, now.worst_overload)
+        && spread::is_move(&service.present, demand);
+    if service.is_learned() && is_move {
+        let wider = service.tuning().spread.max(spread::AFTER_MOVE);
+        let spread = Comparison::new(service, demand).with_spread(wider);
+        // Beside a protected zone, only the weights can change.
+        if let Ok(Some(update)) = spread.change_to(Some(demand), ChangeCause::Move) {
+            return Ok(Some(update));
+        }
+    }
+    Comparison::new(service, demand).change_to(Some(demand), ChangeCause::Overload)
+}
+
+/// Whether an overload by the estimate is so small that the guess of the idle CPU alone can cause it.
+pub(super) fn is_slight(service: &CachedService<'_>, overload: f64) -> bool {
+    overload <= service.threshold().as_fraction() + TOLERANCE
 }
 
 /// How far the estimate must put a pod above the threshold before the weights change. Each step of a spread brings new

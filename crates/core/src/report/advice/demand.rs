@@ -82,12 +82,8 @@ impl Demand {
         let facts = &capacity.facts;
         let mut demands = Vec::new();
 
-        let is_by_capacity = run
-            .params
-            .as_ref()
-            .is_none_or(|params| params.zone_weights.is_none());
         // Counting other nodes matters only if the weights come from the nodes.
-        if is_by_capacity && is_weakly_measured {
+        if run.is_by_capacity() && is_weakly_measured {
             // Clients are assumed to run on the control plane only if the Service's own pods do.
             if let Some(all_nodes) = &facts.with_control_plane
                 && !nodes_left_out(run, Exclusion::ControlPlane).is_empty()

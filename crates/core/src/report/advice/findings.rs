@@ -121,6 +121,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
+    rule(Blocker, "SamePods", "the load can't tell two zones apart", cpu::same_pods),
     rule(Futile, "OnePod", "hints can't help one pod", one_pod),
     rule(Futile, "StatefulSetInOneZone", "hints can't help pods in one zone", stateful_set_in_one_zone),
     Rule {

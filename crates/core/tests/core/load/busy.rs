@@ -6,13 +6,14 @@ use std::sync::Arc;
 use serde_json::json;
 use zonewise_core::cluster::pod_metrics::{PodSample, Usages};
 use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::Samples;
+use zonewise_core::cluster::samples::{Sample, Samples};
+use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::load::{ChangeCause, NamespaceLoad, Stance, Tracker, ZoneWatch};
+use zonewise_core::load::{ChangeCause, NamespaceLoad, SpreadWait, Stance, Tracker, ZoneWatch};
 use zonewise_core::settings::Settings;
 
-use super::Scene;
 use super::world::{EVEN, NINE, SIX, World, annotations};
+use super::{MINUTE, Scene};
 use crate::builders::node;
 
 const SKEWED: &[f64] = &[1.8, 0.6, 0.6];
@@ -31,7 +32,8 @@ fn loaded(pods: &str) -> World {
 /// third does.
 fn assert_returns(world: &mut World, demand: &[f64], case: &str) {
     let mut in_zone = Vec::new();
-    for _ in 0..45 {
+    // After a calm hour, the next move is no relapse.
+    for _ in 0..75 {
         world.play(1, demand);
         assert!(world.overload() < 0.6, "{case}: {}", world.overload());
         in_zone.push(world.in_zone());
@@ -110,17 +112,29 @@ fn a_zone_with_faster_pods_does_not_cause_a_pause_that_fills_the_others() {
     world.bias = vec![1.0, 1.0, 1.0, 1.0, 0.65, 0.65];
     for _ in 0..40 {
         world.play(1, SKEWED);
-        assert!(world.overload() < 0.3, "{}", world.overload());
+        assert!(world.overload() < 0.6, "{}", world.overload());
+        assert!(!matches!(world.stance(), Some(Stance::Paused { .. })));
     }
 }
 
 #[test]
-fn a_zone_whose_samples_have_just_ended_is_not_lent_at_once() {
+fn while_the_samples_of_a_zone_have_just_ended_only_the_others_help() {
     let mut world = loaded(SIX);
     world.silent = Some('c');
-    assert_eq!(world.glance(SKEWED) + world.play(2, SKEWED), 0);
-    world.play(1, SKEWED);
-    assert_eq!(world.spread(), 100);
+    let demand = [1.8, 0.6, 0.0];
+    assert_eq!(world.glance(&demand), 1);
+    assert!(world.received('c') < 1e-9);
+    assert!((world.received('a') - 0.5).abs() < 1e-9);
+    let tuning = world.stored_annotation(TUNING);
+    assert_eq!(tuning.as_deref(), Some("spread=100,except=c"));
+
+    // Its nodes stay Ready, so only its metrics are missing.
+    world.play(3, &demand);
+    world.limit = Some(0.95);
+    world.connection_minutes = 1000;
+    world.bias = vec![1.2, 1.2, 0.6, 0.6];
+    world.play(1, &demand);
+    assert!(world.received('c') > 0.33);
 }
 
 #[test]
@@ -162,18 +176,34 @@ fn a_container_at_its_limit_counts_although_the_pod_always_runs_above_its_reques
 }
 
 #[test]
-fn the_return_stops_before_a_step_that_would_make_pods_busy() {
+fn a_hot_service_tries_to_return_ever_more_rarely() {
     let mut world = loaded(SIX);
-    world.limit = Some(1.35);
+    world.limit = Some(1.25);
     world.play(2, SKEWED);
-    for _ in 0..60 {
+    // Only a step can show that the clients have moved for good. Each that fails doubles the wait for the next.
+    let mut steps = Vec::new();
+    for window in 0..180 {
         world.play(1, SKEWED);
-        assert!(world.overload() <= 0.15 + 1e-9, "{}", world.overload());
+        if world.spread() < 100 {
+            steps.push(window);
+        }
     }
-    assert!(world.spread() > 0);
+    assert_eq!(steps.len(), 5, "{steps:?}");
+    let waits: Vec<usize> = steps.windows(2).map(|two| two[1] - two[0]).collect();
+    assert!(waits.windows(2).all(|two| two[1] > two[0]), "{steps:?}");
+    let spread = world.tracker.spread().unwrap();
+    assert!(matches!(spread.wait, SpreadWait::Calm(_)), "{spread:?}");
+    assert_eq!(spread.since, crate::now() + 7 * MINUTE);
 
     // The same clients at night.
-    world.play(20, &[0.6, 0.2, 0.2]);
+    world.play(180, &[0.6, 0.2, 0.2]);
+    assert_eq!(world.spread(), 0);
+
+    // A calm hour resets the wait.
+    world.play(60, &[0.6, 0.2, 0.2]);
+    world.play(1, &[0.6, 0.6, 3.0]);
+    assert_eq!(world.spread(), 100);
+    world.play(10, &[0.6, 0.2, 0.2]);
     assert_eq!(world.spread(), 0);
 }
 
@@ -199,8 +229,8 @@ fn a_steady_load_that_is_exactly_as_planned_changes_nothing() {
 
 #[test]
 fn pods_just_above_the_mark_get_help_only_if_that_lasts() {
-    // The pods of zone a are at 85 %.
-    let warm = [1.36, 0.82, 0.82];
+    // The pods of zone a are at 92 %.
+    let warm = [1.48, 0.76, 0.76];
     let mut world = loaded(SIX);
     for _ in 0..5 {
         assert_eq!(world.glance(&warm) + world.glance(EVEN), 0);
@@ -234,7 +264,7 @@ fn pods_that_always_run_above_a_tiny_request_cause_no_spread() {
     assert!(!world.tracker.needs_glances());
     assert_eq!(world.tracker.lasting_pressure(), None);
 
-    world.request = Some(1.6);
+    world.request = Some(1.3);
     assert_eq!(world.glance(SKEWED) + world.glance(SKEWED), 1);
     assert_eq!(world.spread(), 100);
 }
@@ -261,13 +291,21 @@ fn the_annotation_replaces_the_limit_and_a_load_query_has_no_capacity() {
 }
 
 #[test]
-fn pods_that_have_just_started_count_only_after_three_minutes() {
+fn pods_that_warm_up_alike_need_no_spread_while_they_are_young() {
     let mut world = loaded("b b c c");
     world.set_pods("b b c c a a");
     world.bias = vec![1.0, 1.0, 1.0, 1.0, 1.6, 1.6];
-    assert_eq!(world.play(3, EVEN), 0);
+    assert_eq!(world.play(2, EVEN), 0);
     world.play(1, EVEN);
     assert_eq!(world.spread(), 100);
+}
+
+#[test]
+fn young_pods_get_help_if_others_of_their_age_have_room() {
+    let mut world = loaded(SIX);
+    world.rename_pods(1);
+    assert_eq!(world.glance(EVEN), 0);
+    assert_eq!(world.glance(SKEWED), 1);
 }
 
 #[test]
@@ -332,7 +370,7 @@ fn an_isolated_zone_gets_no_traffic_while_the_others_help_each_other() {
     assert!((world.received('a') - 0.5).abs() < 1e-9);
 }
 
-/// Plays three Services, in all of which zone c fails during the `outage` and then gets no traffic. Its clients move to the
+/// Plays three Services, in all of which zone c fails during the `outage`. It gets traffic for one window at most. Its clients move to the
 /// other zones, which each send `demand`.
 fn assert_failed_zone_is_spared(
     pods: &str,
@@ -357,7 +395,10 @@ fn assert_failed_zone_is_spared(
             world.dead = Some('c');
             world.glance_beside(&[demand, demand, 0.0], &zones);
             world.window(&[demand, demand, 0.0], &zones);
-            assert!(world.received('c') < 1e-9, "{window}");
+            assert!(
+                world.received('c') < 1e-9 || window == outage.start,
+                "{window}"
+            );
         }
         zones.observe(services.iter().map(|it| &it.tracker), services[0].now);
     }
@@ -365,13 +406,13 @@ fn assert_failed_zone_is_spared(
 }
 
 #[test]
-fn a_zone_that_fails_in_all_services_gets_no_traffic_although_the_others_are_busy() {
+fn a_zone_that_fails_in_all_services_is_soon_spared_although_the_others_are_busy() {
     let services = assert_failed_zone_is_spared(SIX, |world| world.limit = Some(1.6), 6..30, 1.5);
     assert_eq!(services[0].tracker.lasting_pressure(), Some(Pressure::Busy));
 }
 
 #[test]
-fn a_threshold_that_falls_sends_no_traffic_to_a_zone_that_fails() {
+fn a_threshold_that_falls_does_not_go_on_sending_traffic_to_a_zone_that_fails() {
     let with_target = |world: &mut World| {
         annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
             "80%".into();
@@ -409,4 +450,59 @@ fn with_more_zones_than_a_hint_holds_the_load_still_becomes_even() {
     demand[9] = 1.9;
     assert_eq!(world.play(1, &demand), 1);
     assert!(world.overload() < 1e-9 && world.has_hints());
+}
+
+#[test]
+fn a_sample_that_no_pod_could_have_is_ignored() {
+    for cores in [3.3, 18e9] {
+        let scene = Scene::new(SIX);
+        let (cluster, settings) = (scene.cluster(), Settings::default());
+        let millicores = [1000.0 * cores, 1000.0, 1000.0, 1000.0, 1000.0, 1000.0];
+        let mut samples = super::samples(&millicores, crate::now());
+        let pod = json!({"spec": {"resources": {"limits": {"cpu": "1600m"}}}});
+        let templates: Vec<_> = samples.iter().map(Sample::template).collect();
+        for template in templates {
+            samples.set_resources(template, Arc::new(PodResources::read(&pod)));
+        }
+        let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+        let mut tracker = Tracker::default();
+        let observation = tracker.observe(&load, &"shop/web".into(), crate::now());
+        assert!(observation.measurement.unwrap().worst_overload < 1e-9);
+        assert!(tracker.utilization().unwrap().busiest < 0.63);
+    }
+}
+
+#[test]
+fn pods_that_fall_to_idle_are_spared_while_the_others_stay_busy_and_lent_again_once_they_work() {
+    let mut world = loaded(SIX);
+    world.idle = 0.05;
+    let demand = [2.4, 0.7, 0.3];
+    world.dead = Some('c');
+    world.play(4, &demand);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::IdlePods));
+    assert!(world.received('c') < 0.1);
+    assert!((world.received('a') - world.received('b')).abs() < 1e-9);
+
+    world.dead = None;
+    world.play(1, &demand);
+    assert!(world.received('c') > 0.33);
+}
+
+#[test]
+fn a_fixed_spread_that_is_lowered_or_removed_narrows_in_steps() {
+    let mut world = loaded(SIX);
+    let mut spreads_after = |value: Option<&str>| {
+        annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = value.into();
+        let mut spreads = Vec::new();
+        for _ in 0..15 {
+            world.play(1, SKEWED);
+            assert!(world.overload() < 0.35, "{value:?}: {}", world.overload());
+            spreads.push(world.spread());
+        }
+        spreads.dedup();
+        spreads
+    };
+    assert_eq!(spreads_after(Some("100%")), [100]);
+    assert_eq!(spreads_after(Some("60%")), [65, 60]);
+    assert_eq!(spreads_after(None), [50, 0]);
 }

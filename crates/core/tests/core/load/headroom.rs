@@ -137,7 +137,7 @@ fn the_configured_threshold_applies_unless_the_request_is_known_and_the_loop_run
     let mut world = with_target(SIX);
     annotations(&mut world.scene.services[0])["zonewise.dev/overload-threshold"] = "120%".into();
     world.play(40, &at(35.0));
-    assert_eq!((threshold(&world), world.stored()), (120, None));
+    assert_eq!((threshold(&world), world.changes), (120, 0));
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn clients_that_jump_into_a_zone_without_any_overload_no_pod_beyond_the_bound() 
     assert!(world.overload() <= 2.0 + 1e-9, "{}", world.overload());
     world.is_sampled = true;
     world.play(40, EVEN);
-    assert_eq!(world.stored(), Some(String::new()));
+    assert!(!world.has_learned() && world.in_zone() > 0.999);
 }
 
 #[test]
@@ -231,11 +231,29 @@ fn a_sample_that_began_before_new_weights_says_nothing() {
 }
 
 #[test]
-fn a_canary_is_no_demand() {
+fn a_canary_is_no_demand_and_hides_none() {
     let mut world = World::new(NINE);
     world.has_canary = true;
-    assert_eq!(world.play(20, SKEWED), 0);
-    assert_eq!(world.last().measurement, Err(Silence::Rollout));
+    world.bias = vec![1.45];
+    assert_eq!(world.play(20, &[1.25, 0.9, 0.85]), 0);
+    world.play(10, SKEWED);
+    assert!(world.overload() <= 0.3, "{}", world.overload());
+}
+
+#[test]
+fn samples_of_other_pods_and_hints_teach_nothing() {
+    let mut world = learned(SKEWED);
+    let before = world.stored();
+    world.rename_pods(1);
+    // The pods that started first have most of the connections.
+    world.bias = vec![0.3, 0.3, 0.3, 2.0, 2.0, 2.0];
+    for _ in 0..2 {
+        world.play(1, SKEWED);
+        assert_eq!(world.last().measurement, Err(Silence::RecentChange));
+    }
+    world.bias.clear();
+    world.play(10, SKEWED);
+    assert_eq!(world.stored(), before);
 }
 
 fn cordon_c(scene: &mut Scene) {

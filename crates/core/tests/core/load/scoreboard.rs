@@ -43,14 +43,22 @@ fn print() {
     table::print(&scenes, seeds);
 }
 
+/// The scenes that miss a bound with the first seed. docs/performance.md says why.
+const KNOWN_MISSES: [&str; 4] = [
+    "burst/once/2+3+2@65",
+    "burst/and-rollout/2+2+2@75",
+    "hot/1+1+1@70",
+    "autoscaler/surge/2+2+2@60",
+];
+
 #[test]
-#[ignore = "the loop misses some bounds"]
-fn every_scene_is_within_its_bounds() {
-    let mut missed = Vec::new();
+fn every_scene_is_within_its_bounds_or_known_not_to_be() {
+    let mut surprises = Vec::new();
     for scene in scenes::all() {
-        for miss in scene.misses(&[scene.play(Router::Zonewise, 1)]) {
-            missed.push(format!("{}: {miss}", scene.name));
+        let misses = scene.misses(&[scene.play(Router::Zonewise, 1)]);
+        if misses.is_empty() == KNOWN_MISSES.contains(&&*scene.name) {
+            surprises.push(format!("{}: {misses:?}", scene.name));
         }
     }
-    assert!(missed.is_empty(), "{missed:#?}");
+    assert!(surprises.is_empty(), "{surprises:#?}");
 }

@@ -43,7 +43,7 @@ pub const EVEN: &[f64] = &[1., 1., 1.];
 pub const TICK: SignedDuration = SignedDuration::from_secs(5);
 pub const TICKS_IN_WINDOW: usize = 12;
 
-const NAME: &str = "shop/web";
+pub const NAME: &str = "shop/web";
 
 pub struct World {
     pub scene: Scene,

@@ -108,6 +108,15 @@ impl NamespaceHistory {
         proposals
     }
 
+    /// Looks at the slices of the Services. Returns whether one needs a glance at once.
+    pub(super) fn watch_pods(&mut self, cluster: &Cluster, now: Timestamp) -> bool {
+        let mut is_due = false;
+        for service in self.services.iter_mut().filter(|it| it.is_active) {
+            is_due |= service.tracker.watch_pods(cluster, &service.name, now);
+        }
+        is_due
+    }
+
     pub(super) fn names(&self) -> Vec<Arc<str>> {
         self.services.iter().map(|it| it.name.clone()).collect()
     }

@@ -21,7 +21,7 @@ pub(super) struct LoopStatus {
 pub(super) enum HoldReason {
     /// The state of the cluster or of a zone keeps the weights.
     Cluster(Hold),
-    /// The load did not follow the hints for long, so the starting weights apply until this time.
+    /// The load did not follow the hints for long, so the loop learns nothing until this time.
     Paused(Timestamp),
     /// The load does not follow the hints.
     Suspect,
@@ -40,7 +40,7 @@ impl fmt::Display for HoldReason {
             Self::Cluster(hold) => hold.fmt(f),
             Self::Paused(until) => write!(
                 f,
-                "{CAUSE}; other hints can't help, so the starting weights apply until {until:.0}"
+                "{CAUSE}; other hints can't help, so the loop pauses until {until:.0}"
             ),
             Self::Suspect => f.write_str(CAUSE),
             Self::WithinTolerance => {

@@ -28,6 +28,8 @@ pub(crate) struct NodeFacts {
     pub cordoned_zones: Vec<u16>,
     /// The zones in which every node that would count is NotReady, sorted.
     pub not_ready_zones: Vec<Arc<str>>,
+    /// Every node that is NotReady.
+    pub not_ready: HashSet<NameHash>,
     /// The counted nodes without a zone, sorted by name.
     pub zoneless: Vec<ZonelessNode>,
     /// The weight of the largest counted node that has a zone. It is 0 unless some node has none.
@@ -59,6 +61,9 @@ impl NodeFacts {
                 && node.excluded.is_none()
             {
                 *has_ready_node.entry(zone).or_default() |= node.ready;
+            }
+            if !node.ready {
+                facts.not_ready.insert(NameHash::of(&node.name));
             }
             if record.traits.windows {
                 facts.windows.insert(NameHash::of(&node.name));

@@ -5,8 +5,9 @@ use crate::cluster::annotations::{CPU_CAPACITY, TARGET_CPU};
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{Basis, Pressure};
 use crate::decide::policy::configured_threshold;
-use crate::load::{BUSY, RISE_WINDOWS};
+use crate::load::{BUSY, RISE_WINDOWS, has_twin_zones};
 use crate::planner::heuristic::Heuristic;
+use crate::report::weights::uses_learned_weights;
 use crate::words::{at_least_of_pods, share};
 
 /// What the load loop has stored, if the Service is planned with it.
@@ -28,6 +29,16 @@ pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
         "Pods were busy or the clients moved, so each zone is served by {pods}. The load loop lowers that step by step, and \
          stops before a step that would make pods busy."
     ))
+}
+
+/// Learned weights may be wrong about two zones that use the same pods, and so would advice be that relies on them.
+pub(super) fn same_pods(advice: &Advice<'_>) -> Option<String> {
+    if !uses_learned_weights(advice.run) || !has_twin_zones(advice.run.snapshot) {
+        return None;
+    }
+    let message = "Two zones use the same pods, so the load does not show which of them sends more. The load loop prefers the \
+                   starting weights between them.";
+    Some(message.into())
 }
 
 pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
@@ -56,7 +67,7 @@ pub(super) fn would_be_busy(advice: &Advice<'_>) -> Option<String> {
     Some(format!(
         "The pods use {} of their CPU capacity on average. A higher threshold or moved pods would bring some near {}, so \
          that is not advised.",
-        share(Some(advice.utilization?.mean)),
+        share(advice.utilization?.mean_fullness()),
         share(Some(BUSY))
     ))
 }

@@ -135,7 +135,7 @@ pub(super) fn without_unfit_nodes(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    let is_by_capacity = run.params.as_ref()?.zone_weights.is_none();
+    let is_by_capacity = run.params.is_some() && run.is_by_capacity();
     if advice.ready == 0 || !run.is_proxied() || !is_by_capacity {
         return None;
     }

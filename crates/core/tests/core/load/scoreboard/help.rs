@@ -39,6 +39,7 @@ pub fn random_scene(case: u32) -> Scene {
     }
 
     scene = scene.watch(dice.below(3));
+    let mut has_new_leader = false;
     for _ in 0..2 {
         // In a hold, a rollout would move the pods between the zones that count and the one that does not.
         if !has_hold && dice.one_in(2) {
@@ -46,6 +47,7 @@ pub fn random_scene(case: u32) -> Scene {
         }
         if dice.one_in(6) {
             scene = scene.new_leader();
+            has_new_leader = true;
         }
         let mut shares = if zones == 2 || has_hold {
             dice.pick(&[[80, 20, 0], [90, 10, 0]])
@@ -58,13 +60,14 @@ pub fn random_scene(case: u32) -> Scene {
         }
         scene = scene.clients(&shares[..zones]).wait(4 + dice.below(10));
     }
-    scene
-        .at_most(Figure::Wait, 120.0)
-        .at_most(Figure::SaysCalm, 0.0)
+    // A new leader can't tell pods that have just failed their probes from those that are starting.
+    if !has_new_leader {
+        scene = scene.at_most(Figure::SaysCalm, 0.0);
+    }
+    scene.at_most(Figure::Wait, 120.0)
 }
 
 #[test]
-#[ignore = "the loop misses some bounds"]
 fn full_pods_get_help_within_two_windows_and_are_reported_until_then() {
     let mut missed = Vec::new();
     for case in cases(120) {

@@ -24,6 +24,9 @@ const TO_A: &[u32] = &[60, 20, 20];
 const TO_B: &[u32] = &[20, 60, 20];
 const TO_C: &[u32] = &[20, 20, 60];
 
+/// An app that uses a fifth of its limit without traffic.
+const WITH_IDLE_CPU: Container = Container { base: 0.2, ..APP };
+
 /// An app with a request and no limit, which can get `most`.
 const fn unlimited(request: f64, most: f64) -> Container {
     Container {
@@ -153,6 +156,9 @@ fn bursts() -> Vec<Scene> {
     for pods in [THREE, NINE] {
         scenes.push(once(sized("burst/long", pods, 55), &[12, 76, 12], 4));
     }
+    for pods in [SIX, NINE] {
+        scenes.push(once(sized("burst/idle-cpu", pods, 48).containers(&[WITH_IDLE_CPU]), &[12, 76, 12], 1));
+    }
     scenes.extend([
         once(sized("burst/once", TWO_ZONES, 70), &[80, 20], 1),
         once(sized("burst/pools", SIX, 65).connections(2), TO_B, 2),
@@ -195,6 +201,7 @@ fn moves() -> Vec<Scene> {
         to(deployment("move/to-60").wait(5), TO_A),
         to(sized("move/to-60", THREE, 62).wait(5), TO_A),
         to(sized("move/to-60", THIRTY, 70).wait(5), TO_A),
+        to(sized("move/idle-cpu", SIX, 48).containers(&[WITH_IDLE_CPU]).wait(5), TO_A),
         to(deployment("move/to-80").wait(5), &[10, 10, 80]),
         to(rolled(deployment("move/after-rollout-to-60")), TO_A),
         to(rolled(deployment("move/after-rollout-to-80")), &[10, 10, 80]),
@@ -218,6 +225,7 @@ fn moves() -> Vec<Scene> {
         deployment("move/connections-5m").connections(5).wait(5).clients(TO_A).watch(15).at_most(Wait, 60.),
         sized("move/connections-stay", SIX, 60).connections(1000).wait(5).clients(TO_A).watch(15).at_most(Wait, 60.),
         sized("move/harmless", SIX, 35).wait(5).clients(TO_A).watch(30).at_most(OverloadEnd, 35.),
+        sized("move/same-pods", THREE, 35).wait(5).clients(&[47, 20, 33]).wait(60).watch(60).at_most(Over35, 300.),
         sized("move/every-ten-minutes", TWELVE, 70).watch(5).repeat(2, around).at_most(Wait, 120.),
     ]
 }

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::{EndpointHints, Snapshot, decide_all};
+use zonewise_core::load::ChangeCause;
 use zonewise_core::settings::Settings;
 
 use super::{NAME, Pod, World, annotations};
@@ -23,7 +24,7 @@ impl World {
         self.plan();
     }
 
-    pub(super) fn write_endpoints(&mut self) {
+    pub fn write_endpoints(&mut self) {
         self.scene.slices[0]["endpoints"] = self.pods.iter().map(Pod::endpoint).collect();
     }
 
@@ -31,7 +32,10 @@ impl World {
         for (key, value) in StoredWeights::annotations(Some(weights)) {
             annotations(&mut self.scene.slices[0])[key] = value.into();
         }
-        self.changes += 1;
+        // A confirmation changes no hint.
+        if self.tracker.last_cause() != Some(ChangeCause::Confirmed) {
+            self.changes += 1;
+        }
         self.plan();
     }
 

@@ -17,9 +17,11 @@ pub enum Reading {
 impl World {
     /// Does what is due at the end of a tick.
     pub(super) fn lead(&mut self, ends_window: bool, zones: &ZoneWatch) -> Option<Reading> {
+        let cluster = self.cache.cluster();
+        let has_lost_pods = self.tracker.watch_pods(&cluster, NAME, self.now);
         let reading = if ends_window {
             Reading::Window
-        } else if self.next_glance.is_some_and(|at| at <= self.now) {
+        } else if has_lost_pods || self.next_glance.is_some_and(|at| at <= self.now) {
             Reading::Glance
         } else {
             return None;
@@ -27,9 +29,8 @@ impl World {
         let samples = self.read(reading, zones);
 
         self.next_glance = None;
-        if self.tracker.needs_glances()
-            && let Some(length) = samples.usual_length()
-        {
+        if self.tracker.needs_glances() {
+            let length = samples.usual_length().unwrap_or(Duration::from_secs(30));
             let interval = (length * 3 / 4).max(Duration::from_secs(10));
             // A glance waits for the end of a tick. Chance makes up for that, so that the average interval is right.
             let earlier = Duration::from_secs(self.dice.pick(&[0, 1, 2, 3, 4, 5]));

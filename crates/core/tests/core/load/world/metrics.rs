@@ -112,11 +112,12 @@ impl World {
         samples
     }
 
-    /// Does what `zonewise_client`'s reader of pods does: the first ready pod with a sample stands for its template.
+    /// Does what `zonewise_client`'s reader of pods does: the first pod with a sample stands for its template, and pods that
+    /// stand out are read too.
     fn add_resources(&mut self, samples: &mut Samples) {
         let minutes = if self.tracker.needs_glances() { 10 } else { 60 };
         let lifetime = SignedDuration::from_mins(minutes);
-        for pod in self.pods.iter().filter(|pod| pod.is_ready) {
+        for pod in &self.pods {
             let Some(sample) = samples.of(PodId::of(&pod.name)) else {
                 continue;
             };
@@ -126,7 +127,31 @@ impl World {
                 let resources = Arc::new(PodResources::read(&pod.object()));
                 self.known_resources.insert(template, (resources, self.now));
             }
-            samples.set_resources(template, self.known_resources[&template].0.clone());
+        }
+        self.share_resources(samples);
+
+        let pods: Vec<PodId> = self.pods.iter().map(|pod| PodId::of(&pod.name)).collect();
+        let mut due = samples.standing_out(&pods);
+        due.retain(|sample| {
+            let known = self.known_resources.get(&sample.own_template());
+            known.is_none_or(|(_, read_at)| {
+                self.now.duration_since(*read_at) > SignedDuration::from_mins(2)
+            })
+        });
+        for sample in due.into_iter().take(4) {
+            let pod = self.pods.iter().find(|pod| *pod.name == *sample.pod);
+            let resources = Arc::new(PodResources::read(&pod.unwrap().object()));
+            for template in [sample.own_template(), sample.template()] {
+                self.known_resources
+                    .insert(template, (resources.clone(), self.now));
+            }
+        }
+        self.share_resources(samples);
+    }
+
+    fn share_resources(&self, samples: &mut Samples) {
+        for (template, (resources, _)) in &self.known_resources {
+            samples.set_resources(*template, resources.clone());
         }
     }
 }

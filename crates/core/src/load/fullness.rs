@@ -1,0 +1,268 @@
+//! Compares one sample of each container with its CPU capacity, and with the same container in the other pods of its region.
+//!
+//! A pod is *busy* if a container is nearly full, and uses clearly more than it does on average. Only then can other pods
+//! take some of its traffic.
+//!
+//! Pods with the same hints and zone get the same traffic, so no pod counts as using more than their mean. Example: two such
+//! pods are at 95 % and 65 % of their limits. The first counts as 80 %, because new hints would not move what it does on top.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::measurement::MARGIN;
+use super::namespace::{CachedService, NamespaceLoad};
+use super::outliers;
+use super::pods::{PodHistory, pods};
+use super::routing::mean;
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::pod_id::PodId;
+use crate::cluster::pod_resources::Usage;
+use crate::cluster::samples::Sample;
+use crate::cluster::utilization::{Basis, Pressure, Utilization};
+use crate::planner::counts::ROUNDING;
+
+/// A container is nearly full at this share of its capacity.
+pub(crate) const BUSY: f64 = 0.9;
+
+/// A busy container is this far above its mean. So full pods are busy unless the mean is nearly full too.
+const ABOVE_AVERAGE: f64 = 0.1;
+
+/// Whether hints that plan this `overload` would make pods busy, or so nearly that chance does the rest.
+pub(crate) fn would_be_busy(utilization: &Utilization, overload: f64) -> bool {
+    let fullness = utilization.mean_fullness().unwrap_or(0.0);
+    overload > MARGIN && fullness * (1.0 + overload) > BUSY - MARGIN
+}
+
+/// One container of one pod, or the pod as a whole.
+#[derive(Clone, Copy)]
+pub(super) struct PodUsage<'a> {
+    pub pod: PodId,
+    pub sample: &'a Sample,
+    pub usage: Usage,
+    pub zone: Option<u16>,
+    region: Option<u16>,
+    hints: &'a [NameHash],
+    is_young: bool,
+    /// Whether the pod has lost readiness since the sample began.
+    pub is_lost: bool,
+}
+
+impl PodUsage<'_> {
+    /// The cores of the pod's other containers.
+    fn rest(&self) -> f64 {
+        self.sample.load - self.usage.cores
+    }
+}
+
+/// What one reading shows.
+pub(super) struct Assessment<'a> {
+    pub utilization: Utilization,
+    /// The name of the pod behind [`Utilization::busiest`].
+    pub busiest: &'a str,
+    /// The busy containers, each with no more cores than the mean of its group.
+    pub busy: Vec<PodUsage<'a>>,
+}
+
+impl NamespaceLoad<'_> {
+    /// What one sample shows about the pods of the Service `namespace/name`. It can't tell which have just started.
+    pub(crate) fn utilization(&self, name: &str, now: Timestamp) -> Option<Utilization> {
+        let service = self.service(name, now);
+        Some(assess(&service, &PodHistory::default())?.utilization)
+    }
+}
+
+/// `None` if the CPU or the capacity of most pods is unknown.
+pub(super) fn assess<'a>(
+    service: &'a CachedService<'_>,
+    history: &PodHistory,
+) -> Option<Assessment<'a>> {
+    let mut all = usages(service, history)?;
+    all.sort_by_key(|it| (it.usage.container, it.region, it.hints, it.zone));
+
+    let same = |one: &PodUsage<'_>, other: &PodUsage<'_>| {
+        one.usage.container == other.usage.container && one.region == other.region
+    };
+    let mut containers: Vec<_> = all.chunk_by(same).map(Container::judge).collect();
+    // Reports show the container that limits the Service most.
+    containers.sort_by(|one, other| one.rank().partial_cmp(&other.rank()).expect("no NaN"));
+    let shown = containers.last()?;
+    let name = shown.pods[0].usage.container;
+    let in_all_regions = all.iter().filter(|it| it.usage.container == name);
+    let busiest = in_all_regions.max_by(|one, other| {
+        let share = one.usage.share();
+        share.total_cmp(&other.usage.share())
+    })?;
+
+    let mut pressure = None;
+    if !shown.busy.is_empty() {
+        pressure = Some(Pressure::Busy);
+    } else if shown.is_telling && shown.fullness > BUSY && busiest.usage.basis != Basis::Request {
+        pressure = Some(Pressure::Full);
+    }
+    let utilization = Utilization {
+        busiest: busiest.usage.share(),
+        mean: mean(shown.pods.iter().map(|it| it.usage.share())),
+        mean_of_request: mean_of_request(service, &all),
+        basis: busiest.usage.basis,
+        pressure,
+    };
+    Some(Assessment {
+        utilization,
+        busiest: &busiest.sample.pod,
+        busy: containers.into_iter().flat_map(|it| it.busy).collect(),
+    })
+}
+
+/// The same container in all pods of a region.
+struct Container<'a, 'b> {
+    /// Sorted by hints and zone.
+    pods: &'b [PodUsage<'a>],
+    /// The mean share of the capacity.
+    fullness: f64,
+    /// Whether its CPU says anything about the room that the pods have.
+    is_telling: bool,
+    busy: Vec<PodUsage<'a>>,
+}
+
+impl<'a, 'b> Container<'a, 'b> {
+    fn judge(pods: &'b [PodUsage<'a>]) -> Self {
+        let fullness = mean(pods.iter().map(|it| it.usage.fullness()));
+        let rest = mean(pods.iter().map(PodUsage::rest));
+        let is_sidecar = mean(pods.iter().map(|it| it.usage.cores)) < rest;
+
+        // Pods that usually run above a small request are not short of CPU. Nor are those whose agent always spins at a small
+        // limit of its own.
+        let exceeds_request =
+            |it: &&PodUsage<'_>| it.usage.basis == Basis::Request && it.usage.share() > 1.0;
+        let is_request_too_small = 2 * pods.iter().filter(exceeds_request).count() > pods.len();
+        let always_spins = is_sidecar && fullness > BUSY;
+        let is_telling = !is_request_too_small && !always_spins;
+
+        let mut busy = Vec::new();
+        if is_telling {
+            busy = busy_pods(pods);
+        }
+        // Traffic that fills a proxy shows in the app too. One sidecar that is full by itself has a cause of its own.
+        if let [only] = &busy[..]
+            && is_sidecar
+            && only.rest() < (1.0 + MARGIN) * rest
+        {
+            busy.clear();
+        }
+        Self {
+            pods,
+            fullness,
+            is_telling,
+            busy,
+        }
+    }
+
+    fn rank(&self) -> (bool, bool, f64) {
+        (!self.busy.is_empty(), self.is_telling, self.fullness)
+    }
+}
+
+/// `pods` have the same container and region, and are sorted by hints and zone.
+fn busy_pods<'a>(pods: &[PodUsage<'a>]) -> Vec<PodUsage<'a>> {
+    // The cores show the traffic better than the shares do, because pods can differ in size.
+    let average = mean(pods.iter().map(|it| it.usage.cores));
+    // Young pods are compared with each other, so that they are not busy while all of them warm up alike.
+    let young = pods.iter().filter(|it| it.is_young);
+    let young_average = mean(young.map(|it| it.usage.cores));
+
+    let mut busy = Vec::new();
+    for peers in pods.chunk_by(|one, other| one.hints == other.hints) {
+        let cores: Vec<Option<f64>> = peers.iter().map(|it| Some(it.usage.cores)).collect();
+        let typical = outliers::replace(&cores).into_iter().flatten();
+        let typical: Vec<(f64, &PodUsage<'a>)> = typical.zip(peers).collect();
+        for group in typical.chunk_by(|(_, one), (_, other)| one.zone == other.zone) {
+            let of_group = mean(group.iter().map(|(cores, _)| *cores));
+            for (_, pod) in group {
+                let mut pod = **pod;
+                let mut cores = of_group;
+                let mut usual = if pod.is_young { young_average } else { average };
+                // A pod that fails its probes while it is full has shown that this is no chance.
+                if pod.is_lost {
+                    cores = pod.usage.cores;
+                    usual = average;
+                }
+                pod.usage.cores = pod.usage.cores.min(cores);
+                let is_nearly_full = pod.usage.fullness() > BUSY - ROUNDING;
+                if is_nearly_full && cores > (1.0 + ABOVE_AVERAGE) * usual {
+                    busy.push(pod);
+                }
+            }
+        }
+    }
+    busy
+}
+
+/// The containers with a known capacity, of the pods that were ready during their sample. The pods of an isolated zone can't
+/// help others, so they are left out. `None` if most pods that are not young have none.
+fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Vec<PodUsage<'a>>> {
+    let samples = service.samples();
+    if !samples.is_cpu() {
+        return None;
+    }
+    let annotated = service.snapshot.service()?.cpu_capacity();
+    let capacity = service.snapshot.capacity();
+
+    let mut listed: Vec<_> = pods(&service.snapshot).collect();
+    // A pod has an endpoint for each address type, and the first stands for it.
+    listed.sort_by_key(|(pod, _)| *pod);
+    listed.dedup_by_key(|(pod, _)| *pod);
+
+    let mut all = Vec::new();
+    let mut known = 0;
+    let mut unknown = 0;
+    for (pod, endpoint) in listed {
+        let zone = service.snapshot.zone_of(endpoint).counted();
+        let sample = service.current_sample(pod);
+        let is_lost = sample.is_some_and(|sample| history.was_lost_after(pod, sample));
+        if !(endpoint.ready || is_lost) || zone.is_some_and(|zone| service.is_isolated(zone)) {
+            continue;
+        }
+
+        let is_young = history.is_young(pod);
+        let before = all.len();
+        if let Some(sample) = sample {
+            let own = match annotated {
+                Some(cores) => vec![Usage::of_pod(sample.load, cores, Basis::Annotation)],
+                None => samples.usages(sample),
+            };
+            all.extend(own.into_iter().map(|usage| PodUsage {
+                pod,
+                sample,
+                usage,
+                zone,
+                region: capacity.region_of(zone, endpoint.node),
+                hints: endpoint.hints.zones(),
+                is_young,
+                is_lost,
+            }));
+        }
+        if all.len() > before {
+            known += 1;
+        } else if !is_young {
+            unknown += 1;
+        }
+    }
+    if known < unknown {
+        return None;
+    }
+    Some(all)
+}
+
+/// The pods' mean share of their whole request, as an autoscaler sees it, in the region where it is highest.
+fn mean_of_request(service: &CachedService<'_>, all: &[PodUsage<'_>]) -> Option<f64> {
+    let annotated = service.snapshot.service()?.cpu_capacity();
+    let mut by_region: BTreeMap<Option<u16>, BTreeMap<PodId, f64>> = BTreeMap::new();
+    for pod in all {
+        let request = annotated.or_else(|| service.samples().resources(pod.sample)?.request())?;
+        let shares = by_region.entry(pod.region).or_default();
+        shares.insert(pod.pod, pod.sample.load / request);
+    }
+    let means = by_region.values().map(|it| mean(it.values().copied()));
+    means.reduce(f64::max)
+}

@@ -1,0 +1,167 @@
+//! What the loop concludes from load that does not follow the hints, and when it pauses.
+//!
+//! | the load lags | then |
+//! |---|---|
+//! | for seven windows, without a spread | the loop pauses, and the starting weights apply. Busy pods end that |
+//! | for seven windows under a spread, and the pods have under half of the others' load | the loop *spares* their zone: its pods serve no other |
+//! | for two windows under a spread, and the pods' load has fallen to idle | the same, even while others are busy |
+//!
+//! A window in which the load comes closer does not count, because that is how pools recycle their connections. Nor does one
+//! with busy pods, except in the last row: open connections look like that, and the next reconnect ends the overload.
+
+use std::sync::Arc;
+
+use super::stance::Stance;
+
+/// The loop pauses once the windows with lag outnumber those without by this many.
+const MAX_COUNT: usize = 7;
+
+/// New weights begin with at most this count, so that slow pools do not add up to a pause. The first learned weights begin
+/// with just this count, so that one lucky window does not pass their step test.
+pub(super) const COUNT_AFTER_CHANGE: usize = 2;
+
+/// The load comes closer if the pods that lag have gained this fraction of the others' load since the last window.
+const MIN_PROGRESS: f64 = 0.05;
+
+/// Pods with less than this fraction of the others' load may do no work at all. A faster CPU does not explain so much.
+pub(super) const NO_WORK: f64 = 0.5;
+
+/// The length of a pause.
+const PAUSE_WINDOWS: usize = 120;
+
+/// Spared pods are lent again after so many windows. Other pods may need them, so this is shorter than a pause.
+const SPARED_WINDOWS: usize = 30;
+
+/// The zone whose pods have the least load, in a window in which the load does not follow the hints.
+#[derive(Debug, Clone)]
+pub(super) struct Lag {
+    pub zone: Arc<str>,
+    /// Their load, as a fraction of that of other pods.
+    pub remaining: f64,
+}
+
+/// How the load responds to the hints. `count` has the windows with lag, minus those without.
+#[derive(Debug)]
+pub(super) enum Response {
+    Follows {
+        count: usize,
+    },
+    Lags {
+        count: usize,
+        lag: Lag,
+    },
+    Paused {
+        since: usize,
+        lag: Lag,
+    },
+    Sparing {
+        since: usize,
+        lag: Lag,
+        /// The mean load of the zone's pods when it began.
+        idle_load: f64,
+    },
+}
+
+impl Default for Response {
+    fn default() -> Self {
+        Self::Follows { count: 0 }
+    }
+}
+
+/// What else a window with lag shows.
+#[derive(Clone, Copy)]
+pub(super) struct Circumstances {
+    pub window: usize,
+    pub has_spread: bool,
+    pub is_busy: bool,
+    /// The mean load of the pods that lag.
+    pub load: f64,
+    pub has_fallen_to_idle: bool,
+}
+
+impl Response {
+    /// Counts a window in which the load does not follow the hints.
+    pub(super) fn add_lag(&mut self, lag: Lag, now: Circumstances) {
+        let mut has_stayed = false;
+        let mut count = self.count() + 1;
+        if let Self::Lags { lag: before, .. } = self {
+            has_stayed = lag.remaining <= before.remaining + MIN_PROGRESS;
+            if !has_stayed {
+                count -= 1;
+            }
+        }
+        // A pause would end the spread at once. Pods that work need none, because the spread ends in steps.
+        if now.is_busy || (now.has_spread && lag.remaining >= NO_WORK) {
+            count = 0;
+        }
+
+        let since = now.window;
+        let is_over = count >= MAX_COUNT;
+        if now.has_spread && (is_over || (now.has_fallen_to_idle && has_stayed)) {
+            let idle_load = now.load;
+            *self = Self::Sparing {
+                since,
+                lag,
+                idle_load,
+            };
+        } else if is_over {
+            *self = Self::Paused { since, lag };
+        } else {
+            *self = Self::Lags { count, lag };
+        }
+    }
+
+    /// Counts a window in which it does.
+    pub(super) fn add_success(&mut self) {
+        let count = self.count().saturating_sub(1);
+        *self = Self::Follows { count };
+    }
+
+    pub(super) fn count(&self) -> usize {
+        match self {
+            Self::Follows { count } | Self::Lags { count, .. } => *count,
+            Self::Paused { .. } | Self::Sparing { .. } => 0,
+        }
+    }
+
+    /// Ends a pause whose time is up. Spared pods whose load has doubled work again. `load_of` gives a zone's mean load.
+    pub(super) fn end_pause_if_due(
+        &mut self,
+        window: usize,
+        load_of: impl Fn(&str) -> Option<f64>,
+    ) {
+        let is_due = match self {
+            Self::Paused { since, .. } => window - *since > PAUSE_WINDOWS,
+            Self::Sparing {
+                since,
+                lag,
+                idle_load,
+            } => {
+                let works = load_of(&lag.zone).is_some_and(|load| NO_WORK * load > *idle_load);
+                works || window - *since > SPARED_WINDOWS
+            }
+            Self::Follows { .. } | Self::Lags { .. } => false,
+        };
+        if is_due {
+            *self = Self::default();
+        }
+    }
+
+    /// What users see; `None` while the load follows the hints.
+    pub(super) fn stance(&self) -> Option<Stance> {
+        let paused = |lag: &Lag, windows| Stance::Paused {
+            zone: lag.zone.clone(),
+            remaining: lag.remaining,
+            windows,
+        };
+        match self {
+            Self::Follows { .. } => None,
+            Self::Lags { lag, .. } => Some(Stance::Doubting {
+                zone: lag.zone.clone(),
+                remaining: lag.remaining,
+            }),
+            Self::Paused { lag, .. } => Some(paused(lag, PAUSE_WINDOWS)),
+            Self::Sparing { lag, .. } => Some(paused(lag, SPARED_WINDOWS)),
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Keeps weights by capacity once the load has confirmed them.
+//!
+//! Capacity is only a guess at the demand. Example: three equal zones have even clients, and one gets a node that is four
+//! times as large as the others together. No client has moved, but weights by capacity would overload the pods of two zones.
+//!
+//! So the loop stores the weights that the load agrees with. They still count as starting weights. They end when the
+//! estimate has long been near another capacity, or when the loop learns weights.
+
+use crate::cluster::weights::StoredWeights;
+use crate::load::cause::ChangeCause;
+use crate::load::change::{Change, WeightsUpdate};
+use crate::load::namespace::CachedService;
+use crate::load::shares::in_percent;
+
+/// Stores the present capacity. `None` unless the Service is weighted by it.
+pub(super) fn confirm(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    if !service.follows_nodes() {
+        return None;
+    }
+    let capacity = service.snapshot.capacity();
+    let stored = StoredWeights::confirmed(service.stored.as_ref(), service.now, capacity)?;
+    Some(update(service, stored))
+}
+
+/// Returns to the present capacity.
+pub(super) fn end(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    Some(update(service, service.starting_value()?))
+}
+
+fn update(service: &CachedService<'_>, stored: StoredWeights) -> WeightsUpdate {
+    let capacity = service.snapshot.capacity();
+    let change = Change {
+        weights: in_percent(&service.starting, capacity),
+        before: in_percent(&service.present, capacity),
+        overload: 0.0,
+    };
+    WeightsUpdate {
+        change,
+        stored,
+        is_learned: false,
+        cause: ChangeCause::Confirmed,
+    }
+}

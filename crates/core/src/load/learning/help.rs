@@ -1,0 +1,190 @@
+//! The changes that can't wait for a window. A spread is only what Kubernetes does without hints, and it ends by itself. So in
+//! doubt, the loop helps first, and takes that back if it was wrong.
+
+use super::tuning::lower_threshold;
+use super::{Learner, ServiceReading};
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::tuning::Tuning;
+use crate::load::cause::ChangeCause;
+use crate::load::change::{Comparison, WeightsUpdate};
+use crate::load::demand::DemandEstimate;
+use crate::load::lag::Response;
+use crate::load::namespace::CachedService;
+use crate::load::{headroom, response, spread};
+
+impl Learner {
+    /// What can't wait, in a window whose samples the estimate has already seen.
+    pub(super) fn react_in_window(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let present = service.tuning().threshold;
+        let allowed = headroom::allowed(service, reading.busy.utilization)
+            .unwrap_or_else(|| headroom::step_below(service, present));
+        self.react(service, reading, &self.demand.shares(), allowed)
+    }
+
+    /// The same between two windows. The samples move the estimate only if they lead to a change.
+    pub(super) fn react_between_windows(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let present = service.tuning().threshold;
+        let allowed = headroom::allowed(service, reading.busy.utilization).unwrap_or(present);
+        let estimate = self.estimate_with(service, reading);
+        let update = self.react(service, reading, &estimate.shares(), allowed)?;
+        self.demand = estimate;
+        Some(update)
+    }
+
+    fn estimate_with(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> DemandEstimate {
+        let mut estimate = self.demand.clone();
+        estimate.rebase(service.zones(), &service.starting, service.has_callers());
+        if let Some(pod_loads) = reading.pod_loads
+            && pod_loads.fit.reveals_demand
+            && matches!(self.response, Response::Follows { .. })
+            && self.arrival.is_none()
+            && self.holds.hold(service).is_none()
+            && response::find_lag(service, pod_loads).is_none()
+        {
+            estimate.learn(pod_loads, service.tuning().spread > 0);
+        }
+        estimate
+    }
+
+    /// `estimate` has each zone's share, and `allowed` is the highest threshold that may stay.
+    fn react(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        estimate: &[f64],
+        mut allowed: u8,
+    ) -> Option<WeightsUpdate> {
+        if reading.busy.need.is_some() {
+            self.patience.restart(reading.window);
+            if matches!(self.response, Response::Paused { .. }) {
+                self.response = Response::default();
+            }
+            // Busy pods end a raised threshold, even if they can't have more pods.
+            allowed = 0;
+        }
+        let demand = match self.holds.hold(service) {
+            Some(_) => &service.present,
+            None => estimate,
+        };
+
+        if let Some((tuning, cause)) = self.wider_tuning(service, reading)
+            && tuning != service.tuning()
+            && let Some(update) = Comparison::new(service, demand).lend(tuning, cause)
+        {
+            self.is_dropping = false;
+            return Some(update);
+        }
+        if allowed < service.tuning().threshold {
+            let cause = match reading.busy.utilization {
+                Some(_) => ChangeCause::NoSpareCpu,
+                None => ChangeCause::Unmeasured,
+            };
+            return lower_threshold(service, demand, allowed, cause);
+        }
+        restore_hints(service)
+    }
+
+    /// The spread that the Service needs at once, and why.
+    fn wider_tuning(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<(Tuning, ChangeCause)> {
+        // Without hints, the traffic is spread already. But the hints return with pods that have failed their probes.
+        if service.lacks_hints() && !reading.pods.has_lost_pods() {
+            return None;
+        }
+        let present = service.tuning();
+        let fixed = service.fixed_spread();
+        let widest = |spared: Option<&str>| Tuning {
+            spread: spread::WIDEST,
+            threshold: 0,
+            // A fixed spread promises a bound for every zone.
+            spared: if fixed == 0 {
+                spared.map(NameHash::of)
+            } else {
+                None
+            },
+        };
+
+        let idle = self.idle_zone(service);
+        if let Some(cause) = reading.busy.need {
+            // A doubt is no reason to take back pods that are already lent.
+            if idle.is_none() && present != widest(None) {
+                return Some((widest(doubtful_zone(service, reading)), cause));
+            }
+            if present.spread < spread::WIDEST || idle.is_none() {
+                return Some((widest(idle), cause));
+            }
+        }
+        if idle.is_some() && present.spread > fixed {
+            return Some((widest(idle), ChangeCause::IdlePods));
+        }
+
+        // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
+        let is_paused = matches!(self.response, Response::Paused { .. });
+        if fixed > present.spread && reading.pod_loads.is_some() && !is_paused {
+            let tuning = Tuning {
+                spread: fixed,
+                ..present
+            };
+            return Some((tuning, ChangeCause::FixedSpread));
+        }
+        None
+    }
+
+    /// The zone whose pods do no work for this Service.
+    fn idle_zone(&self, service: &CachedService<'_>) -> Option<&str> {
+        if let Response::Sparing { lag, .. } = &self.response {
+            return Some(&lag.zone);
+        }
+        let dropped = &self.last_report.as_ref()?.load_drop.as_ref()?.zone;
+        service.failing(dropped)?;
+        Some(dropped)
+    }
+}
+
+/// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs
+/// more than its own pods gets less from a spread, so it is not spared.
+fn doubtful_zone<'a>(
+    service: &'a CachedService<'_>,
+    reading: ServiceReading<'_>,
+) -> Option<&'a str> {
+    let silent = reading.busy.newly_silent_zone(reading.window);
+    for (number, zone) in service.zones().iter().enumerate() {
+        let is_doubtful = silent == Some(number) || service.failing(&zone.name).is_some();
+        let needs_pods = service.has_borrowed(number) || reading.busy.is_busy_in(number);
+        if is_doubtful && !needs_pods {
+            return Some(&zone.name);
+        }
+    }
+    None
+}
+
+/// Other pods or nodes can leave learned weights without a plan. The loop would then see no demand any more.
+fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let present = service.learned_shares()?;
+    if !service.lacks_hints() {
+        return None;
+    }
+    let comparison = Comparison::new(service, present);
+    if comparison.with(Some(present))?.has_plan {
+        return None;
+    }
+    comparison.update_to(
+        Some(&comparison.nearest_with_plan(present)?),
+        ChangeCause::NoPlan,
+    )
+}

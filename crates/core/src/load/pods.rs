@@ -1,0 +1,164 @@
+//! Follows the pods of one Service in its slices: which are young, which have lost readiness, and since when the samples
+//! describe the present pods and hints.
+
+use std::hash::BuildHasher as _;
+
+use jiff::{SignedDuration, Timestamp};
+
+use crate::cluster::pod_id::PodId;
+use crate::cluster::samples::Sample;
+use crate::cluster::slice::EndpointRecord;
+use crate::decide::Snapshot;
+
+/// For so many windows after it is first ready, a pod is *young*: it may use CPU to fill caches and compile code.
+const YOUNG_WINDOWS: f64 = 1.5;
+
+/// If at most one pod in this many comes, goes or gets other hints, the load of the others barely changes.
+const PODS_PER_CHANGE: usize = 20;
+
+/// Full pods fail their probes together. Among many pods, a few fail for reasons of their own, so at least one in this many
+/// must fail.
+const PODS_PER_LOSS: usize = 4;
+
+/// The pods that have been ready, for as long as the slices list them.
+#[derive(Debug, Default)]
+pub(super) struct PodHistory {
+    /// Sorted. `None` before the first look.
+    known: Option<Box<[(PodId, State)]>>,
+    /// When each young pod was first seen ready.
+    young: Vec<(PodId, Timestamp)>,
+    /// The pods that lost readiness within the last window without terminating, and when.
+    lost: Vec<(PodId, Timestamp)>,
+    /// Whether a listed pod has never been ready.
+    pub has_starting_pods: bool,
+    /// A sample that began earlier describes other pods or hints.
+    pub steady_since: Option<Timestamp>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum State {
+    /// With a hash of the pod's hints.
+    Ready(u16),
+    NotReady,
+}
+
+impl State {
+    fn of(endpoint: &EndpointRecord) -> Self {
+        if !endpoint.ready {
+            return Self::NotReady;
+        }
+        let hash = foldhash::quality::FixedState::default().hash_one(endpoint.hints.zones());
+        #[expect(clippy::cast_possible_truncation, reason = "it selects 16 bits")]
+        Self::Ready(hash as u16)
+    }
+}
+
+impl PodHistory {
+    /// Compares the slices with the last look. `window` is the length of a window. `replanned_at` is when new weights were
+    /// stored, if that has happened since.
+    pub(super) fn look(
+        &mut self,
+        snapshot: &Snapshot<'_>,
+        now: Timestamp,
+        window: SignedDuration,
+        replanned_at: Option<Timestamp>,
+    ) {
+        let youth = window.mul_f64(YOUNG_WINDOWS);
+        self.young.retain(|(_, at)| now.duration_since(*at) < youth);
+        self.lost.retain(|(_, at)| now.duration_since(*at) < window);
+
+        // A pod has an endpoint for each address type, and the first stands for it.
+        let mut listed: Vec<_> = pods(snapshot).collect();
+        listed.sort_by_key(|(pod, _)| *pod);
+        listed.dedup_by_key(|(pod, _)| *pod);
+
+        // A new leader can't know how old the pods are, and takes them for old.
+        let is_first_look = self.known.is_none();
+        let before = self.known.take().unwrap_or_default();
+        let mut known = Vec::with_capacity(listed.len());
+        let mut unchanged = 0;
+        self.has_starting_pods = false;
+        for (pod, endpoint) in listed {
+            let state = State::of(endpoint);
+            let index = before.binary_search_by_key(&pod, |(id, _)| *id);
+            match (index.map(|index| before[index].1), state) {
+                (Err(_), State::NotReady) => {
+                    self.has_starting_pods = true;
+                    continue;
+                }
+                (Err(_), State::Ready(_)) if !is_first_look => self.young.push((pod, now)),
+                (Ok(State::Ready(_)), State::NotReady) if !endpoint.terminating => {
+                    self.lost.push((pod, now));
+                }
+                (Ok(old @ State::Ready(_)), new) if old == new => unchanged += 1,
+                _ => {}
+            }
+            known.push((pod, state));
+        }
+
+        let pods = count_ready(&before).max(count_ready(&known));
+        let changed = pods - unchanged;
+        if changed > 0 && replanned_at.is_some() {
+            self.steady_since = self.steady_since.max(replanned_at);
+        } else if changed * PODS_PER_CHANGE > pods && !is_first_look {
+            self.steady_since = Some(now);
+        }
+        self.known = Some(known.into());
+    }
+
+    pub(super) fn is_young(&self, pod: PodId) -> bool {
+        self.young.iter().any(|(young, _)| *young == pod)
+    }
+
+    pub(super) fn has_young_pods(&self) -> bool {
+        !self.young.is_empty()
+    }
+
+    pub(super) fn has_lost_pods(&self) -> bool {
+        !self.lost.is_empty()
+    }
+
+    /// Whether the pod has just lost readiness, and was still ready when `sample` began.
+    pub(super) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
+        let mut lost = self.lost.iter();
+        lost.any(|(lost, at)| *lost == pod && sample.from < *at)
+    }
+
+    /// Whether several pods of one zone have just lost readiness, although their nodes work.
+    pub(super) fn has_lost_several(&self, snapshot: &Snapshot<'_>) -> bool {
+        if self.lost.len() < 2 {
+            return false;
+        }
+        let mut by_zone = Vec::new();
+        for (pod, endpoint) in pods(snapshot) {
+            let is_lost = self.lost.iter().any(|(lost, _)| *lost == pod);
+            let is_on_dead_node = endpoint.node.is_some_and(|it| snapshot.is_node_down(it));
+            if !endpoint.terminating && !is_on_dead_node {
+                by_zone.push((snapshot.zone_of(endpoint), pod, is_lost));
+            }
+        }
+        by_zone.sort_unstable();
+        by_zone.dedup();
+
+        let mut zones = by_zone.chunk_by(|(one, ..), (other, ..)| one == other);
+        zones.any(|pods| {
+            let lost = pods.iter().filter(|(.., is_lost)| *is_lost).count();
+            lost >= 2 && lost * PODS_PER_LOSS >= pods.len()
+        })
+    }
+}
+
+fn count_ready(pods: &[(PodId, State)]) -> usize {
+    let ready = pods.iter().filter(|(_, state)| *state != State::NotReady);
+    ready.count()
+}
+
+/// The endpoints that are pods, ready or not.
+pub(super) fn pods<'a>(
+    snapshot: &'a Snapshot<'_>,
+) -> impl Iterator<Item = (PodId, &'a EndpointRecord)> {
+    let state = snapshot.service().into_iter();
+    let slices = state.flat_map(|state| state.slices.iter());
+    let endpoints = slices.flat_map(|slice| &slice.endpoints);
+    endpoints.filter_map(|endpoint| Some((endpoint.pod?, endpoint)))
+}

@@ -1,0 +1,69 @@
+//! Tests the weights by capacity that the load has confirmed.
+
+use zonewise_core::load::ChangeCause;
+
+use super::world::{EVEN, SIX, World, annotations};
+use crate::builders::node;
+
+fn confirmed() -> World {
+    let mut world = World::new(SIX);
+    world.play(5, EVEN);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Confirmed));
+    assert_eq!(world.stored().unwrap(), "a=0.04,b=0.04,c=0.04");
+    world
+}
+
+fn add_large_node(world: &mut World) {
+    world.scene.nodes.push(node("large", "a", 16));
+}
+
+#[test]
+fn a_large_node_changes_no_hint_and_causes_no_further_write() {
+    let mut world = confirmed();
+    add_large_node(&mut world);
+    for _ in 0..300 {
+        world.play(1, EVEN);
+        assert!(world.in_zone() > 0.999 && world.last().writes.is_empty());
+    }
+    assert!(!world.has_learned());
+}
+
+#[test]
+fn they_are_left_as_late_as_the_starting_weights() {
+    let mut world = confirmed();
+    assert_eq!(world.play(30, &[1.3, 0.85, 0.85]), 0);
+    assert_eq!(world.play(4, &[3., 1., 1.]), 0);
+    assert_eq!(world.play(1, &[3., 1., 1.]), 1);
+}
+
+#[test]
+fn a_service_without_samples_follows_the_nodes_at_once_or_after_some_hours() {
+    for (mut world, windows) in [(World::new(SIX), 1), (confirmed(), 300)] {
+        world.is_sampled = false;
+        add_large_node(&mut world);
+        world.play(windows, EVEN);
+        assert!(world.shares()[0] > 0.7, "{:?}", world.shares());
+    }
+}
+
+#[test]
+fn they_yield_at_once_to_a_new_zone_and_to_any_other_source_of_weights() {
+    let changes: [fn(&mut World); 4] = [
+        |it| it.scene.nodes.push(node("d", "d", 4)),
+        |it| annotations(&mut it.scene.services[0])["zonewise.dev/heuristic"] = "Auto".into(),
+        |it| {
+            annotations(&mut it.scene.namespace)["zonewise.dev/zone-weights"] = "a=4,b=1,c=1".into()
+        },
+        |it| {
+            it.scene.add("front", "a a a a b c");
+            annotations(&mut it.scene.services[0])["zonewise.dev/callers"] = "front".into();
+        },
+    ];
+    for change in changes {
+        let mut world = confirmed();
+        add_large_node(&mut world);
+        change(&mut world);
+        world.play(1, EVEN);
+        assert!(world.shares()[0] > 0.6, "{:?}", world.shares());
+    }
+}
