@@ -164,7 +164,7 @@ impl LeanObjects {
             _ => None,
         });
         let usages = std::mem::take(&mut self.0.usages);
-        metrics::sampling(usages, DEFAULT_NAMESPACE, slices)
+        metrics::sampling(usages, DEFAULT_NAMESPACE, slices, &mut self.0.warnings)
     }
 
     /// Replaces the contents of the store with these objects, and logs what the files lack.
@@ -365,6 +365,32 @@ mod tests {
             error("a: 1\n"),
             "cluster.yaml:1: document 1: not a Kubernetes object: kind is missing"
         );
+    }
+
+    #[test]
+    fn a_typo_in_a_list_is_named() {
+        let items = "[{kind: Node, metadata: {name: n1}}]";
+        for (head, meant) in [
+            ("kind: Lsit", "List"),
+            ("kind: list", "List"),
+            ("kind: Lists", "List"),
+            ("kind: Nodelist", "NodeList"),
+            ("kind: EndpointSliceLst", "EndpointSliceList"),
+            ("kind: Dump\napiVersion: v1", "List"),
+        ] {
+            let message = error(&format!("{head}\nitems: {items}\n"));
+            let advice = format!("; did you mean {meant}?");
+            assert!(message.ends_with(&advice), "{message}");
+        }
+        assert_eq!(
+            error(&format!("kind: List\nitmes: {items}\n")),
+            "cluster.yaml:1: document 1: a List has the key \"itmes\"; did you mean items?"
+        );
+
+        let custom = format!("kind: Basket\napiVersion: example.com/v1\nitems: {items}\n");
+        for text in [&custom, "kind: List\nitems: null\n"] {
+            assert!(read(text).unwrap().nodes.is_empty(), "{text}");
+        }
     }
 
     #[test]

@@ -38,6 +38,37 @@ fn invalid_pod_metrics_are_named_and_those_after_a_restart_are_not() {
 }
 
 #[test]
+fn a_sample_from_the_future_is_named_and_makes_no_other_stale() {
+    let report = |items: Vec<Value>| {
+        Folder::with("a", documents(&[hinted(), items].concat())).report("-f a")
+    };
+    for time in ["2026-01-01T01:05:01Z", "9999-01-01T00:00:00Z"] {
+        let mut items = old(400);
+        items[1]["timestamp"] = time.into();
+        let report = report(items);
+        assert!(is_doubled(&report), "{report}");
+        let warnings = report["input"]["warnings"].to_string();
+        assert!(warnings.contains("of shop/pod-1 are"), "{warnings}");
+        assert_eq!(report["input"]["complete"], true);
+    }
+
+    let mut items = old(400);
+    items[1]["timestamp"] = "2026-01-01T00:54:59Z".into();
+    let measured = &report(items)["services"][0]["measured"];
+    assert_eq!(measured["reason"], "StaleSamples");
+
+    let earlier = |time| metrics(100, time);
+    let series = [
+        earlier("2025-01-01T00:00:00Z"),
+        earlier("2025-06-01T00:00:00Z"),
+        old(400),
+    ];
+    let report = report(series.concat());
+    assert!(is_doubled(&report), "{report}");
+    assert_eq!(report["input"]["warnings"], json!([]));
+}
+
+#[test]
 fn fail_on_overload_allows_the_margin_and_needs_metrics() {
     let folder = Folder::with("cluster", documents(&hinted()));
     assert_eq!(folder.status("explain -f cluster --fail-on overload"), 2);

@@ -182,6 +182,9 @@ impl<T: FromObject> Entry<T> {
             };
         };
         let kind = &*repair::narrow(written_kind);
+        if let Some(typo) = typo_in_list(kind, api_version, &items, &others) {
+            return Self::Invalid(typo);
+        }
         if let Some(item_kind) = kind.strip_suffix("List") {
             return Self::list(item_kind, api_version, items);
         }
@@ -256,6 +259,40 @@ impl<T: FromObject> Entry<T> {
             _ => Self::Other,
         }
     }
+}
+
+/// Describes a typo in the kind of a list, or in its key `items`. Either would hide all of its objects.
+fn typo_in_list<T>(
+    kind: &str,
+    api_version: Option<&str>,
+    items: &Loose<T>,
+    others: &Map<String, Value>,
+) -> Option<String> {
+    let has_items = matches!(items, Loose::Value(_));
+    if let Some(item_kind) = kind.strip_suffix("List") {
+        if has_items || !is_read(item_kind) {
+            return None;
+        }
+        let key = others.keys().find(|key| resembles(key, "items"))?;
+        return Some(format!("a {kind} has the key {key:?}; did you mean items?"));
+    }
+    if !has_items {
+        return None;
+    }
+
+    let item_kinds = KINDS.iter().map(|(_, kind, _)| *kind);
+    let item_kinds = item_kinds.chain(["", metrics::KIND]);
+    let mut lists = item_kinds.map(|item_kind| format!("{item_kind}List"));
+    let meant = match lists.find(|list| resembles(kind, list)) {
+        Some(list) => list,
+        // Only lists have items in the core group. A custom resource can have any field.
+        None if api_version == Some("v1") => "List".to_owned(),
+        None => return None,
+    };
+    let kind = excerpt(kind);
+    Some(format!(
+        "a list has the kind {kind:?}; did you mean {meant}?"
+    ))
 }
 
 /// The group of `group/version`. That of `v1` is empty.

@@ -157,7 +157,7 @@ impl Input {
         let records = unique.into_iter().map(|object| input.add(object)).collect();
 
         let steady = input.steady.iter().cloned();
-        input.sampling = metrics::sampling(reading.usages, namespace, steady);
+        input.sampling = metrics::sampling(reading.usages, namespace, steady, &mut input.warnings);
         (input, records)
     }
 

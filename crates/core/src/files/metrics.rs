@@ -10,6 +10,7 @@ use super::error::excerpt;
 use super::warning::{Problem, Warning};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_metrics::{PodSample, Usages};
+use crate::cluster::samples::Samples;
 use crate::cluster::sampling::{Sampling, SteadySlice};
 use crate::cluster::signs::PodSign;
 use crate::cluster::wire::{NamedPodMetrics, Wire};
@@ -59,18 +60,17 @@ impl PodUsage {
     }
 }
 
-/// `None` without any PodMetrics. Files can be of any age, so their newest sample gives the time.
+/// `None` without any PodMetrics.
 pub(super) fn sampling(
     usages: Vec<PodUsage>,
     default_namespace: &str,
     slices: impl Iterator<Item = SteadySlice>,
+    warnings: &mut Vec<Warning>,
 ) -> Option<Sampling> {
     if usages.is_empty() {
         return None;
     }
-    let samples = usages.iter().filter_map(|usage| usage.sample.as_ref());
-    let newest = samples.map(|usage| usage.sample.to).max();
-    let now = newest.unwrap_or(Timestamp::UNIX_EPOCH);
+    let now = time_of(&usages, default_namespace, warnings);
 
     let mut found: BTreeMap<Box<str>, Usages> = BTreeMap::new();
     for usage in usages {
@@ -84,4 +84,36 @@ pub(super) fn sampling(
     let samples = found.into_iter();
     let samples = samples.map(|(namespace, usages)| (namespace, usages.into()));
     Some(Sampling::new(samples.collect(), now, slices))
+}
+
+/// Files can be of any age, so their newest sample gives the time. A sample that is far ahead of most others would make
+/// them all stale, so it gets a warning instead.
+fn time_of(usages: &[PodUsage], default_namespace: &str, warnings: &mut Vec<Warning>) -> Timestamp {
+    // The files can have several samples of a pod, and only its newest one is used.
+    let mut ends = BTreeMap::new();
+    for usage in usages {
+        if let Some(PodSample { sample, .. }) = &usage.sample {
+            let namespace = usage.namespace.as_deref().unwrap_or(default_namespace);
+            let end = ends.entry((namespace, &*sample.pod)).or_insert(sample.to);
+            *end = sample.to.max(*end);
+        }
+    }
+    let mut sorted: Vec<Timestamp> = ends.values().copied().collect();
+    sorted.sort_unstable();
+    let Some(&median) = sorted.get(sorted.len() / 2) else {
+        return Timestamp::UNIX_EPOCH;
+    };
+
+    let limit = median.checked_add(Samples::MAX_AGE);
+    let limit = limit.unwrap_or(Timestamp::MAX);
+    let mut now = median;
+    for ((namespace, pod), end) in ends {
+        if end > limit {
+            let pod = excerpt(&format!("{namespace}/{pod}"));
+            warnings.push(Warning::new(Problem::FutureMetrics, pod));
+        } else {
+            now = now.max(end);
+        }
+    }
+    now
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::error::excerpt;
+use crate::cluster::samples::Samples;
 use crate::cluster::slice::SERVICE_NAME_LABEL;
 use crate::cluster::store::Resource;
 use crate::words::short_list;
@@ -39,6 +40,10 @@ pub enum Problem {
     MisspeltKind,
     /// The input has the API server's answer to a request that failed.
     FailedRequest,
+    /// A PodMetrics object is much newer than most others.
+    FutureMetrics,
+    /// A caller of the Service is in a namespace that the user may not list.
+    ForbiddenCaller,
 }
 
 impl Problem {
@@ -51,6 +56,7 @@ impl Problem {
                 | Self::BadMetrics
                 | Self::Malformed
                 | Self::MisspeltKind
+                | Self::FutureMetrics
         )
     }
 
@@ -93,6 +99,15 @@ impl Problem {
             }
             Self::FailedRequest => format!(
                 "The input has an error of the API server in place of objects: {subjects}. Run that request again."
+            ),
+            Self::FutureMetrics => format!(
+                "The PodMetrics of {subjects} are over {} minutes newer than most others, so the measured load may mix \
+                 different times. Save all PodMetrics at once, and check the clocks of the nodes.",
+                Samples::MAX_AGE.as_secs() / 60
+            ),
+            Self::ForbiddenCaller => format!(
+                "A caller of {subjects} is in another namespace. To count its endpoints, you need permission to list \
+                 Services and EndpointSlices in the whole cluster."
             ),
             Self::Repeated => {
                 format!("The input has different copies of {subjects}. The last copy counts.")
