@@ -161,8 +161,9 @@ pub(super) fn list_failure(connection: &ApiConnection, plural: &str, error: &Api
             format!("can't list {plural} from {server}: {error}")
         }
         ApiError::Forbidden(_) => format!(
-            "{server} refuses to list {plural}: {error}; explain needs permission to list nodes, namespaces, services and \
-                 endpointslices.discovery.k8s.io in the whole cluster; without it, use --live"
+            "{server} refuses to list {plural}: {error}; explain needs permission to list nodes, and to list services and \
+                 endpointslices.discovery.k8s.io in the namespace of -n; for several namespaces, it lists these and \
+                 namespaces in the whole cluster; without that, use --live"
         ),
         error => format!("{server} refuses to list {plural}: {error}{advice}"),
     })

@@ -8,6 +8,7 @@ mod listing;
 mod live;
 mod metrics;
 mod patch;
+mod refusals;
 mod routes;
 mod services;
 mod show;
@@ -19,6 +20,7 @@ use std::time::Duration;
 use self::fail_on::{Basis, FailOn};
 use self::input::InputReport;
 use self::listing::Listing;
+use self::refusals::Refusals;
 use self::services::ServiceArgs;
 use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
@@ -196,15 +198,28 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         }
     };
     let mut writer = Writer::with_options(options);
-    let mut listing = Listing::read(&connection, &mut writer, args.retention(), shown).await?;
+    let only_namespace = args.services.only_namespace(&connection.namespace);
+    let only_namespace = only_namespace.as_deref();
+    let mut listing = Listing::read(
+        &connection,
+        only_namespace,
+        &mut writer,
+        args.retention(),
+        shown,
+    )
+    .await?;
     let cluster = writer.cluster();
     drop(writer);
-    let namespace = args.services.namespace().unwrap_or(&connection.namespace);
+    let namespace = only_namespace.unwrap_or(&connection.namespace);
     routes::read(&connection.client, namespace, &mut listing.proxied).await;
     discovery.announce();
     discovery.warn_if_absent(&args.replicas.zonewise_namespace);
     let view = View {
-        origin: Origin::Cluster(&connection),
+        origin: Origin::Cluster {
+            connection: &connection,
+            namespace,
+            refusals: &listing.refusals,
+        },
         own_namespace,
         cluster,
         objects: &listing.objects,
@@ -232,7 +247,12 @@ struct View<'a> {
 /// Where the objects come from.
 #[derive(Clone, Copy)]
 enum Origin<'a> {
-    Cluster(&'a ApiConnection),
+    Cluster {
+        connection: &'a ApiConnection,
+        /// Where the lists were read that the API server refused for the whole cluster.
+        namespace: &'a str,
+        refusals: &'a Refusals,
+    },
     Files(&'a Input),
 }
 
@@ -250,7 +270,7 @@ async fn explain(
         ..
     } = view;
     let (default_namespace, files) = match origin {
-        Origin::Cluster(connection) => (Some(connection.namespace.clone()), None),
+        Origin::Cluster { connection, .. } => (Some(connection.namespace.clone()), None),
         Origin::Files(input) => (None, Some(input)),
     };
     let capacity = &cluster.capacity().capacity;
@@ -265,7 +285,14 @@ async fn explain(
     let known = cluster.service_names();
     let filter = args.services.filter(default_namespace, Some(&known))?;
     let plain = Reporter::new(&cluster, &settings, Depth::Decisions);
-    let input = files.map(|files| InputReport::announce(files, &filter, &plain));
+    let input = match origin {
+        Origin::Cluster {
+            namespace,
+            refusals,
+            ..
+        } => InputReport::announce_refusals(refusals, namespace),
+        Origin::Files(files) => Some(InputReport::announce(files, &filter, &plain)),
+    };
     args.services.check_exist(&filter, &known)?;
     // 2. Read the load and the bytes.
     // `-o slices` prints only the slices, so it needs no trade-offs, and the load only for `--fail-on overload`.
@@ -282,9 +309,17 @@ async fn explain(
     } else {
         None
     };
-    let source = match files {
-        Some(input) => SourceObjects::of_files(input),
-        None => SourceObjects::new(objects).with_signs(view.proxied, sampling.as_ref()),
+    let source = match origin {
+        Origin::Cluster {
+            namespace,
+            refusals,
+            ..
+        } => {
+            let lacks_callers = refusals.hide_callers() && !settings.callers_in_namespace_only;
+            let source = SourceObjects::new(objects).only_in(lacks_callers.then_some(namespace));
+            source.with_signs(view.proxied, sampling.as_ref())
+        }
+        Origin::Files(input) => SourceObjects::of_files(input),
     };
     let loads = measure_once(&cluster, &settings, sampling.as_ref());
     let (traffic, status) = bytes::read(sources, &cluster, &settings, args.price.price()).await;
@@ -332,7 +367,7 @@ fn load_source(
     {
         return Some(Box::new(query));
     }
-    let Origin::Cluster(connection) = origin else {
+    let Origin::Cluster { connection, .. } = origin else {
         return None;
     };
     let client = connection.client.clone();

@@ -7,6 +7,7 @@ pub mod command;
 mod dashboard;
 mod isolate;
 mod live;
+mod one_namespace;
 mod patch;
 mod platforms;
 mod strips;
@@ -43,6 +44,7 @@ tests![run_strip:
 tests![checks::check_without_a_cluster()];
 tests![live::a_viewer_gets_the_answers_of_a_replica()];
 tests![live::a_viewer_gets_all_pages()];
+tests![one_namespace::explain_reads_one_namespace_and_names_what_it_lacks()];
 tests![dashboard::dashboard_follows_the_leader()];
 tests![versions::version_queries_the_ready_replicas()];
 tests![isolate::a_replica_that_cannot_isolate_is_named()];

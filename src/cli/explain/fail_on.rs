@@ -58,7 +58,7 @@ impl FailOn {
 pub(super) struct Basis {
     /// The leader's timelines, by `namespace/name`.
     pub timelines: BTreeMap<String, TimelineReport>,
-    /// Only for files.
+    /// `None` for a cluster that was read in full.
     pub input: Option<InputReport>,
     /// Whether samples of the pods' load were read.
     pub has_samples: bool,
@@ -111,7 +111,7 @@ pub(super) fn check<'a>(
         .iter()
         .any(|condition| *condition != FailOn::Invalid);
     if let Some(input) = &basis.input
-        && (needs_cluster || input.has_broken_file)
+        && (needs_cluster || input.has_unread_object)
         && let Err(incomplete) = input.require_complete()
     {
         // An invalid annotation is a failure whatever else the input lacks.

@@ -1,7 +1,8 @@
-//! What `explain -f` says about the files themselves.
+//! What `explain` says about its input, if that is files or only a part of a cluster.
 
 use serde::Serialize;
 
+use super::refusals::Refusals;
 use crate::cli::Failure;
 use zonewise_core::files::{Input, Problem, Warning};
 use zonewise_core::planner::reason::ReasonName;
@@ -12,16 +13,17 @@ use zonewise_core::words;
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct InputReport {
-    /// Whether the files have all that the selected Services need.
+    /// Whether the input has all that the selected Services need.
     pub complete: bool,
     warnings: Vec<String>,
     skipped_files: usize,
     skipped_folders: usize,
-    /// The listed Services for which the files allow no decision.
+    /// The listed Services for which the input allows no decision.
     #[serde(skip)]
     undecided: Vec<String>,
+    /// A broken file, or a Namespace that the user may not get. Either can hide an invalid annotation.
     #[serde(skip)]
-    pub has_broken_file: bool,
+    pub has_unread_object: bool,
 }
 
 impl InputReport {
@@ -38,13 +40,32 @@ impl InputReport {
             skipped_files: input.skipped.files.len(),
             skipped_folders: input.skipped.folders.len(),
             undecided: Vec::new(),
-            has_broken_file: warnings
+            has_unread_object: warnings
                 .iter()
                 .any(|warning| warning.problem == Problem::BrokenFile),
         }
     }
 
-    /// Notes the Services for which the files allow no decision.
+    /// Prints what the report on `namespace` lacks. `None` if the whole cluster was read.
+    pub(super) fn announce_refusals(refusals: &Refusals, namespace: &str) -> Option<Self> {
+        let warnings = refusals.warnings(namespace);
+        if warnings.is_empty() {
+            return None;
+        }
+        for warning in &warnings {
+            crate::cli::warn(warning);
+        }
+        Some(Self {
+            complete: !refusals.lacks_namespace,
+            warnings,
+            skipped_files: 0,
+            skipped_folders: 0,
+            undecided: Vec::new(),
+            has_unread_object: refusals.lacks_namespace,
+        })
+    }
+
+    /// Notes the Services for which the input allows no decision.
     pub(super) fn add_rows<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow>) {
         let rows = rows.filter(|row| row.reason_name() == Some(ReasonName::IncompleteInput));
         self.undecided = rows.map(ServiceRow::key).collect();

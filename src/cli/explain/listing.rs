@@ -1,12 +1,17 @@
 //! Lists the cluster, and keeps those parts of the objects that the output needs.
 
+use k8s_openapi::api::core::v1 as core;
+use kube::api::ApiResource;
+use kube::{Api, Client};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::invalid;
+use super::refusals::Refusals;
 use crate::cli::Failure;
 use crate::cli::connect::{ApiConnection, list_failure};
 use zonewise_client::api::loader::{Listed, load};
+use zonewise_client::api::{ApiError, call};
 use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
@@ -27,12 +32,15 @@ pub(super) struct Listing {
     pub objects: Objects,
     pub steady: Vec<SteadySlice>,
     pub proxied: ProxiedServices,
+    pub refusals: Refusals,
 }
 
 impl Listing {
-    /// Once the Services are listed, `shown` selects those whose slices the output shows.
+    /// Once the Services are listed, `shown` selects those whose slices the output shows. What the user may not list in
+    /// the whole cluster is read in `namespace`, if all selected Services are in one.
     pub(super) async fn read(
         connection: &ApiConnection,
+        namespace: Option<&str>,
         writer: &mut Writer,
         retention: Retention,
         shown: impl Fn(&Cluster) -> Option<Filter>,
@@ -50,11 +58,47 @@ impl Listing {
                     .as_ref()
                     .is_some_and(|filter| filter.selects(&cluster, name))
             };
-            let keep = |object: &Listed| listing.keep(resource, object, retention, is_shown);
-            let listed = load(&connection.client, writer, resource, None, keep).await;
+            let client = &connection.client;
+            let mut keep = |object: &Listed| listing.keep(resource, object, retention, is_shown);
+            let mut listed = load(client, writer, resource, None, &mut keep).await;
+            // No figure is possible without the Nodes.
+            if let Some(namespace) = namespace
+                && resource != Resource::Nodes
+                && matches!(listed, Err(ApiError::Forbidden(_)))
+            {
+                listed = if resource == Resource::Namespaces {
+                    listing.get_namespace(client, writer, namespace).await
+                } else {
+                    load(client, writer, resource, Some(namespace), keep).await
+                };
+                listing.refusals.lists.push(resource);
+            }
             listed.map_err(|error| list_failure(connection, resource.as_str(), &error))?;
         }
         Ok(listing)
+    }
+
+    /// A RoleBinding can't allow a list of Namespaces, but it can allow a `get` of its own.
+    async fn get_namespace(
+        &mut self,
+        client: &Client,
+        writer: &mut Writer,
+        name: &str,
+    ) -> Result<(), ApiError> {
+        let kind = ApiResource::erase::<core::Namespace>(&());
+        let namespaces = Api::<Listed>::all_with(client.clone(), &kind);
+        match call(namespaces.get(name)).await {
+            Ok(object) => {
+                let namespace = object.read();
+                writer.apply_namespace(&namespace);
+                self.objects.namespaces.push(namespace);
+            }
+            Err(ApiError::Forbidden(_)) => self.refusals.lacks_namespace = true,
+            // The report says that it has no Services.
+            Err(ApiError::NotFound(_)) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 
     fn keep(

@@ -115,6 +115,19 @@ impl ServiceArgs {
         self.namespace.as_deref()
     }
 
+    /// The namespace that has all selected Services, if there is one.
+    pub(super) fn only_namespace(&self, default: &str) -> Option<String> {
+        let filter = self.filter(Some(default.to_owned()), None).ok()?;
+        let Some((first, others)) = filter.names.split_first() else {
+            return filter.namespace;
+        };
+        let namespace = split(first).0?;
+        if others.iter().any(|name| split(name).0 != Some(namespace)) {
+            return None;
+        }
+        Some(namespace.to_owned())
+    }
+
     /// `known` has the names of all Services, if they are available.
     pub(super) fn filter(
         &self,

@@ -28,6 +28,8 @@ pub(super) struct Gaps<'a> {
     skipped_nodes: Vec<&'a Warning>,
     /// By name. Their annotations apply to the Services in them.
     skipped_namespaces: HashMap<&'a str, &'a Warning>,
+    /// Set if the Services and slices of a cluster were listed only in this namespace.
+    pub only_namespace: Option<&'a str>,
 }
 
 impl<'a> Gaps<'a> {
@@ -56,6 +58,7 @@ impl<'a> Gaps<'a> {
             warnings,
             skipped_nodes,
             skipped_namespaces,
+            only_namespace: None,
         }
     }
 
@@ -101,10 +104,12 @@ impl<'a> Gaps<'a> {
             Some(Problem::Malformed)
         } else if run.before.is_empty() && expects_slices {
             Some(Problem::NoSlices)
-        } else if self.lacks_caller(run) {
-            Some(Problem::NoCallerSlices)
-        } else {
+        } else if !self.lacks_caller(run) {
             None
+        } else if self.only_namespace.is_some() {
+            Some(Problem::ForbiddenCaller)
+        } else {
+            Some(Problem::NoCallerSlices)
         }
     }
 
@@ -145,6 +150,7 @@ impl<'a> Gaps<'a> {
         };
         callers.names().any(|caller| {
             self.has(caller, Problem::OtherVersion)
+                || self.only_namespace.is_some_and(|it| it != split(caller).0)
                 || (self.needs_slices(caller) && !has_slices(caller))
         })
     }
@@ -187,7 +193,9 @@ pub(super) fn brief(gap: Problem) -> &'static str {
     match gap {
         Problem::NoNodes => "input lacks Nodes",
         Problem::OtherVersion => SKIPPED,
-        Problem::NoCallerSlices => "input lacks a caller's EndpointSlices",
+        Problem::NoCallerSlices | Problem::ForbiddenCaller => {
+            "input lacks a caller's EndpointSlices"
+        }
         _ => "input lacks its EndpointSlices",
     }
 }
@@ -195,7 +203,9 @@ pub(super) fn brief(gap: Problem) -> &'static str {
 pub(super) fn message(gap: Problem, run: &DryRun<'_>) -> String {
     match gap {
         Problem::NoNodes => gap.sentence(""),
-        Problem::NoSlices | Problem::NoCallerSlices => gap.sentence(run.service),
+        Problem::NoSlices | Problem::NoCallerSlices | Problem::ForbiddenCaller => {
+            gap.sentence(run.service)
+        }
         Problem::OtherVersion => {
             "The decision depends on an object of the input that zonewise can't read.".to_owned()
         }

@@ -80,6 +80,15 @@ impl<'a> SourceObjects<'a> {
         }
     }
 
+    /// With a `namespace`, says that only its Services and slices are known. A Service that has a caller elsewhere gets
+    /// the reason `IncompleteInput`.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn only_in(mut self, namespace: Option<&'a str>) -> Self {
+        self.gaps.only_namespace = namespace;
+        self
+    }
+
     /// Adds the signs in routes and PodMetrics that hints can't reach some traffic.
     #[must_use]
     pub fn with_signs(self, proxied: &'a ProxiedServices, sampling: Option<&'a Sampling>) -> Self {

@@ -1,0 +1,44 @@
+//! What a report lacks if the user may read only one namespace of the cluster.
+
+use zonewise_core::cluster::store::Resource;
+
+#[derive(Debug, Default)]
+pub(super) struct Refusals {
+    /// The resources that the user may not list in the whole cluster.
+    pub lists: Vec<Resource>,
+    /// Whether the user may not even get the Namespace of the selected Services.
+    pub lacks_namespace: bool,
+}
+
+impl Refusals {
+    /// Whether the Services or the slices of other namespaces are missing.
+    pub(super) fn hide_callers(&self) -> bool {
+        self.lists.contains(&Resource::Services) || self.lists.contains(&Resource::EndpointSlices)
+    }
+
+    /// Names what the report on `namespace` lacks. Empty if nothing was refused.
+    pub(super) fn warnings(&self, namespace: &str) -> Vec<String> {
+        if self.lists.is_empty() {
+            return Vec::new();
+        }
+        let mut unknown = Vec::new();
+        if self.lists.contains(&Resource::Namespaces) {
+            unknown.push("isolated zones");
+        }
+        if self.hide_callers() {
+            unknown.push("the callers and proxies in other namespaces");
+        }
+        let refused: Vec<&str> = self.lists.iter().map(|it| it.as_str()).collect();
+        let mut warnings = vec![format!(
+            "you may not list {} in the whole cluster, so this report on namespace {namespace} lacks {}",
+            refused.join(", "),
+            unknown.join(" and ")
+        )];
+        if self.lacks_namespace {
+            warnings.push(format!(
+                "you may not get Namespace {namespace}, so this report ignores its annotations"
+            ));
+        }
+        warnings
+    }
+}

@@ -1,0 +1,111 @@
+//! `explain`, as a user who may read only the Nodes and one namespace.
+
+use std::path::Path;
+
+use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding};
+use kube::api::{Api, Patch, PatchParams, PostParams};
+use serde_json::{Value, json};
+
+use super::checks::kubeconfig_for;
+use super::command::{CommandOutput, run};
+use crate::support::endpoint::spread;
+use crate::support::env::TestEnv;
+use crate::support::namespace::TestNamespace;
+use crate::support::objects::{from_json, no_selector, service};
+
+/// The name of the user, its namespace and its roles.
+const TENANT: &str = "tenant";
+
+async fn explain(kubeconfig: &Path, arguments: &str) -> CommandOutput {
+    let kubeconfig = kubeconfig.to_str().unwrap();
+    let mut all = vec!["explain", "-ojson", "--kubeconfig", kubeconfig];
+    all.extend(arguments.split(' '));
+    run(&all).await
+}
+
+async fn report(kubeconfig: &Path, arguments: &str) -> Value {
+    let output = explain(kubeconfig, arguments).await;
+    assert_eq!(output.code, Some(0), "{output:?}");
+    serde_json::from_str(&output.out).unwrap()
+}
+
+fn binding(kind: &str, role: &str) -> Value {
+    json!({
+        "metadata": {"name": role},
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": kind, "name": role},
+        "subjects": [{"kind": "User", "name": TENANT}],
+    })
+}
+
+async fn allow_nodes(env: &TestEnv) {
+    let rule = json!({"apiGroups": [""], "resources": ["nodes"], "verbs": ["list"]});
+    let role = from_json(json!({"metadata": {"name": TENANT}, "rules": [rule]}));
+    let bound = from_json(binding("ClusterRole", TENANT));
+    let parameters = PostParams::default();
+    let roles = Api::<ClusterRole>::all(env.client.clone());
+    roles.create(&parameters, &role).await.unwrap();
+    let bindings = Api::<ClusterRoleBinding>::all(env.client.clone());
+    bindings.create(&parameters, &bound).await.unwrap();
+    let request = json!({"verb": "list", "resource": "nodes"});
+    env.plane().until_allowed(TENANT, request).await;
+}
+
+async fn allow_in(ns: &TestNamespace<'_>, verb: &str, group: &str, resource: &str) {
+    let rule = json!({"apiGroups": [group], "resources": [resource], "verbs": [verb]});
+    let role: Role = from_json(json!({"metadata": {"name": resource}, "rules": [rule]}));
+    let bound: RoleBinding = from_json(binding("Role", resource));
+    ns.create(&role).await;
+    ns.create(&bound).await;
+    let request = json!({"verb": verb, "group": group, "resource": resource, "namespace": TENANT});
+    ns.env.plane().until_allowed(TENANT, request).await;
+}
+
+pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
+    let env = TestEnv::shared().await;
+    let ns = TestNamespace::begin(&env, TENANT).await;
+    for (name, callers) in [("web", "called"), ("called", "other/front")] {
+        let annotations = json!({"metadata": {"annotations": {"zonewise.dev/callers": callers}}});
+        let service = service(name, &[no_selector(), annotations]);
+        ns.create(&service).await;
+        ns.write(name, name, &spread("10.9.0", [2, 2, 2])).await;
+    }
+    let tenant = kubeconfig_for(&env, TENANT);
+    allow_nodes(&env).await;
+    let refused = explain(&tenant, "-ntenant").await;
+    assert_eq!(refused.code, Some(2));
+    assert!(refused.err.contains("list services"), "{refused:?}");
+
+    allow_in(&ns, "list", "", "services").await;
+    allow_in(&ns, "list", "discovery.k8s.io", "endpointslices").await;
+    let partial = report(&tenant, "-ntenant").await;
+    assert_eq!(partial["services"].as_array().unwrap().len(), 2);
+    let warnings = partial["input"]["warnings"].to_string();
+    assert!(warnings.contains("get Namespace tenant"), "{warnings}");
+    let gate = explain(&tenant, "-ntenant --fail-on=invalid").await;
+    assert_eq!(gate.code, Some(2), "{gate:?}");
+
+    // Only the Namespace opts the Services in.
+    allow_in(&ns, "get", "", "namespaces").await;
+    let opt_in = json!({"metadata": {"annotations": {"zonewise.dev/heuristic": "Overlap"}}});
+    let namespaces = Api::<Namespace>::all(env.client.clone());
+    let (parameters, opt_in) = (PatchParams::default(), Patch::Merge(opt_in));
+    let patched = namespaces.patch(TENANT, &parameters, &opt_in).await;
+    patched.unwrap();
+    let web = report(&tenant, "tenant/web").await;
+    assert_eq!(web["services"][0]["decision"], "Hints", "{web:#}");
+    assert_eq!(web["input"]["complete"], true);
+
+    let called = report(&tenant, "tenant/called").await;
+    assert_eq!(called["services"][0]["reason"], "IncompleteInput");
+    assert_eq!(called["input"]["complete"], false);
+    let without_callers = "tenant/called --callers-across-namespaces=false";
+    let called = report(&tenant, without_callers).await;
+    assert_eq!(called["input"]["complete"], true);
+
+    for several in ["-A", "tenant/web other/front"] {
+        assert_eq!(explain(&tenant, several).await.code, Some(2));
+    }
+    let whole = report(env.kubeconfig(), "tenant/web").await;
+    assert_eq!(whole["input"], Value::Null);
+}
