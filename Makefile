@@ -96,7 +96,7 @@ help: ## List the targets
 	$(call help_group,More tests,test-cluster chart-test test-page test-api quantities)
 	$(call help_group,Long tests,test-nodes full-size compat traffic faults soak fuzz)
 	$(call help_group,Benchmarks,scoreboard bench memory-bench prometheus-bench simulate-bench bench-nodes)
-	$(call help_group,Generated files,reference chart-readme replica-table screenshot fuzz-corpus docs)
+	$(call help_group,Generated files,reference chart-files chart-readme replica-table screenshot fuzz-corpus docs)
 	$(call help_group,Release,release-check audit test-install package image record-release)
 	$(call help_group,Tools,controlplane chart-tools stores node-images clean help)
 	@echo 'Variables, as in `make demo ARGS=--once`:'
@@ -274,6 +274,10 @@ chart-test: need-rust $(CONTROLPLANE) $(CHART_TOOLS) ## Test only the chart, wit
 	$(call step,the chart)
 	@$(CHART_ENV) cargo test --workspace --test chart -- --include-ignored
 	@$(CLUSTER_ENV) cargo test --workspace --test cluster chart:: -- --include-ignored $(TEST_THREADS)
+
+.PHONY: chart-files
+chart-files: need-rust ## Write the chart's fallback-values.yaml from its values.yaml, and its flags.yaml from the program
+	@GOLDEN_WRITE=1 cargo test --quiet --workspace --test chart generated::
 
 chart-readme: $(HELM_DOCS) ## Write the chart's README.md from its values.yaml
 	@$(HELM_DOCS) --chart-search-root charts --sort-values-order file --log-level warning

@@ -10,12 +10,11 @@
 //!    `PlanArgs` if `simulate` takes the flag.
 //! 3. Read it with `cluster.options()`; in `decide/`, that is `snapshot.cluster.options()`. A heuristic gets it through
 //!    `PlanRules`. Test the decision in `crates/core/tests/core/decisions/`.
-//! 4. Add its name to `charts/zonewise/files/flags.yaml`, in alphabetical order.
-//! 5. If it becomes a value of the chart, add it to `values.yaml`, to `values.schema.json` with `null` allowed, to
-//!    `files/fallback-values.yaml`, and to `files/formats.yaml` if it is a string. Pass it in `templates/deployment.yaml`,
-//!    or for a decision in `zonewise.decisionArgs`. Name it in `zonewise.flagRemedy`, and in `arguments.rs` and
-//!    `switches.rs` of the chart's tests. Then run `make chart-readme`.
-//! 6. Run `make reference`.
+//! 4. If it becomes a value of the chart, add it to `values.yaml`, to `values.schema.json` with `null` allowed, and to
+//!    `files/formats.yaml` if it is a string. Pass it in `zonewise.args`, or for a decision in `zonewise.decisionArgs`.
+//!    Unless the value has the flag's name, add both to `files/reserved-flags.yaml`. Name it in `arguments.rs` and
+//!    `switches.rs` of the chart's tests.
+//! 5. Run `make reference chart-files chart-readme`.
 
 mod certificates;
 mod certs;

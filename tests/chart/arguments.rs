@@ -372,30 +372,6 @@ fn the_chart_refuses_what_the_program_cannot_read(helm: &Helm) {
 }
 
 #[test]
-fn the_chart_knows_every_flag() {
-    let help = zonewise().args(["serve", "--help"]).output();
-    let help = String::from_utf8(help.expect("zonewise runs").stdout).expect("help is text");
-    let flag = |line: &str| {
-        let line = line.trim_start();
-        let (_, long) = line.starts_with('-').then(|| line.split_once("--"))??;
-        let end = long.find(|c: char| c != '-' && !c.is_ascii_alphanumeric());
-        Some(format!("--{}", &long[..end.unwrap_or(long.len())]))
-    };
-    let mut flags: Vec<String> = help.lines().filter_map(flag).collect();
-    flags.retain(|flag| flag != "--help");
-    flags.sort();
-    // A description may wrap before the name of another flag.
-    flags.dedup();
-    let known = std::fs::read_to_string(root().join("charts/zonewise/files/flags.yaml"));
-    let known: Vec<String> = known
-        .expect("the file can be read")
-        .lines()
-        .filter_map(|line| line.strip_prefix("- ").map(str::to_owned))
-        .collect();
-    assert_eq!(known, flags);
-}
-
-#[test]
 fn control_plane_nodes_count_without_excluded_labels() {
     let counted = |values: &Value| {
         let objects = Helm::four().objects(&Release::usual(), values);

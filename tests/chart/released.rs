@@ -9,7 +9,7 @@ use super::load::load_settings;
 use super::notes::notes_of;
 use super::switches::switches;
 use super::tools::{chart_with_values, text_of};
-use super::values::{at, defaults, everything, fallback_values, merged};
+use super::values::{at, defaults, everything, merged, without_load_loop};
 
 each_helm!(
     reused_values_give_the_objects_of_the_current_defaults,
@@ -40,37 +40,6 @@ fn lacking(all: &Value, some: &Value) -> Value {
         Some(own) => Some((key.clone(), lacking(value, own))).filter(|(_, it)| *it != json!({})),
     };
     Value::Object(entries.filter_map(lacks).collect())
-}
-
-fn without_load_loop() -> Value {
-    json!({"measureLoad": false, "weightsFrom": "capacity"})
-}
-
-#[test]
-fn fallback_values_are_the_defaults_or_none() {
-    let none = json!({
-        "excludedNodeLabels": [],
-        "topologySpreadConstraints": [],
-        "image": {"registry": ""},
-        "podDisruptionBudget": {"enabled": false},
-        "helmTest": {"enabled": false},
-    });
-    let mut expected = merged(&merged(&defaults(), &none), &without_load_loop());
-    for map in [
-        "/resources",
-        "/startupProbe",
-        "/livenessProbe",
-        "/readinessProbe",
-        "/podSecurityContext",
-        "/securityContext",
-        "/nodeSelector",
-        "/grafanaDashboard/labels",
-    ] {
-        *expected.pointer_mut(map).expect("it has a default") = json!({});
-    }
-
-    let remedy = "update files/fallback-values.yaml";
-    assert_eq!(fallback_values(), expected, "{remedy}");
 }
 
 #[test]

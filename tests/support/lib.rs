@@ -43,6 +43,7 @@ pub mod serve;
 #[cfg(feature = "programs")]
 pub mod wait;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The root of the repository.
@@ -55,4 +56,19 @@ pub fn root() -> &'static Path {
 pub fn text_of(path: impl AsRef<Path>) -> String {
     let path = root().join(path);
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Asserts that the file at `path` has the generated `text`. With `GOLDEN_WRITE=1`, which `make target` sets, writes it first.
+#[track_caller]
+pub fn assert_generated(path: &str, text: &str, target: &str) {
+    if std::env::var_os("GOLDEN_WRITE").is_some_and(|it| it == "1") {
+        std::fs::write(root().join(path), text).expect("the file can be written");
+    }
+    let stored = text_of(path);
+    let [new, old] = [text, &stored].map(|text| text.lines().collect::<BTreeSet<_>>());
+    let changed: Vec<_> = new.symmetric_difference(&old).collect();
+    assert!(
+        text == stored,
+        "run `make {target}`: {path} differs in {changed:#?}"
+    );
 }

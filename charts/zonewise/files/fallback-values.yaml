@@ -1,201 +1,201 @@
+# `make chart-files` generates this file from values.yaml, by the rules in tests/chart/generated.rs.
+#
 # What a missing value becomes, for templates/_normalize.tpl. A value is missing if the user leaves its key empty, or if
-# `helm upgrade --reuse-values` replaces values.yaml with that of an older chart. Lists, maps and optional objects become none, and
-# other values get their default. A test compares this file with values.yaml.
-global: {}
-nameOverride: ""
-fullnameOverride: ""
-namespaceOverride: ""
-commonLabels: {}
-commonAnnotations: {}
-mode: Active
-validation:
-  mode: warn
-trafficDistribution: None
-defaultMode: None
-overloadThreshold: 0.2
-regionLabel: topology.kubernetes.io/region
-regionOverload: 1
-nodeGrace: 60s
-freezeNotReady: 0.55
-excludedNodeLabels: []
-ignoredSliceManagers: []
-capacity: cpu
-capacityNodeSelector: ""
-nodeInfoTolerance: 0
+# `helm upgrade --reuse-values` replaces values.yaml with that of an older chart.
+affinity: {}
 callersAcrossNamespaces: true
 callersSettleSeconds: 60
-# These two differ from values.yaml, so that reused values keep the load loop off.
-measureLoad: false
-weightsFrom: capacity
-loadWindowSeconds: 60
-readPodResources: true
-targetCpuUtilization: none
-controller:
-  enabled: true
-log:
-  level: info
-  format: json
-extraArgs: []
-prometheus:
-  url: ""
-  headers: {}
-  secretHeaders:
-    secretName: ""
-    key: headers
-  bearerToken:
-    secretName: ""
-    key: token
-    serviceAccount: false
-  basicAuth:
-    username: ""
-    secretName: ""
-    key: password
-  ca:
-    secretName: ""
-    configMapName: ""
-    key: ca.crt
-  matchers: []
-  window: 24h
-  intervalSeconds: 3600
-  trafficQuery: ""
-  loadQuery: ""
-  pricePerGB: ""
-image:
-  registry: ""
-  repository: zonewise/zonewise
-  tag: ""
-  digest: ""
-  pullPolicy: IfNotPresent
-imagePullSecrets: []
+capacity: cpu
+capacityNodeSelector: ""
 certificates:
-  mode: self-managed
-  selfManaged:
-    certificateLifetime: 2160h
-    caLifetime: 8760h
   certManager:
-    issuerRef: {}
-    duration: 2160h
-    renewBefore: 720h
     caDuration: 87600h
+    duration: 2160h
+    issuerRef: {}
+    renewBefore: 720h
+  mode: self-managed
   provided:
-    secretName: ""
     caBundle: ""
+    secretName: ""
+  selfManaged:
+    caLifetime: 8760h
+    certificateLifetime: 2160h
+cleanup:
+  enabled: false
+  serviceAccountName: ""
+  timeout: 120s
 clientAuthentication:
   caConfigMap: ""
   caKey: ca.crt
   subjectNames: []
-webhook:
-  timeoutSeconds: 1
-  failurePolicy: Ignore
-  reinvocationPolicy: Never
-  namespaceSelector: {}
-  objectSelector: {}
-  matchConditions: []
+commonAnnotations: {}
+commonLabels: {}
+controller:
+  enabled: true
+defaultMode: None
+deploymentAnnotations: {}
+dnsConfig: {}
+dnsPolicy: ""
+excludedNodeLabels: []
+extraArgs: []
+extraContainers: []
+extraEnv: []
+extraEnvFrom: []
+extraInitContainers: []
+extraObjects: []
+extraVolumeMounts: []
+extraVolumes: []
+freezeNotReady: 0.55
+fullnameOverride: ""
+global: {}
+grafanaDashboard:
   annotations: {}
+  enabled: false
   labels: {}
-replicaCount: 2
-strategy:
-  type: RollingUpdate
-  rollingUpdate: {}
-revisionHistoryLimit: 3
+  namespace: ""
+helmTest:
+  enabled: false
+  serviceAccountName: ""
+hostAliases: []
+hostNetwork: false
+ignoredSliceManagers: []
+image:
+  digest: ""
+  pullPolicy: IfNotPresent
+  registry: ""
+  repository: zonewise/zonewise
+  tag: ""
+imagePullSecrets: []
+lifecycle: {}
+listenAddress: "[::]"
+livenessProbe: {}
+loadWindowSeconds: 60
+log:
+  format: json
+  level: info
+measureLoad: false
 minReadySeconds: 0
+mode: Active
+nameOverride: ""
+namespaceOverride: ""
+networkPolicy:
+  annotations: {}
+  egress: []
+  enabled: false
+  ingressFrom: []
+nodeGrace: 60s
+nodeInfoTolerance: 0
+nodeSelector: {}
+overloadThreshold: 0.2
+podAnnotations: {}
 podDisruptionBudget:
   enabled: false
   maxUnavailable: 1
   minAvailable: ""
-resources: {}
-shutdownDelaySeconds: 15
-terminationGracePeriodSeconds: 30
-lifecycle: {}
-startupProbe: {}
-livenessProbe: {}
-readinessProbe: {}
-deploymentAnnotations: {}
-podAnnotations: {}
 podLabels: {}
 podSecurityContext: {}
-securityContext: {}
-priorityClassName: ""
-runtimeClassName: ""
-nodeSelector: {}
-tolerations: []
-affinity: {}
-topologySpreadConstraints: []
-extraEnv: []
-extraEnvFrom: []
-extraVolumes: []
-extraVolumeMounts: []
-extraContainers: []
-extraInitContainers: []
-hostNetwork: false
-dnsPolicy: ""
-dnsConfig: {}
-hostAliases: []
-listenAddress: "[::]"
 ports:
-  webhook: 8443
   metrics: 8080
   status: 8081
-statusApi:
-  enabled: true
-  onHostNetwork: false
-service:
-  port: 443
-  metricsPort: 8080
-  ipFamilyPolicy: ""
-  ipFamilies: []
+  webhook: 8443
+priorityClassName: ""
+prometheus:
+  basicAuth:
+    key: password
+    secretName: ""
+    username: ""
+  bearerToken:
+    key: token
+    secretName: ""
+    serviceAccount: false
+  ca:
+    configMapName: ""
+    key: ca.crt
+    secretName: ""
+  headers: {}
+  intervalSeconds: 3600
+  loadQuery: ""
+  matchers: []
+  pricePerGB: ""
+  secretHeaders:
+    key: headers
+    secretName: ""
+  trafficQuery: ""
+  url: ""
+  window: 24h
+prometheusRule:
+  alertLabels: {}
   annotations: {}
-  labels: {}
-serviceMesh:
-  skipWebhookPort: true
-networkPolicy:
+  certificateExpiryHours: 168
+  disabled: []
   enabled: false
-  ingressFrom: []
-  egress: []
-  annotations: {}
-serviceAccount:
-  create: true
-  name: ""
-  annotations: {}
+  extraRules: []
   labels: {}
+  namespace: ""
+  runbookUrl: https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md
+  selector: ""
 rbac:
   create: true
   openShift: auto
   viewerRole: false
+readPodResources: true
+readinessProbe: {}
+regionLabel: topology.kubernetes.io/region
+regionOverload: 1
+replicaCount: 2
+resources: {}
+revisionHistoryLimit: 3
+runtimeClassName: ""
+securityContext: {}
+service:
+  annotations: {}
+  ipFamilies: []
+  ipFamilyPolicy: ""
+  labels: {}
+  metricsPort: 8080
+  port: 443
+serviceAccount:
+  annotations: {}
+  create: true
+  labels: {}
+  name: ""
+serviceMesh:
+  skipWebhookPort: true
 serviceMetrics: 0
 serviceMonitor:
-  enabled: false
-  namespace: ""
-  labels: {}
   annotations: {}
-  targetLabels: []
-  podTargetLabels: []
+  enabled: false
   honorLabels: false
   interval: 30s
-  scrapeTimeout: 10s
-  relabelings: []
+  labels: {}
   metricRelabelings: []
-prometheusRule:
-  enabled: false
   namespace: ""
-  labels: {}
+  podTargetLabels: []
+  relabelings: []
+  scrapeTimeout: 10s
+  targetLabels: []
+shutdownDelaySeconds: 15
+startupProbe: {}
+statusApi:
+  enabled: true
+  onHostNetwork: false
+strategy:
+  rollingUpdate: {}
+  type: RollingUpdate
+targetCpuUtilization: none
+terminationGracePeriodSeconds: 30
+tolerations: []
+topologySpreadConstraints: []
+trafficDistribution: None
+validation:
+  mode: warn
+webhook:
   annotations: {}
-  selector: ""
-  disabled: []
-  extraRules: []
-  alertLabels: {}
-  runbookUrl: https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md
-  certificateExpiryHours: 168
-grafanaDashboard:
-  enabled: false
-  namespace: ""
+  failurePolicy: Ignore
   labels: {}
-  annotations: {}
-helmTest:
-  enabled: false
-  serviceAccountName: ""
-cleanup:
-  enabled: false
-  timeout: 120s
-  serviceAccountName: ""
-extraObjects: []
+  matchConditions: []
+  namespaceSelector: {}
+  objectSelector: {}
+  reinvocationPolicy: Never
+  timeoutSeconds: 1
+weightsFrom: capacity

@@ -1,4 +1,4 @@
-# The flags of `zonewise serve`, for templates/_validate.tpl; a test compares them with the program's.
+# `make chart-files` generates this list of the flags of `zonewise serve`, for templates/_validate.tpl.
 - --as
 - --as-group
 - --ca-lifetime
