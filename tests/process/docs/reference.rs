@@ -7,10 +7,10 @@ mod metrics;
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use zonewise_test_support::assert_generated;
+
 use super::repository::{files, read, word};
 use crate::prometheus_server::{Prometheus, cadvisor};
-
-const PAGE: &str = "docs/reference.md";
 
 /// A Markdown table. Its cells are not padded.
 fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
@@ -59,18 +59,10 @@ async fn the_page_matches_the_code() {
     let page = format!(
         include_str!("reference/page.txt"),
         flags = flags::table(),
+        decisions = flags::decisions(),
         connection = flags::connection(),
         annotations = annotations::table(),
         metrics = metrics::table(prometheus.url()).await,
     );
-    if std::env::var_os("GOLDEN_WRITE").is_some_and(|it| it == "1") {
-        std::fs::write(PAGE, &page).unwrap();
-    }
-    let stored = read(PAGE);
-    let [new, old] = [&page, &stored].map(|text| text.lines().collect::<BTreeSet<_>>());
-    let changed: Vec<_> = new.symmetric_difference(&old).collect();
-    assert!(
-        page == stored,
-        "run `make reference`: {PAGE} differs from the code in {changed:#?}"
-    );
+    assert_generated("docs/reference.md", &page, "reference");
 }

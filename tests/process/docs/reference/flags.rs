@@ -18,6 +18,9 @@ const CONNECTION: [&str; 8] = [
     "user",
 ];
 
+/// The commands that plan hints for a cluster. The flags that all of them have also get a table of their own.
+const DECIDING: &str = "serve, explain, check, isolate";
+
 /// Commands share a row if their flags are equal in all of this.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Flag {
@@ -123,9 +126,30 @@ fn rows(is_wanted: impl Fn(&str) -> bool) -> Vec<[String; 5]> {
 }
 
 pub(super) fn table() -> String {
-    let rows = rows(|name| !CONNECTION.contains(&name));
+    let mut rows = rows(|name| !CONNECTION.contains(&name));
+    rows.retain(|[_, commands, ..]| !commands.starts_with(DECIDING));
     let header = ["flag", "commands", "variable", "default", "meaning"];
     super::table(header, rows.into_iter())
+}
+
+/// The commands that plan hints, and the table of their common flags.
+pub(super) fn decisions() -> String {
+    let mut shortened = Vec::new();
+    for [flag, commands, variable, default, meaning] in rows(|name| !CONNECTION.contains(&name)) {
+        let Some(others) = commands.strip_prefix(DECIDING) else {
+            continue;
+        };
+        let others = others.trim_start_matches(", ").to_owned();
+        let variable = if others == "simulate" {
+            variable.replace(&format!(" ({DECIDING})"), "")
+        } else {
+            variable
+        };
+        shortened.push([flag, others, variable, default, meaning]);
+    }
+    let header = ["flag", "also", "variable", "default", "meaning"];
+    let table = super::table(header, shortened.into_iter());
+    format!("These apply to {DECIDING}. simulate reads no variables.\n\n{table}")
 }
 
 /// The commands that connect to a cluster, and the table of their flags.
@@ -137,8 +161,10 @@ pub(super) fn connection() -> String {
     for [flag, commands, variable, default, meaning] in rows {
         assert_eq!(commands, connecting, "the commands of {flag}");
         assert_eq!(default, "", "the default of {flag}");
+        let variable = variable.strip_suffix(" (serve)");
+        let variable = variable.expect("only serve reads it").to_owned();
         shortened.push([flag, variable, meaning]);
     }
     let table = super::table(["flag", "variable", "meaning"], shortened.into_iter());
-    format!("They apply to {connecting}.\n\n{table}")
+    format!("They apply to {connecting}. Only serve reads their variables.\n\n{table}")
 }
