@@ -15,6 +15,7 @@ mod opt_out;
 mod replicas;
 mod rollout;
 mod scale;
+mod spread;
 mod two_leaders;
 mod webhook_gone;
 
@@ -38,5 +39,6 @@ tests![
     load_loop::a_zone_that_fails_as_a_whole_gets_no_traffic(),
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),
+    spread::the_leader_applies_and_ends_a_spread(),
     rollout::a_rollout_is_left_alone(),
 ];

@@ -8,7 +8,7 @@
 //! | `capacity` | each zone's capacity, and the nodes that lack a zone or CPU |
 //! | [`regions`] | the region of each zone, and the load of each region |
 //! | [`allocation`] | how many endpoints a zone needs under the overload threshold |
-//! | `floor` | how many endpoints a zone keeps under learned weights |
+//! | `floor` | how many endpoints a zone keeps under learned weights or a spread |
 //! | `auto` | the Auto heuristic: how many endpoints serve each zone |
 //! | `plan` | assigns one zone hint to each endpoint |
 //! | [`heuristic`] | the list of heuristics |
@@ -35,7 +35,7 @@
 //! | overload | how far an endpoint's load exceeds the average |
 //! | guarantee | no ready endpoint exceeds the ceiling if zones send traffic in proportion to their weights |
 //! | minimum | how many endpoints a zone needs to meet the ceiling, if each serves only that zone |
-//! | floor | how many endpoints serve a zone at least under learned weights. It bounds the overload after a move of the clients |
+//! | floor | how many endpoints serve a zone at least under learned weights or a spread. It bounds the overload after a move of the clients |
 //! | foreign hint | any hint but the endpoint's own zone alone |
 //! | part | the load that one zone puts on each endpoint that serves it |
 //! | shared zone | a zone that uses all endpoints of its region |

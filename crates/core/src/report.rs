@@ -11,6 +11,7 @@ mod cost;
 mod dry_run;
 mod exposure;
 mod figures;
+mod full_record;
 mod gaps;
 mod isolation;
 mod list;
@@ -28,6 +29,7 @@ mod row;
 mod service;
 mod slices;
 mod source;
+mod spread;
 #[doc(hidden)]
 pub mod summary;
 mod traffic;
@@ -74,6 +76,7 @@ pub use self::{
     cost::{Savings, TrafficTotals, kubernetes_in_zone},
     exposure::{Borrower, Dependence, Exposure, Obstacle, Reservation},
     figures::{PortsReport, ZoneReport},
+    full_record::FullRecord,
     isolation::IsolatedZoneReport,
     list::MeasuredTotals,
     measured::{HoldReport, MeasuredDetails, MeasuredReport, MeasuredZone, ServiceLoad, Shares},
@@ -85,6 +88,7 @@ pub use self::{
     row::RowDetails,
     slices::{EndpointReport, SliceReport, slice_name},
     source::SourceObjects,
+    spread::{SafeSpread, SpreadReport},
     summary::port_list,
     traffic::{PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable},
 };
@@ -225,12 +229,23 @@ impl<'a> Reporter<'a> {
     }
 
     fn build_records(&self, service: &str, lasts: bool) -> Vec<ServiceReport> {
+        let records = self.full_records(service, lasts).into_iter();
+        records.map(|full| full.record).collect()
+    }
+
+    /// Like [`Self::records`], with all keys of the JSON. `lasts` if the measured overload has lasted.
+    #[doc(hidden)]
+    pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
         self.by_address_type(service, |run| {
-            let mut report = self.analyze(run, self.depth).into_report(run, lasts);
-            if let Some(source) = self.source {
-                source.complete(&mut report, run, self.cluster);
+            let mut record = self.analyze(run, self.depth).into_report(run, lasts);
+            let spread = SpreadReport::of(run, &record);
+            if let Some(spread) = &spread {
+                record.notes.extend(spread.sentences(&record));
             }
-            report
+            if let Some(source) = self.source {
+                source.complete(&mut record, run, self.cluster);
+            }
+            FullRecord { record, spread }
         })
     }
 
@@ -247,10 +262,23 @@ impl<'a> Reporter<'a> {
     /// Like [`Self::full`], without [`ServiceReport::stored`], which takes most of the memory of a record.
     #[doc(hidden)]
     pub fn full_without_stored(&self, filter: &Filter, sort: Sort) -> Report {
+        self.full_record_list(filter, sort, false).into()
+    }
+
+    /// Like [`Self::full`], with all keys of the JSON. Without `keeps_stored`, like [`Self::full_without_stored`].
+    #[doc(hidden)]
+    pub fn full_record_list(
+        &self,
+        filter: &Filter,
+        sort: Sort,
+        keeps_stored: bool,
+    ) -> Report<FullRecord> {
         let build = |reporter: &Self, service: &str| {
-            let mut records = reporter.records(service);
-            for record in &mut records {
-                record.stored = Vec::new();
+            let mut records = reporter.full_records(service, false);
+            if !keeps_stored {
+                for record in &mut records {
+                    record.stored = Vec::new();
+                }
             }
             records
         };
@@ -310,7 +338,7 @@ impl<'a> Reporter<'a> {
         &self,
         filter: &Filter,
         sort: Sort,
-        build: fn(&Self, &str) -> Vec<S>,
+        build: impl Fn(&Self, &str) -> Vec<S>,
         row: fn(&S) -> &ServiceRow,
     ) -> Report<S> {
         let names = self.cluster.service_names();

@@ -15,8 +15,8 @@ use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_core::report::{
-    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceReport,
-    ServiceRow, Sort, Totals,
+    Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
+    Sort, Totals,
 };
 use zonewise_core::words;
 
@@ -92,8 +92,8 @@ async fn show(
             let rest = args
                 .services
                 .cut(&mut report.services, |record| &record.row);
-            let rest: Vec<ServiceRow> = rest.into_iter().map(|record| record.row).collect();
-            return args.show_full(&report, &rest, if_empty, basis);
+            let rest: Vec<ServiceRow> = rest.into_iter().map(|it| it.record.row).collect();
+            return args.show_full(report, &rest, if_empty, basis);
         }
     }
     let mut rows = replica.services(&all, Detail::Gains).await?;
@@ -141,7 +141,7 @@ fn warn_of_failing_load<'a>(summary: &ReplicaSummary, rows: impl Iterator<Item =
 /// The timelines of the measured Services, by `namespace/name`.
 async fn timelines(
     replica: &LiveReplica,
-    records: &[ServiceReport],
+    records: &[FullRecord],
 ) -> Result<BTreeMap<String, TimelineReport>, Failure> {
     let mut timelines = BTreeMap::new();
     for record in records.iter().filter(|it| it.row.measured.is_some()) {

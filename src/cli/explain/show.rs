@@ -13,8 +13,8 @@ use super::{ExplainArgs, ExplainOutput};
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::report::{
-    CapacityReport, Filter, Report, Reporter, Savings, ServicePatch, ServiceReport, ServiceRow,
-    Sort, Totals,
+    CapacityReport, Filter, FullRecord, Report, Reporter, Savings, ServicePatch, ServiceReport,
+    ServiceRow, Sort, Totals,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -35,7 +35,7 @@ impl ExplainArgs {
 
     /// Whether a list replaces the long form. If `--gains` finds nothing, the output says why, and that needs the rows of
     /// the Services that do not gain.
-    pub(super) fn needs_causes(&self, filter: &Filter, records: &[ServiceReport]) -> bool {
+    pub(super) fn needs_causes(&self, filter: &Filter, records: &[FullRecord]) -> bool {
         filter.gains && self.is_text() && !records.iter().any(|record| record.row.would_gain())
     }
 
@@ -54,7 +54,7 @@ impl ExplainArgs {
         if !self.is_list() {
             let (report, rest) = self.records(reporter, filter);
             if !self.needs_causes(filter, &report.services) {
-                return self.show_full(&report, &rest, if_empty, basis);
+                return self.show_full(report, &rest, if_empty, basis);
             }
         }
         let report = reporter.list(&with_all_gains(filter), self.sort());
@@ -62,10 +62,14 @@ impl ExplainArgs {
     }
 
     /// Builds full records only for the Services that are printed. Also returns the rows of those that `--limit` cuts.
-    fn records(&self, reporter: &Reporter<'_>, filter: &Filter) -> (Report, Vec<ServiceRow>) {
-        let full = |filter: &Filter| match self.output {
-            ExplainOutput::Slices => reporter.full(filter, self.sort()),
-            _ => reporter.full_without_stored(filter, self.sort()),
+    fn records(
+        &self,
+        reporter: &Reporter<'_>,
+        filter: &Filter,
+    ) -> (Report<FullRecord>, Vec<ServiceRow>) {
+        let full = |filter: &Filter| {
+            let keeps_stored = matches!(self.output, ExplainOutput::Slices);
+            reporter.full_record_list(filter, self.sort(), keeps_stored)
         };
         if self.services.limit().is_none() {
             return (full(filter), Vec::new());
@@ -163,15 +167,18 @@ impl ExplainArgs {
     /// Prints full records. Checks `--fail-on` for them, and for the `rest` that `--limit` has cut.
     pub(super) fn show_full(
         &self,
-        report: &Report,
+        report: Report<FullRecord>,
         rest: &[ServiceRow],
         if_empty: &str,
         mut basis: Basis,
     ) -> Result<(), Failure> {
-        let rows = || report.services.iter().map(|record| &record.row).chain(rest);
-        basis.add_rows(rows(), &report.totals);
+        let shown = report.services.iter().map(|record| &record.row);
+        let rows: Vec<ServiceRow> = shown.chain(rest).cloned().collect();
+        basis.add_rows(rows.iter(), &report.totals);
 
-        print_full(report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
+        print_data(&report, self.output, &basis).or_else(ignore_closed_pipe)?;
+        let report = Report::from(report);
+        print_text(&report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
         let is_text = self.is_text();
         if is_text {
             for (service, timeline) in &basis.timelines {
@@ -187,7 +194,7 @@ impl ExplainArgs {
         if is_text && report.services.iter().any(has_remedy) {
             self.cluster.warn_about_commands();
         }
-        fail_on::check(&self.fail_on, rows(), &basis)
+        fail_on::check(&self.fail_on, rows.iter(), &basis)
     }
 
     pub(super) fn sort(&self) -> Sort {
@@ -254,16 +261,12 @@ fn print_list(
     render::wrapped(out, render::YELLOW, note)
 }
 
-fn print_full(
-    report: &Report,
-    output: ExplainOutput,
-    if_empty: &str,
-    basis: &Basis,
-) -> io::Result<()> {
+/// Prints the outputs for programs, and nothing for the others.
+fn print_data(report: &Report<FullRecord>, output: ExplainOutput, basis: &Basis) -> io::Result<()> {
     #[derive(Serialize)]
     struct Document<'a> {
         #[serde(flatten)]
-        report: &'a Report,
+        report: &'a Report<FullRecord>,
         #[serde(skip_serializing_if = "Option::is_none")]
         input: Option<&'a InputReport>,
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -287,6 +290,20 @@ fn print_full(
             }
             Ok(())
         }
+        ExplainOutput::Table | ExplainOutput::Patch | ExplainOutput::Wide => Ok(()),
+    }
+}
+
+/// Prints the outputs for people, and nothing for the others.
+fn print_text(
+    report: &Report,
+    output: ExplainOutput,
+    if_empty: &str,
+    basis: &Basis,
+) -> io::Result<()> {
+    let out = &mut anstream::stdout().lock();
+    match output {
+        ExplainOutput::Json | ExplainOutput::Yaml | ExplainOutput::Slices => Ok(()),
         _ if report.services.is_empty() => print_empty(out, report, if_empty),
         ExplainOutput::Table | ExplainOutput::Patch => render::details(out, report),
         ExplainOutput::Wide => render::wide(out, report, basis.savings()),

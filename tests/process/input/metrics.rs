@@ -83,6 +83,20 @@ fn fail_on_overload_allows_the_margin_and_needs_metrics() {
 }
 
 #[test]
+fn pod_metrics_in_files_give_the_safe_spread() {
+    let mut objects = hinted();
+    let annotations = &mut objects[3]["metadata"]["annotations"];
+    annotations["zonewise.dev/heuristic"] = "Overlap".into();
+    annotations["zonewise.dev/cpu-capacity"] = "200m".into();
+    annotations["zonewise.dev/spread"] = "50%".into();
+    let folder = Folder::with("a", documents(&[objects, old(100)].concat()));
+    let spread = &folder.report("-f a")["services"][0]["spread"];
+    assert_eq!([&spread["percent"], &spread["safe"]["percent"]], [50, 66]);
+    let text = folder.run("explain -f a shop/web");
+    assert!(stdout(&text).contains("zonewise.dev/spread=66%"));
+}
+
+#[test]
 fn the_list_has_the_measured_column_only_with_metrics_and_fits_a_terminal() {
     let list = |arguments: &str| {
         let mut command = zonewise();

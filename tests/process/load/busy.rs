@@ -91,6 +91,18 @@ async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
 }
 
 #[tokio::test]
+async fn a_record_has_the_safe_spread() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "196m");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &[]).await;
+    let safe = "/services/0/spread/safe/percent";
+    shows(&serve, "services/shop/web", safe, json!(66)).await;
+    shows(&serve, "services?detail=full", safe, json!(66)).await;
+}
+
+#[tokio::test]
 async fn one_pod_is_read_for_each_revision_and_a_quiet_namespace_once_in_a_window() {
     let api = cluster();
     add(&api, "shop/web", "Overlap", "load");

@@ -55,6 +55,7 @@ impl Breach {
         if policy.mode != Mode::Active || policy.is_reserved || !snapshot.is_synced() {
             return None;
         }
+        let spread = policy.spread;
         let params = policy.params()?;
 
         // Slices without hints do no harm, except that they let traffic into an isolated zone.
@@ -67,7 +68,7 @@ impl Breach {
                     && (is_isolating || slice.has_zone_hints())
             })?;
             let slices = with_siblings(state, first, settings);
-            Self::among(snapshot, &slices, &params, settings)
+            Self::among(snapshot, &slices, &params, spread, settings)
         })
     }
 
@@ -76,9 +77,10 @@ impl Breach {
         snapshot: &Snapshot<'_>,
         slices: &[&SliceRecord],
         params: &PlanParams,
+        spread: u8,
         settings: &Settings,
     ) -> Option<Self> {
-        let zones = usable_zones(snapshot, slices, params, settings).ok()?;
+        let zones = usable_zones(snapshot, slices, params, spread, settings).ok()?;
         let rules = params.rules(settings);
         let among = |slices: &[&SliceRecord]| {
             Self::in_plan(&Merged::new(snapshot, &zones, rules, slices).ok()?)

@@ -30,6 +30,7 @@ use crate::cluster::store::MeasuredCapacity;
 use crate::cluster::weights::StoredWeights;
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
+use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::planner::zone_weights::ZoneWeights;
@@ -47,6 +48,8 @@ pub struct Policy {
     /// heuristic counts as an opt-in, because the Service keeps its hints.
     pub source: Option<OptInSource>,
     pub(super) params: Result<PlanParams, NoPlan>,
+    /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
+    pub(crate) spread: u8,
 }
 
 impl Policy {
@@ -88,11 +91,12 @@ impl Policy {
                 }
                 _ => params,
             },
+            spread: 0,
         }
     }
 
-    /// Like [`Self::resolve`], but also applies what is stored or the weights of the callers, and checks that the zones in
-    /// `zone-weights` exist. An unknown Service is treated as one without annotations.
+    /// Like [`Self::resolve`], but also applies the spread and what is stored or the weights of the callers, and checks that
+    /// the zones in `zone-weights` exist. An unknown Service is treated as one without annotations.
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
         let known = snapshot
@@ -105,7 +109,51 @@ impl Policy {
             .params
             .and_then(|params| with_current_weights(params, snapshot, name, settings))
             .map(|params| with_raised_threshold(params, snapshot, name));
-        Self { params, ..policy }
+        let policy = Self { params, ..policy };
+        match snapshot.fixed_spread(name) {
+            EVEN => policy.evened(snapshot, settings),
+            spread => policy.with_spread(spread),
+        }
+    }
+
+    /// Only Overlap can follow a spread, because the other heuristics give each endpoint one zone.
+    fn with_spread(mut self, spread: u8) -> Self {
+        if let Ok(params) = &self.params
+            && params.heuristic == Heuristic::Overlap
+        {
+            self.spread = spread;
+        }
+        self
+    }
+
+    /// A spread of 100 % is the switch for an incident, so it works for every opted-in Service. Overlap plans in place of
+    /// the other heuristics, and the defaults replace annotations that are invalid.
+    fn evened(mut self, snapshot: &Snapshot<'_>, settings: &Settings) -> Self {
+        // An invalid `zonewise.dev/mode` may be a misspelt `Off`.
+        if let Err(no_plan) = &self.params
+            && matches!(no_plan.reason, Reason::InvalidAnnotation { .. })
+            && mode(snapshot.namespace(), settings).is_ok()
+            && let Some(source) = self.source
+        {
+            let service = snapshot.service().and_then(|it| it.service.as_deref());
+            self.params = Ok(PlanParams {
+                source,
+                heuristic: Heuristic::Overlap,
+                threshold: settings.threshold,
+                zone_weights: None,
+                callers: None,
+                names_every_zone: service.is_some_and(|it| it.annotations.says_auto()),
+                weights_from: WeightsFrom::Capacity,
+            });
+        }
+        if let Ok(params) = &mut self.params {
+            // The load loop must not take over a Service that uses Overlap only for now.
+            if !params.learns() {
+                params.weights_from = WeightsFrom::Capacity;
+            }
+            params.heuristic = Heuristic::Overlap;
+        }
+        self.with_spread(EVEN)
     }
 
     /// The plan parameters, if the policy allows a plan.

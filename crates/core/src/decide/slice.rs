@@ -37,7 +37,10 @@ pub fn decide(
     let policy = Policy::of(snapshot, service.unwrap_or_default(), settings);
     let allowed = may_hint(snapshot, service, sent, settings, &policy);
     let planned = match &allowed {
-        Ok((state, params)) => plan_one(snapshot, state, &stored.apply_to(sent), params, settings),
+        Ok((state, params)) => {
+            let slice = stored.apply_to(sent);
+            plan_one(snapshot, state, &slice, params, policy.spread, settings)
+        }
         Err(no_plan) => Err(no_plan.clone()),
     };
     let params = allowed.ok().map(|(_, params)| params);
@@ -66,7 +69,7 @@ pub fn decide_all(
             Ok((state, params)) => {
                 if !waiting.contains_key(&*slice.name) {
                     let slices = with_siblings(state, slice, settings);
-                    match plan_all(snapshot, &slices, params, settings) {
+                    match plan_all(snapshot, &slices, params, policy.spread, settings) {
                         Ok(planned) => waiting.extend(planned),
                         Err(no_plan) => waiting.extend(repeat(&slices, &no_plan)),
                     }
@@ -186,10 +189,11 @@ fn plan_one(
     state: &ServiceState,
     slice: &SliceRecord,
     params: &PlanParams,
+    spread: u8,
     settings: &Settings,
 ) -> Planned {
     let slices = with_siblings(state, slice, settings);
-    let zones = usable_zones(snapshot, &slices, params, settings)?;
+    let zones = usable_zones(snapshot, &slices, params, spread, settings)?;
     let groups = merge::groups(&slices, params.heuristic).map_err(NoPlan::strip)?;
     let cached = state.slices.get(&slice.name);
     let changes_endpoints = cached.is_none_or(|cached| !has_same_endpoints(cached, slice));
@@ -205,9 +209,10 @@ fn plan_all<'a>(
     snapshot: &Snapshot<'_>,
     slices: &[&'a SliceRecord],
     params: &PlanParams,
+    spread: u8,
     settings: &Settings,
 ) -> Result<Vec<(&'a str, Planned)>, NoPlan> {
-    let zones = usable_zones(snapshot, slices, params, settings)?;
+    let zones = usable_zones(snapshot, slices, params, spread, settings)?;
     let mut planned = Vec::with_capacity(slices.len());
     for group in merge::groups(slices, params.heuristic).map_err(NoPlan::strip)? {
         let merged = Merged::new(snapshot, &zones, params.rules(settings), &group);
@@ -243,11 +248,12 @@ fn has_same_endpoints(one: &SliceRecord, other: &SliceRecord) -> bool {
     ports::are_same(one, other) && endpoints.eq(other.endpoints.iter().map(facts))
 }
 
-/// The weighted zones, if they and `slices` allow a plan.
+/// The weighted zones, if they and `slices` allow a plan. `spread` is the one that the user has set.
 pub(super) fn usable_zones<'a>(
     snapshot: &'a Snapshot<'_>,
     slices: &[&SliceRecord],
     params: &PlanParams,
+    spread: u8,
     settings: &Settings,
 ) -> Result<Zones<'a>, NoPlan> {
     // A malformed slice has unknown endpoints, so no plan for its siblings could be trusted either.
@@ -280,24 +286,31 @@ pub(super) fn usable_zones<'a>(
         && params.has_learned(stored)
     {
         let threshold = configured_threshold(snapshot, settings);
-        let mut zones = zones.with_floor(threshold, stored.tuning().spread);
-        let spared = stored.tuning().spared;
-        zones.spared = spared.and_then(|zone| snapshot.capacity.zone_number(zone));
+        let tuning = stored.tuning();
+        let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));
+        // A fixed spread promises a bound for every zone.
+        if spread == 0 {
+            zones.spared = tuning
+                .spared
+                .and_then(|zone| snapshot.capacity.zone_number(zone));
+        }
         return Ok(zones);
     }
     // So do confirmed weights, once the capacity has changed.
     if uses_confirmed(params, snapshot) {
-        return Ok(zones.with_floor(params.threshold, 0));
+        return Ok(zones.with_floor(params.threshold, spread));
     }
-    Ok(zones)
+    Ok(zones.with_spread(spread))
 }
 
 /// Strips the slice, but keeps Kubernetes' hints if they are at least as good as zonewise's plan. Does so only in a
-/// single-region cluster, because Kubernetes' hints could send traffic across regions.
+/// single-region cluster, because Kubernetes' hints could send traffic across regions, and not under a spread, which they
+/// ignore.
 fn without_plan(reason: Reason, params: &PlanParams, zones: &Zones<'_>) -> NoPlan {
     let is_left = matches!(reason, Reason::NoBetterThanNone { .. })
         && params.source == OptInSource::TrafficDistribution
-        && zones.regions().is_none();
+        && zones.regions().is_none()
+        && !zones.floor.has_spread();
     if is_left {
         return NoPlan::untouched(reason);
     }

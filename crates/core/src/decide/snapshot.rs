@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
@@ -83,6 +84,19 @@ impl<'a> Snapshot<'a> {
         }
     }
 
+    /// Returns a snapshot in which the Service has these annotations.
+    pub(crate) fn with_cpu(&self, cpu: CpuAnnotations) -> Self {
+        let known = self.service.as_deref().cloned();
+        let state = ServiceState {
+            cpu: Some(Arc::new(cpu)),
+            ..known.unwrap_or_default()
+        };
+        Self {
+            service: Some(Arc::new(state)),
+            ..self.clone()
+        }
+    }
+
     /// Returns a snapshot with another `capacity`.
     #[must_use]
     pub fn with_capacity(&self, capacity: Arc<MeasuredCapacity>) -> Self {
@@ -112,13 +126,18 @@ impl<'a> Snapshot<'a> {
         self.cluster.cpu_target(name).ok()?.share()
     }
 
+    /// The annotations that [`Self::with_cpu`] replaces.
+    pub(crate) fn cpu(&self) -> CpuAnnotations {
+        let own = self.service.as_ref().and_then(|state| state.cpu.as_deref());
+        own.cloned().unwrap_or_default()
+    }
+
     /// `zonewise.dev/spread` of the Service `namespace/name`, in percent; 0 if it has none. The Namespace's value is a
     /// lower limit too, so that one annotation evens all of its Services.
     pub(crate) fn fixed_spread(&self, name: &str) -> u8 {
-        let own = self.service.as_ref().and_then(|state| state.cpu.clone());
         let inherited = self.cluster.inherited_cpu(name);
-        let annotations = [own, inherited].into_iter().flatten();
-        annotations.map(|it| it.valid_spread()).max().unwrap_or(0)
+        let inherited = inherited.map_or(0, |it| it.valid_spread());
+        self.cpu().valid_spread().max(inherited)
     }
 
     /// Whether the node is NotReady or gone.

@@ -138,7 +138,8 @@ fn overloaded(
     settings: &Settings,
 ) -> Option<Overloaded> {
     let slices = with_siblings(snapshot.service()?, slice, settings);
-    let zones = usable_zones(snapshot, &slices, params, settings).ok()?;
+    // A spread does not change the ceiling.
+    let zones = usable_zones(snapshot, &slices, params, 0, settings).ok()?;
     let merged = Merged::new(snapshot, &zones, params.rules(settings), &slices).ok()?;
     // `with_siblings` puts `slice` first, so its index is 0.
     let mut ports = merged.ports_of(0);

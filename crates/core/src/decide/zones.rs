@@ -21,7 +21,7 @@ pub struct Zones<'a> {
     capacity: &'a MeasuredCapacity,
     /// Each zone's capacity, or its weight in `zonewise.dev/zone-weights`; 0 for a zone without traffic.
     pub weights: Cow<'a, [u64]>,
-    /// It demands nothing unless the weights are learned.
+    /// It demands nothing without learned weights or a spread.
     pub(super) floor: Floor,
     /// The zone whose endpoints the load loop does not lend. It is planned like an isolated one.
     pub(super) spared: Option<u16>,
@@ -57,10 +57,18 @@ impl<'a> Zones<'a> {
         }
     }
 
+    /// Adds the floor of a `spread` in percent, for weights that are not learned.
+    pub(super) fn with_spread(mut self, spread: u8) -> Self {
+        if spread > 0 {
+            self.floor = Floor::new(&self.capacity.weights, self.regions(), None, spread);
+        }
+        self
+    }
+
     /// Adds the floor that learned weights need. `spread` is in percent.
     pub(super) fn with_floor(mut self, threshold: Threshold, spread: u8) -> Self {
         let capacity = &self.capacity.weights;
-        self.floor = Floor::new(capacity, self.regions(), threshold).with_spread(spread);
+        self.floor = Floor::new(capacity, self.regions(), Some(threshold), spread);
         // A zone can be newer than the weights. It then uses all endpoints, which is safe in one region. With several, it
         // needs some weight to be planned within its region.
         if self.regions().is_some() {

@@ -9,18 +9,22 @@
 //! Example: three equal zones and nine endpoints. Each zone keeps `⌈9 / 3 / 1.2⌉ = 3` endpoints. If one zone suddenly sends
 //! all traffic, they carry three times the average. A single endpoint would carry nine times.
 //!
-//! The load loop can raise the floor with a *spread*: each zone is then served by at least that percentage of its region's
-//! endpoints. With 80 %, no demand loads an endpoint above 1.25 times the average.
+//! A user or the load loop can raise the floor with a *spread*: each zone is then served by at least that percentage of its
+//! region's endpoints. With 80 %, no demand loads an endpoint above 1.25 times the average.
 
 use super::allocation::{Threshold, minimum};
 use super::evaluation::Evaluation;
 use super::regions::Regions;
 
+/// The spread under which every endpoint serves every zone of its region.
+pub(crate) const EVEN: u8 = 100;
+
 /// The floor of each zone. The default has no zones, and demands nothing.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Floor {
     zones: Vec<ZoneShare>,
-    threshold: Threshold,
+    /// Set if the weights are learned. Other weights have only the spread.
+    threshold: Option<Threshold>,
     /// In percent.
     spread: u8,
 }
@@ -36,7 +40,12 @@ struct ZoneShare {
 
 impl Floor {
     /// `capacity` has an item for each zone. Without `regions`, the cluster is one region.
-    pub(crate) fn new(capacity: &[u64], regions: Option<&Regions>, threshold: Threshold) -> Self {
+    pub(crate) fn new(
+        capacity: &[u64],
+        regions: Option<&Regions>,
+        threshold: Option<Threshold>,
+        spread: u8,
+    ) -> Self {
         let region_of = |zone: usize| match regions {
             Some(regions) => usize::from(regions.by_zone[zone]),
             None => 0,
@@ -60,13 +69,8 @@ impl Floor {
         Self {
             zones: (0..capacity.len()).map(share).collect(),
             threshold,
-            spread: 0,
+            spread,
         }
-    }
-
-    /// Raises each zone's floor to this percentage of its region's endpoints.
-    pub(crate) fn with_spread(self, spread: u8) -> Self {
-        Self { spread, ..self }
     }
 
     pub(crate) fn has_spread(&self) -> bool {
@@ -82,7 +86,12 @@ impl Floor {
     pub(crate) fn without(&self, is_dropped: &[bool], regions: Option<&Regions>) -> Self {
         let zones = self.zones.iter().zip(is_dropped);
         let capacity = zones.map(|(zone, is_dropped)| if *is_dropped { 0 } else { zone.capacity });
-        Self::new(&capacity.collect::<Vec<_>>(), regions, self.threshold).with_spread(self.spread)
+        Self::new(
+            &capacity.collect::<Vec<_>>(),
+            regions,
+            self.threshold,
+            self.spread,
+        )
     }
 
     /// The floor of these zones alone, numbered from 0.
@@ -104,12 +113,10 @@ impl Floor {
         if zone.capacity == 0 {
             return 0;
         }
-        let by_capacity = minimum(
-            zone.smallest,
-            zone.region_capacity,
-            endpoints,
-            self.threshold,
-        );
+        let by_capacity = match self.threshold {
+            Some(threshold) => minimum(zone.smallest, zone.region_capacity, endpoints, threshold),
+            None => 0,
+        };
         let by_spread = (u64::from(endpoints) * u64::from(self.spread)).div_ceil(100);
         by_capacity.max(by_spread.try_into().unwrap_or(endpoints))
     }

@@ -9,6 +9,7 @@ mod placement;
 mod scene;
 mod situations;
 mod spare_cpu;
+mod spread;
 mod totals;
 mod windows;
 

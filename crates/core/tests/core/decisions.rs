@@ -7,6 +7,7 @@ mod heuristics;
 mod isolation;
 mod many_zones;
 mod resting;
+mod spread;
 
 use std::path::Path;
 

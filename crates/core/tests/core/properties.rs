@@ -29,5 +29,6 @@ mod regions;
 pub mod remedies;
 mod rivals;
 mod rounds;
+mod spread;
 mod trade_offs;
 mod traffic;

@@ -6,9 +6,7 @@ use std::sync::Arc;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{
-    Depth, Reporter, ServicePatch, ServiceReport, ServiceRow, TrafficTable,
-};
+use zonewise_core::report::{Depth, FullRecord, Reporter, ServicePatch, ServiceRow, TrafficTable};
 use zonewise_core::settings::Settings;
 
 pub struct ReportInputs<'a> {
@@ -49,16 +47,12 @@ impl ReportInputs<'_> {
     }
 
     /// `None` after a panic.
-    pub(super) fn records(&self, service: &str) -> Option<Vec<ServiceReport>> {
+    pub(super) fn records(&self, service: &str) -> Option<Vec<FullRecord>> {
         let lasts = self
             .loads
             .is_some_and(|loads| loads.overload_lasts(service));
         let mut records = self.report(service, Depth::TradeOffs, |reporter| {
-            if lasts {
-                reporter.records_of_lasting_overload(service)
-            } else {
-                reporter.records(service)
-            }
+            reporter.full_records(service, lasts)
         })?;
         self.complete(records.iter_mut().map(|record| &mut record.row));
         Some(records)

@@ -22,7 +22,7 @@ use crate::page;
 use zonewise_client::docs::doc_link;
 use zonewise_client::samples::source::SourceError;
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::report::{CapacityReport, ServiceReport};
+use zonewise_core::report::{CapacityReport, FullRecord};
 
 type SharedStatus = State<Arc<StatusState>>;
 
@@ -72,7 +72,7 @@ async fn service(
 #[serde(rename_all = "camelCase")]
 struct ServiceDetail<'a> {
     generation: i64,
-    services: Vec<ServiceReport>,
+    services: Vec<FullRecord>,
     failing_slices: &'a [FailingSlice],
     without_hints_since: Option<Time>,
     history: &'a [PastDecision],

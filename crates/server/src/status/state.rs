@@ -14,7 +14,7 @@ use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
 use zonewise_client::status_api::traffic::TrafficState;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{ServicePatch, ServiceReport, TrafficTable};
+use zonewise_core::report::{FullRecord, ServicePatch, TrafficTable};
 use zonewise_core::settings::Settings;
 
 /// How long a costly request waits for the earlier ones.
@@ -89,7 +89,7 @@ impl StatusState {
         Ok(index)
     }
 
-    pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
+    pub(super) fn records(&self, service: &str) -> Result<Vec<FullRecord>, HttpError> {
         let records = self.inputs().records(service);
         records.ok_or_else(|| panicked(service))
     }

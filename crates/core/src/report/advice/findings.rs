@@ -11,6 +11,8 @@
 //! | `PodTargets`, `RouteBackend`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
+//! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
+//! | `UnusedSpread` | the heuristic ignores a lower `zonewise.dev/spread` | none |
 //! | `BusyPods` | a higher threshold or moved pods would make pods busy | these are not advised |
 //! | `LoopOff` | the installation's load loop is off | none |
 //! | `UnmeasuredThreshold` | no measurement supports a higher threshold | only the JSON suggests that threshold |
@@ -27,6 +29,7 @@
 mod bypass;
 mod cpu;
 mod nodes;
+mod spread;
 
 use super::Advice;
 use super::demand::{is_on_every_node, is_stateful, ready};
@@ -120,6 +123,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "BothPoliciesLocal", "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
+    rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
     rule(Blocker, "SamePods", "the load can't tell two zones apart", cpu::same_pods),
     rule(Futile, "OnePod", "hints can't help one pod", one_pod),
@@ -137,6 +141,7 @@ pub(super) static RULES: &[Rule] = {
         withholds: |suggestion| suggestion.change.pods.is_some(),
         ..rule(Doubt, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
     },
+    rule(Doubt, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
     rule(Doubt, "HighThreshold", "the threshold is 200% or more", high_threshold),
     rule(Doubt, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::would_be_busy),
     rule(Objection, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
@@ -157,6 +162,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Note, "Utilization", "", cpu::utilization),
     rule(Note, "CpuTarget", "", cpu::target),
     rule(Note, "InvalidCpuAnnotation", "", cpu::invalid_annotation),
+    rule(Note, "InvalidSpread", "", spread::invalid),
     rule(Note, "Planned", "", only_planned),
     rule(Note, "UnfitNodes", "", nodes::without_unfit_nodes),
     rule(Note, "WindowsNodes", "", nodes::windows_nodes),

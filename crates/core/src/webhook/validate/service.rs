@@ -2,14 +2,15 @@
 
 use super::annotations::{annotation_faults, padded_mode, unusable, value};
 use super::{Fault, SkipReason, snapshot};
-use crate::cluster::annotations::{OWN_PREFIX, misplaced_on_service, own_keys};
+use crate::cluster::annotations::{HEURISTIC, OWN_PREFIX, misplaced_on_service, own_keys};
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
-use crate::decide::Verdict;
 use crate::decide::callers::{CallerCounts, CallerProblem};
+use crate::decide::policy::Policy;
 use crate::decide::service::{ServiceDecision, decide_service};
+use crate::decide::{Snapshot, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::Settings;
 use crate::webhook::review::Request;
@@ -30,7 +31,8 @@ pub(super) fn faults(
     let record = ServiceRecord::read(&object);
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
-    let errors = errors.chain(CpuAnnotations::read(object.metadata()).errors());
+    let cpu = CpuAnnotations::read(object.metadata());
+    let errors = errors.chain(cpu.errors());
     let written = [object.metadata(), stored];
     let mut faults = annotation_faults(errors, misplaced_on_service, written);
     faults.extend(padded_mode(&record.annotations));
@@ -41,7 +43,8 @@ pub(super) fn faults(
 
     // The cache still has the old Service, so the decision uses the one from the request.
     let opts_in = has_own_annotations(&record, object.metadata());
-    let snapshot = snapshot.with_service(record);
+    let snapshot = snapshot.with_service(record).with_cpu(cpu);
+    faults.extend(unused_spread(&snapshot, &name, settings));
     let all = decide_service(&snapshot, &name, settings);
     // Skip duplicates: both address types may have the same fault, and invalid annotations are already reported.
     for fault in all
@@ -70,6 +73,23 @@ fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = F
             sentence: format!("caller {caller} {}", problem.message()),
             is_new: false,
         })
+    })
+}
+
+/// Warns about a spread on the Service that its heuristic ignores. It never denies a write, because the heuristic may be
+/// the next change.
+fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Fault> {
+    let policy = Policy::of(snapshot, name, settings);
+    if snapshot.cpu().valid_spread() <= policy.spread {
+        return None;
+    }
+    let heuristic = policy.params()?.heuristic.as_str();
+    Some(Fault {
+        reason: "UnusedSpread",
+        sentence: format!(
+            "a spread below 100% has no effect with the heuristic {heuristic}; set {HEURISTIC} to Overlap"
+        ),
+        is_new: false,
     })
 }
 

@@ -188,6 +188,24 @@ fn invalid_annotations_are_reported() {
 }
 
 #[test]
+fn an_invalid_spread_is_denied_and_an_unused_one_only_warns() {
+    let reply = |object: Value| {
+        let reply = send_as(Validation::Enforce, &review(&object, None));
+        (reply.decision, reply.reason)
+    };
+    let with = |mode: &str, spread: &str| json!({MODE: mode, "zonewise.dev/spread": spread});
+    let invalid = with("Auto", "100");
+    for object in [service("web", &invalid), namespace(&invalid)] {
+        assert_eq!(reply(object), ("Denied", "InvalidAnnotation"));
+    }
+    for valid in [with("Auto", "100%"), with("zonewise.dev/Overlap", "60%")] {
+        assert_eq!(reply(service("web", &valid)), ("Allowed", ""));
+    }
+    let unused = service("web", &with("Auto", "60%"));
+    assert_eq!(reply(unused), ("Warned", "UnusedSpread"));
+}
+
+#[test]
 fn values_as_people_type_them_cause_no_warning() {
     for annotations in [
         json!({MODE: " zonewise.dev/Overlap\n", "zonewise.dev/overload-threshold": " 35 %"}),

@@ -55,7 +55,7 @@ fn bound(sample: &Sample) -> f64 {
 }
 
 /// The highest load under the stored hints. Loads are linear in the demand, so the worst has a single zone.
-fn worst_load(run: &Run<'_>) -> f64 {
+pub(super) fn worst_load(run: &Run<'_>) -> f64 {
     let mut geography = Geography::of(&run.sample.objects.nodes);
     let mut worst: f64 = 0.0;
     for targets in (0..run.sample.slices.len()).flat_map(|it| run.hinted_views(it)) {
@@ -155,4 +155,36 @@ fn a_service_too_large_for_the_usual_search_keeps_its_floor_and_its_hints() {
         }
         assert!(hinted.has_zone_hints());
     }
+}
+
+/// Zones a, b and c with these cores, and even learned weights. Each pod is hinted for its own zone.
+pub(super) fn two_pods_in_each_zone(cores: [u32; 3]) -> Sample {
+    let mut sample = Sample::random(Shape::OneSlice, &mut Dice(1));
+    let zones = ["a", "b", "c"];
+    let pod = |it: usize| {
+        let zone = zones[it / 2];
+        endpoint(format!("10.0.0.{it}"))
+            .in_zone(zone)
+            .hinted([zone])
+    };
+    let nodes = zones.iter().zip(cores);
+    let nodes = nodes.map(|(zone, cores)| node(zone, zone, format!("{cores}000m")));
+    sample.objects.nodes = nodes.collect();
+    sample.objects.slices = vec![slice("web", "web", (0..6).map(pod))];
+    let opt_in = service("web").mode(Heuristic::Overlap.annotation());
+    sample.objects.services = vec![opt_in.annotated("zonewise.dev/weights-from", "load")];
+    sample.geography = Geography::of(&sample.objects.nodes);
+    learn(&mut sample, vec![33; 3]);
+    sample
+}
+
+#[test]
+fn a_large_node_moves_no_hint_under_learned_weights() {
+    let sample = two_pods_in_each_zone([80, 16, 16]);
+    let cluster = sample.load();
+    let snapshot = Snapshot::take(&cluster, Some(SERVICE));
+    let stored = &sample.slices[0];
+    let decision = decide_stored(&snapshot, Some(SERVICE), stored, &sample.settings);
+    assert_eq!(decision.reason, None);
+    assert!(!decision.differs(stored));
 }

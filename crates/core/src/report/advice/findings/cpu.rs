@@ -21,7 +21,8 @@ fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
 /// Plans under a spread say nothing about the usual ones, so there is no advice meanwhile.
 pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
     let spread = tuning(advice)?.spread;
-    if spread == 0 {
+    // The leader also stores a fixed spread, so that it can narrow it in steps later.
+    if spread <= advice.run.snapshot.fixed_spread(advice.run.service) {
         return None;
     }
     let pods = at_least_of_pods(spread);

@@ -1,0 +1,54 @@
+//! Findings about `zonewise.dev/spread`.
+
+use super::super::Advice;
+use crate::cluster::annotations::{HEURISTIC, SPREAD};
+use crate::decide::policy::Policy;
+use crate::planner::floor::EVEN;
+use crate::planner::reason::Reason;
+use crate::report::spread::fixed_in_force;
+
+/// No other change has an effect meanwhile, so there is no advice.
+pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if fixed_in_force(run) != EVEN {
+        return None;
+    }
+    let mut sentence = format!(
+        "{SPREAD} is 100% on the Service or its Namespace, so new connections spread evenly, whatever the heuristic and the \
+         weights. To keep traffic in its zone again, lower or remove it."
+    );
+
+    // The decision does not name an invalid annotation while this spread overrides it.
+    let namespace = run.snapshot.namespace();
+    let configured = Policy::resolve(run.service, run.record()?, namespace, run.settings);
+    if let Some(reason @ Reason::InvalidAnnotation { .. }) = configured.obstacle() {
+        sentence = format!("{sentence} {} Correct that first.", reason.cause());
+    }
+    Some(sentence)
+}
+
+pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let heuristic = run.overall.params.as_ref()?.heuristic.as_str();
+    let spread = run.snapshot.fixed_spread(run.service);
+    if spread == fixed_in_force(run) {
+        return None;
+    }
+    Some(format!(
+        "{SPREAD} is {spread}%, which has no effect with the heuristic {heuristic}. Set {HEURISTIC} to Overlap, or the \
+         spread to 100%."
+    ))
+}
+
+pub(super) fn invalid(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let inherited = run.cluster.inherited_cpu(run.service);
+    let (owner, invalid) = match run.snapshot.cpu().spread {
+        Some(Err(invalid)) => ("Service", invalid),
+        _ => ("Namespace", inherited?.spread.clone()?.err()?),
+    };
+    Some(format!(
+        "{SPREAD} {:?} on the {owner} is invalid, and has no effect: {}.",
+        invalid.value, invalid.problem
+    ))
+}

@@ -1,0 +1,170 @@
+//! The spread of a Service, and the least one at which no move of its clients can make a pod busy.
+//!
+//! Under a spread `s`, no demand loads a pod above `1 / s` times the average of its region.
+//!
+//! Example: six pods use half of their CPU capacity on average, and all clients move to one zone. Three pods would be
+//! full, and four would use 75 %. So each zone needs four, which is a spread of 66 %.
+
+use serde::{Deserialize, Serialize};
+
+use super::command;
+use super::dry_run::DryRun;
+use super::figures::QualityReport;
+use super::service::ServiceReport;
+use super::trial::Stripping;
+use crate::cluster::annotations::SPREAD;
+use crate::cluster::cpu_annotations::CpuAnnotations;
+use crate::cluster::tuning::Tuning;
+use crate::decide::policy::Policy;
+use crate::load::{BUSY, would_be_busy};
+use crate::planner::counts::ratio;
+use crate::planner::floor::EVEN;
+use crate::words::{at_least_of_pods, share};
+
+/// The spread of a Service: the percentage of its region's pods that serves each zone at least.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SpreadReport {
+    /// The spread in force, which is the larger of `fixed` and the load loop's; 0 for none.
+    pub percent: u8,
+    /// `zonewise.dev/spread`; 0 if it is absent or has no effect.
+    pub fixed: u8,
+    /// `None` if the pods' share of their CPU capacity is unknown, or if no spread can keep them from being busy.
+    pub safe: Option<SafeSpread>,
+}
+
+/// The least spread at which no move of the clients within a region can make a pod busy at the measured load.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SafeSpread {
+    /// The value for `zonewise.dev/spread`, rounded to whole pods.
+    pub percent: u8,
+    /// The planned result, once the load loop adds no spread of its own.
+    #[serde(flatten)]
+    pub result: QualityReport,
+    /// The shell command that sets it.
+    pub command: String,
+}
+
+impl SpreadReport {
+    /// `None` unless the Service is opted in. `record` has the figures of `run`.
+    pub(super) fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
+        if run.gap.is_some() {
+            return None;
+        }
+        let params = run.overall.params.as_ref()?;
+        let fixed = fixed_in_force(run);
+        let stored = run.snapshot.service()?.stored_weights();
+        let of_loop = match stored {
+            Some(stored) if params.has_learned(&stored) => stored.tuning().spread,
+            _ => 0,
+        };
+        Some(Self {
+            percent: fixed.max(of_loop),
+            fixed,
+            safe: SafeSpread::of(run, record),
+        })
+    }
+
+    /// The notes of the record. The findings describe the load loop's spread, and a fixed one of 100 %.
+    pub(super) fn sentences(&self, record: &ServiceReport) -> Vec<String> {
+        let mut sentences = Vec::new();
+        if (1..EVEN).contains(&self.fixed) {
+            sentences.push(format!(
+                "Because of {SPREAD}, each zone is served by {}. No move of the clients loads a pod above {:.1} times the \
+                 average.",
+                at_least_of_pods(self.fixed),
+                100.0 / f64::from(self.fixed)
+            ));
+        }
+        if let Some(safe) = &self.safe {
+            sentences.push(format!(
+                "At today's load, no move of the clients can make a pod busy with {SPREAD}={}% or more. That keeps {} in \
+                 zone, against {} as decided and {} without hints.",
+                safe.percent,
+                share(safe.result.in_zone_share),
+                share(record.row.after.in_zone_share),
+                share(record.row.without_hints.in_zone_share)
+            ));
+        }
+        sentences
+    }
+}
+
+/// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
+pub(super) fn fixed_in_force(run: &DryRun<'_>) -> u8 {
+    Policy::of(run.snapshot, run.service, run.settings).spread
+}
+
+impl SafeSpread {
+    fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
+        let utilization = run.cluster.utilizations().get(run.service)?;
+        let mean = utilization.mean_fullness()?;
+        let pods = record.row.ready_endpoints;
+        // An isolation overrides every spread.
+        if mean >= BUSY || pods < 2 || !run.snapshot.capacity().isolation.is_empty() {
+            return None;
+        }
+
+        // Each region and each port has its own number of pods, so no rounding suits all of them.
+        let has_one_count = run.snapshot.capacity().regions().is_none() && !record.ports_differ;
+        let pods = if has_one_count { pods as u64 } else { 100 };
+        let percent = least_spread(pods, |load| !would_be_busy(&utilization, load - 1.0));
+
+        let mut stored = run.snapshot.service()?.stored_weights();
+        if let Some(weights) = stored {
+            let tuning = Tuning {
+                spread: 0,
+                ..weights.tuning()
+            };
+            stored = Some(weights.with_tuning(tuning));
+        }
+        let snapshot = run.snapshot.with_stored(stored).with_cpu(CpuAnnotations {
+            spread: Some(Ok(percent)),
+            ..run.snapshot.cpu()
+        });
+        let trial = run.trial()?.in_snapshot(&snapshot);
+        // The heuristic ignores the value, or the Namespace has a larger one.
+        if trial.policy().spread != percent {
+            return None;
+        }
+        Some(Self {
+            percent,
+            result: Some(trial.settle(Stripping::Allowed)?.quality).into(),
+            command: command::annotate(run.service, &format!("{SPREAD}={percent}%")),
+        })
+    }
+}
+
+/// The percentage that gives each zone the fewest of `pods` under which the worst load is safe. `is_safe` takes that load
+/// as a multiple of the average. Of the percentages that give so many pods, the largest is nearest to their true share.
+fn least_spread(pods: u64, is_safe: impl Fn(f64) -> bool) -> u8 {
+    let serving = |percent: u8| (pods * u64::from(percent)).div_ceil(100);
+    let is_enough = |percent: &u8| is_safe(ratio(pods, serving(*percent)));
+    let least = (1..=EVEN).find(is_enough).unwrap_or(EVEN);
+    let same = (least..=EVEN).take_while(|percent| serving(*percent) == serving(least));
+    same.last().unwrap_or(least)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_share_is_rounded_up_to_whole_pods() {
+        for (needed, pods, percent) in [
+            (0.51, 6, 66),
+            (0.665, 6, 66),
+            (0.67, 6, 83),
+            (0.5, 6, 50),
+            (0.0, 6, 16),
+            (0.84, 6, 100),
+            (1.05, 6, 100),
+            (0.601, 100, 61),
+            (0.601, 1000, 61),
+        ] {
+            let found = least_spread(pods, |load| needed * load <= 1.0);
+            assert_eq!(found, percent, "{needed} of {pods}");
+        }
+    }
+}

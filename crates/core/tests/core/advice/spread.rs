@@ -1,0 +1,113 @@
+//! What reports say about `zonewise.dev/spread`. The value that they give is applied.
+
+use zonewise_core::report::FullRecord;
+
+use super::scene::{Scene, Seen, WEB};
+use super::{KEY, assert_names, doubts};
+use crate::decisions::annotate;
+
+const SPREAD: &str = "zonewise.dev/spread";
+
+fn with(mut scene: Scene, key: &str, value: &str) -> Scene {
+    annotate(&mut scene.objects.services[0], key, value);
+    scene.decided()
+}
+
+fn record(scene: &Scene) -> FullRecord {
+    scene.with_reporter(|it| it.full_records(WEB, false).remove(0))
+}
+
+/// The pods use one core on average, of a capacity of `millicores`.
+fn measured(pods: &[u32], setup: &str, millicores: u32) -> Scene {
+    let scene = Scene::new(&[8; 3], pods, setup).under(&[1; 3], Seen::OneSample);
+    with(
+        scene,
+        "zonewise.dev/cpu-capacity",
+        &format!("{millicores}m"),
+    )
+}
+
+/// The highest share of its capacity that a pod uses if all clients move to one zone.
+fn fullest(scene: &Scene, millicores: u32) -> f64 {
+    let moves = [[1, 0, 0], [0, 1, 0], [0, 0, 1]];
+    let overloads = moves.map(|demand| scene.loads(&demand).worst_overload());
+    (1.0 + overloads.into_iter().fold(0.0, f64::max)) * 1000.0 / f64::from(millicores)
+}
+
+#[test]
+fn the_safe_spread_keeps_pods_from_being_busy_at_the_promised_price() {
+    for pods in [[2, 2, 2], [1, 1, 1], [4, 4, 3], [7, 2, 1], [10, 10, 10]] {
+        for millicores in [1600, 2000, 2500, 5000] {
+            let mut scene = measured(&pods, "Overlap", millicores);
+            let safe = record(&scene).spread.unwrap().safe.unwrap();
+            scene.run(&safe.command);
+            let scene = scene.decided();
+            let case = format!("{pods:?} {millicores}: {safe:?}");
+            assert!(fullest(&scene, millicores) < 0.9, "{case}");
+            let error = scene.loads(&[1; 3]).in_zone() - safe.result.in_zone_share.unwrap();
+            assert!(error.abs() < 1e-9, "{case}");
+            let spread = record(&scene).spread.unwrap();
+            assert_eq!([spread.percent, spread.fixed], [safe.percent; 2], "{case}");
+        }
+    }
+}
+
+#[test]
+fn one_pod_less_than_the_safe_spread_is_too_few() {
+    let scene = measured(&[2; 3], "Overlap", 2000);
+    let found = record(&scene);
+    assert_eq!(found.spread.clone().unwrap().safe.unwrap().percent, 66);
+    let price = [
+        "spread=66%",
+        "50% in zone",
+        "100% as decided",
+        "33% without",
+    ];
+    assert_names(&found.notes.join(" "), &price);
+    assert!(fullest(&with(scene, SPREAD, "50%"), 2000) > 0.9);
+}
+
+#[test]
+fn no_spread_is_safe_without_a_measurement_or_overlap_or_for_full_pods() {
+    for scene in [
+        Scene::new(&[8; 3], &[2; 3], "Overlap"),
+        measured(&[2; 3], "Auto", 2000),
+        with(measured(&[2; 3], "Auto", 2000), SPREAD, "100%"),
+        measured(&[2; 3], "Overlap", 1050),
+    ] {
+        assert_eq!(record(&scene).spread.unwrap().safe, None);
+    }
+    assert_eq!(record(&measured(&[2; 3], "", 2000)).spread, None);
+}
+
+#[test]
+fn the_widest_spread_is_no_problem_but_is_listed_and_gets_no_advice() {
+    for setup in ["Auto", "Overlap", "Following"] {
+        let found = record(&with(Scene::new(&[8; 3], &[2; 3], setup), SPREAD, "100%"));
+        assert_eq!(doubts(&found), ["EvenSpread"]);
+        assert!(found.remedies.is_empty() && !found.row.problem && !found.row.would_gain());
+        assert_names(&found.row.why, &["100%"]);
+    }
+}
+
+#[test]
+fn a_spread_that_the_heuristic_ignores_is_reported_with_a_remedy() {
+    let scene = with(Scene::new(&[8; 3], &[2; 3], "Auto"), SPREAD, "66%");
+    let found = record(&scene);
+    assert_eq!(doubts(&found), ["UnusedSpread"]);
+    assert_eq!(found.spread.unwrap().percent, 0);
+
+    let found = record(&with(scene, KEY, "Overlap"));
+    assert!(doubts(&found).is_empty());
+    assert_names(&found.notes.join(" "), &["66% of the pods", "1.5 times"]);
+}
+
+#[test]
+fn invalid_annotations_are_named() {
+    let scene = || Scene::new(&[8; 3], &[2; 3], "Overlap");
+    let notes = |scene: Scene| record(&scene).notes.join(" ");
+    assert_names(&notes(with(scene(), SPREAD, "66")), &["\"66\"", "60%"]);
+    let overridden = with(scene(), SPREAD, "100%");
+    let overridden = with(overridden, "zonewise.dev/overload-threshold", "much");
+    assert_names(&notes(overridden), &["\"much\""]);
+}
