@@ -84,6 +84,9 @@ async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
         (&help["help"], &help["spread"]),
         (&json!(true), &json!(1.0))
     );
+    assert_eq!(help["cpu"], 0.95);
+    let trigger = format!("Pod {} used 95%", help["pod"].as_str().unwrap());
+    assert!(note.contains(&trigger), "{note}");
     let peak = serve.metrics().values("zonewise_load_cpu_peak_ratio", &[]);
     assert_eq!(peak, [0.95], "the glance counts");
     let log = serve.log_text();
@@ -140,6 +143,9 @@ async fn pods_that_stay_busy_or_are_all_full_are_reported() {
         panic!("{:?}", events(&api, "PodsBusy"));
     };
     assert_eq!(event["type"], "Warning");
+    let why = || status(&serve, "services/shop/web", "/timeline/spread/why");
+    let is_busy = || why().to_string().contains("busy");
+    until("the spread stays for busy pods", is_busy, true).await;
 
     report(&api, [185; 3], "one");
     shows(&serve, "summary", "/load/busy/0/allFull", json!(true)).await;

@@ -311,16 +311,22 @@ impl ServiceHistory {
         // The small steps between these changes are only logged.
         let is_learned = self.tracker.has_learned();
         let needs_event = is_learned != has_learned(&snapshot, params.as_ref())
-            || matches!(cause, ChangeCause::Busy | ChangeCause::Move);
+            || cause.is_help()
+            || cause == ChangeCause::Move;
+        // A confirmation changes no hints, so only the log has it.
+        let is_reported = cause != ChangeCause::Confirmed;
         let mut record = LoopChange::new(read.now, cause, tunings);
         record.set_weights(change, is_learned);
+        if let Some((pod, cpu)) = self.tracker.last_trigger() {
+            record.set_trigger(pod, cpu);
+        }
         Some(Proposal {
             message: record.describe(change),
-            change: Some(record),
+            change: is_reported.then_some(record),
             cluster_hold: Hold::of_cluster(snapshot.capacity()),
             weights,
             is_learned,
-            needs_event,
+            needs_event: needs_event && is_reported,
             is_withdrawn: false,
         })
     }

@@ -52,13 +52,21 @@ impl LoopChange {
         };
     }
 
+    /// Names the busiest pod, if the change is a response to it. The steps of a return are not.
     pub(crate) fn set_trigger(&mut self, pod: &str, cpu: f64) {
+        if !self.is_help() && !self.follows_overload() {
+            return;
+        }
         self.pod = Some(pod.into());
         self.cpu = Percent::of(Some(cpu));
     }
 
     pub(crate) fn is_help(&self) -> bool {
-        self.cause == ChangeCause::Busy
+        self.cause.is_help()
+    }
+
+    fn follows_overload(&self) -> bool {
+        matches!(self.cause, ChangeCause::Overload | ChangeCause::Move)
     }
 
     pub(super) fn time(&self) -> Time {
@@ -102,7 +110,7 @@ impl LoopChange {
             )),
         };
         let message = self.sentences(weights);
-        if !matches!(self.cause, ChangeCause::Overload | ChangeCause::Move) {
+        if !self.follows_overload() {
             return message;
         }
         let overload = words::busiest(Some(change.overload));

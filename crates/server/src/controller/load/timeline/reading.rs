@@ -5,6 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
+use super::time;
 use zonewise_client::status_api::timeline::SpreadReport;
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::slice::{AddressType, SliceRecord};
@@ -49,18 +50,27 @@ impl Reading {
     }
 }
 
+/// The spread that the slices store. The tracker may be a change ahead of them, and then only their time is known.
 fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<SpreadReport> {
+    // Only weights that follow the load have a spread.
     tracker.stance()?;
     let stored = snapshot.service()?.stored_weights()?;
     let percent = stored.tuning().spread;
     if percent == 0 {
         return None;
     }
-    Some(SpreadReport {
+    let mut report = SpreadReport {
         share: f64::from(percent) / 100.0,
         since: Time(stored.time().parse().ok()?),
         why: None,
-    })
+    };
+    if let Some(state) = tracker.spread() {
+        report.since = time(state.since.as_second());
+        if state.percent == percent {
+            report.why = Some(state.wait.to_string());
+        }
+    }
+    Some(report)
 }
 
 /// The planned share under the stored hints, on the worst port of any address type.
