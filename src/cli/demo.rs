@@ -86,7 +86,7 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     // 3. Send each slice to the webhook.
     let mut writer = objects.load(StoreRules::default(), Timestamp::now());
     let page = page_state(input, settings, traffic);
-    if is_sample {
+    if is_sample && !args.once {
         burst::play(&input.objects, &page);
     }
     let demo = DemoServer::start(page, &writer, args.port)?;

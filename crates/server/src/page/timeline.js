@@ -78,7 +78,7 @@ export function past(addressType, { history, timeline, withoutHintsSince }) {
 /** @param {Change} change */
 function changeItem(change) {
   return h("li", { key: `change ${change.time} ${change.message}` },
-    h("p.hint", change.help && [h("span.badge.bad", "Help"), " · "], time(change.time)),
+    h("p.hint", change.help && [h("span.badge.bad", "Help for full pods"), " · "], time(change.time)),
     h("p", change.message));
 }
 
@@ -102,7 +102,7 @@ function chart({ points, changes, stepSeconds }) {
   const peak = Math.max(...peaks);
   // Pods can exceed a request.
   const top = Math.max(1, Math.ceil(peak * 2) / 2);
-  const cpu = [line(points, "peakCpu", span, top), line(points, "meanCpu", span, top)];
+  const cpu = [line(points, "meanCpu", span, top), line(points, "peakCpu", span, top)];
   return h("div.chart",
     peaks.length > 0
       ? plot([h("b", "CPU"), key("peakCpu", `Busiest pod, at most ${share(peak)}`), key("meanCpu", "Average pod")], top, cpu, marks)
