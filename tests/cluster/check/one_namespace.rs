@@ -39,8 +39,8 @@ fn binding(kind: &str, role: &str) -> Value {
 }
 
 async fn allow_nodes(env: &TestEnv) {
-    let rule = json!({"apiGroups": [""], "resources": ["nodes"], "verbs": ["list"]});
-    let role = from_json(json!({"metadata": {"name": TENANT}, "rules": [rule]}));
+    let grant = json!({"apiGroups": [""], "resources": ["nodes"], "verbs": ["list"]});
+    let role = from_json(json!({"metadata": {"name": TENANT}, "rules": [grant]}));
     let bound = from_json(binding("ClusterRole", TENANT));
     let parameters = PostParams::default();
     let roles = Api::<ClusterRole>::all(env.client.clone());
@@ -52,8 +52,8 @@ async fn allow_nodes(env: &TestEnv) {
 }
 
 async fn allow_in(ns: &TestNamespace<'_>, verb: &str, group: &str, resource: &str) {
-    let rule = json!({"apiGroups": [group], "resources": [resource], "verbs": [verb]});
-    let role: Role = from_json(json!({"metadata": {"name": resource}, "rules": [rule]}));
+    let grant = json!({"apiGroups": [group], "resources": [resource], "verbs": [verb]});
+    let role: Role = from_json(json!({"metadata": {"name": resource}, "rules": [grant]}));
     let bound: RoleBinding = from_json(binding("Role", resource));
     ns.create(&role).await;
     ns.create(&bound).await;
