@@ -14,8 +14,9 @@ pub(crate) struct LoopChange {
     second: i64,
     cause: ChangeCause,
     weights: Weights,
-    /// Before and after the change.
-    tunings: [Tuning; 2],
+    /// In percent, before and after the change. A whole [`Tuning`] would take more room.
+    spreads: [u8; 2],
+    thresholds: [u8; 2],
     /// The pod that led to the change, and its CPU.
     pod: Option<Box<str>>,
     cpu: Percent,
@@ -36,7 +37,8 @@ impl LoopChange {
             second: time.as_second(),
             cause,
             weights: Weights::Same,
-            tunings,
+            spreads: tunings.map(|it| it.spread),
+            thresholds: tunings.map(|it| it.threshold),
             pod: None,
             cpu: Percent::UNKNOWN,
         }
@@ -75,7 +77,7 @@ impl LoopChange {
 
     /// The spread after the change, as a fraction.
     pub(super) fn spread(&self) -> f64 {
-        f64::from(self.tunings[1].spread) / 100.0
+        f64::from(self.spreads[1]) / 100.0
     }
 
     pub(super) fn report(&self) -> ChangeReport {
@@ -119,21 +121,22 @@ impl LoopChange {
 
     /// Says what changes and why, without a final period. `weights` is the clause about them.
     fn sentences(&self, weights: Option<String>) -> String {
-        let [old, new] = self.tunings;
         let mut changes = Vec::from_iter(weights);
-        if new.spread > 0 && new.spread != old.spread {
-            let pods = words::at_least_of_pods(new.spread);
+        let [old, new] = self.spreads;
+        if new > 0 && new != old {
+            let pods = words::at_least_of_pods(new);
             changes.push(format!("each zone now uses {pods}"));
-        } else if new.spread != old.spread {
+        } else if new != old {
             changes.push("the usual plan applies again".to_owned());
         }
-        if new.threshold > 0 && new.threshold != old.threshold {
-            changes.push(format!("the threshold is now {}%", new.threshold));
-        } else if new.threshold != old.threshold {
+        let [old, new] = self.thresholds;
+        if new > 0 && new != old {
+            changes.push(format!("the threshold is now {new}%"));
+        } else if new != old {
             changes.push("the configured threshold applies again".to_owned());
         }
         if changes.is_empty() {
-            changes.push("the zone weights were stored again".to_owned());
+            changes.push("the plan was renewed with the same zone weights".to_owned());
         }
 
         let message = format!("Because {}, {}", self.cause, changes.join(", and "));

@@ -21,7 +21,7 @@ pub(super) struct Points {
     /// The Unix second at which the first point begins.
     start: i64,
     step: u32,
-    points: [Point; POINTS],
+    all: [Point; POINTS],
     /// The point of the newest reading.
     last: usize,
     /// The sum and the number of the means in that point.
@@ -75,7 +75,7 @@ impl Points {
         Self {
             start,
             step,
-            points: [Point::EMPTY; POINTS],
+            all: [Point::EMPTY; POINTS],
             last: 0,
             means: (0.0, 0.0),
         }
@@ -87,7 +87,7 @@ impl Points {
 
     pub(super) fn add(&mut self, reading: &Reading) {
         self.advance(reading.time.as_second());
-        let point = &mut self.points[self.last];
+        let point = &mut self.all[self.last];
         point.peak_cpu = point.peak_cpu.max(Percent::of(reading.busiest_cpu));
         if let Some(percent) = Percent::of(reading.in_zone_share).whole() {
             point.in_zone = point.in_zone.min(u8::try_from(percent).unwrap_or(100));
@@ -116,8 +116,8 @@ impl Points {
 
         let expired = index.saturating_sub(POINTS - 1);
         let dropped = expired.min(POINTS);
-        self.points.rotate_left(dropped);
-        self.points[POINTS - dropped..].fill(Point::EMPTY);
+        self.all.rotate_left(dropped);
+        self.all[POINTS - dropped..].fill(Point::EMPTY);
         self.start += i64::try_from(expired).unwrap_or_default() * i64::from(self.step);
         self.last = index - expired;
         self.means = (0.0, 0.0);
@@ -129,18 +129,18 @@ impl Points {
 
     fn double_step(&mut self) {
         for index in 0..POINTS / 2 {
-            self.points[index] = self.points[2 * index].merged(self.points[2 * index + 1]);
+            self.all[index] = self.all[2 * index].merged(self.all[2 * index + 1]);
         }
-        self.points[POINTS / 2..].fill(Point::EMPTY);
+        self.all[POINTS / 2..].fill(Point::EMPTY);
         self.step *= 2;
         self.last /= 2;
     }
 
     pub(super) fn report(&self) -> Vec<TimelinePoint> {
-        let mut all = Vec::new();
-        for (point, number) in self.points.into_iter().zip(0..) {
+        let mut points = Vec::new();
+        for (point, number) in self.all.into_iter().zip(0..) {
             if point != Point::EMPTY {
-                all.push(TimelinePoint {
+                points.push(TimelinePoint {
                     time: time(self.start + number * i64::from(self.step)),
                     in_zone_share: point.in_zone_share(),
                     mean_cpu: point.mean_cpu.fraction(),
@@ -148,6 +148,6 @@ impl Points {
                 });
             }
         }
-        all
+        points
     }
 }
