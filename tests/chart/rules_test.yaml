@@ -506,7 +506,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: 'In 2 Services, some pods stay busy while others have room.'
-              description: 'These pods use over 80% of their CPU capacity, so requests may be slow or fail. zonewise check names the Services.'
+              description: 'These pods are nearly out of CPU or fail their probes, so requests may be slow or fail. zonewise check names the Services.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisepodsbusy'
 
   - name: metrics-server restarts, and then the permission is missing

@@ -167,7 +167,7 @@
   annotations:
     summary: In {{ $value }} Services, some pods stay busy while others have room.
     description: >-
-      These pods use over 80% of their CPU capacity, so requests may be slow or fail. zonewise check names the Services.
+      These pods are nearly out of CPU or fail their probes, so requests may be slow or fail. zonewise check names the Services.
 - alert: ZonewiseZoneFailing
   controller: true
   expr: max by (namespace, zone) (zonewise_load_failing_zone{SELECTOR}) == 1
