@@ -191,6 +191,30 @@ async fn a_lasting_overload_changes_the_weights_of_overlap_despite_a_failed_writ
 }
 
 #[tokio::test]
+async fn confirmed_weights_cause_one_write_and_no_report_and_outlast_a_large_node() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "");
+    report(&api, EVEN);
+    let serve = start(&api, &[("--weights-from", "load")]).await;
+    let confirmed = Some("a=0.04,b=0.04,c=0.04".to_owned());
+    until("the write", || weights(&api, "shop/web"), confirmed).await;
+    let stored = api.objects.get(Resource::EndpointSlices, "shop/web");
+
+    api.objects.put(Resource::Nodes, node("large", "a", 64));
+    more_lists(&api, 12).await;
+    assert_eq!(
+        api.objects.get(Resource::EndpointSlices, "shop/web"),
+        stored
+    );
+    assert_eq!(serve.count("zonewise_drift_patches_total", &[]), 1);
+    assert_eq!(events(&api), []);
+    assert_eq!(serve.count("zonewise_load_weight_changes_total", &[]), 0);
+    assert_eq!(status(&serve, "summary", "/load/learned"), 0);
+    let source = status(&serve, "services/shop/web", "/services/0/weights/source");
+    assert_eq!(source, "Capacity");
+}
+
+#[tokio::test]
 async fn mode_observe_measures_and_writes_nothing() {
     let api = cluster();
     add(&api, "shop/web", "Overlap", "load");
@@ -224,7 +248,7 @@ async fn a_zone_that_collapses_in_three_services_holds_the_weights_with_one_even
     let fails = |zone| serve.count("zonewise_load_failing_zone", &[("zone", zone)]);
     let holds = || serve.count("zonewise_load_holds", &[("reason", "ZoneCollapsed")]);
     assert_eq!([fails("a"), fails("c"), holds()], [0, 1, 3]);
-    assert_eq!(weights(&api, "shop/web"), None);
+    assert_eq!(status(&serve, "summary", "/load/learned"), 0);
     let [(kind, note)] = &events(&api)[..] else {
         panic!("{:?}", events(&api));
     };

@@ -127,6 +127,48 @@ async fn one_pod_is_read_for_each_revision_and_a_quiet_namespace_once_in_a_windo
 }
 
 #[tokio::test]
+async fn pods_that_stand_out_are_read_once_and_judged_by_their_own_limit() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "1");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &[]).await;
+    shows(&serve, "summary", "/load/measured", json!(1)).await;
+    shows(&serve, "summary", "/load/withoutCapacity", json!(0)).await;
+
+    // The pods are resized in place.
+    set_limit(&api, "185m");
+    report(&api, SKEWED, "one");
+    until("the spread", || tuning(&api), Some("spread=100".into())).await;
+    more_lists(&api, 10).await;
+    let mut reads = api.calls().pod_reads.clone();
+    reads.sort();
+    let expected = [0, 0, 3, 6, 9].map(|number| format!("shop/web-{number}"));
+    assert_eq!(reads, expected);
+}
+
+#[tokio::test]
+async fn pods_that_fail_their_probes_get_help_without_a_sample() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "190m");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &[("--load-window", "1m")]).await;
+    shows(&serve, "summary", "/load/measured", json!(1)).await;
+
+    api.set_metrics(|_| Fault::status(503, "ServiceUnavailable"));
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    for pod in [0, 3] {
+        slice["endpoints"][pod]["conditions"]["ready"] = false.into();
+    }
+    api.objects.put(Resource::EndpointSlices, slice);
+    until("the spread", || tuning(&api), Some("spread=100".into())).await;
+    at_least("an Event", 1, || events(&api, "ZoneWeightsChanged").len()).await;
+    let note = events(&api, "ZoneWeightsChanged")[0]["note"].to_string();
+    assert!(note.contains("lost readiness"), "{note}");
+}
+
+#[tokio::test]
 async fn pods_that_stay_busy_or_are_all_full_are_reported() {
     let api = cluster();
     // Nothing changes the hints here, as if the connections stayed open.
