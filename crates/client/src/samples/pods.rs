@@ -1,7 +1,6 @@
 //! Reads the CPU requests and limits of pods: one pod of each template, by name. It neither lists nor watches pods.
 //!
-//! A pod can be resized while its template stays the same. So a pod that stands out is read too. Its figures then also stand
-//! for its template, because they are the newest.
+//! A pod can be resized while its template stays the same. So a pod that stands out is read too.
 //!
 //! A pod's answer has its environment values. Only the CPU figures are kept, and nothing of it is logged.
 
@@ -51,8 +50,8 @@ const UNSAFE_IN_NAMES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.');
 /// The figures of each template or single pod, and when they were read.
 type Figures = BTreeMap<Revision, (Arc<PodResources>, Instant)>;
 
-/// The name of a pod to read, and the templates that it stands for.
-type Due = (Box<str>, [Revision; 2]);
+/// A template, and the name of the pod to read for it.
+type Due = (Revision, Box<str>);
 
 /// What is known about the pods of one namespace.
 #[derive(Clone)]
@@ -108,7 +107,7 @@ impl PodReader {
             };
             let known = templates.get(template);
             if known.is_none_or(|(_, read_at)| read_at.elapsed() > lifetime) {
-                due.push((pod.clone(), [*template; 2]));
+                due.push((*template, pod.clone()));
             }
         }
         due.extend(self.standing_out(wanted, samples, &templates));
@@ -138,10 +137,7 @@ impl PodReader {
                     && own.is_none_or(|(_, read_at)| read_at.elapsed() > RECHECK)
             });
             for sample in candidates.into_iter().take(SINGLE_READS_FOR_SERVICE) {
-                due.push((
-                    sample.pod.clone(),
-                    [sample.own_template(), sample.template()],
-                ));
+                due.push((sample.own_template(), sample.pod.clone()));
             }
         }
         // Several Services can have the same pods.
@@ -186,18 +182,15 @@ impl PodReader {
         }
 
         let deadline = Instant::now() + BUDGET;
-        let reads = stream::iter(due).map(|(pod, stands_for)| async move {
+        let reads = stream::iter(due).map(|(template, pod)| async move {
             let result = self.read(namespace, &pod).await;
-            (stands_for, result)
+            (template, result)
         });
         let mut reads = reads.buffer_unordered(CONCURRENT_READS);
-        while let Ok(Some((stands_for, result))) = timeout_at(deadline, reads.next()).await {
+        while let Ok(Some((template, result))) = timeout_at(deadline, reads.next()).await {
             match result {
                 Ok(resources) => {
-                    let resources = Arc::new(resources);
-                    for template in stands_for {
-                        templates.insert(template, (resources.clone(), Instant::now()));
-                    }
+                    templates.insert(template, (resources.into(), Instant::now()));
                 }
                 // The pod has just ended. The next call picks another.
                 Err(ApiError::NotFound(_)) => {}

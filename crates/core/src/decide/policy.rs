@@ -207,12 +207,15 @@ fn with_current_weights(
 /// Whether `stored` replaces the weights of `params`. A confirmed capacity replaces only capacity, and only until a zone is
 /// added.
 fn uses_stored(params: &PlanParams, stored: &StoredWeights, snapshot: &Snapshot<'_>) -> bool {
-    if !stored.is_confirmed() {
-        return params.callers.is_some() || params.has_learned(stored);
+    if params.callers.is_some() || params.has_learned(stored) {
+        return true;
     }
-    let is_by_capacity = params.callers.is_none() && params.zone_weights.is_none();
+    let is_by_capacity = params.zone_weights.is_none();
     let is_named = |zone: &Zone| stored.zones().any(|(name, _)| *name == *zone.name);
-    params.learns() && is_by_capacity && snapshot.capacity.capacity.zones.iter().all(is_named)
+    stored.is_confirmed()
+        && params.learns()
+        && is_by_capacity
+        && snapshot.capacity.capacity.zones.iter().all(is_named)
 }
 
 /// Whether the weights in `params`, as [`Policy::of`] gives them, are a capacity that the load has confirmed.

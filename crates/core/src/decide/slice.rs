@@ -288,8 +288,8 @@ pub(super) fn usable_zones<'a>(
         let threshold = configured_threshold(snapshot, settings);
         let tuning = stored.tuning();
         let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));
-        // A fixed spread promises a bound for every zone.
-        if spread == 0 {
+        // A fixed spread promises a bound for every zone, and an isolation needs the endpoints of all other zones.
+        if spread == 0 && !is_isolating {
             zones.spared = tuning
                 .spared
                 .and_then(|zone| snapshot.capacity.zone_number(zone));

@@ -42,6 +42,7 @@ pub(super) struct BusyWatch {
     pub busiest: Option<Box<str>>,
     /// Why pods need help.
     pub need: Option<ChangeCause>,
+    /// Sorted.
     busy: Box<[BusyPod]>,
     /// The last window in which pods could fill up.
     loaded_in: Option<usize>,
@@ -94,6 +95,7 @@ impl BusyWatch {
             since: self.busy_since(it.pod).unwrap_or(it.sample.to),
         });
         self.busy = busy.collect();
+        self.busy.sort_by_key(|it| it.pod);
 
         let silent = silent_zone(service, history);
         if silent != self.silent.map(|(zone, _)| zone) {
@@ -124,7 +126,8 @@ impl BusyWatch {
     }
 
     fn busy_since(&self, pod: PodId) -> Option<Timestamp> {
-        Some(self.busy.iter().find(|it| it.pod == pod)?.since)
+        let index = self.busy.binary_search_by_key(&pod, |it| it.pod).ok()?;
+        Some(self.busy[index].since)
     }
 
     /// Counts the last reading as that of a window. Returns its pressure if that lasts.

@@ -36,6 +36,8 @@ pub enum ChangeCause {
     Unready,
     /// A spread stops lending the pods of one zone, because they do no work.
     IdlePods,
+    /// The reason to spare them has ended.
+    LendAgain,
     /// `zonewise.dev/spread` is wider than the loop's spread.
     FixedSpread,
     /// The load agrees with the weights by capacity, so they stay when nodes come and go.
@@ -67,6 +69,7 @@ impl fmt::Display for ChangeCause {
             Self::Unmeasured => "the load is not measured",
             Self::Unready => "several pods of one zone lost readiness under load",
             Self::IdlePods => "the pods of one zone do no work",
+            Self::LendAgain => "the pods that were not lent may work again",
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })

@@ -135,7 +135,10 @@ impl<'a, 'b> Container<'a, 'b> {
         // limit of its own.
         let exceeds_request =
             |it: &&PodUsage<'_>| it.usage.basis == Basis::Request && it.usage.share() > 1.0;
-        let is_request_too_small = 2 * pods.iter().filter(exceeds_request).count() > pods.len();
+        // A move can put most pods above their request, and a surge their mean, but only a small request does both.
+        let most_exceed = 2 * pods.iter().filter(exceeds_request).count() > pods.len();
+        let is_request_too_small =
+            most_exceed && mean(pods.iter().map(|it| it.usage.share())) > 1.0;
         let always_spins = is_sidecar && fullness > BUSY;
         let is_telling = !is_request_too_small && !always_spins;
 
@@ -208,15 +211,10 @@ fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Ve
     let annotated = service.snapshot.service()?.cpu_capacity();
     let capacity = service.snapshot.capacity();
 
-    let mut listed: Vec<_> = pods(&service.snapshot).collect();
-    // A pod has an endpoint for each address type, and the first stands for it.
-    listed.sort_by_key(|(pod, _)| *pod);
-    listed.dedup_by_key(|(pod, _)| *pod);
-
     let mut all = Vec::new();
     let mut known = 0;
     let mut unknown = 0;
-    for (pod, endpoint) in listed {
+    for (pod, endpoint) in pods(&service.snapshot) {
         let zone = service.snapshot.zone_of(endpoint).counted();
         let sample = service.current_sample(pod);
         let is_lost = sample.is_some_and(|sample| history.was_lost_after(pod, sample));

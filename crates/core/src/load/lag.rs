@@ -2,12 +2,12 @@
 //!
 //! | the load lags | then |
 //! |---|---|
-//! | for seven windows, without a spread | the loop pauses, and the starting weights apply. Busy pods end that |
-//! | for seven windows under a spread, and the pods have under half of the others' load | the loop *spares* their zone: its pods serve no other |
-//! | for two windows under a spread, and the pods' load has fallen to idle | the same, even while others are busy |
+//! | for seven windows | the loop pauses, and the starting weights apply. Busy pods end that |
+//! | for two windows under a spread, and the pods' load has fallen to idle | the loop *spares* their zone: its pods serve no other |
 //!
 //! A window in which the load comes closer does not count, because that is how pools recycle their connections. Nor does one
-//! with busy pods, except in the last row: open connections look like that, and the next reconnect ends the overload.
+//! with busy pods count toward a pause: open connections look like that, and the next reconnect ends the overload. If a pause
+//! has ended a spread, the next help spares the zone that lagged.
 
 use std::sync::Arc;
 
@@ -53,6 +53,8 @@ pub(super) enum Response {
     Paused {
         since: usize,
         lag: Lag,
+        /// The mean load of the zone's pods, if a spread had lent them in vain.
+        idle_load: Option<f64>,
     },
     Sparing {
         since: usize,
@@ -72,6 +74,7 @@ impl Default for Response {
 #[derive(Clone, Copy)]
 pub(super) struct Circumstances {
     pub window: usize,
+    /// Whether the loop has a spread of its own. Under a fixed one, it can spare no zone.
     pub has_spread: bool,
     pub is_busy: bool,
     /// The mean load of the pods that lag.
@@ -96,16 +99,20 @@ impl Response {
         }
 
         let since = now.window;
-        let is_over = count >= MAX_COUNT;
-        if now.has_spread && (is_over || (now.has_fallen_to_idle && has_stayed)) {
+        if now.has_spread && now.has_fallen_to_idle && has_stayed {
             let idle_load = now.load;
             *self = Self::Sparing {
                 since,
                 lag,
                 idle_load,
             };
-        } else if is_over {
-            *self = Self::Paused { since, lag };
+        } else if count >= MAX_COUNT {
+            let idle_load = if now.has_spread { Some(now.load) } else { None };
+            *self = Self::Paused {
+                since,
+                lag,
+                idle_load,
+            };
         } else {
             *self = Self::Lags { count, lag };
         }
@@ -115,6 +122,20 @@ impl Response {
     pub(super) fn add_success(&mut self) {
         let count = self.count().saturating_sub(1);
         *self = Self::Follows { count };
+    }
+
+    /// Busy pods can't wait for the end of a pause.
+    pub(super) fn end_pause(&mut self, window: usize) {
+        if let Self::Paused { lag, idle_load, .. } = self {
+            *self = match *idle_load {
+                Some(idle_load) => Self::Sparing {
+                    since: window,
+                    lag: lag.clone(),
+                    idle_load,
+                },
+                None => Self::default(),
+            };
+        }
     }
 
     pub(super) fn count(&self) -> usize {

@@ -149,7 +149,9 @@ impl Learner {
 
         // 1. What depends only on time, and so must happen whatever the window brings.
         self.holds.observe(service, window);
-        self.patience.forgive(service.tuning().spread, window);
+        if service.tuning().spread <= service.fixed_spread() {
+            self.patience.forgive(window);
+        }
         let load_of = |zone: &str| mean_load(reading.pod_loads?, service.zone_number(zone)?);
         self.response.end_pause_if_due(window, load_of);
         self.forget_after_gap(window);
@@ -288,7 +290,7 @@ impl Learner {
             ChangeCause::Overload => {
                 tuning.spread == 0 && !is_slight(service, update.change.overload)
             }
-            ChangeCause::FixedSpread => false,
+            ChangeCause::FixedSpread | ChangeCause::IdlePods => false,
             _ => tuning.spread > service.tuning().spread,
         };
         self.patience.note(update.cause, is_setback, reading.window);

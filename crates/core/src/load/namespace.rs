@@ -189,9 +189,9 @@ impl<'a> CachedService<'a> {
         self.zones().iter().position(|zone| *zone.name == *name)
     }
 
-    /// Whether the zone's share is clearly above its starting share, so that it probably uses the pods of others.
+    /// Whether the zone's learned share is clearly above its starting share, so that it probably uses the pods of others.
     pub(super) fn has_borrowed(&self, zone: usize) -> bool {
-        self.present[zone] > (1.0 + NEAR) * self.starting[zone]
+        self.is_learned() && self.present[zone] > (1.0 + NEAR) * self.starting[zone]
     }
 
     pub(super) fn is_isolated(&self, zone: u16) -> bool {

@@ -1,13 +1,17 @@
 //! Follows the pods of one Service in its slices: which are young, which have lost readiness, and since when the samples
 //! describe the present pods and hints.
 
+use std::collections::BTreeMap;
 use std::hash::BuildHasher as _;
+
+use std::sync::{Arc, Weak};
 
 use jiff::{SignedDuration, Timestamp};
 
 use crate::cluster::pod_id::PodId;
 use crate::cluster::samples::Sample;
 use crate::cluster::slice::EndpointRecord;
+use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
 
 /// For so many windows after it is first ready, a pod is *young*: it may use CPU to fill caches and compile code.
@@ -25,10 +29,12 @@ const PODS_PER_LOSS: usize = 4;
 pub(super) struct PodHistory {
     /// Sorted. `None` before the first look.
     known: Option<Box<[(PodId, State)]>>,
+    /// The state of the Service in the last look. It is only compared.
+    seen: Weak<ServiceState>,
     /// When each young pod was first seen ready.
-    young: Vec<(PodId, Timestamp)>,
+    young: BTreeMap<PodId, Timestamp>,
     /// The pods that lost readiness within the last window without terminating, and when.
-    lost: Vec<(PodId, Timestamp)>,
+    lost: BTreeMap<PodId, Timestamp>,
     /// Whether a listed pod has never been ready.
     pub has_starting_pods: bool,
     /// A sample that began earlier describes other pods or hints.
@@ -64,13 +70,10 @@ impl PodHistory {
         replanned_at: Option<Timestamp>,
     ) {
         let youth = window.mul_f64(YOUNG_WINDOWS);
-        self.young.retain(|(_, at)| now.duration_since(*at) < youth);
-        self.lost.retain(|(_, at)| now.duration_since(*at) < window);
+        self.young.retain(|_, at| now.duration_since(*at) < youth);
+        self.lost.retain(|_, at| now.duration_since(*at) < window);
 
-        // A pod has an endpoint for each address type, and the first stands for it.
-        let mut listed: Vec<_> = pods(snapshot).collect();
-        listed.sort_by_key(|(pod, _)| *pod);
-        listed.dedup_by_key(|(pod, _)| *pod);
+        let listed = pods(snapshot);
 
         // A new leader can't know how old the pods are, and takes them for old.
         let is_first_look = self.known.is_none();
@@ -86,9 +89,11 @@ impl PodHistory {
                     self.has_starting_pods = true;
                     continue;
                 }
-                (Err(_), State::Ready(_)) if !is_first_look => self.young.push((pod, now)),
+                (Err(_), State::Ready(_)) if !is_first_look => {
+                    self.young.insert(pod, now);
+                }
                 (Ok(State::Ready(_)), State::NotReady) if !endpoint.terminating => {
-                    self.lost.push((pod, now));
+                    self.lost.insert(pod, now);
                 }
                 (Ok(old @ State::Ready(_)), new) if old == new => unchanged += 1,
                 _ => {}
@@ -104,10 +109,16 @@ impl PodHistory {
             self.steady_since = Some(now);
         }
         self.known = Some(known.into());
+        self.seen = snapshot.service().map(Arc::downgrade).unwrap_or_default();
+    }
+
+    /// Whether the last look saw this state of the Service.
+    pub(super) fn has_seen(&self, state: &Arc<ServiceState>) -> bool {
+        self.seen.as_ptr() == Arc::as_ptr(state)
     }
 
     pub(super) fn is_young(&self, pod: PodId) -> bool {
-        self.young.iter().any(|(young, _)| *young == pod)
+        self.young.contains_key(&pod)
     }
 
     pub(super) fn has_young_pods(&self) -> bool {
@@ -120,8 +131,7 @@ impl PodHistory {
 
     /// Whether the pod has just lost readiness, and was still ready when `sample` began.
     pub(super) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
-        let mut lost = self.lost.iter();
-        lost.any(|(lost, at)| *lost == pod && sample.from < *at)
+        self.lost.get(&pod).is_some_and(|at| sample.from < *at)
     }
 
     /// Whether several pods of one zone have just lost readiness, although their nodes work.
@@ -131,14 +141,13 @@ impl PodHistory {
         }
         let mut by_zone = Vec::new();
         for (pod, endpoint) in pods(snapshot) {
-            let is_lost = self.lost.iter().any(|(lost, _)| *lost == pod);
+            let is_lost = self.lost.contains_key(&pod);
             let is_on_dead_node = endpoint.node.is_some_and(|it| snapshot.is_node_down(it));
             if !endpoint.terminating && !is_on_dead_node {
-                by_zone.push((snapshot.zone_of(endpoint), pod, is_lost));
+                by_zone.push((snapshot.zone_of(endpoint), is_lost));
             }
         }
         by_zone.sort_unstable();
-        by_zone.dedup();
 
         let mut zones = by_zone.chunk_by(|(one, ..), (other, ..)| one == other);
         zones.any(|pods| {
@@ -153,12 +162,13 @@ fn count_ready(pods: &[(PodId, State)]) -> usize {
     ready.count()
 }
 
-/// The endpoints that are pods, ready or not.
-pub(super) fn pods<'a>(
-    snapshot: &'a Snapshot<'_>,
-) -> impl Iterator<Item = (PodId, &'a EndpointRecord)> {
+/// The pods, ready or not, sorted. A pod has an endpoint for each address type, and the first stands for it.
+pub(super) fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> {
     let state = snapshot.service().into_iter();
     let slices = state.flat_map(|state| state.slices.iter());
     let endpoints = slices.flat_map(|slice| &slice.endpoints);
-    endpoints.filter_map(|endpoint| Some((endpoint.pod?, endpoint)))
+    let mut pods: Vec<_> = endpoints.filter_map(|it| Some((it.pod?, it))).collect();
+    pods.sort_by_key(|(pod, _)| *pod);
+    pods.dedup_by_key(|(pod, _)| *pod);
+    pods
 }

@@ -129,9 +129,13 @@ impl Patience {
         self.calm_since = window;
     }
 
-    /// Forgets all relapses once the last attempt has stood for an hour without a spread.
-    pub(super) fn forgive(&mut self, spread: u8, window: usize) {
-        if spread == 0 && self.tried_in.is_some_and(|it| window - it >= HOUR) {
+    /// Counts a window without a spread of the loop's own. A calm hour of them ends all relapses. If the last attempt has
+    /// failed, that hour begins only once the next is due. Otherwise no wait could exceed an hour.
+    pub(super) fn forgive(&mut self, window: usize) {
+        let since = self
+            .tried_in
+            .unwrap_or(self.calm_since + self.gain_windows());
+        if window >= since + HOUR {
             *self = Self::new(self.calm_since);
         }
     }
@@ -149,7 +153,7 @@ impl Patience {
             self.tried_in = Some(window);
         }
         // Small corrections of the weights must not keep a spread for ever.
-        if cause != ChangeCause::Overload {
+        if is_setback || cause != ChangeCause::Overload {
             self.restart(window);
         }
     }

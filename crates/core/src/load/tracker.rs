@@ -172,6 +172,12 @@ impl Tracker {
         if !was_watched && !self.pods.has_starting_pods {
             return false;
         }
+        if cluster
+            .service(name)
+            .is_none_or(|it| self.pods.has_seen(&it))
+        {
+            return false;
+        }
         let snapshot = Snapshot::take(cluster, Some(name));
         let had_lost_pods = self.pods.has_lost_several(&snapshot);
         self.pods.look(&snapshot, now, self.window_length(), None);

@@ -68,9 +68,7 @@ impl Learner {
     ) -> Option<WeightsUpdate> {
         if reading.busy.need.is_some() {
             self.patience.restart(reading.window);
-            if matches!(self.response, Response::Paused { .. }) {
-                self.response = Response::default();
-            }
+            self.response.end_pause(reading.window);
             // Busy pods end a raised threshold, even if they can't have more pods.
             allowed = 0;
         }
@@ -111,31 +109,32 @@ impl Learner {
         let widest = |spared: Option<&str>| Tuning {
             spread: spread::WIDEST,
             threshold: 0,
-            // A fixed spread promises a bound for every zone.
-            spared: if fixed == 0 {
-                spared.map(NameHash::of)
-            } else {
-                None
-            },
+            spared: spared.map(NameHash::of),
         };
 
-        let idle = self.idle_zone(service);
-        if let Some(cause) = reading.busy.need {
-            // A doubt is no reason to take back pods that are already lent.
-            if idle.is_none() && present != widest(None) {
-                return Some((widest(doubtful_zone(service, reading)), cause));
-            }
-            if present.spread < spread::WIDEST || idle.is_none() {
-                return Some((widest(idle), cause));
+        // A fixed spread promises a bound for every zone, so none is spared. A mere doubt does not change the widest spread.
+        let mut idle = None;
+        let mut doubtful = None;
+        if fixed == 0 {
+            idle = self.idle_zone(service);
+            if present != widest(None) {
+                doubtful = doubtful_zone(service, reading);
             }
         }
-        if idle.is_some() && present.spread > fixed {
+        if idle.is_some() && present.spread > 0 {
             return Some((widest(idle), ChangeCause::IdlePods));
+        }
+        if let Some(cause) = reading.busy.need {
+            return Some((widest(idle.or(doubtful)), cause));
+        }
+        if present.spared.is_some() && doubtful.is_none() && reading.is_new {
+            return Some((widest(None), ChangeCause::LendAgain));
         }
 
         // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
         let is_paused = matches!(self.response, Response::Paused { .. });
-        if fixed > present.spread && reading.pod_loads.is_some() && !is_paused {
+        let is_measured = reading.pod_loads.is_some() || reading.busy.utilization.is_some();
+        if fixed > present.spread && is_measured && !is_paused {
             let tuning = Tuning {
                 spread: fixed,
                 ..present

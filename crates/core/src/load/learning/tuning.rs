@@ -5,6 +5,7 @@ use super::weights::tolerance;
 use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
+use crate::load::demand::is_near;
 use crate::load::fullness::would_be_busy;
 use crate::load::headroom;
 use crate::load::lag::{NO_WORK, Response};
@@ -66,7 +67,7 @@ impl Learner {
         };
 
         let demand = self.demand.shares();
-        let mut steps = spread::steps_below(present).map(|step| step.max(service.fixed_spread()));
+        let steps = spread::steps_below(present).map(|step| step.max(service.fixed_spread()));
         let step_to = |spread: u8, weights: &[f64]| {
             let comparison = Comparison::new(service, &demand).with_spread(spread);
             let review = comparison.change_to(Some(weights), cause);
@@ -89,13 +90,19 @@ impl Learner {
 
         // Under equal hints, nothing shows whether the clients have moved for good or only for a burst, so the step must suit
         // both. The plan for the starting weights comes first, because its load shows the difference best.
-        let step = steps.next().unwrap_or(0);
-        let as_at_start = Comparison::new(service, &service.starting);
-        let mut candidates = vec![&demand];
-        if present == spread::WIDEST {
-            candidates.insert(0, &service.starting);
+        let mut candidates = Vec::new();
+        for step in steps {
+            if step >= spread::AFTER_MOVE {
+                candidates.push((step, &service.starting));
+            }
+            candidates.push((step, &demand));
+            // A step is skipped only once the estimate has no say left.
+            if !is_near(&demand, &service.starting) {
+                break;
+            }
         }
-        for weights in candidates {
+        let as_at_start = Comparison::new(service, &service.starting);
+        for (step, weights) in candidates {
             if let Some(update) = step_to(step, weights)?
                 && !makes_pods_busy(&as_at_start, &update, reading)
             {

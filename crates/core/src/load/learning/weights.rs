@@ -209,7 +209,7 @@ impl Learner {
         let load = zone.and_then(|zone| mean_load(pod_loads, zone));
         let now = Circumstances {
             window: reading.window,
-            has_spread: service.tuning().spread > 0,
+            has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
             is_busy: reading.busy.is_busy(),
             load: load.unwrap_or_default(),
             has_fallen_to_idle: self.baseline.idle_zone.as_ref() == Some(&lag.zone),

@@ -506,3 +506,37 @@ fn a_fixed_spread_that_is_lowered_or_removed_narrows_in_steps() {
     assert_eq!(spreads_after(Some("60%")), [65, 60]);
     assert_eq!(spreads_after(None), [50, 0]);
 }
+
+#[test]
+fn a_spared_zone_does_not_cancel_an_isolation() {
+    let mut world = World::new("a a b b");
+    world.scene.nodes.pop();
+    let stored = annotations(&mut world.scene.slices[0]);
+    stored["zonewise.dev/weights"] = "2026-01-01T00:00:00Z a=49.99,b=50".into();
+    stored[TUNING] = "2026-01-01T00:00:00Z spread=100,except=b".into();
+    world.isolate('a');
+    world.play(1, &[0.0, 1.0]);
+    assert!(world.received('a') < 1e-9);
+}
+
+#[test]
+fn open_connections_do_not_keep_a_spread_once_no_pod_is_busy() {
+    let mut world = loaded(SIX);
+    world.connection_minutes = 10_000;
+    world.play(3, SKEWED);
+    assert_eq!(world.spread(), 100);
+    world.play(10, &[0.9, 0.3, 0.3]);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn a_move_that_puts_most_pods_above_their_request_still_counts() {
+    let mut world = World::new("a a a b b");
+    world.scene.nodes.pop();
+    world.idle = 0.0;
+    world.request = Some(1.33);
+    annotations(&mut world.scene.services[0])["zonewise.dev/overload-threshold"] = "30%".into();
+    world.play(2, &[1.0, 1.0]);
+    assert_eq!(world.play(1, &[1.95, 0.05]), 1);
+    assert_eq!(world.spread(), 100);
+}

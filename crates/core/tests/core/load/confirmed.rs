@@ -47,16 +47,12 @@ fn a_service_without_samples_follows_the_nodes_at_once_or_after_some_hours() {
 }
 
 #[test]
-fn they_yield_at_once_to_a_new_zone_and_to_any_other_source_of_weights() {
-    let changes: [fn(&mut World); 4] = [
+fn they_yield_at_once_to_a_new_zone_and_to_other_annotations() {
+    let changes: [fn(&mut World); 3] = [
         |it| it.scene.nodes.push(node("d", "d", 4)),
         |it| annotations(&mut it.scene.services[0])["zonewise.dev/heuristic"] = "Auto".into(),
         |it| {
             annotations(&mut it.scene.namespace)["zonewise.dev/zone-weights"] = "a=4,b=1,c=1".into()
-        },
-        |it| {
-            it.scene.add("front", "a a a a b c");
-            annotations(&mut it.scene.services[0])["zonewise.dev/callers"] = "front".into();
         },
     ];
     for change in changes {

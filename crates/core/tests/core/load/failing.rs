@@ -3,6 +3,7 @@
 use zonewise_core::load::{Hold, ZoneWatch};
 
 use super::world::{EVEN, SIX, World};
+use crate::builders::node;
 
 const LEFT: &[f64] = &[1.5, 1.5, 0.];
 
@@ -56,6 +57,18 @@ fn a_dead_zone_without_clients_gets_no_traffic_until_its_load_returns() {
     cluster.set_dead(None);
     assert_eq!(cluster.play(10, 3, EVEN), 0);
     assert!(cluster.failing().is_empty() && cluster.services[0].last().hold.is_none());
+}
+
+#[test]
+fn a_zone_fails_also_after_the_nodes_have_changed_under_confirmed_weights() {
+    let mut cluster = Cluster::of(3, SIX);
+    cluster.play(6, 3, EVEN);
+    for service in &mut cluster.services {
+        service.scene.nodes.push(node("large", "a", 8));
+    }
+    cluster.set_dead(Some('c'));
+    cluster.play(2, 3, LEFT);
+    assert_eq!(cluster.failing(), ["c"]);
 }
 
 #[test]

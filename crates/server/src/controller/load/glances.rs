@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
 use super::{LoadLoop, MAX_READS, Term, lock};
+use zonewise_client::samples::source::SamplesByNamespace;
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::store::Cluster;
 
@@ -31,15 +32,15 @@ pub(super) fn interval(samples: &Samples, window: Duration) -> Option<Duration> 
     Some((length * 3 / 4).max(window / MAX_READS_IN_WINDOW))
 }
 
-/// The namespaces whose glance is due, by the clock or because pods have lost readiness.
-fn take_due(cluster: &Cluster, term: &Mutex<Term>) -> Vec<Arc<str>> {
+/// The namespaces whose glance is due, by the clock or because their pods have changed. The second item says the latter.
+fn take_due(cluster: &Cluster, term: &Mutex<Term>) -> Vec<(Arc<str>, bool)> {
     let now = Instant::now();
     let mut due = Vec::new();
     for (namespace, history) in &mut lock(term).histories {
-        let has_lost_pods = history.watch_pods(cluster, Timestamp::now());
-        if has_lost_pods || history.next_glance.is_some_and(|at| at <= now) {
+        let is_urgent = history.watch_pods(cluster, Timestamp::now());
+        if is_urgent || history.next_glance.is_some_and(|at| at <= now) {
             history.next_glance = None;
-            due.push(namespace.clone());
+            due.push((namespace.clone(), is_urgent));
         }
     }
     due
@@ -54,13 +55,20 @@ impl LoadLoop {
         let ticks = stream::repeat(()).then(|()| sleep(self.window() / TICKS));
         let due = ticks.flat_map(|()| stream::iter(take_due(&self.cluster, term)));
         // One stream has the namespaces of all ticks, so a slow read delays no other.
-        due.for_each_concurrent(MAX_READS, |namespace| self.glance(namespace, term))
-            .await;
+        due.for_each_concurrent(MAX_READS, |(namespace, is_urgent)| {
+            self.glance(namespace, is_urgent, term)
+        })
+        .await;
     }
 
-    async fn glance(&self, namespace: Arc<str>, term: &Mutex<Term>) {
-        // Pods that have lost readiness get help even if the read fails.
-        let mut all = self.read(Some(&namespace)).await.unwrap_or_default();
+    async fn glance(&self, namespace: Arc<str>, is_urgent: bool, term: &Mutex<Term>) {
+        let mut all = match self.read(Some(&namespace)).await {
+            Ok(all) => all,
+            // Pods that have lost readiness get help even without samples.
+            Err(_) if is_urgent => SamplesByNamespace::default(),
+            // Only the next window tries again.
+            Err(_) => return,
+        };
         let mut samples = all.remove(&*namespace).unwrap_or_default();
         let services = match lock(term).histories.get(&namespace) {
             Some(history) => history.names(),

@@ -141,10 +141,8 @@ impl World {
         for sample in due.into_iter().take(4) {
             let pod = self.pods.iter().find(|pod| *pod.name == *sample.pod);
             let resources = Arc::new(PodResources::read(&pod.unwrap().object()));
-            for template in [sample.own_template(), sample.template()] {
-                self.known_resources
-                    .insert(template, (resources.clone(), self.now));
-            }
+            self.known_resources
+                .insert(sample.own_template(), (resources, self.now));
         }
         self.share_resources(samples);
     }
