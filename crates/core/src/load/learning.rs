@@ -325,6 +325,8 @@ impl Learner {
         let since = earlier.map(|it| it.since).or(stored.timestamp());
         let wait = if percent <= service.fixed_spread() {
             SpreadWait::Fixed
+        } else if reading.busy.is_busy() {
+            SpreadWait::Busy
         } else {
             wait.unwrap_or(SpreadWait::Calm(windows.max(1)))
         };

@@ -78,7 +78,7 @@ fn no_advice_raises_a_threshold_that_would_make_a_pod_busy() {
     };
     let spare = record("2");
     assert_eq!((raises(&spare), doubts(&spare).len()), ((true, true), 0));
-    let loaded = record("1500m");
+    let loaded = record("1400m");
     assert_eq!(raises(&loaded), (false, false));
     assert_eq!(doubts(&loaded), ["BusyPods"]);
 }
@@ -88,7 +88,7 @@ fn a_higher_threshold_is_also_judged_by_the_demand_that_the_bytes_show() {
     // Own-zone hints give +25 % by the weights, and +29 % by the second bytes.
     for (bytes, expected) in [([125, 75], &[][..]), ([129, 71], &["BusyPods"])] {
         let scene = Scene::new(&[5, 3], &[1, 1], "Overlap").under(&[5, 3], Seen::Window);
-        let mut scene = with(scene, &[(CAPACITY, "1630m")]);
+        let mut scene = with(scene, &[(CAPACITY, "1490m")]);
         scene.bytes = Some(bytes.into());
         assert_eq!(doubts(&scene.record()), expected);
     }

@@ -66,12 +66,12 @@ impl DriftController {
         log::info!(service = name, "{message}");
         if let Some(change) = &proposal.change {
             self.deps.state.loads.add_change(name, change.clone());
+            self.deps.metrics.learned.inc();
         }
         if proposal.needs_event {
             let state = EventState::WeightsChanged(proposal.weights.as_str().into());
             self.deps.events.announce(name, uid, state, message);
         }
-        self.deps.metrics.learned.inc();
     }
 
     /// Adds writes of new weights to `evaluation` once the counts have settled. Returns when to check again.

@@ -45,7 +45,8 @@ struct ServiceHistory {
     has_pods: bool,
     tracker: Tracker,
     gaps: Gaps,
-    paused_until: Option<Timestamp>,
+    /// The length of the present pause in windows, and its end.
+    pause: Option<(usize, Timestamp)>,
     /// The name of the present hold or pause, once it has an Event.
     announced: Option<&'static str>,
     /// Whether the mode allowed writes in the last window.
@@ -228,9 +229,8 @@ impl ServiceHistory {
             proposal = self.propose(change, weights, read);
         }
 
-        let paused_until = self.update_pause(read);
-        let own_reason = match paused_until {
-            Some(until) => Some(HoldReason::Paused(until)),
+        let own_reason = match self.update_pause(read) {
+            Some(pause) => Some(pause),
             None if is_overloaded => self.why_overload_stays(threshold, is_active),
             None => None,
         };
@@ -331,17 +331,24 @@ impl ServiceHistory {
         })
     }
 
-    /// Returns the end of the present pause, which is fixed when the pause begins.
-    fn update_pause(&mut self, read: &NamespaceRead<'_>) -> Option<Timestamp> {
-        let Some(Stance::Paused { windows, .. }) = self.tracker.stance() else {
-            self.paused_until = None;
+    /// Returns the present pause. Its end is fixed when it begins.
+    fn update_pause(&mut self, read: &NamespaceRead<'_>) -> Option<HoldReason> {
+        let earlier = self.pause.take();
+        let Stance::Paused { zone, windows, .. } = self.tracker.stance()? else {
             return None;
         };
-        if self.paused_until.is_none() {
-            let length = read.window * u32::try_from(*windows).ok()?;
-            self.paused_until = read.now.checked_add(length).ok();
+        let until = match earlier {
+            Some((length, until)) if length == *windows => until,
+            _ => {
+                let length = read.window * u32::try_from(*windows).ok()?;
+                read.now.checked_add(length).ok()?
+            }
+        };
+        self.pause = Some((*windows, until));
+        if self.tracker.spread().is_some() {
+            return Some(HoldReason::Sparing(zone.clone(), until));
         }
-        self.paused_until
+        Some(HoldReason::Paused(until))
     }
 
     /// Why the weights of an overloaded Service stay; `None` if the loop corrects them, or the overload is new.

@@ -1,6 +1,7 @@
 //! What the loop does about one Service, as the status API, the metrics and Events report it.
 
 use std::fmt;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
@@ -21,8 +22,10 @@ pub(super) struct LoopStatus {
 pub(super) enum HoldReason {
     /// The state of the cluster or of a zone keeps the weights.
     Cluster(Hold),
-    /// The load did not follow the hints for long, so the loop learns nothing until this time.
+    /// The load did not follow the hints for long, so the starting weights apply until this time.
     Paused(Timestamp),
+    /// The pods of this zone seem to do no work, so they serve no other zone until this time at most.
+    Sparing(Arc<str>, Timestamp),
     /// The load does not follow the hints.
     Suspect,
     /// The Service is overloaded, but too little for the loop to act.
@@ -40,7 +43,11 @@ impl fmt::Display for HoldReason {
             Self::Cluster(hold) => hold.fmt(f),
             Self::Paused(until) => write!(
                 f,
-                "{CAUSE}; other hints can't help, so the loop pauses until {until:.0}"
+                "{CAUSE}; other hints can't help, so the starting weights apply until {until:.0}"
+            ),
+            Self::Sparing(zone, until) => write!(
+                f,
+                "the pods in {zone} seem to do no work; they serve no other zone until they do, or until {until:.0}"
             ),
             Self::Suspect => f.write_str(CAUSE),
             Self::WithinTolerance => {
@@ -56,7 +63,7 @@ impl HoldReason {
     pub(super) fn as_str(&self) -> &'static str {
         match self {
             Self::Cluster(hold) => hold.as_str(),
-            Self::Paused(_) => "Paused",
+            Self::Paused(_) | Self::Sparing(..) => "Paused",
             Self::Suspect => "Suspect",
             Self::WithinTolerance => "WithinTolerance",
             Self::ModeObserve => "ModeObserve",
@@ -65,7 +72,7 @@ impl HoldReason {
 
     /// A hold or a pause applies whatever the load is. The other reasons only explain why an overload stays.
     pub(super) fn is_hold_or_pause(&self) -> bool {
-        matches!(self, Self::Cluster(_) | Self::Paused(_))
+        matches!(self, Self::Cluster(_) | Self::Paused(_) | Self::Sparing(..))
     }
 
     pub(super) fn report(&self) -> HoldReport {
