@@ -17,6 +17,8 @@ pub(crate) enum Bypass {
     PodTargets,
     /// The proxy of a route of this kind may send to the pods' addresses.
     Route(&'static str),
+    /// It is the private Service of a Knative revision.
+    Knative,
     /// `externalTrafficPolicy: Local`.
     ExternalLocal,
     /// `internalTrafficPolicy: Local`.
@@ -34,6 +36,8 @@ impl Cluster {
         let service = state.service.as_ref()?;
         if state.has_pod_targets {
             Some(Bypass::PodTargets)
+        } else if self.is_private_to_knative(key) {
+            Some(Bypass::Knative)
         } else if service.policies.external_local {
             Some(Bypass::ExternalLocal)
         } else if service.policies.internal_local {
@@ -43,6 +47,14 @@ impl Cluster {
         } else {
             self.headless_twin(key, &state).map(Bypass::HeadlessTwin)
         }
+    }
+
+    /// Knative reads the pods' addresses from such a Service. Requests go through another one, or through its activator.
+    fn is_private_to_knative(&self, key: &str) -> bool {
+        const SERVICE_TYPE: &str = "networking.internal.knative.dev/serviceType";
+        let all = self.service_labels.pin();
+        let labels = all.get(&NameHash::of(key));
+        labels.is_some_and(|labels| labels.has(SERVICE_TYPE, Some(&["Private".to_owned()])))
     }
 
     /// The first headless Service in the same namespace that shares a pod. Clients can reach the pods through its DNS name.

@@ -8,7 +8,7 @@
 //! | `NoZones`, `InvalidAnnotation`, `IstioMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
 //! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
-//! | `PodTargets`, `RouteBackend`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
+//! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
@@ -152,6 +152,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Doubt, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
     rule(Bypass, "PodTargets", "the load balancer targets pods", bypass::pod_targets),
     rule(Bypass, "RouteBackend", "the proxy of an Ingress or a Gateway may pick pods itself", bypass::route_backend),
+    rule(Bypass, "KnativeRevision", "Knative picks pods itself", bypass::knative_revision),
     rule(Bypass, "ExternalPolicyLocal", "external traffic stays on its node", bypass::external_policy_local),
     rule(Bypass, "InternalPolicyLocal", "internal traffic stays on its node", bypass::internal_policy_local),
     rule(Bypass, METRICS_PORTS, "only metrics ports", bypass::metrics_ports),

@@ -197,6 +197,22 @@ fn the_pods_of_a_daemon_set_do_not_move() {
 }
 
 #[test]
+fn the_gain_of_a_knative_revision_is_in_doubt() {
+    let services = services(&read("knative"));
+    let found: Vec<_> = services
+        .iter()
+        .map(|it| (&*it.row.name, doubts(it), it.row.may_bypass_hints()))
+        .collect();
+    assert_eq!(
+        found,
+        [
+            ("resize-00003-private", vec!["KnativeRevision"], true),
+            ("store", vec![], false)
+        ]
+    );
+}
+
+#[test]
 fn the_gains_of_pods_behind_a_proxy_are_in_doubt() {
     let services = services(&read("proxies-pick-pods"));
     let found: Vec<_> = services

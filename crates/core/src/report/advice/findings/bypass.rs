@@ -62,6 +62,15 @@ pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+pub(super) fn knative_revision(advice: &Advice<'_>) -> Option<String> {
+    if_sign(
+        advice,
+        &Bypass::Knative,
+        "This is the private Service of a Knative revision. Knative sends requests to the pods' addresses, and ignores hints. \
+         The figures hold only for clients of this Service's cluster IP.",
+    )
+}
+
 pub(super) fn external_policy_local(advice: &Advice<'_>) -> Option<String> {
     if_sign(
         advice,
