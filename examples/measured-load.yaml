@@ -7,7 +7,6 @@ metadata:
   name: payments
   namespace: shop
   annotations:
-    service.kubernetes.io/topology-mode: Auto
     zonewise.dev/heuristic: Overlap
 spec:
   clusterIP: 10.96.0.50

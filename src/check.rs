@@ -4,6 +4,7 @@ mod api_groups;
 mod cluster;
 mod configuration;
 mod data_plane;
+mod fallback;
 mod isolation;
 mod lease;
 mod load;
@@ -13,7 +14,8 @@ mod pre;
 mod probe;
 mod proxies;
 pub(crate) mod report;
-mod rewrites;
+pub(crate) mod rewrites;
+mod rollout;
 mod served;
 mod target;
 mod trust;
@@ -36,6 +38,7 @@ use self::served::{Handshakes, TlsCheck};
 use self::target::Target;
 use self::trust::CaBundle;
 use self::versions::Version;
+use crate::replicas::installed::Search;
 use crate::replicas::{Installation, ReplicaError};
 use zonewise_client::api::{ApiError, call};
 use zonewise_client::connect::{ApiConnection, VersionError};
@@ -52,11 +55,13 @@ const RETRY_PAUSE: Duration = Duration::from_secs(2);
 const LIST_PAUSE: Duration = Duration::from_secs(10);
 
 /// What to check.
-pub(crate) struct Options {
+pub(crate) struct Options<'a> {
     /// Checks whether zonewise can be installed, rather than an installation.
     pub pre: bool,
     /// How long to repeat the checks that fail.
     pub wait: Duration,
+    /// Finds the Deployment.
+    pub search: &'a Search,
     /// Its namespace also holds the Lease.
     pub installation: Installation,
     /// The namespace of the dry run, and with `pre`, of the future installation.
@@ -82,7 +87,7 @@ pub(crate) struct Rules {
 /// it waits for. Fails if the API server does not answer.
 pub(crate) async fn run(
     connected: &ApiConnection,
-    options: Options,
+    options: Options<'_>,
     rules: impl AsyncFn(Option<&Scope>) -> Rules,
     waiting: impl Fn(&str),
 ) -> Result<Vec<NamedFinding>, VersionError> {
@@ -91,12 +96,13 @@ pub(crate) async fn run(
     let deadline = Instant::now() + options.wait;
     let essentials = Essentials::wait(connected, &options, deadline, &waiting).await?;
     let mut checks = essentials.checks;
+    let has_webhook = essentials.scope.is_some();
 
     // Of the remaining checks, only that of the nodes can fail, so only it is repeated.
     let mut reported = String::new();
     let (cluster, replicas) = loop {
         let rules = async || rules(essentials.scope.as_ref()).await;
-        let (cluster, replicas) = decisions(client, &options, rules).await;
+        let (cluster, replicas) = decisions(client, &options, has_webhook, rules).await;
         let nodes = cluster.nodes(!options.pre);
         let left = deadline.saturating_duration_since(Instant::now());
         if nodes.status != Status::Failure || left.is_zero() {
@@ -116,9 +122,10 @@ pub(crate) async fn run(
     if options.pre {
         checks.push(("existing-opt-ins", cluster.already_opted_in()));
     } else {
-        let [services, drift] = cluster.services_and_drift(essentials.scope.is_some());
+        let [services, drift] = cluster.services_and_drift(has_webhook);
         checks.extend([("services", services), ("drift", drift)]);
-        checks.push(("rewrites", cluster.rewrites()));
+        let [rewrites, fallback] = cluster.rewrites_and_fallback();
+        checks.extend([("rewrites", rewrites), ("fallback", fallback)]);
         if let Some(load) = &cluster.load {
             checks.push(("load", load.clone()));
         }
@@ -150,7 +157,8 @@ pub(crate) async fn run(
 /// The decisions of a replica, or else the command's own. The finding says which.
 async fn decisions(
     client: &Client,
-    options: &Options,
+    options: &Options<'_>,
+    has_webhook: bool,
     rules: impl AsyncFn() -> Rules,
 ) -> (ClusterState, Finding) {
     let unanswered = if options.pre {
@@ -163,25 +171,32 @@ async fn decisions(
     };
 
     let rules = rules().await;
-    let source = format!("the next four checks use {}", rules.origin);
-    // Only an installation without a ready replica is a problem. Otherwise the user may just lack access to the replicas.
-    let finding = match unanswered {
-        Some(
-            ReplicaError::NoPod {
-                namespace,
-                selector,
-            }
-            | ReplicaError::NoneReady {
-                namespace,
-                selector,
-            },
-        ) if rules.is_installed => warning(
-            format!("namespace {namespace} has no ready replica, so {source}"),
-            format!("run kubectl -n {namespace} describe deployments,pods -l '{selector}'"),
-        ),
-        Some(why) => ok(format!("{source}, without asking a replica: {why}")),
-        None => ok(source),
-    };
+    let source = format!("the next checks use {}", rules.origin);
+    // A replica may run outside the cluster, or the user may lack access to it. Neither is a problem.
+    let finding =
+        match unanswered {
+            Some(
+                ReplicaError::NoPod {
+                    namespace,
+                    selector,
+                }
+                | ReplicaError::NoneReady {
+                    namespace,
+                    selector,
+                },
+            ) if rules.is_installed => warning(
+                format!("namespace {namespace} has no ready replica, so {source}"),
+                format!("run kubectl -n {namespace} describe deployments,pods -l '{selector}'"),
+            ),
+            Some(
+                ReplicaError::NoPod { namespace, .. } | ReplicaError::NoneReady { namespace, .. },
+            ) if !has_webhook => warning(
+                format!("zonewise does not run in namespace {namespace}, so {source}"),
+                "install it, or pass the --namespace in which it runs",
+            ),
+            Some(why) => ok(format!("{source}, without asking a replica: {why}")),
+            None => ok(source),
+        };
     (ClusterState::read(client, rules).await, finding)
 }
 
@@ -196,7 +211,7 @@ impl Essentials {
     /// Repeats the checks until none fails or the deadline passes, and returns the last result.
     async fn wait(
         connected: &ApiConnection,
-        options: &Options,
+        options: &Options<'_>,
         deadline: Instant,
         waiting: impl Fn(&str),
     ) -> Result<Self, VersionError> {
@@ -223,7 +238,7 @@ impl Essentials {
     }
 
     /// Runs these checks once. Fails only if the API server does not report its version.
-    async fn check(connected: &ApiConnection, options: &Options) -> Result<Self, VersionError> {
+    async fn check(connected: &ApiConnection, options: &Options<'_>) -> Result<Self, VersionError> {
         let namespace = &options.namespace;
         let client = &connected.client;
         let version = connected.server_version().await?;
@@ -242,6 +257,10 @@ impl Essentials {
                     checks.extend(webhook(client, namespace, &ours, all).await);
                 }
                 (Err(missing), _) => checks.push(("webhook-configuration", missing)),
+            }
+            let is_awaited = !options.wait.is_zero();
+            if let Some(rollout) = rollout::check(client, options.search, is_awaited).await {
+                checks.push(("rollout", rollout));
             }
         }
         Ok(Self {

@@ -27,7 +27,7 @@ use tokio::io::DuplexStream;
 use tower::BoxError;
 
 use zonewise_client::api::{ApiError, call_within, for_each};
-use zonewise_client::docs::doc_link;
+use zonewise_client::docs::doc_url;
 use zonewise_client::status_api::DEFAULT_ADDRESS;
 use zonewise_client::status_api::summary::ReplicaIdentity;
 use zonewise_core::words;
@@ -43,7 +43,7 @@ const MAX_BODY_BYTES: usize = 256 << 20;
 const PERMISSIONS: &str = concat!(
     "you need get and list on pods, and get and create on pods/portforward: ask for a binding to the chart's Role \
      rbac.viewerRole, see ",
-    doc_link!("security.md#permissions")
+    doc_url!("security.md#permissions")
 );
 
 /// Why no replica can be read, and what to do.

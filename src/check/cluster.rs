@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hyper::StatusCode;
 use kube::Client;
 use serde::Deserialize;
 
@@ -20,7 +21,7 @@ use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::decide::Verdict;
 use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceRow};
+use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceFallback, ServiceRow};
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
 use zonewise_server::status::inputs::ReportInputs;
@@ -31,6 +32,8 @@ pub(super) struct ClusterState {
     /// The rows of one Service are adjacent.
     rows: Vec<ServiceRow>,
     rewrites: Option<Rewrites>,
+    /// `None` if the replica is too old to report them.
+    fallbacks: Option<Vec<ServiceFallback>>,
     /// Only a replica knows this.
     pub load: Option<Finding>,
     mode: Mode,
@@ -52,7 +55,7 @@ impl ClusterState {
         let pod = &replica.pod.name;
         let mode = replica.summary.mode;
         let mut finding = ok(format!(
-            "pod {pod} answers, so the next four checks use its settings (mode {mode:?})"
+            "pod {pod} answers, so the next checks use its settings (mode {mode:?})"
         ));
         for (problem, advice) in replica.warnings() {
             finding = finding.and(warning(problem, advice));
@@ -63,8 +66,21 @@ impl ClusterState {
         // The user may lack the permission to list nodes. The check of versions then has no kubelets to compare.
         let _ = loader::list(client, Resource::Nodes, None, add).await;
 
+        let all = Filter::default();
+        let fallbacks = replica.services::<ServiceFallback>(&all, Detail::Fallbacks);
+        let mut fallbacks = match fallbacks.await {
+            Ok(fallbacks) => Some(fallbacks),
+            Err(ReplicaError::Status { status, .. }) if status == StatusCode::BAD_REQUEST => None,
+            Err(error) => return Err(error),
+        };
+        // The replica repeats a Service for each of its address types.
+        if let Some(fallbacks) = &mut fallbacks {
+            fallbacks.dedup_by(|a, b| a.service == b.service);
+        }
+
         let state = Self {
-            rows: replica.services(&Filter::default(), Detail::Rows).await?,
+            fallbacks,
+            rows: replica.services(&all, Detail::Rows).await?,
             capacity: replica.summary.capacity,
             rewrites: replica.summary.rewrites,
             load: load::of_replica(
@@ -123,6 +139,12 @@ impl ClusterState {
                 ..CapacityReport::new(&cluster.capacity())
             },
             rewrites: Some(names.clone().map(|name| cluster.rewrites(&name)).collect()),
+            fallbacks: Some(
+                names
+                    .clone()
+                    .filter_map(|name| inputs.fallback(&name))
+                    .collect(),
+            ),
             load: None,
             rows: names
                 .flat_map(|name| inputs.rows(&name, Depth::Decisions))
@@ -282,15 +304,17 @@ impl ClusterState {
             "preview the changes with zonewise explain -A, or install with mode: Observe first",
         );
         let losing = self.names(|row| is_managed(row) && row.loses_by_decision());
-        if losing.is_empty() {
+        let Some(first) = losing.first() else {
             return taken_over;
-        }
+        };
         taken_over.and(warning(
             format!(
                 "more traffic then crosses zones for {}",
                 count_and_list(&losing)
             ),
-            "before you install, apply the patch of zonewise explain NAMESPACE/NAME -o patch for each, which prevents or limits that",
+            format!(
+                "to prevent or limit that, apply a patch to each before you install, as from zonewise explain {first} -o patch"
+            ),
         ))
     }
 
@@ -360,11 +384,17 @@ impl ClusterState {
         ok(parts.join("; "))
     }
 
-    pub(super) fn rewrites(&self) -> Finding {
+    /// Checks what Kubernetes' controller does with zonewise, and what it would do without.
+    pub(super) fn rewrites_and_fallback(&self) -> [Finding; 2] {
         if let Some(unreadable) = self.unreadable() {
-            return unreadable;
+            return [unreadable.clone(), unreadable];
         }
-        super::rewrites::check(self.rewrites)
+        let fallbacks = self.fallbacks.as_deref();
+        let slices = self.rewrites.map(|rewrites| rewrites.slices);
+        [
+            super::rewrites::check(slices, fallbacks.unwrap_or_default()),
+            super::fallback::check(fallbacks),
+        ]
     }
 
     fn drift(&self) -> Finding {

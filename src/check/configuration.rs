@@ -11,14 +11,14 @@ use super::report::{Finding, failure, not_checked, ok, warning};
 use super::served::{Handshakes, TlsCheck};
 use super::trust::CaBundle;
 use zonewise_client::api::{ApiError, call, for_each};
-use zonewise_client::docs::doc_link;
+use zonewise_client::docs::doc_url;
 use zonewise_client::webhook_configuration::{self, DOMAIN, Kind, Webhook, WebhookConfiguration};
 use zonewise_core::webhook::VALIDATE_PATH;
 use zonewise_core::words;
 
 pub(super) const REAPPLY_ADVICE: &str = concat!(
     "reapply the webhook configuration from the chart or ",
-    doc_link!("serving.md#what-it-needs")
+    doc_url!("serving.md#what-it-needs")
 );
 
 /// zonewise's mutating webhook.
@@ -139,7 +139,7 @@ fn missing(name: &str, others: &[&str]) -> Finding {
         format!("there is no MutatingWebhookConfiguration {name}, {detail}"),
         concat!(
             "install the chart in a mode other than Off, pass --webhook-configuration NAME, or apply the configuration from ",
-            doc_link!("serving.md#what-it-needs")
+            doc_url!("serving.md#what-it-needs")
         ),
     )
 }
@@ -252,7 +252,7 @@ pub(super) fn scope(webhook: &Webhook) -> Finding {
              without a Service and for default/kubernetes",
             concat!(
                 "add the matchConditions from the chart or ",
-                doc_link!("serving.md#what-it-needs")
+                doc_url!("serving.md#what-it-needs")
             ),
         );
     }

@@ -15,10 +15,10 @@ use super::api_groups::ApiGroups;
 use super::opt_ins::OptIns;
 use super::report::{Finding, not_checked, ok, warning};
 use zonewise_client::api::for_each;
-use zonewise_client::docs::doc_link;
+use zonewise_client::docs::doc_url;
 use zonewise_core::words;
 
-const SOURCES: &str = doc_link!("data-planes.md#data-planes");
+const SOURCES: &str = doc_url!("data-planes.md#data-planes");
 
 /// Reports which data plane serves ClusterIPs and whether it follows zone hints.
 ///
@@ -40,7 +40,7 @@ pub(super) async fn check(
             "the API server has the group cilium.io, so Cilium may serve ClusterIPs; DaemonSets can't be listed",
             concat!(
                 "grant list on daemonsets.apps and run the check again: ",
-                doc_link!("security.md#check-and-the-helm-test")
+                doc_url!("security.md#check-and-the-helm-test")
             ),
         ),
         Err(error) => not_checked(&error, "list daemonsets.apps"),
@@ -98,7 +98,7 @@ async fn replacement(
             "OVN-Kubernetes serves ClusterIPs and ignores zone hints",
             concat!(
                 "opt in only Services whose clients use a proxy that follows hints, such as Linkerd; see ",
-                doc_link!("data-planes.md#ingress-controllers-and-meshes")
+                doc_url!("data-planes.md#ingress-controllers-and-meshes")
             ),
         ))
     } else if let Some(agent) = named("antrea-agent") {

@@ -11,9 +11,10 @@ use zonewise_client::api::{ApiError, for_each, objects};
 use zonewise_core::cluster::annotations::{TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE};
 use zonewise_core::cluster::wire::{Service, Wire as _};
 
-/// The advice for Services whose opt-in a data plane does not see.
-pub(super) const ANNOTATE: &str = "annotate each Service with service.kubernetes.io/topology-mode: Auto, and select \
-     its heuristic with zonewise.dev/heuristic";
+/// The advice for Services whose opt-in a data plane does not see. Cilium and kube-proxy 1.30 accept any value but `Disabled`,
+/// and Kubernetes writes no hints for this one.
+pub(super) const ANNOTATE: &str =
+    "annotate each Service with service.kubernetes.io/topology-mode: zonewise.dev/Overlap";
 
 /// The topology settings of a Service that Kubernetes defines.
 pub(super) struct Standard {

@@ -17,9 +17,9 @@ use tokio::time::sleep;
 use super::configuration;
 use super::report::{self, Finding, failure, ok, warning};
 use super::served::{TRUST_ADVICE, TlsCheck};
-use super::target::{PODS_ADVICE, Readyz};
+use super::target::{Readyz, pods_advice};
 use zonewise_client::api::{ApiError, call_within};
-use zonewise_client::docs::doc_link;
+use zonewise_client::docs::doc_url;
 use zonewise_client::webhook_configuration::Webhook;
 use zonewise_client::webhook_configuration::scope::{NamespaceLabels, selects};
 use zonewise_core::VERSION;
@@ -197,7 +197,7 @@ impl ProbeOutcome {
                 ),
                 concat!(
                     "grant it; the dry run stores nothing: ",
-                    doc_link!("security.md#check-and-the-helm-test")
+                    doc_url!("security.md#check-and-the-helm-test")
                 ),
             ),
             Self::NoNamespace => failure(
@@ -248,7 +248,7 @@ fn exclusion(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
 const FIREWALL_ADVICE: &str = concat!(
     "allow traffic from the control plane to the pods' webhook port (firewall, NetworkPolicy, security \
      group; hostNetwork where the control plane can't reach pods): ",
-    doc_link!("installation.md#clusters")
+    doc_url!("installation.md#clusters")
 );
 
 const TRUST_OR_CLUSTER_IP: &str = "put the serving certificate's CA into caBundle, and check that the control plane \
@@ -259,8 +259,11 @@ const TRUST_OR_CLUSTER_IP: &str = "put the serving certificate's CA into caBundl
 fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
     let row = |why: &str, advice: &str| (why.to_owned(), advice.to_owned());
     let guess = |why: &str| (why.to_owned(), guesses(clues));
+    // Only a webhook with a Service has clues about its pods.
+    let service = clues.webhook.client_config.service.as_ref();
+    let about_pods = pods_advice(service.map_or("", |service| &service.namespace));
     if clues.has_endpoints == Some(false) {
-        return row("its Service has no ready endpoint", PODS_ADVICE);
+        return row("its Service has no ready endpoint", &about_pods);
     }
     if clues.bundle_is_broken {
         return row(
@@ -282,7 +285,7 @@ fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
             TRUST_OR_CLUSTER_IP,
         ),
         (Some(Readyz::NotReady(why)), _) => {
-            row(&format!("no replica is ready ({why})"), PODS_ADVICE)
+            row(&format!("no replica is ready ({why})"), &about_pods)
         }
         (Some(Readyz::NotReached(why)), _) => row(
             &format!("the API server does not reach its /readyz either ({why})"),

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use zonewise_client::api::ApiError;
-use zonewise_client::docs::{doc_link, doc_url};
+use zonewise_client::docs::doc_url;
 use zonewise_core::VERSION;
 use zonewise_core::words;
 
@@ -24,6 +24,9 @@ pub(crate) struct Finding {
     pub message: String,
     /// How to fix the problem. `None` if the status is ok.
     pub advice: Option<String>,
+    /// Every Service that the advice is for, if a script is likely to apply it. Texts name only the first few.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<String>,
 }
 
 pub(super) fn ok(message: impl Into<String>) -> Finding {
@@ -31,6 +34,7 @@ pub(super) fn ok(message: impl Into<String>) -> Finding {
         status: Status::Ok,
         message: message.into(),
         advice: None,
+        services: Vec::new(),
     }
 }
 
@@ -56,7 +60,7 @@ pub(super) fn not_checked(error: &ApiError, needs: &str) -> Finding {
             format!("not checked: needs permission to {needs}"),
             concat!(
                 "grant it, or run the check as a user who has it: ",
-                doc_link!("security.md#check-and-the-helm-test")
+                doc_url!("security.md#check-and-the-helm-test")
             ),
         );
     }
@@ -87,6 +91,7 @@ impl Finding {
             status: self.status.max(other.status),
             message: format!("{}; {}", self.message, other.message),
             advice: Some(advice.collect::<Vec<_>>().join("; ")),
+            services: [self.services, other.services].concat(),
         }
     }
 }
@@ -107,14 +112,8 @@ pub(crate) struct Line {
     pub name: &'static str,
     #[serde(flatten)]
     pub finding: Finding,
-    docs: String,
-}
-
-impl Line {
-    /// Where the manual explains the check, for a message.
-    pub(crate) fn link(&self) -> String {
-        format!(doc_link!("troubleshooting.md#check-{0}"), self.name)
-    }
+    /// Where the manual explains the check.
+    pub docs: String,
 }
 
 #[derive(Debug, Serialize)]

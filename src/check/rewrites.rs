@@ -1,8 +1,8 @@
 //! Checks how long a restart of the controller manager would keep the EndpointSlice controller busy with rewrites.
 
-use super::report::{Finding, ok, warning};
+use super::report::{Finding, count_and_list, ok, warning};
 use zonewise_core::cluster::annotations::{HEURISTIC, TOPOLOGY_MODE};
-use zonewise_core::cluster::rewrites::Rewrites;
+use zonewise_core::report::ServiceFallback;
 use zonewise_core::words;
 
 /// The default of kube-controller-manager's `--kube-api-qps`.
@@ -11,60 +11,84 @@ const REQUESTS_PER_SECOND: u32 = 20;
 /// Rewrites that take longer at that rate are a warning.
 const MAX_SECONDS: u32 = 10;
 
-/// `rewrites` is `None` if the replica does not report them.
-pub(super) fn check(rewrites: Option<Rewrites>) -> Finding {
-    let Some(Rewrites { slices, avoidable }) = rewrites else {
+/// What this many rewrites do, as a sentence. `None` if they are few enough.
+pub(crate) fn delay(slices: u32) -> Option<String> {
+    if slices <= REQUESTS_PER_SECOND * MAX_SECONDS {
+        return None;
+    }
+    let seconds = slices.div_ceil(REQUESTS_PER_SECOND);
+    Some(format!(
+        "At {REQUESTS_PER_SECOND} requests a second, the endpoints of any Service can be outdated for {seconds} s"
+    ))
+}
+
+/// `slices` is `None` if the replica does not count them.
+pub(super) fn check(slices: Option<u32>, fallbacks: &[ServiceFallback]) -> Finding {
+    let Some(slices) = slices else {
         return ok("not checked: the replica is too old to count them");
     };
     let count = words::count(slices as usize, "slice");
     let message =
         format!("Kubernetes' EndpointSlice controller would rewrite {count} after a restart");
-    let is_slow = |slices: u32| slices > REQUESTS_PER_SECOND * MAX_SECONDS;
-    if !is_slow(slices) {
+    let Some(effect) = delay(slices) else {
         return ok(message);
+    };
+
+    let mut services = Vec::new();
+    let mut avoidable = 0;
+    for fallback in fallbacks.iter().filter(|it| it.avoidable_rewrites > 0) {
+        services.push(fallback.service.clone());
+        avoidable += fallback.avoidable_rewrites;
     }
     let mut remedies = Vec::new();
     if avoidable > 0 {
         remedies.push(format!(
-            "on opted-in Services without a trafficDistribution, set {TOPOLOGY_MODE}=Auto and name the heuristic in \
-             {HEURISTIC}, which avoids {avoidable} of the rewrites"
+            "to avoid {avoidable} of the rewrites, set {TOPOLOGY_MODE}=Auto and name the heuristic in {HEURISTIC}, but only \
+             where Kubernetes' Auto keeps the ceiling by the known demand. -o json lists these {}",
+            count_and_list(&services)
         ));
     }
-    if is_slow(slices.saturating_sub(avoidable)) {
+    if delay(slices.saturating_sub(avoidable)).is_some() {
         remedies.push(
             "to shorten the rewrites that topology-mode can't avoid, opt out the Services that gain least, or raise \
              --kube-api-qps of kube-controller-manager"
                 .to_owned(),
         );
     }
-    let seconds = slices.div_ceil(REQUESTS_PER_SECOND);
-    warning(
-        format!(
-            "{message}. At {REQUESTS_PER_SECOND} requests a second, the endpoints of any Service can be outdated for \
-             {seconds} s"
-        ),
-        remedies.join("; "),
-    )
+    let finding = warning(format!("{message}. {effect}"), remedies.join("; "));
+    Finding {
+        services,
+        ..finding
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::super::report::Status;
     use super::*;
 
     #[test]
     fn more_than_ten_seconds_are_a_warning_with_the_remedies_that_help() {
+        let fallback = |service: &str, avoidable: u32| {
+            let json =
+                json!({"service": service, "overloads": false, "avoidableRewrites": avoidable});
+            serde_json::from_value(json).unwrap()
+        };
         for (slices, avoidable, status, remedies) in [
             (200, 200, Status::Ok, [false, false]),
             (201, 1, Status::Warning, [true, false]),
             (201, 0, Status::Warning, [false, true]),
             (500, 299, Status::Warning, [true, true]),
         ] {
-            let finding = check(Some(Rewrites { slices, avoidable }));
+            let fallbacks = [fallback("shop/uneven", 0), fallback("shop/web", avoidable)];
+            let finding = check(Some(slices), &fallbacks);
             let advice = finding.advice.unwrap_or_default();
             let named = [HEURISTIC, "--kube-api-qps"].map(|it| advice.contains(it));
             assert_eq!((finding.status, named), (status, remedies), "{slices}");
+            assert_eq!(finding.services == ["shop/web"], remedies[0]);
         }
-        assert_eq!(check(None).status, Status::Ok);
+        assert_eq!(check(None, &[]).status, Status::Ok);
     }
 }

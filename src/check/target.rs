@@ -19,8 +19,13 @@ use zonewise_core::cluster::wire::EndpointSlice;
 use zonewise_core::webhook::MUTATE_PATH;
 use zonewise_core::words;
 
-pub(super) const PODS_ADVICE: &str = "find out why the pods are missing or not ready: run kubectl -n NAMESPACE get pods and read \
-                               their logs; /readyz reports what they wait for";
+/// The advice if the pods of the webhook's Service, which is in `namespace`, do not serve.
+pub(super) fn pods_advice(namespace: &str) -> String {
+    format!(
+        "find out why the pods are missing or not ready: run kubectl -n {namespace} get pods and read their logs; /readyz \
+         reports what they wait for"
+    )
+}
 
 /// The server that a webhook's configuration names.
 pub(super) struct Target<'a>(pub &'a Webhook);
@@ -123,7 +128,7 @@ async fn check_service(client: &Client, reference: &ServiceReference) -> (Findin
     match ready_endpoints(client, reference).await {
         Ok(0) => {
             let message = format!("the Service {namespace}/{name} has no ready endpoint");
-            (failure(message, PODS_ADVICE), Some(false))
+            (failure(message, pods_advice(namespace)), Some(false))
         }
         Ok(ready) => {
             let ready = words::count(ready, "ready endpoint");

@@ -42,7 +42,7 @@ pub(super) struct CheckArgs {
     /// Check whether zonewise can be installed on this cluster, and what it would change
     #[arg(long, conflicts_with_all = ["webhook_configuration", "lease_name"])]
     pre: bool,
-    /// Retry until no check fails, for at most this long; 5m without a value
+    /// Retry until no check fails and the rollout of zonewise is complete, for at most this long; 5m without a value
     #[arg(long, num_args = 0..=1, default_missing_value = "5m", value_parser = values::duration, value_name = "DURATION")]
     wait: Option<Duration>,
     /// Namespace of zonewise, used for the dry run, the Lease and the replicas; without it, the command searches for the
@@ -112,6 +112,7 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     let options = Options {
         pre: args.pre,
         wait: args.wait.unwrap_or_default(),
+        search: &search,
         installation,
         namespace: namespace.clone(),
         webhook_configuration: args.webhook_configuration.clone(),
@@ -179,7 +180,7 @@ fn table(report: &CheckReport, out: &mut impl Write) -> io::Result<()> {
                 return Ok(());
             };
             render::paragraph(out, render::CYAN, ADVICE, advice)?;
-            render::paragraph(out, render::DIM, Indent::all(ADVICE.rest), &line.link())
+            render::paragraph(out, render::DIM, Indent::all(ADVICE.rest), &line.docs)
         })?;
     let ok = report.count(Status::Ok);
     let warnings = words::count(report.count(Status::Warning), "warning");

@@ -9,6 +9,7 @@ mod live;
 mod metrics;
 mod patch;
 mod refusals;
+mod rewrites;
 mod routes;
 mod services;
 mod show;
@@ -350,6 +351,7 @@ async fn explain(
         bytes: status,
         mistakes,
         has_zones: !capacity.zones.is_empty(),
+        rewrites: known.iter().map(|name| cluster.rewrites(name)).collect(),
     };
     args.show(&reporter, &filter, &if_empty, basis)
 }

@@ -100,6 +100,17 @@ impl<A: Args> Discovery<A> {
         self.found.as_ref().map(|(installed, _)| installed)
     }
 
+    /// Flags that the running command does not take, with the installation's values or else their defaults. `None` if
+    /// this version does not accept one of those values.
+    pub(super) fn other_args<B: Args>(&self) -> Option<B> {
+        let mut command = B::augment_args(Command::new("other"));
+        if let Some(installed) = self.installed() {
+            command = command.mut_args(|arg| with_default(arg, &installed.flags));
+        }
+        let matches = command.try_get_matches_from(["other"]).ok()?;
+        B::from_arg_matches(&matches).ok()
+    }
+
     pub(super) fn args_or<'a>(&'a self, own: &'a A) -> &'a A {
         match &self.found {
             Some((_, args)) => args,
@@ -174,15 +185,17 @@ pub(super) fn is_given(id: &str) -> bool {
 
 /// Parses the command line again with other defaults, and returns the arguments of the subcommand.
 fn parse(defaults: &Flags) -> Result<ArgMatches, clap::Error> {
-    let with_default = |arg: Arg| {
-        if let Some(flag) = arg.get_long()
-            && let Some(Some(value)) = defaults.get(flag)
-        {
-            return arg.default_value(value);
-        }
-        arg
-    };
-    let command = super::command().mut_subcommands(|command| command.mut_args(with_default));
+    let command = super::command()
+        .mut_subcommands(|command| command.mut_args(|arg| with_default(arg, defaults)));
     let subcommand = command.try_get_matches()?.remove_subcommand();
     Ok(subcommand.map(|(_, matches)| matches).unwrap_or_default())
+}
+
+fn with_default(arg: Arg, defaults: &Flags) -> Arg {
+    if let Some(flag) = arg.get_long()
+        && let Some(Some(value)) = defaults.get(flag)
+    {
+        return arg.default_value(value);
+    }
+    arg
 }

@@ -12,7 +12,7 @@ use kube::Client;
 
 use self::run::StripRun;
 use super::connect::ClusterArgs;
-use super::decisions::OptInArgs;
+use super::decisions::{DecisionArgs, OptInArgs};
 use super::installed::Discovery;
 use super::replicas::ReplicaArgs;
 use super::{Failure, Signals, interaction, values, warn};
@@ -35,8 +35,8 @@ use zonewise_core::words;
 /// It also keeps hints that Kubernetes would write again: the Service opts in only by trafficDistribution, the
 /// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone.
 ///
-/// Kubernetes then writes its own hints for Services with topology-mode: Auto or a trafficDistribution. strip names them,
-/// with the commands that end this. It also removes zonewise.dev/weights from the slices.
+/// Kubernetes then writes its own hints for Services with topology-mode: Auto or a trafficDistribution. Before it writes,
+/// strip names them, with their load by the weights and the commands that prevent this. It also removes zonewise.dev/weights from the slices.
 ///
 /// The installation's settings and selectors apply, even in mode Off. A flag or a variable wins. At the end, strip names
 /// the slices that still have hints which Kubernetes did not ask for.
@@ -55,6 +55,7 @@ use zonewise_core::words;
   zonewise strip -A --yes --qps 10
 
 Set mode: Off first, or uninstall zonewise: a webhook that is still Active would restore the hints, so strip refuses to run.
+--dry-run also works before that.
 
 Exit status:
   0  all such hints were removed, or would be with --dry-run; leftovers may remain
@@ -124,7 +125,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     // 1. Find the slices to strip.
     let unreadable = |error: ApiError| unreadable(&error, &scope);
     let services = opt_ins(args, &client, &scope, reads_installation).await;
-    let services = services.map_err(unreadable)?;
+    let (services, decisions) = services.map_err(unreadable)?;
     refuse_unknown(&scope, &services)?;
     let plan = StripPlan::list(&client, &scope, &services);
     let plan = plan.await.map_err(unreadable)?;
@@ -132,6 +133,11 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
         let ignored = &services.settings().ignored_slice_managers;
         leftovers::report(args, &scope, ignored, slices);
     };
+    let fallbacks = match &decisions {
+        Some(decisions) => handover::predict(&client, &scope, &plan, &services, decisions).await,
+        None => handover::Fallbacks::new(),
+    };
+    handover::report(args, &plan, &fallbacks);
     if plan.candidates.is_empty() {
         let text = if plan.leftovers.is_empty() {
             "no slice has hints that zonewise may have set"
@@ -139,12 +145,11 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
             "no opted-in Service has hints"
         };
         print(&format!("{text}{}", kept_suffix(&plan)))?;
-        handover::report(args, &plan);
         report(&plan.leftovers);
         return Ok(());
     }
     // 2. Test with dry runs that the hints would stay away, and ask the user.
-    if let Err(failure) = refuse_if_restored(&client, &services, &plan).await {
+    if let Err(failure) = refuse_if_restored(args, &client, &services, &plan).await {
         report(&plan.leftovers);
         return Err(failure);
     }
@@ -155,9 +160,6 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     let mut signals = Signals::new()?;
     let run = StripRun::new(args, &client, &services, &plan);
     let result = run.run(&mut signals).await;
-    if result.is_ok() {
-        handover::report(args, &plan);
-    }
     if args.dry_run || result.is_err() {
         report(&plan.leftovers);
         return result;
@@ -174,13 +176,14 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     Ok(())
 }
 
-/// Lists the Services, and says where the settings for their opt-ins come from.
+/// Lists the Services, and says where the settings for their opt-ins come from. Also returns the flags by which to predict
+/// their load. The cleanup Job has none, and may not list the nodes.
 async fn opt_ins(
     args: &StripArgs,
     client: &Client,
     scope: &Selection,
     reads_installation: bool,
-) -> Result<OptIns, ApiError> {
+) -> Result<(OptIns, Option<DecisionArgs>), ApiError> {
     let mut claim = Claim {
         settings: args.opt_in.settings(),
         installed: None,
@@ -188,16 +191,17 @@ async fn opt_ins(
     };
     let namespace = scope.namespace.as_deref();
     if !reads_installation {
-        return OptIns::list(client, namespace, claim).await;
+        return Ok((OptIns::list(client, namespace, claim).await?, None));
     }
 
     let search = args.replicas.search(args.opt_in.own_service());
     let mut discovery = Discovery::run(client, &search).await;
+    let decisions = discovery.other_args();
     claim.installed = installed_claim(args, client, &mut discovery).await;
     let services = OptIns::list(client, namespace, claim).await?;
     discovery.announce();
     discovery.warn_if_absent(&args.replicas.zonewise_namespace);
-    Ok(services)
+    Ok((services, decisions))
 }
 
 /// The settings and selectors by which the installation opts Services in.
@@ -298,28 +302,34 @@ fn print(text: &str) -> Result<(), Failure> {
     writeln!(std::io::stdout(), "{text}").or_else(super::ignore_closed_pipe)
 }
 
-/// Fails if a dry run shows that hints would be restored at once.
+/// Fails if a dry run shows that hints would be restored at once. With `--dry-run`, that is only a warning.
 async fn refuse_if_restored(
+    args: &StripArgs,
     client: &Client,
     services: &OptIns,
     plan: &StripPlan,
 ) -> Result<(), Failure> {
-    rehearse(client, services, plan).await.map_err(|obstacle| {
-        Failure::failed(match obstacle {
-            Obstacle::Restored(slice) => restored(&slice),
-            Obstacle::AllFail(errors) => format!(
-                "no slice can be stripped, as dry runs show: {}",
-                errors.join("; ")
-            ),
-        })
-    })
+    match rehearse(client, services, plan).await {
+        Ok(()) => Ok(()),
+        Err(Obstacle::Restored(_)) if args.dry_run => {
+            warn(
+                "zonewise still writes hints, so this dry run shows what strip does once zonewise is stopped",
+            );
+            Ok(())
+        }
+        Err(Obstacle::Restored(slice)) => Err(Failure::failed(restored(&slice))),
+        Err(Obstacle::AllFail(errors)) => Err(Failure::failed(format!(
+            "no slice can be stripped, as dry runs show: {}",
+            errors.join("; ")
+        ))),
+    }
 }
 
 fn restored(slice: &str) -> String {
     format!(
         "the hints of {slice} come back on each write: the API server probably still calls a zonewise in mode Active; set \
-         mode: Off first (helm upgrade … --reuse-values --set mode=Off, or --mode Off) and wait until the pods have \
-         restarted, or delete the webhook configuration"
+         mode: Off first (helm upgrade … --reuse-values --set mode=Off), or delete the webhook configuration. If you just \
+         did, run strip again in a few seconds"
     )
 }
 

@@ -77,6 +77,8 @@ pub(crate) struct Installed {
     pub origin: String,
     pub namespace: String,
     pub flags: Flags,
+    /// `None` if a pod was read.
+    pub deployment: Option<Box<Deployment>>,
     recorded: Option<Recorded>,
 }
 
@@ -208,7 +210,10 @@ impl Installed {
     fn of_deployment(deployment: &Deployment) -> Self {
         let spec = deployment.spec.as_ref();
         let spec = spec.and_then(|spec| spec.template.spec.as_ref());
-        Self::new("Deployment", &deployment.metadata, spec)
+        Self {
+            deployment: Some(deployment.clone().into()),
+            ..Self::new("Deployment", &deployment.metadata, spec)
+        }
     }
 
     fn new(kind: &str, metadata: &ObjectMeta, spec: Option<&PodSpec>) -> Self {
@@ -226,6 +231,7 @@ impl Installed {
                 .and_then(container_of)
                 .map(flags_of)
                 .unwrap_or_default(),
+            deployment: None,
             recorded,
         }
     }

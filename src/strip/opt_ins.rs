@@ -15,6 +15,7 @@ use zonewise_core::cluster::store::{Cluster, Resource, StoreRules, Writer};
 use zonewise_core::cluster::wire::{Namespace, Service};
 use zonewise_core::decide::policy::Policy;
 use zonewise_core::decide::removal::Strip;
+use zonewise_core::report::fallback_removal;
 use zonewise_core::settings::{Mode, Settings};
 
 /// Whose hints to remove.
@@ -114,6 +115,21 @@ impl OptIns {
             Strip::NotOurs if self.claim.leftovers => Rule::Remove,
             Strip::NotOurs => Rule::Leftover,
         }
+    }
+
+    /// The command after which Kubernetes writes no hints for the slice's `service`; `None` if it writes none already.
+    pub(super) fn fallback_removal(
+        &self,
+        slice: &Candidate,
+        service: &ServiceRecord,
+    ) -> Option<String> {
+        let namespace = self.cluster.namespace(&slice.namespace);
+        fallback_removal(
+            &slice.service,
+            service,
+            namespace.as_deref(),
+            self.settings(),
+        )
     }
 
     /// What to remove from a slice; `None` if it stays as it is.

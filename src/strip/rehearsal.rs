@@ -29,7 +29,7 @@ pub(crate) async fn rehearse(
         match write::strip(client, services, candidate, true).await {
             Ok(StripOutcome::Skipped) => {}
             Ok(StripOutcome::Stripped(_)) => return Ok(()),
-            Ok(StripOutcome::Restored) => return Err(Obstacle::Restored(candidate.full_name())),
+            Ok(StripOutcome::Restored(_)) => return Err(Obstacle::Restored(candidate.full_name())),
             Err(why) => failed.push(format!("{}: {why}", candidate.full_name())),
         }
     }

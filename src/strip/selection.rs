@@ -1,7 +1,6 @@
 //! Finds the slices with hints or weights that zonewise may have set.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use kube::Client;
 use kube::api::ListParams;
@@ -10,7 +9,6 @@ use super::candidate::Candidate;
 use super::opt_ins::{OptIns, Rule};
 use zonewise_client::api::{ApiError, for_each, objects};
 use zonewise_client::removal::StoredSlice;
-use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::wire::Namespace;
 
@@ -66,8 +64,8 @@ pub(crate) struct StripPlan {
     pub leftovers: Vec<String>,
     /// The candidates with such hints.
     pub unasked: Vec<String>,
-    /// The Services that Kubernetes hints once zonewise does not, by `namespace/name`.
-    pub handed_over: BTreeMap<String, Arc<ServiceRecord>>,
+    /// The Services that Kubernetes hints once zonewise does not, by `namespace/name`. Each has the command that prevents it.
+    pub handed_over: BTreeMap<String, String>,
 }
 
 impl StripPlan {
@@ -114,9 +112,9 @@ impl StripPlan {
         if let Some(service) = service
             && matches!(rule, Rule::Remove | Rule::LeftToKubernetes)
             && slice.is_of_controller
-            && (service.annotations.says_auto() || service.traffic_distribution.is_some())
+            && let Some(command) = services.fallback_removal(&slice, &service)
         {
-            self.handed_over.insert(slice.service.clone(), service);
+            self.handed_over.insert(slice.service.clone(), command);
         }
 
         if services.removal(&slice, rule).is_some() {

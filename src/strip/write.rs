@@ -16,7 +16,7 @@ pub(crate) enum StripOutcome {
     /// Another client stripped or deleted the slice, or its Service is no longer opted in.
     Skipped,
     /// The API server's response still has the hints or the weights, so a webhook restored them.
-    Restored,
+    Restored(Removal),
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -59,7 +59,9 @@ pub(crate) async fn strip(
 
         let patched = removal.patch(client, namespace, name, dry_run).await;
         let failed = match patched {
-            Ok(stored) if is_restored(&removal, &stored) => return Ok(StripOutcome::Restored),
+            Ok(stored) if is_restored(&removal, &stored) => {
+                return Ok(StripOutcome::Restored(removal));
+            }
             Ok(_) => return Ok(StripOutcome::Stripped(removal)),
             Err(ApiError::NotFound(_)) => return Ok(StripOutcome::Skipped),
             // The patch tests the resourceVersion, so either error can mean that the slice has changed.

@@ -77,6 +77,7 @@ func theEmergencyStopTakesTheHintsOutOfEffect(t *testing.T) {
 	}
 	blocks := blocksOf(t, "docs/upgrading.md", "## Stop in an emergency")
 	runAll(blocks[0])
+	runAll(blocks[1])
 	if hints := kube.Hints(endpointsOf(t, "web")); hints != unhinted {
 		t.Errorf("web has the hints %q right after the stop", hints)
 	}
@@ -88,7 +89,7 @@ func theEmergencyStopTakesTheHintsOutOfEffect(t *testing.T) {
 	awaitPods(t, 0)
 	awaitHints(t, "web", unhinted)
 
-	runAll(blocks[1])
+	runAll(blocks[2])
 	awaitHints(t, "web", inZone)
 	eventually(t, writer.write)
 	awaitCrossing(t, "web", evenRates, 0, 0)
@@ -100,7 +101,7 @@ func anUninstallLeavesNoHintsAndNoObjects(t *testing.T) {
 	// With these weights, zone-a borrows pods. So zonewise's hints differ from Kubernetes' own.
 	const weights = ", zonewise.dev/zone-weights: 'zone-a=4,zone-b=1,zone-c=1'"
 	createService(t, "web", onlyHeuristic+weights)
-	createService(t, "auto", kube.Overlap+weights)
+	createService(t, "auto", onlyHeuristic+weights+", service.kubernetes.io/topology-mode: Auto")
 	eventually(t, func() error {
 		for _, service := range []string{"web", "auto"} {
 			if endpoints := endpointsOf(t, service); serving(endpoints, "zone-a") <= 2 {

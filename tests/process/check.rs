@@ -26,12 +26,17 @@ fn cluster(daemon_sets: &[&str]) -> FixedServer {
 
 /// Returns one result of `zonewise check -o json`, or null if the report omits it.
 async fn finding(server: FixedServer, name: &str) -> Value {
+    finding_with(server, name, &[]).await
+}
+
+async fn finding_with(server: FixedServer, name: &str, flags: &[&str]) -> Value {
     let server = server.start();
     let folder = TempDir::new().unwrap();
     let file = folder.path().join("kubeconfig");
     replace(&file, kubeconfig(server.port()).to_string());
-    let arguments = ["check", "-o", "json", "--kubeconfig"].map(str::to_owned);
-    let arguments = [&arguments[..], &[file.display().to_string()]].concat();
+    let file = file.display().to_string();
+    let arguments = [&["check", "-o", "json", "--kubeconfig", &file], flags].concat();
+    let arguments: Vec<String> = arguments.into_iter().map(str::to_owned).collect();
     let output = tokio::task::spawn_blocking(move || run(&arguments));
     let output = output.await.unwrap();
     let report: Value = serde_json::from_str(stdout(&output))
@@ -62,6 +67,37 @@ async fn an_installation_in_another_namespace_needs_its_lease_and_a_replica() {
             line["message"].to_string().contains("namespace infra"),
             "{line}"
         );
+    }
+}
+
+#[tokio::test]
+async fn replicas_are_not_ok_after_an_uninstall() {
+    let server = cluster(&[]).with_list("/api/v1/namespaces/zonewise/pods", &[]);
+    let line = finding_with(server, "replicas", &["-nzonewise"]).await;
+    assert_eq!(line["status"], "warning", "{line}");
+}
+
+#[tokio::test]
+async fn a_rollout_that_does_not_finish_fails_the_wait() {
+    let wait = &["--wait=1s"][..];
+    for ([generation, all, updated, available], flags, expected) in [
+        ([2, 2, 2, 2], wait, "ok"),
+        // The new image can't be pulled, and the old replicas still answer.
+        ([2, 3, 1, 2], wait, "failure"),
+        ([2, 3, 1, 2], &[][..], "warning"),
+        ([1, 2, 2, 2], wait, "failure"),
+        ([2, 3, 2, 2], wait, "failure"),
+        ([2, 2, 2, 1], wait, "failure"),
+    ] {
+        let deployment = json!({
+            "metadata": {"namespace": "infra", "name": "zonewise", "generation": 2},
+            "spec": {"replicas": 2, "selector": {}, "template": {}},
+            "status": {"observedGeneration": generation, "replicas": all, "updatedReplicas": updated,
+                "availableReplicas": available},
+        });
+        let server = cluster(&[]).with_list("/apis/apps/v1/deployments", &[deployment]);
+        let line = finding_with(server, "rollout", flags).await;
+        assert_eq!(line["status"], expected, "{line}");
     }
 }
 

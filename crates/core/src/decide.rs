@@ -30,6 +30,7 @@ mod decision;
 pub mod drift;
 #[doc(hidden)]
 pub mod endpoint_set;
+pub(crate) mod fallback;
 mod heuristics;
 mod isolation;
 mod kept;

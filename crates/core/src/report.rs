@@ -55,7 +55,7 @@ use crate::cluster::store::Cluster;
 use crate::decide::policy::Policy;
 use crate::decide::{Snapshot, params_for};
 use crate::files::{Objects, Problem};
-use crate::settings::Settings;
+use crate::settings::{Mode, Settings};
 
 pub use self::advice::output::Gain;
 pub use self::capacity::{CapacityReport, ZoneCapacityReport};
@@ -81,7 +81,7 @@ pub use self::{
     list::MeasuredTotals,
     measured::{HoldReport, MeasuredDetails, MeasuredReport, MeasuredZone, ServiceLoad, Shares},
     one_sample::{ServiceLoads, measure_once},
-    outage::OutageReport,
+    outage::{OutageReport, ServiceFallback, fallback_removal},
     patch::ServicePatch,
     regions::{RegionReport, RegionalReport},
     routing::{EndpointLoad, PortGroupReport, RoutingReport, ZoneFlow},
@@ -226,6 +226,22 @@ impl<'a> Reporter<'a> {
         self.by_address_type(service, |run| {
             self.analyze(run, Depth::Remedies).into_patch(run)
         })
+    }
+
+    /// What Kubernetes would do with the Service `namespace/name` without zonewise. `None` unless zonewise writes its hints.
+    #[doc(hidden)]
+    pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
+        if !self.is_opted_in(service) {
+            return None;
+        }
+        let all = self.by_address_type(service, |run| {
+            if run.overall.mode != Mode::Active || run.is_excluded {
+                return None;
+            }
+            Some(self.analyze(run, Depth::Decisions).fallback(run))
+        });
+        let all = all.into_iter().flatten();
+        all.reduce(|one, other| one.or_worse(&other))
     }
 
     fn build_records(&self, service: &str, lasts: bool) -> Vec<ServiceReport> {

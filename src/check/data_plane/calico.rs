@@ -6,7 +6,7 @@ use kube::{Api, Client};
 use super::agent::{Agent, UNVERSIONED};
 use crate::check::report::{Finding, not_checked, ok, warning};
 use zonewise_client::api::{ApiError, call};
-use zonewise_client::docs::doc_link;
+use zonewise_client::docs::doc_url;
 
 /// Returns `None` if eBPF is off, because Calico then leaves Services to kube-proxy.
 pub(super) async fn check(client: &Client, agent: &Agent) -> Option<Finding> {
@@ -29,7 +29,7 @@ pub(super) async fn check(client: &Client, agent: &Agent) -> Option<Finding> {
             format!("{served} {behavior}"),
             concat!(
                 "run Calico 3.31.5 or newer; see ",
-                doc_link!("data-planes.md#calico-with-ebpf")
+                doc_url!("data-planes.md#calico-with-ebpf")
             ),
         ),
         (Err(_), true) => ok("kube-proxy or Calico with eBPF; both follow zone hints"),

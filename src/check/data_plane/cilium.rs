@@ -8,7 +8,7 @@ use crate::check::opt_ins::{ANNOTATE, OptIns, Standard};
 use crate::check::report::count_and_list;
 use crate::check::report::{Finding, not_checked, ok, warning};
 use zonewise_client::api::{ApiError, call};
-use zonewise_client::docs::doc_link;
+use zonewise_client::docs::doc_url;
 
 const CILIUM_CONFIG: &str = "cilium-config";
 pub(super) const SERVICE_TOPOLOGY: &str = "enable-service-topology";
@@ -36,7 +36,7 @@ pub(super) async fn check(
             "where Cilium 1.18.0 follows zone hints, it refuses connections from a zone that no hint names",
             concat!(
                 "upgrade Cilium to 1.18.1 or newer before you enable hints or opt a Service in; see ",
-                doc_link!("data-planes.md#cilium")
+                doc_url!("data-planes.md#cilium")
             ),
         );
         finding = outage.and(finding);
@@ -56,7 +56,9 @@ pub(super) async fn check(
         _ => !service.is_annotated,
     };
     match opt_ins.matching(is_unseen).await {
-        Ok(unseen) if unseen.is_empty() => finding,
+        Ok(unseen) if unseen.is_empty() => finding.noting(&format!(
+            "Cilium does not read zonewise.dev/heuristic, so to opt in, {ANNOTATE}"
+        )),
         Ok(unseen) => finding.and(warning(
             format!(
                 "Cilium does not see the opt-in, and so ignores the hints, of {}",

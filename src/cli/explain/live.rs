@@ -49,6 +49,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         mistakes: Vec::new(),
         timelines: BTreeMap::new(),
+        rewrites: replica.summary.rewrites.unwrap_or_default(),
         has_zones: !replica.summary.capacity.zones.is_empty(),
     };
     let explained = show(args, replica, &filter, &if_empty, basis).await;

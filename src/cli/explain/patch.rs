@@ -93,9 +93,14 @@ impl<'a> PatchFile<'a> {
         file
     }
 
-    /// Whether applying the file changes a Service.
+    /// The Services that applying the file changes.
+    pub(super) fn changed(&self) -> impl Iterator<Item = &ServiceRow> {
+        let entries = self.entries.iter().filter(|entry| entry.step.is_some());
+        entries.map(|entry| &entry.patch.row)
+    }
+
     pub(super) fn has_steps(&self) -> bool {
-        self.entries.iter().any(|entry| entry.step.is_some())
+        self.changed().next().is_some()
     }
 
     pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {

@@ -9,7 +9,7 @@ use super::bytes::ByteStatus;
 use super::fail_on::{self, Basis};
 use super::input::InputReport;
 use super::patch::PatchFile;
-use super::{ExplainArgs, ExplainOutput};
+use super::{ExplainArgs, ExplainOutput, rewrites};
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::report::{
@@ -116,6 +116,7 @@ impl ExplainArgs {
         // Only the list of gains has kubectl commands.
         if filter.gains && !report.services.is_empty() {
             self.cluster.warn_about_commands();
+            rewrites::warn_if_too_many(report.services.iter(), basis.rewrites.slices);
         }
         fail_on::check(&self.fail_on, report.services.iter().chain(&rest), &basis)
     }
@@ -147,6 +148,7 @@ impl ExplainArgs {
         explain_absent(&rows, &report.capacity, has_no_gain)?;
         let printed = file.print_notes(&mut anstream::stderr());
         printed.or_else(ignore_closed_pipe)?;
+        rewrites::warn_if_too_many(file.changed(), basis.rewrites.slices);
         fail_on::check(&self.fail_on, rows.iter(), basis)
     }
 

@@ -146,6 +146,9 @@ fn effect(row: &ServiceRow, now: QualityReport, after: QualityReport) -> Option<
         return None;
     }
     let Figures { in_zone, busiest } = figures(now, after, row.changes);
+    if now.worst_overload.is_none() && after.worst_overload.is_none() {
+        return Some(format!("in zone {in_zone}, load unknown"));
+    }
     Some(format!("in zone {in_zone}, busiest {busiest}"))
 }
 

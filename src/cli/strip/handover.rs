@@ -1,53 +1,87 @@
-//! Names the Services that get Kubernetes' own hints after `strip`, and the commands that end this.
+//! Names the Services that get Kubernetes' own hints after `strip`, their load, and the commands that prevent this.
+
+use std::collections::BTreeMap;
+
+use kube::Client;
 
 use super::{StripArgs, connection_suffix};
-use crate::cli::shell_line;
-use crate::strip::selection::StripPlan;
-use zonewise_core::cluster::annotations::{AnnotationKey, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE};
-use zonewise_core::cluster::service::ServiceRecord;
-use zonewise_core::cluster::split;
+use crate::cli::decisions::DecisionArgs;
+use crate::cli::warn;
+use crate::strip::fallbacks;
+use crate::strip::opt_ins::OptIns;
+use crate::strip::selection::{Selection, StripPlan};
+use zonewise_core::report::ServiceFallback;
+use zonewise_core::settings::Settings;
 use zonewise_core::words;
 
-pub(super) fn report(args: &StripArgs, plan: &StripPlan) {
+pub(super) type Fallbacks = BTreeMap<String, ServiceFallback>;
+
+/// Empty if the cluster can't be read, because that must not keep `strip` from its work.
+pub(super) async fn predict(
+    client: &Client,
+    scope: &Selection,
+    plan: &StripPlan,
+    services: &OptIns,
+    decisions: &DecisionArgs,
+) -> Fallbacks {
     if plan.handed_over.is_empty() {
-        return;
+        return Fallbacks::new();
     }
-    let count = words::count(plan.handed_over.len(), "Service");
-    anstream::eprintln!(
-        "warning: without zonewise, Kubernetes writes its own hints for {count} with topology-mode: Auto or a \
-         trafficDistribution. They ignore the load, so they can overload a pod."
-    );
-    anstream::eprintln!(
-        "For no hints at all, remove these settings from your manifests, or run this{}:",
-        connection_suffix(args)
-    );
-    for (name, service) in &plan.handed_over {
-        for command in commands(name, service) {
-            anstream::eprintln!("  {}", words::printable(&command));
+    let installed = decisions.settings();
+    let settings = Settings {
+        threshold: installed.threshold,
+        region_overload: installed.region_overload,
+        ..services.settings().clone()
+    };
+    let namespace = scope.namespace.as_deref();
+    let names = plan.handed_over.keys();
+    let options = decisions.cluster_options();
+    match fallbacks::predict(client, namespace, names, settings, options).await {
+        Ok(fallbacks) => fallbacks,
+        Err(error) => {
+            warn(&format!(
+                "can't predict the load under Kubernetes' own hints: {error}"
+            ));
+            Fallbacks::new()
         }
     }
 }
 
-/// Kubernetes reads the older annotation first, then the newer one, then the field. Each applies once those before it are gone.
-fn commands(name: &str, service: &ServiceRecord) -> Vec<String> {
-    const NO_DISTRIBUTION: &str = r#"{"spec":{"trafficDistribution":null}}"#;
-    let (namespace, name) = split(name);
-    let kubectl = |verb: &str, arguments: &[&str]| {
-        let start = ["kubectl", "-n", namespace, verb, "service", name];
-        shell_line(&[&start[..], arguments].concat())
+/// Prints the Services, those with the highest load first.
+pub(super) fn report(args: &StripArgs, plan: &StripPlan, fallbacks: &Fallbacks) {
+    if plan.handed_over.is_empty() {
+        return;
+    }
+    let count = words::count(plan.handed_over.len(), "Service");
+    warn(&format!(
+        "without zonewise, Kubernetes writes its own hints for {count} with topology-mode: Auto or a trafficDistribution. \
+         They ignore the load, so they can overload a pod."
+    ));
+    anstream::eprintln!(
+        "For no hints at all, make these changes in your manifests, and run them now{}:",
+        connection_suffix(args)
+    );
+
+    let overload = |name: &String| fallbacks.get(name).and_then(|it| it.worst_overload);
+    let mut services: Vec<(&String, &String)> = plan.handed_over.iter().collect();
+    services.sort_by(|(a, _), (b, _)| {
+        let load = |name| overload(name).unwrap_or_default();
+        load(b).total_cmp(&load(a))
+    });
+    for (name, command) in services {
+        let load = describe(fallbacks.get(name));
+        anstream::eprintln!("  # {}: {load}", words::printable(name));
+        anstream::eprintln!("  {}", words::printable(command));
+    }
+}
+
+fn describe(fallback: Option<&ServiceFallback>) -> String {
+    let Some(fallback) = fallback.filter(|it| it.worst_overload.is_some()) else {
+        return "load unknown".to_owned();
     };
-    let mut commands = Vec::new();
-    if service.traffic_distribution.is_some() {
-        commands.push(kubectl("patch", &["-p", NO_DISTRIBUTION]));
+    let busiest = words::busiest(fallback.worst_overload);
+    if fallback.overloads {
+        return format!("busiest {busiest}, overloaded");
     }
-    if service.annotations.says_auto() {
-        // `kubectl annotate KEY-` removes an annotation.
-        let newer = format!("{TOPOLOGY_MODE}-");
-        let older = format!("{TOPOLOGY_AWARE_HINTS}-");
-        commands.push(match service.annotations.topology_mode {
-            Some((AnnotationKey::TopologyAwareHints, _)) => kubectl("annotate", &[&older, &newer]),
-            _ => kubectl("annotate", &[&newer]),
-        });
-    }
-    commands
+    format!("busiest {busiest}")
 }

@@ -75,7 +75,15 @@ impl<'a> StripRun<'a> {
     ) -> Result<(), Failure> {
         self.bar.inc(1);
         match outcome {
-            Ok(StripOutcome::Stripped(removal)) => {
+            // The webhook would restore the hints of the remaining slices too.
+            Ok(StripOutcome::Restored(_)) if !self.dry_run => {
+                self.print_failures();
+                let why = restored(name);
+                let progress = self.progress();
+                Err(Failure::failed(format!("stopped, {progress}: {why}")))
+            }
+            // A dry run shows what happens once zonewise is stopped.
+            Ok(StripOutcome::Stripped(removal) | StripOutcome::Restored(removal)) => {
                 self.done += 1;
                 let verb = if self.dry_run { "would lose" } else { "lost" };
                 let line = format!("{name} {verb} {}", describe(&removal));
@@ -84,13 +92,6 @@ impl<'a> StripRun<'a> {
             Ok(StripOutcome::Skipped) => {
                 self.skipped += 1;
                 Ok(())
-            }
-            // The webhook would restore the hints of the remaining slices too.
-            Ok(StripOutcome::Restored) => {
-                self.print_failures();
-                let why = restored(name);
-                let progress = self.progress();
-                Err(Failure::failed(format!("stopped, {progress}: {why}")))
             }
             Err(why) => {
                 self.failed.push(format!("{name}: {why}"));

@@ -20,6 +20,7 @@ mod lifecycle;
 mod permissions;
 mod pods;
 mod rendered;
+mod ways_out;
 
 use std::time::Instant;
 
@@ -29,6 +30,7 @@ use permissions::Account;
 
 tests![
     emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
+    ways_out::no_documented_way_out_overloads_a_pod(),
     rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),
     rendered::the_job_does_nothing_after_a_move_from_helm_to_manifests(),
     rendered::helm_uninstalls_what_kubectl_has_applied(),

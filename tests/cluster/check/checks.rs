@@ -25,7 +25,7 @@ use crate::support::webhook::{self, Registration};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-const NAMES: [&str; 19] = [
+const NAMES: [&str; 20] = [
     "api-server",
     "webhook-configuration",
     "webhook-rules",
@@ -42,6 +42,7 @@ const NAMES: [&str; 19] = [
     "services",
     "drift",
     "rewrites",
+    "fallback",
     "versions",
     "data-plane",
     "lease",
@@ -120,7 +121,7 @@ pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
         table.out
     );
     assert!(
-        table.out.ends_with("19 ok, 0 warnings, 0 failures\n"),
+        table.out.ends_with("20 ok, 0 warnings, 0 failures\n"),
         "{}",
         table.out
     );

@@ -60,7 +60,7 @@ pub async fn strip_while_active(env: &TestEnv) {
     let hinted = ns.write("web-1", "web", &uneven()).await;
     slices::assert_hinted(&[hinted], [3, 3, 3]);
     let before = stored(&ns, "web").await;
-    for arguments in [&["--yes"][..], &["--dry-run"], &["--yes", "web"]] {
+    for arguments in [&["--yes"][..], &["--yes", "web"]] {
         let output = strip(&ns, arguments).await;
         assert_eq!((output.code, &*output.out), (Some(1), ""), "{output:?}");
         let prefix = "error: the hints of strip-active/web-1 come back";
@@ -69,6 +69,14 @@ pub async fn strip_while_active(env: &TestEnv) {
             "{output:?}"
         );
     }
+    let output = strip(&ns, &["--dry-run"]).await;
+    let preview = "strip-active/web-1 would lose 9 hints\n1 slice would be stripped\n";
+    assert_eq!(
+        (output.code, &*output.out),
+        (Some(0), preview),
+        "{output:?}"
+    );
+    assert!(output.err.contains("still writes hints"), "{output:?}");
     let output = strip(&ns, &[]).await;
     assert_eq!(output.code, Some(2), "{output:?}");
     assert!(

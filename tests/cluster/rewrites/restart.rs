@@ -90,10 +90,19 @@ pub async fn auto_beside_the_key_shortens_a_restart() {
                 .ok_or_else(|| line.to_string())
         })
         .await;
-        from_lists.line("rewrites")["advice"].to_string()
+        // The advice against rewrites must not cause this warning.
+        assert_eq!(from_lists.status("fallback"), "ok");
+        from_lists.line("rewrites").clone()
     };
 
-    let advice = check_says("warning", count).await;
+    let line = check_says("warning", count).await;
+    let advice = line["advice"].to_string();
+    let advised = line["services"].as_array().expect("a list");
+    assert!(
+        names
+            .iter()
+            .all(|name| advised.contains(&format!("shop/{name}").into()))
+    );
     for part in [
         "topology-mode=Auto",
         "zonewise.dev/heuristic",

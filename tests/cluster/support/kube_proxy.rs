@@ -6,10 +6,13 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
+use k8s_openapi::api::discovery::v1::EndpointSlice;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::control_plane;
+use super::objects::ZONES;
+use super::slices::ready_count;
 
 /// A node that kube-proxy runs on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -118,6 +121,25 @@ impl KubeProxy {
             );
         }
         by_zone
+    }
+
+    /// The load of the busiest endpoint above the average, if the [`ZONES`] send traffic in these proportions.
+    pub fn busiest(&mut self, demand: [u32; 3], slices: &[EndpointSlice]) -> f64 {
+        let count = |number: usize| f64::from(u32::try_from(number).expect("a small Service"));
+        let nodes = ZONES.map(|zone| Node::new(zone, zone));
+        let objects: Vec<Value> = slices.iter().map(|slice| json!(slice)).collect();
+        let used = self.used_by_zone(&nodes, &objects);
+        let total: u32 = demand.iter().sum();
+        let mut shares: BTreeMap<&str, f64> = BTreeMap::new();
+        for (zone, demand) in ZONES.into_iter().zip(demand) {
+            let addresses = &used[zone];
+            for address in addresses {
+                *shares.entry(address).or_default() +=
+                    f64::from(demand) / f64::from(total) / count(addresses.len());
+            }
+        }
+        let largest = shares.into_values().fold(0.0, f64::max);
+        largest * count(ready_count(slices)) - 1.0
     }
 }
 

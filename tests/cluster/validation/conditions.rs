@@ -43,6 +43,9 @@ pub async fn only_annotated_or_hinted_objects_are_sent(fixture: &Fixture<'_>) {
     let theirs = annotated("example.com/topology-mode", "Auto");
     not_sent(raises("PATCH", &web, &theirs).await);
     sent(raises("PATCH", &web, &annotated(TOPOLOGY_MODE, "Overlap")).await);
+    let removed = json!({"metadata": {"annotations": {TOPOLOGY_MODE: null}}});
+    sent(raises("PATCH", &web, &removed).await);
+    sent(raises("PATCH", &web, &annotated(TOPOLOGY_MODE, "Overlap")).await);
     let namespace = format!("/api/v1/namespaces/{}", ns.namespace);
     not_sent(raises("PATCH", &namespace, &theirs).await);
     let observe = annotated("zonewise.dev/mode", "Observe");

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::binary::{run, stderr, stdout};
+use crate::builders::{self, Build as _};
 
-const MODE: &str = "service.kubernetes.io/topology-mode";
 const HEURISTIC: &str = "zonewise.dev/heuristic";
 
 /// The annotations by Service, and what the command says on standard error.
@@ -40,7 +40,7 @@ fn a_doubted_gain_needs_the_name_of_its_service() {
         "{notes}"
     );
     let (named, _) = patch("proxies-pick-pods", "site");
-    assert_eq!(named, json!({"site": {MODE: "Auto", HEURISTIC: "Overlap"}}));
+    assert_eq!(named, json!({"site": {HEURISTIC: "Overlap"}}));
 }
 
 #[test]
@@ -48,4 +48,33 @@ fn a_service_keeps_its_own_opt_in_and_its_choice_of_weights() {
     let (repeated, _) = patch("bound-as-result", "--gains");
     let expected = json!({HEURISTIC: "Overlap", "zonewise.dev/weights-from": "load"});
     assert_eq!(repeated, json!({"web": expected}));
+}
+
+#[test]
+fn gains_warn_if_their_opt_ins_would_cause_too_many_rewrites() {
+    let zones = ["a", "b", "c"];
+    let mut objects = zones.map(|zone| builders::node(zone, zone, 4)).to_vec();
+    for number in 0..201 {
+        let name = format!("web-{number}");
+        let endpoint =
+            |(host, zone)| builders::endpoint(format!("10.0.{number}.{host}")).in_zone(zone);
+        objects.push(builders::service(&name));
+        objects.push(builders::slice(
+            &name,
+            &name,
+            (1..).zip(zones).map(endpoint),
+        ));
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, json!({"kind": "List", "items": objects}).to_string()).unwrap();
+    let file = format!("--file={}", file.path().display());
+
+    for format in ["-otable", "-opatch"] {
+        for (limit, warns) in [("--limit=201", true), ("--limit=200", false)] {
+            let output = run(&["explain", "-A", "--gains", &file, format, limit]);
+            let notes = stderr(&output);
+            assert!(output.status.success(), "{notes}");
+            assert_eq!(notes.contains("about 201 slices"), warns, "{notes}");
+        }
+    }
 }

@@ -19,6 +19,8 @@ pub enum Detail {
     Full,
     /// The rows, with the annotations for a patch.
     Patches,
+    /// What Kubernetes would do without zonewise, for the Services that zonewise hints.
+    Fallbacks,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

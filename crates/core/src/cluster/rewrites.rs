@@ -22,8 +22,6 @@ use super::node::NodeRecord;
 use super::service::{ServiceRecord, TrafficDistribution};
 use super::slice::{AddressType, EndpointRecord, Manager, SliceRecord};
 use super::slices::Slices;
-use crate::planner::allocation::{Needs, Threshold};
-use crate::planner::auto;
 use crate::planner::capacity::Cpu;
 use crate::planner::counts::ratio;
 
@@ -60,6 +58,12 @@ impl KubernetesCapacity {
             return Self::default();
         }
         Self(zones)
+    }
+
+    /// Each zone with its millicores. `None` if the controller sets no hints for this many ready endpoints.
+    pub(crate) fn zones_for(&self, ready: usize) -> Option<Vec<(NameHash, u64)>> {
+        self.allocation(ready)?;
+        Some(self.0.iter().map(|(zone, cpu)| (*zone, *cpu)).collect())
     }
 
     /// How often hints may name each zone; `None` if the controller sets no hints for this many ready endpoints.
@@ -102,45 +106,6 @@ pub fn rewritten<'a>(
         None => has_hints(slice),
     };
     managed(slices).filter(is_rewritten).collect()
-}
-
-/// The in-zone share under the controller's own hints for `Auto`. `None` if it sets none. `slices` have one address type,
-/// and `clients` has the weight of each zone.
-pub(crate) fn auto_in_zone(
-    slices: &[&SliceRecord],
-    capacity: &KubernetesCapacity,
-    clients: Vec<(u64, NameHash)>,
-) -> Option<f64> {
-    let mut ready_by_zone: BTreeMap<NameHash, u32> = BTreeMap::new();
-    let mut all = 0;
-    for endpoint in slices.iter().copied().flat_map(ready) {
-        // One endpoint without a zone keeps the controller from setting any hints.
-        let zone = endpoint.zone?;
-        *ready_by_zone.entry(zone).or_default() += 1;
-        all += 1;
-    }
-    // Without an allocation, it sets none either.
-    capacity.allocation(all as usize)?;
-
-    let ready_in = |zone: &NameHash| ready_by_zone.get(zone).copied().unwrap_or(0);
-    let cpu: Vec<u64> = capacity.0.values().copied().collect();
-    let needs = Needs::new(&cpu, all, Threshold::KUBERNETES).ok()?;
-    let hinted = auto::as_kubernetes(&needs, capacity.0.keys().map(ready_in).collect());
-    let hinted_by_zone: BTreeMap<_, _> = capacity.0.keys().zip(hinted).collect();
-
-    // A zone keeps its own endpoints first. If 2 run there and 3 are hinted for it, two thirds of its traffic stay.
-    let total = clients.iter().map(|(weight, _)| weight).sum();
-    let in_zone = |(weight, zone): (u64, NameHash)| {
-        let own = ready_in(&zone);
-        let hinted = hinted_by_zone.get(&zone).copied().unwrap_or(own);
-        let share = if hinted == 0 {
-            0.0
-        } else {
-            ratio(own.min(hinted).into(), hinted.into())
-        };
-        ratio(weight, total) * share
-    };
-    Some(clients.into_iter().map(in_zone).sum())
 }
 
 /// The slices that the controller rewrites if their Service says `Auto`. Each address type has its own allocation.
@@ -234,6 +199,15 @@ pub struct ServiceRewrites {
 }
 
 impl ServiceRewrites {
+    /// How many of the rewrites `topology-mode: Auto` would avoid.
+    pub(crate) fn avoidable(self) -> u32 {
+        if self.is_avoidable {
+            self.slices.into()
+        } else {
+            0
+        }
+    }
+
     /// Counts the rewritten slices, and checks whether `Auto` would avoid all rewrites without changing a hint.
     pub(super) fn of(
         service: &ServiceRecord,
@@ -270,9 +244,7 @@ impl FromIterator<ServiceRewrites> for Rewrites {
         let mut total = Self::default();
         for service in services {
             total.slices += u32::from(service.slices);
-            if service.is_avoidable {
-                total.avoidable += u32::from(service.slices);
-            }
+            total.avoidable += service.avoidable();
         }
         total
     }

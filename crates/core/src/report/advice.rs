@@ -49,7 +49,7 @@ use super::measured::Measured;
 use crate::cluster::byte_rates::ServiceRate;
 use crate::cluster::store::Bypass;
 use crate::cluster::utilization::Utilization;
-use crate::load::{is_overload, would_be_busy};
+use crate::load::{Fit, is_overload, would_be_busy};
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
 
@@ -207,12 +207,7 @@ impl<'a> Advice<'a> {
 
     /// Collects the demands that a suggestion must hold under. The measured ones come first, so a rejection names them first.
     fn collect_demands(&mut self, load: Option<&Measured>) {
-        // The pods of a failing zone may do little work however much its clients send, so their load shows no demand.
-        if self.failing_zone.is_none()
-            && let Some(fit) = load.and_then(|it| it.fit.as_ref())
-        {
-            self.load = Demand::of_load(self.run, fit);
-        }
+        self.load = self.demand_of_load(load.and_then(|it| it.fit.as_ref()));
         self.demands.extend(self.bytes().cloned());
         // A load that agrees with the plan is too noisy to speak against it.
         if self.overload != Overload::Planned
@@ -223,6 +218,28 @@ impl<'a> Advice<'a> {
         }
         let guesses = Demand::of_nodes(self.run, self.is_weakly_measured());
         self.demands.extend(guesses);
+    }
+
+    fn demand_of_load(&self, fit: Option<&Fit>) -> Option<Demand> {
+        // The pods of a failing zone may do little work however much its clients send, so their load shows no demand.
+        if self.failing_zone.is_some() {
+            return None;
+        }
+        Demand::of_load(self.run, fit?)
+    }
+
+    /// The zones' weights by the pods' load and by the clients' bytes, as far as these are known.
+    pub fn measured_weights(&self, fit: Option<&Fit>) -> Vec<Vec<u64>> {
+        let load = self.demand_of_load(fit);
+        let weights = |demand: &Demand| {
+            // A demand that agrees with the weights is too noisy to speak against them.
+            if demand.differs {
+                demand.millionths()
+            } else {
+                self.run.weights()
+            }
+        };
+        load.iter().chain(self.bytes()).map(weights).collect()
     }
 
     /// The demand that the clients' bytes show, if enough of them come from known zones.

@@ -13,6 +13,15 @@ pub(super) fn annotate(service: &str, arguments: &str) -> String {
     format!("kubectl annotate --overwrite -n {namespace} svc/{name} {arguments}")
 }
 
+/// The command that applies a merge patch to the Service `namespace/name`.
+pub(super) fn patch(service: &str, patch: &serde_json::Value) -> String {
+    let (namespace, name) = split(service);
+    let namespace = quoted(namespace);
+    let name = quoted(name);
+    let patch = quoted(&patch.to_string());
+    format!("kubectl patch -n {namespace} svc/{name} -p {patch}")
+}
+
 /// Quotes a word for a POSIX shell. Valid names, percentages, and annotations made of them need no quotes.
 pub(super) fn quoted(word: &str) -> String {
     let names = word.strip_suffix('%').unwrap_or(word);

@@ -19,12 +19,14 @@ use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
 use crate::planner::kube_proxy::TrafficMode;
+use crate::words::looks_even;
 
 /// The effect of hints on traffic.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QualityReport {
-    /// The busiest endpoint's load above the average, on the worst port.
+    /// The busiest endpoint's load above the average, on the worst port. For hints that zonewise does not plan, `None` if
+    /// it would be even only because the weights are the zones' capacity.
     pub worst_overload: Option<f64>,
     /// The fraction of traffic that stays in its zone, on the worst port.
     pub in_zone_share: Option<f64>,
@@ -112,6 +114,8 @@ pub(super) struct ServiceFigures {
     pub proxied: bool,
     /// False if no ready endpoint has a known zone. The in-zone share is then unknown, not 0.
     pub has_zones: bool,
+    /// Whether the slices have hints that zonewise does not plan, and nothing but capacity suggests the demand.
+    is_guess: bool,
 }
 
 impl ServiceFigures {
@@ -136,10 +140,15 @@ impl ServiceFigures {
         let records: Vec<&SliceRecord> = slices.map(|slice| &**slice).collect();
         let weights = run.weights();
         let set = EndpointSet::gather_stored(&records, run.snapshot);
+        let ports = by_port(run.snapshot, &records, &weights);
+        let follows_hints =
+            |port: &PortTraffic| port.traffic.modes.contains(&TrafficMode::PreferSameZone);
+        let is_unplanned = run.overall.params.is_none() && ports.iter().any(follows_hints);
         Self {
             capacity: run.snapshot.capacity().clone(),
             ready: set.members().len(),
-            ports: by_port(run.snapshot, &records, &weights),
+            ports,
+            is_guess: is_unplanned && run.is_by_capacity(),
             weights,
             threshold: run.threshold(),
             proxied: run.is_proxied(),
@@ -162,8 +171,24 @@ impl ServiceFigures {
         traffic::quality(&self.ports)
     }
 
-    /// Reports `quality`, which is that of these endpoints.
+    /// Reports `quality`, which is that of these hints.
     pub fn report(&self, quality: Option<Quality>) -> QualityReport {
+        let mut report = self.with_known_zones(quality);
+        report.worst_overload = self.credible(report.worst_overload);
+        report
+    }
+
+    pub fn report_without_hints(&self) -> QualityReport {
+        self.with_known_zones(self.without_hints())
+    }
+
+    /// Whether the report leaves out the load, because it is even only by a guess.
+    pub fn hides_load(&self) -> bool {
+        let quality = self.quality();
+        quality.is_some_and(|it| self.credible(Some(it.worst_overload)).is_none())
+    }
+
+    fn with_known_zones(&self, quality: Option<Quality>) -> QualityReport {
         let mut report = QualityReport::from(quality);
         if !self.has_zones {
             report.in_zone_share = None;
@@ -171,8 +196,14 @@ impl ServiceFigures {
         report
     }
 
+    /// `overload`, unless it is even only by a guess. With 2/2/2 pods in equal zones, own-zone hints look even. But if the
+    /// clients send 60/20/20, the busiest pod is at +80%, and nothing corrects that.
+    fn credible(&self, overload: Option<f64>) -> Option<f64> {
+        overload.filter(|overload| !self.is_guess || !looks_even(*overload))
+    }
+
     /// The result if every zone used all endpoints.
-    pub fn without_hints(&self) -> Option<Quality> {
+    fn without_hints(&self) -> Option<Quality> {
         if !self.proxied {
             return None;
         }
@@ -231,7 +262,7 @@ impl ServiceFigures {
             zones: self.zones(port),
         };
         if self.proxied {
-            report.worst_overload = port.traffic.worst_overload;
+            report.worst_overload = self.credible(port.traffic.worst_overload);
             report.regional = RegionalReport::of(&port.traffic);
             if self.has_zones {
                 report.in_zone_share = port.traffic.in_zone_share;

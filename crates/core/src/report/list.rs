@@ -195,8 +195,8 @@ impl Totals {
         // All figures cover the same rows, so that they are comparable.
         let known = rows.filter(|row| {
             row.category != Category::Ineligible
-                && row.now.worst_overload.is_some()
-                && row.after.worst_overload.is_some()
+                && row.now != QualityReport::default()
+                && row.after != QualityReport::default()
         });
         let sum = |quality: fn(&ServiceRow) -> Option<QualityReport>| {
             combined(known.clone(), quality).unwrap_or_default()
@@ -250,7 +250,7 @@ impl Totals {
     }
 }
 
-/// The worst overload of the rows, and their in-zone share weighted by ready endpoints. `None` if a row lacks the figure.
+/// The worst known overload of the rows, and their in-zone share weighted by ready endpoints. `None` if a row lacks the figure.
 fn combined<'a>(
     rows: impl Iterator<Item = &'a ServiceRow>,
     quality: impl Fn(&ServiceRow) -> Option<QualityReport>,
@@ -260,7 +260,7 @@ fn combined<'a>(
     let mut worst = 0.0_f64;
     for row in rows {
         let quality = quality(row)?;
-        worst = worst.max(quality.worst_overload?);
+        worst = worst.max(quality.worst_overload.unwrap_or_default());
         // A Service whose endpoints have no known zone has an overload, but no in-zone share.
         if row.has_in_zone_shares() {
             let weight = ratio(row.ready_endpoints as u64, 1);

@@ -1,18 +1,26 @@
-//! What happens to a Service's hints if zonewise is down. The API server then stores slices as their controller writes
-//! them (k8s.io/endpointslice `reconciler.go`).
+//! What happens to a Service if zonewise is down, stopped or removed. The API server then stores slices as their
+//! controller writes them, so the Service gets its [`Fallback`].
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
-use super::Keyword;
 use super::dry_run::DryRun;
-use crate::cluster::service::TrafficDistribution;
-use crate::cluster::slice::{Manager, SliceRecord};
+use super::opt_in::set_mode;
+use super::{Keyword, command, regions};
+use crate::cluster::annotations::{HEURISTIC, TopologyMode};
+use crate::cluster::namespace::NamespaceRecord;
+use crate::cluster::service::ServiceRecord;
+use crate::cluster::slice::SliceRecord;
 use crate::decide::Verdict;
-use crate::decide::removal::with_kubernetes_hints;
-use crate::decide::traffic::{by_port, quality};
-use crate::words::busiest;
+use crate::decide::fallback::{Fallback, is_foreign};
+use crate::decide::policy::Policy;
+use crate::decide::traffic::quality;
+use crate::load::is_overload;
+use crate::planner::heuristic::Heuristic;
+use crate::settings::Settings;
+use crate::words::{busiest, looks_even};
 
 /// The routing of a Service while zonewise is down.
 #[derive(Debug, Serialize, Deserialize)]
@@ -20,67 +28,183 @@ use crate::words::busiest;
 pub struct OutageReport {
     /// `Unaffected`, `OtherManager`, `KubernetesAuto`, `SameZone`, `SameNode` or `NoHints`.
     pub fallback: Keyword,
-    /// For `SameZone`, the busiest endpoint's load above the average.
+    /// For `KubernetesAuto` and `SameZone`, the busiest endpoint's load above the average, under the worst known demand.
+    /// `None` if the load would only look even because no demand is known.
     pub worst_overload: Option<f64>,
     /// The same as a sentence.
     pub message: String,
 }
 
-impl OutageReport {
-    /// `None` if the Service does not exist.
-    pub(super) fn of(run: &DryRun<'_>) -> Option<Self> {
-        let service = run.record()?;
-        let is_foreign = |slice: &Arc<SliceRecord>| {
-            matches!(
-                slice.manager,
-                Manager::EndpointSliceMirroringController | Manager::Other(_)
-            )
-        };
-        // A Service whose hints are kept may be opted in, although its decision has no parameters.
-        let is_unaffected = run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept;
-        let has_other_manager = !run.before.is_empty() && run.before.iter().all(is_foreign);
+/// What `check` and `strip` need to know about the fallback of an opted-in Service.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ServiceFallback {
+    /// `namespace/name`.
+    pub service: String,
+    /// The highest [`OutageReport::worst_overload`] of its address types.
+    pub worst_overload: Option<f64>,
+    /// Whether that counts as an overload.
+    pub overloads: bool,
+    /// The rewrites that `topology-mode: Auto` would avoid. 0 if Kubernetes' Auto would overload a pod.
+    pub avoidable_rewrites: u32,
+}
 
-        let mut worst_overload = None;
-        // The order matters: in Kubernetes, `topology-mode: Auto` overrides `trafficDistribution`.
-        let (fallback, effect) = match service.traffic_distribution {
-            _ if is_unaffected => ("Unaffected", "nothing changes"),
-            _ if has_other_manager => ("OtherManager", "hints stay until their slice is rewritten"),
-            _ if service.annotations.says_auto() => (
-                "KubernetesAuto",
-                "Kubernetes' Auto takes over, and often sets no hints",
-            ),
-            Some(TrafficDistribution::SameZone) => {
-                worst_overload = same_zone_overload(run);
-                ("SameZone", "own-zone hints, without a ceiling")
-            }
-            Some(TrafficDistribution::SameNode) => {
-                ("SameNode", "own-node hints, without a ceiling")
-            }
-            None => ("NoHints", "Kubernetes removes the hints at its next sync"),
-        };
-
-        let figure = worst_overload.map(|it| format!(" (busiest {})", busiest(Some(it))));
-        Some(Self {
-            fallback: fallback.into(),
+impl ServiceFallback {
+    /// `measured` has the zones' weights by each measurement.
+    pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Self {
+        let worst_overload = OutageReport::of(run, measured).and_then(|it| it.worst_overload);
+        let mut avoidable_rewrites = run.cluster.rewrites(run.service).avoidable();
+        if avoidable_rewrites > 0
+            && let Some(Load::Busiest(load)) = Load::of(Fallback::Auto, run, measured)
+            && is_overload(load, run.threshold())
+        {
+            avoidable_rewrites = 0;
+        }
+        Self {
+            service: run.service.to_owned(),
             worst_overload,
-            message: format!(
-                "If zonewise is down: {effect}{}.",
-                figure.unwrap_or_default()
-            ),
-        })
+            overloads: worst_overload.is_some_and(|load| is_overload(load, run.threshold())),
+            avoidable_rewrites,
+        }
+    }
+
+    /// Combines two address types of one Service.
+    pub(super) fn or_worse(mut self, other: &Self) -> Self {
+        if other.worst_overload > self.worst_overload {
+            self.worst_overload = other.worst_overload;
+        }
+        self.overloads |= other.overloads;
+        self.avoidable_rewrites = self.avoidable_rewrites.min(other.avoidable_rewrites);
+        self
     }
 }
 
-/// The overload of the busiest endpoint under the own-zone hints that Kubernetes would write.
-fn same_zone_overload(run: &DryRun<'_>) -> Option<f64> {
-    if !run.is_proxied() {
-        return None;
+impl OutageReport {
+    /// `None` if the Service does not exist. `measured` has the zones' weights by each measurement.
+    pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
+        let service = run.record()?;
+        // A Service whose hints are kept may be opted in, although its decision has no parameters.
+        let is_unaffected = run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept;
+        let has_other_manager =
+            !run.before.is_empty() && run.before.iter().all(|slice| is_foreign(slice));
+
+        let fallback = Fallback::of(service);
+        let (keyword, effect) = match fallback {
+            _ if is_unaffected => ("Unaffected", "nothing changes"),
+            _ if has_other_manager => ("OtherManager", "hints stay until their slice is rewritten"),
+            Some(Fallback::Auto) => ("KubernetesAuto", "Kubernetes' Auto, without a ceiling"),
+            Some(Fallback::SameZone) => ("SameZone", "own-zone hints, without a ceiling"),
+            Some(Fallback::SameNode) => ("SameNode", "own-node hints, without a ceiling"),
+            None => ("NoHints", "Kubernetes removes the hints at its next sync"),
+        };
+        let mut report = Self {
+            fallback: keyword.into(),
+            worst_overload: None,
+            message: format!("If zonewise is down: {effect}."),
+        };
+        // The traffic of single nodes is unknown, so node hints have no figure.
+        if let Some(fallback @ (Fallback::Auto | Fallback::SameZone)) = fallback
+            && !is_unaffected
+            && !has_other_manager
+            && run.is_proxied()
+            && run.gap.is_none()
+        {
+            report.add_load(fallback, run, measured);
+        }
+        Some(report)
     }
-    let slices: Vec<_> = run
-        .before
-        .iter()
-        .map(|it| with_kubernetes_hints(it))
-        .collect();
-    let slices: Vec<_> = slices.iter().collect();
-    Some(quality(&by_port(run.snapshot, &slices, &run.weights()))?.worst_overload)
+
+    fn add_load(&mut self, fallback: Fallback, run: &DryRun<'_>, measured: &[Vec<u64>]) {
+        let is_guess = measured.is_empty() && run.is_by_capacity();
+        let sentence = match Load::of(fallback, run, measured) {
+            None => return,
+            Some(Load::WithoutHints) => {
+                self.worst_overload = Some(0.0);
+                "For the present endpoints, it sets no hints.".to_owned()
+            }
+            Some(Load::Busiest(load)) if is_guess && looks_even(load) => {
+                "The load then depends on where the clients run, which is not known.".to_owned()
+            }
+            Some(Load::Busiest(load)) => {
+                self.worst_overload = Some(load);
+                let mut sentence = format!("Result: busiest {}.", busiest(Some(load)));
+                if is_overload(load, run.threshold()) {
+                    sentence +=
+                        " To get no hints instead, opt in with zonewise.dev/heuristic alone.";
+                }
+                sentence
+            }
+        };
+        self.message = format!("{} {sentence}", self.message);
+    }
+}
+
+/// The load of a Service's endpoints under a fallback.
+enum Load {
+    WithoutHints,
+    /// The busiest endpoint above the average, by the weights or by a measurement, whichever is worse.
+    Busiest(f64),
+}
+
+impl Load {
+    /// `None` if no endpoint gets traffic.
+    fn of(fallback: Fallback, run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
+        let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+        let mut worst = 0.0_f64;
+        for weights in measured.iter().chain([&run.weights()]) {
+            let Some(ports) = fallback.traffic(run.snapshot, &slices, weights) else {
+                return Some(Self::WithoutHints);
+            };
+            worst = worst.max(quality(&ports)?.worst_overload);
+            // Each region has its own average, so the pods of an overloaded region can look even.
+            if let Some(region) = regions::overloaded(run, weights, &ports) {
+                worst = worst.max(region.average().unwrap_or_default() - 1.0);
+            }
+        }
+        Some(Self::Busiest(worst))
+    }
+}
+
+/// The command after which Kubernetes writes no hints for the Service `namespace/name`; `None` if it writes none already.
+/// The Service keeps its opt-in and its heuristic.
+///
+/// It is a single write, because Kubernetes would act on a `trafficDistribution` as soon as `Auto` is gone.
+pub fn fallback_removal(
+    name: &str,
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> Option<String> {
+    let fallback = Fallback::of(service)?;
+    let heuristic_of = |service: &ServiceRecord| {
+        let params = Policy::resolve(name, service, namespace, settings).params();
+        params.map(|params| params.heuristic)
+    };
+    let heuristic = heuristic_of(service);
+    let mut changed = service.clone();
+    let mut annotations = BTreeMap::new();
+    let mut patch = json!({});
+
+    if changed.traffic_distribution.take().is_some() {
+        patch["spec"] = json!({"trafficDistribution": null});
+    }
+    if fallback == Fallback::Auto
+        && let Some((key, _)) = changed.annotations.topology_mode.take()
+    {
+        // Cilium follows hints only while the annotation has a value, and Kubernetes ignores those of zonewise.
+        let own = heuristic.filter(|heuristic| *heuristic != Heuristic::Auto);
+        annotations.extend(set_mode(key, own.map(Heuristic::annotation)));
+        changed.annotations.topology_mode = own.map(|it| (key, TopologyMode::Heuristic(it)));
+    }
+    if let Some(heuristic) = heuristic
+        && heuristic_of(&changed) != Some(heuristic)
+    {
+        annotations.insert(HEURISTIC, Some(heuristic.as_str().to_owned()));
+    }
+
+    if !annotations.is_empty() {
+        patch["metadata"] = json!({"annotations": annotations});
+    }
+    Some(command::patch(name, &patch))
 }

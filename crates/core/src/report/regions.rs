@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::planner::kube_proxy::Traffic;
+use super::dry_run::DryRun;
+use crate::decide::traffic::PortTraffic;
+use crate::planner::kube_proxy::{Traffic, evaluate};
 use crate::planner::regions::RegionLoad;
 
 /// The regions of a Service, or of one group of its ports.
@@ -44,4 +46,23 @@ impl RegionalReport {
             regions: traffic.regions.iter().map(region).collect(),
         })
     }
+}
+
+/// The first region that the hints of these `ports` load beyond `--region-overload`.
+pub(super) fn overloaded<'a>(
+    run: &DryRun<'_>,
+    weights: &[u64],
+    ports: &'a [PortTraffic],
+) -> Option<&'a RegionLoad> {
+    let regions = run.snapshot.capacity().regions();
+    for port in ports {
+        let mut loads = port.traffic.regions.iter();
+        // A region's load assumes that traffic stays in its region, so it counts only if the hints keep it there.
+        if let Some(region) = loads.find(|it| it.exceeds(run.settings.region_overload))
+            && evaluate(weights, regions, &port.endpoints).separates_regions()
+        {
+            return Some(region);
+        }
+    }
+    None
 }

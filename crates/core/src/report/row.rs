@@ -246,7 +246,7 @@ impl ServiceRow {
             reason: reason.as_ref().map(|reason| reason.as_str().into()),
             category,
             ready_endpoints: after.ready,
-            without_hints: now.report(now.without_hints()),
+            without_hints: now.report_without_hints(),
             now: now.report(now.quality()),
             after: after.report(after.quality()),
             changes: run.before != run.after,

@@ -12,7 +12,7 @@ use super::advice::{Advice, Measurements};
 use super::dry_run::DryRun;
 use super::figures::{PortsReport, ServiceFigures, ZoneReport};
 use super::measured::MeasuredDetails;
-use super::outage::OutageReport;
+use super::outage::{OutageReport, ServiceFallback};
 use super::patch::{ServicePatch, own_opt_in};
 use super::regions::RegionalReport;
 use super::routing::{PortGroupReport, port_groups};
@@ -93,6 +93,9 @@ pub struct ServiceReport {
 const NO_PORT: &str = "Endpoints are ready, but their EndpointSlices have no port number, so kube-proxy sends them no traffic. Check \
                        that the Service's targetPort names a port of its pods, or set ports[].port in slices that you write.";
 
+const UNPLANNED: &str = "zonewise does not plan these hints, so they have no ceiling. The zones' loads hold only if each zone \
+                         sends traffic in proportion to its capacity.";
+
 /// What a row and a full record share.
 pub(super) struct ServiceAnalysis<'a> {
     pub row: ServiceRow,
@@ -137,6 +140,10 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
+    pub fn fallback(&self, run: &DryRun<'_>) -> ServiceFallback {
+        ServiceFallback::of(run, &self.advice.measured_weights(self.fit.as_ref()))
+    }
+
     /// `lasts` if the leader has seen the overload last.
     pub fn into_report(mut self, run: &DryRun<'_>, lasts: bool) -> ServiceReport {
         self.advice.complete(lasts);
@@ -177,6 +184,10 @@ impl<'a> ServiceAnalysis<'a> {
         } else {
             Vec::new()
         };
+        let mut notes = advice.notes();
+        if after.hides_load() {
+            notes.push(UNPLANNED.to_owned());
+        }
         let slices = run
             .after
             .iter()
@@ -195,8 +206,8 @@ impl<'a> ServiceAnalysis<'a> {
             placement_steps: advice.placement_steps(),
             remedies: advice.remedies(),
             trade_offs,
-            if_down: OutageReport::of(run),
-            notes: advice.notes(),
+            if_down: OutageReport::of(run, &advice.measured_weights(self.fit.as_ref())),
+            notes,
             row: self.row,
             regional,
             zones,

@@ -159,15 +159,10 @@ impl<'a> Trial<'a> {
         self.with_annotations(|it| it.threshold = Some(Ok(threshold)))
     }
 
-    /// Sets `zonewise.dev/heuristic`, and `topology-mode: Auto` where advice recommends it.
+    /// Sets `zonewise.dev/heuristic`, and removes `topology-mode: Disabled`.
     #[must_use]
     pub fn with_heuristic(&self, heuristic: Heuristic) -> Self {
-        OptInChange::choose(
-            &self.service,
-            heuristic,
-            |change| self.with_annotations(|annotations| change.apply(annotations)),
-            |trial| trial.quality().is_some(),
-        )
+        self.with_annotations(|annotations| OptInChange(heuristic).apply(annotations))
     }
 
     pub(crate) fn with_annotations(&self, change: impl FnOnce(&mut Annotations)) -> Self {

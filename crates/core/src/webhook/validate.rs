@@ -4,6 +4,7 @@
 //! system users, service accounts and nodes are not checked.
 
 mod annotations;
+mod handover;
 mod isolation;
 mod namespace;
 mod service;

@@ -4,6 +4,7 @@ mod answers;
 mod doubts;
 mod followed;
 mod opt_in;
+mod outage;
 mod patches;
 mod placement;
 mod scene;

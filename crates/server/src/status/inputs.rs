@@ -6,7 +6,9 @@ use std::sync::Arc;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{Depth, FullRecord, Reporter, ServicePatch, ServiceRow, TrafficTable};
+use zonewise_core::report::{
+    Depth, FullRecord, Reporter, ServiceFallback, ServicePatch, ServiceRow, TrafficTable,
+};
 use zonewise_core::settings::Settings;
 
 pub struct ReportInputs<'a> {
@@ -63,6 +65,12 @@ impl ReportInputs<'_> {
         self.report(service, Depth::Remedies, |reporter| {
             reporter.patches(service)
         })
+    }
+
+    /// `None` unless zonewise writes the hints of the Service, and after a panic.
+    pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
+        let build = |reporter: Reporter<'_>| Vec::from_iter(reporter.fallback(service));
+        self.report(service, Depth::Decisions, build)?.pop()
     }
 
     /// Adds what only the load loop knows: why the weights stay.

@@ -161,6 +161,10 @@ impl ListQuery {
                 let patch = patches.iter().find(|it| is_wanted(&it.row));
                 patch.map(to_raw_value)
             }
+            Detail::Fallbacks => state
+                .inputs()
+                .fallback(&row.key())
+                .map(|it| to_raw_value(&it)),
             // The indexer has not computed this gain yet, so the request does.
             Detail::Gains if row.gain.is_none() => {
                 let rows = state.inputs().rows(&row.key(), Depth::Remedies);

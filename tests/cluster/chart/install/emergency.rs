@@ -24,14 +24,14 @@ use crate::support::{control_plane, port_forward, slices};
 /// The slices whose hints are another controller's. The webhook's selectors exclude them.
 const FOREIGN: [&str; 2] = ["default/elsewhere", "shop/skipped"];
 
-/// The commands that stop zonewise, and those that start it again.
-fn commands() -> [Vec<String>; 2] {
-    let page = text_of("docs/upgrading.md");
+/// The first blocks of commands after a heading of the manual.
+pub fn commands<const N: usize>(page: &str, heading: &str) -> [Vec<String>; N] {
+    let page = text_of(format!("docs/{page}"));
     let (_, section) = page
-        .split_once("## Stop in an emergency")
+        .split_once(&format!("## {heading}\n"))
         .expect("a section");
     let mut blocks = section.split("```sh\n").skip(1);
-    [(); 2].map(|()| {
+    [(); N].map(|()| {
         let lines = blocks.next().expect("there are commands").lines();
         let lines = lines.take_while(|line| *line != "```");
         lines.map(str::to_owned).collect()
@@ -63,18 +63,13 @@ pub async fn run(env: &InstallEnv, lines: &[impl AsRef<str>]) -> String {
     last
 }
 
-/// Installs the chart with a default mode and both selectors. Returns the notes.
-fn install(env: &InstallEnv) -> String {
+/// Installs the chart from where the manual's commands expect it. Returns the notes.
+pub fn install(env: &InstallEnv, values: &Value) -> String {
     let charts = env.dir.path().join("charts");
     std::fs::create_dir(&charts).expect("a folder can be made");
     let chart = chart_with(env, "0.1.0", &env.url());
     symlink(&chart, charts.join("zonewise")).expect("a link can be made");
-    let values = json!({"defaultMode": "Overlap", "overloadThreshold": 0.3, "shutdownDelaySeconds": 0,
-        "rbac": {"viewerRole": true}, "webhook": {
-        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "shop"}},
-        "objectSelector": {"matchExpressions": [{"key": "skip", "operator": "DoesNotExist"}]},
-    }});
-    let values = format!("--values={}", text(&env.helm.values_file(&values)));
+    let values = format!("--values={}", text(&env.helm.values_file(values)));
     env.helm(&[
         "-nzonewise",
         "install",
@@ -205,7 +200,12 @@ async fn a_viewer_reads_the_settings(env: &InstallEnv) {
 
 pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     let mut env = InstallEnv::start().await;
-    let notes = install(&env);
+    let values = json!({"defaultMode": "Overlap", "overloadThreshold": 0.3, "shutdownDelaySeconds": 0,
+        "rbac": {"viewerRole": true}, "webhook": {
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "shop"}},
+        "objectSelector": {"matchExpressions": [{"key": "skip", "operator": "DoesNotExist"}]},
+    }});
+    let notes = install(&env, &values);
     roll_out(&mut env).await;
     create_services(&env).await;
     create_unannotated(&env).await;
@@ -227,7 +227,9 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     };
     are_all_hinted(&env).await;
     explain_agrees_with_the_replicas(&env).await;
-    let [stop, start] = commands();
+    // This test leaves Kubernetes' settings in place, to see that it takes over.
+    let [preview, stop, start] = commands("upgrading.md", "Stop in an emergency");
+    assert!(notes.contains(&preview[0]), "{notes}");
     let in_notes = stop.join("\n  ").replace("charts/zonewise", "CHART");
     assert!(notes.contains(&in_notes), "{notes}");
 

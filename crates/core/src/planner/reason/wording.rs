@@ -65,10 +65,7 @@ impl Reason {
                 "The topology annotation of the Service, or of its Namespace, says Disabled",
                 format!("to use hints, remove it and {ANNOTATE} Overlap"),
             ),
-            Self::NotOptedIn => Explanation::new(
-                "Not opted in",
-                "annotate the Service with service.kubernetes.io/topology-mode: Auto and zonewise.dev/heuristic: Overlap",
-            ),
+            Self::NotOptedIn => Explanation::new("Not opted in", format!("{ANNOTATE} Overlap")),
             Self::OtherHeuristic { value } => other_heuristic(value),
             Self::LeftToKubernetes => Explanation::new(
                 "Kubernetes writes the hints for the Service's trafficDistribution, with no ceiling on the load of an endpoint",

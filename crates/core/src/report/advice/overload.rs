@@ -2,11 +2,11 @@
 
 use crate::load::Fit;
 use crate::load::is_overload;
-use crate::planner::kube_proxy::evaluate;
 use crate::planner::regions::RegionLoad;
 use crate::report::dry_run::DryRun;
 use crate::report::figures::ServiceFigures;
 use crate::report::measured::Measured;
+use crate::report::regions;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Overload {
@@ -72,19 +72,9 @@ fn is_explained(run: &DryRun<'_>, fit: &Fit, now: &ServiceFigures) -> bool {
 /// The region that the hints of Kubernetes load beyond `--region-overload`. Its pods can still look even, because each
 /// region has its own average.
 pub(super) fn overloaded_region(run: &DryRun<'_>, after: &ServiceFigures) -> Option<RegionLoad> {
-    let regions = after.capacity.regions();
     // zonewise checks the regions of the Services that it hints when it plans them (`RegionOverloaded`).
-    if regions.is_none() || !run.is_left_to_kubernetes() {
+    if !run.is_left_to_kubernetes() {
         return None;
     }
-    for port in &after.ports {
-        let mut loads = port.traffic.regions.iter();
-        // A region's load assumes that traffic stays in its region, so it counts only if the hints keep it there.
-        if let Some(region) = loads.find(|it| it.exceeds(run.settings.region_overload))
-            && evaluate(&after.weights, regions, &port.endpoints).separates_regions()
-        {
-            return Some(region.clone());
-        }
-    }
-    None
+    regions::overloaded(run, &after.weights, &after.ports).cloned()
 }

@@ -167,21 +167,13 @@ impl<'a> Proposer<'a> {
         })
     }
 
-    /// `change`, with Overlap if the Service lacks it. Prefers the opt-in that gives hints.
+    /// `change`, with Overlap if the Service lacks it.
     pub fn with_overlap(&self, change: &Change) -> Option<Suggestion> {
-        if self.uses_overlap() {
-            return self.try_out(Kind::Overlap, change.clone());
+        let mut change = change.clone();
+        if !self.uses_overlap() {
+            change.opt_in = Some(OptInChange(Heuristic::Overlap));
         }
-        OptInChange::choose(
-            self.run.record()?,
-            Heuristic::Overlap,
-            |opt_in| {
-                let mut change = change.clone();
-                change.opt_in = Some(opt_in);
-                self.try_out(Kind::Overlap, change)
-            },
-            |tried| tried.as_ref().is_some_and(|it| it.hints.has_hints),
-        )
+        self.try_out(Kind::Overlap, change)
     }
 
     /// The recommended opt-in, if it gives hints.

@@ -1,11 +1,10 @@
 //! What zonewise's hints save against those that Kubernetes would set for the same Service.
 
 use super::complement;
-use crate::cluster::rewrites::auto_in_zone;
 use crate::cluster::slice::{Manager, SliceRecord};
 use crate::cluster::store::Cluster;
-use crate::decide::removal::with_kubernetes_hints;
-use crate::decide::traffic::{by_port, quality};
+use crate::decide::fallback::Fallback;
+use crate::decide::traffic::quality;
 use crate::decide::{Snapshot, params_for};
 use crate::report::row::{Category, ServiceRow};
 use crate::settings::Settings;
@@ -16,12 +15,7 @@ pub fn kubernetes_in_zone(cluster: &Cluster, settings: &Settings, service: &str)
     let snapshot = Snapshot::take(cluster, Some(service));
     let state = snapshot.service()?;
     let capacity = snapshot.capacity();
-    let record = state.service.as_deref()?;
-    let says_auto = record.annotations.says_auto();
-    // Kubernetes sets hints only for `topology-mode: Auto` or a `trafficDistribution`.
-    if !says_auto && record.traffic_distribution.is_none() {
-        return None;
-    }
+    let fallback = Fallback::of(state.service.as_deref()?)?;
 
     let params = params_for(&snapshot, service, settings)?;
     let weights = params.zones(capacity).weights;
@@ -37,14 +31,7 @@ pub fn kubernetes_in_zone(cluster: &Cluster, settings: &Settings, service: &str)
     let address_type = slices.iter().map(|it| it.address_type).min()?;
     slices.retain(|it| it.address_type == address_type);
 
-    // In Kubernetes, the annotation overrides `trafficDistribution`.
-    if says_auto {
-        let clients = (0..=u16::MAX).map(|zone| capacity.zone_hash(zone));
-        let clients = weights.iter().copied().zip(clients);
-        return auto_in_zone(&slices, &cluster.kubernetes_capacity(), clients.collect());
-    }
-    let hinted: Vec<_> = slices.into_iter().map(with_kubernetes_hints).collect();
-    let ports = by_port(&snapshot, &Vec::from_iter(&hinted), &weights);
+    let ports = fallback.traffic(&snapshot, &slices, &weights)?;
     Some(quality(&ports)?.in_zone)
 }
 

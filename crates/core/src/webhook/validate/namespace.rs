@@ -1,7 +1,7 @@
 //! Validates the annotations of a Namespace.
 
 use super::annotations::{annotation_faults, padded_mode};
-use super::{Fault, SkipReason, isolation};
+use super::{Fault, SkipReason, handover, isolation};
 use crate::cluster::annotations::{misplaced_on_namespace, misplaced_on_own_namespace};
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::isolation::Isolation;
@@ -13,7 +13,7 @@ use crate::decide::policy::Policy;
 use crate::planner::reason::ReasonName;
 use crate::settings::{Mode, Settings};
 
-/// Validates a Namespace, given its new and stored JSON. Its Services are not evaluated, because there may be
+/// Validates a Namespace, given its new and stored JSON. Its Services are not planned, because there may be
 /// thousands.
 pub(super) fn faults(
     [object, stored]: [&str; 2],
@@ -30,8 +30,16 @@ pub(super) fn faults(
     let is_own = settings.own_namespace() == Some(&object.full_name());
     // The mode of zonewise's own Namespace says nothing about the Services that an isolation affects.
     let mode = if is_own { settings.mode } else { policy.mode };
+    let handover = stored.as_ref().and_then(|stored| {
+        let old = NamespaceRecord::read(stored);
+        handover::of_namespace(&object.full_name(), [&record, &old], cluster, settings)
+    });
     if mode == Mode::Off {
-        return Err(SkipReason(ReasonName::ModeOff.as_str()));
+        // The write that switches a Namespace off is the last chance to warn.
+        return match handover {
+            Some(fault) => Ok(vec![fault]),
+            None => Err(SkipReason(ReasonName::ModeOff.as_str())),
+        };
     }
 
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
@@ -52,5 +60,6 @@ pub(super) fn faults(
         annotation_faults(errors, misplaced_on_namespace, written)
     };
     faults.extend(padded_mode(&record.annotations));
+    faults.extend(handover);
     Ok(faults)
 }

@@ -1,7 +1,7 @@
 //! Validates the annotations of a Service, and warns if it would get no hints.
 
 use super::annotations::{annotation_faults, padded_mode, unusable, value};
-use super::{Fault, SkipReason, snapshot};
+use super::{Fault, SkipReason, handover, snapshot};
 use crate::cluster::annotations::{HEURISTIC, OWN_PREFIX, misplaced_on_service, own_keys};
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::ServiceRecord;
@@ -29,6 +29,7 @@ pub(super) fn faults(
     let snapshot = snapshot(cluster, &name, settings)?;
 
     let record = ServiceRecord::read(&object);
+    let old = stored.as_ref().map(ServiceRecord::read);
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
     let cpu = CpuAnnotations::read(object.metadata());
@@ -36,6 +37,15 @@ pub(super) fn faults(
     let written = [object.metadata(), stored];
     let mut faults = annotation_faults(errors, misplaced_on_service, written);
     faults.extend(padded_mode(&record.annotations));
+    if let Some(old) = &old {
+        let namespace = snapshot.namespace();
+        faults.extend(handover::of_service(
+            &name,
+            [&record, old],
+            namespace,
+            settings,
+        ));
+    }
     if let Some(Ok(callers)) = &record.annotations.callers {
         let counts = CallerCounts::take(&snapshot, &name, callers, settings);
         faults.extend(caller_faults(&counts, &name));

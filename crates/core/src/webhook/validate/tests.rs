@@ -762,3 +762,51 @@ fn an_unknown_caller_warns_and_an_invalid_or_misplaced_list_is_denied() {
         ("Denied", "MisplacedAnnotation")
     );
 }
+
+#[test]
+fn an_opt_out_warns_if_a_traffic_distribution_takes_over() {
+    let key = || json!({"zonewise.dev/heuristic": "Overlap"});
+    let disabled = || json!({MODE: "Disabled"});
+    let near = |annotations: &Value| service("web", annotations).distribution("PreferSameZone");
+    for (old, new, expected) in [
+        (near(&key()), near(&disabled()), true),
+        (near(&key()), near(&json!({})), true),
+        (near(&json!({MODE: "Auto"})), near(&key()), false),
+        (near(&disabled()), near(&disabled()), false),
+        (near(&key()), service("web", &disabled()), false),
+    ] {
+        let reply = send_as(Validation::Enforce, &review(&new, Some(&old)));
+        assert_eq!(
+            reply.reason == "HandedToKubernetes",
+            expected,
+            "{old} {new}"
+        );
+        assert_eq!(reply.refused, None);
+        if expected {
+            assert!(reply.warnings[0].ends_with("remove spec.trafficDistribution"));
+        }
+    }
+}
+
+#[test]
+fn a_namespace_that_opts_out_names_the_services_that_kubernetes_takes_over() {
+    let namespace = |name: &str, annotations: Value| json!({"kind": "Namespace", "metadata": {"name": name, "annotations": annotations}});
+    let key = || json!({"zonewise.dev/heuristic": "Overlap"});
+    let off = || json!({"zonewise.dev/heuristic": "Overlap", "zonewise.dev/mode": "Off"});
+    let near = service("web", &json!({})).distribution("PreferClose");
+    for (service, name, new, expected) in [
+        (&near, "shop", json!({}), true),
+        (&near, "shop", off(), true),
+        (&near, "shop", key(), false),
+        (&near, "lab", json!({}), false),
+        (&service("web", &json!({})), "shop", json!({}), false),
+    ] {
+        let write = review(&namespace(name, new), Some(&namespace(name, key())));
+        let reply = send_to(&cluster_with(service), &Settings::default(), &write);
+        assert_eq!(
+            reply.warnings.concat().ends_with(": web"),
+            expected,
+            "{write}"
+        );
+    }
+}

@@ -106,7 +106,7 @@ fn uneven_local_pods_are_a_problem_with_two_ways_out() {
     assert_eq!(json!(before.remedies[0])["zones"], zones);
     add_pods(&mut input, &["zone-a", "zone-b"]);
     let after = service(&input).row;
-    assert_eq!(figures(after.now), "100% even");
+    assert_eq!(figures(after.now), "100% -");
     assert!(!after.problem);
 }
 

@@ -48,7 +48,7 @@ fn selecting(selector: &str) -> StoreRules {
 }
 
 #[test]
-fn a_tainted_pool_withholds_overlap_and_each_step_shows_an_even_load() {
+fn a_tainted_pool_withholds_overlap_and_each_step_ends_the_overload() {
     let mut objects = case("tainted-pool");
     let (service, all) = (web(&objects), report(&objects));
     assert_withheld(&service, "TaintedNodes");
@@ -65,10 +65,11 @@ fn a_tainted_pool_withholds_overlap_and_each_step_shows_an_even_load() {
         .services
         .remove(0);
     set_weights(&mut objects, &service.notes[0]);
-    for service in [selected, web(&objects)] {
+    // Without weights, nothing shows that Kubernetes' hints give an even load.
+    for (service, expected) in [(selected, "100% -"), (web(&objects), "100% even")] {
         assert_eq!(
             (figures(service.row.now), doubts(&service).len()),
-            ("100% even".into(), 0)
+            (expected.into(), 0)
         );
     }
 }
@@ -143,7 +144,7 @@ fn a_new_taint_reaches_the_status_api() {
 }
 
 #[test]
-fn pods_on_the_control_plane_withhold_overlap_and_counting_it_shows_an_even_load() {
+fn pods_on_the_control_plane_withhold_overlap_and_counting_it_ends_the_overload() {
     for name in ["all-control-plane", "pods-on-control-plane"] {
         let objects = case(name);
         let service = web(&objects);
@@ -161,7 +162,7 @@ fn pods_on_the_control_plane_withhold_overlap_and_counting_it_shows_an_even_load
         let counted = report_with(&objects, rules).services.remove(0);
         assert_eq!(
             (figures(counted.row.now), doubts(&counted).len()),
-            ("100% even".into(), 0)
+            ("100% -".into(), 0)
         );
     }
 }

@@ -6,9 +6,10 @@ use serde_json::json;
 use zonewise_core::load::{MARGIN, TOLERANCE};
 use zonewise_core::report::{Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort};
 use zonewise_core::settings::WeightsFrom;
+use zonewise_core::words::looks_even;
 
+use super::KEY;
 use super::scene::{Scene, Seen, WEB};
-use super::{KEY, MODE};
 use crate::dice::Dice;
 use crate::for_all::cases;
 use crate::loads::Loads;
@@ -53,8 +54,12 @@ fn random(dice: &mut Dice, seen: &[Seen]) -> (Scene, Vec<u64>, String) {
 #[track_caller]
 fn assert_gives(loads: &Loads, printed: QualityReport, tolerance: f64, case: &str) {
     let found = (loads.in_zone(), loads.worst_overload());
-    let is_met = (found.0 - printed.in_zone_share.unwrap()).abs() <= tolerance
-        && (found.1 - printed.worst_overload.unwrap()).abs() <= tolerance;
+    let has_load = match printed.worst_overload {
+        Some(printed) => (found.1 - printed).abs() <= tolerance,
+        // The report leaves out an even load under the hints of Kubernetes.
+        None => looks_even(found.1),
+    };
+    let is_met = has_load && (found.0 - printed.in_zone_share.unwrap()).abs() <= tolerance;
     assert!(is_met, "{case}: {found:?} is not {printed:?}");
 }
 
@@ -104,7 +109,7 @@ fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
         let today = scene.loads(&weights);
         assert_gives(&today, record.row.now, ROUNDING, &case);
         for (key, _) in record.row.gain_annotations() {
-            assert!(key == MODE || key == KEY, "{case}: {key}");
+            assert_eq!(key, KEY, "{case}");
         }
         for (kind, mut changed, printed) in gains(&scene, &record) {
             let case = format!("{case}: {kind}");

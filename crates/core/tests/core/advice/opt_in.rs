@@ -1,4 +1,4 @@
-//! The recommended opt-in, and what it leaves if zonewise is down.
+//! The recommended opt-in.
 
 use std::path::Path;
 
@@ -6,15 +6,14 @@ use serde_json::{Value, json};
 use zonewise_core::files::Objects;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::report::{Category, RemedyReport};
-use zonewise_core::words::busiest;
 
-use super::{KEY, MODE, figures, label, plain, web};
+use super::{KEY, MODE, figures, plain, web};
 use crate::decisions::annotate;
 use crate::reports::pasted;
 
-const OLD: &str = "service.kubernetes.io/topology-aware-hints";
+pub const OLD: &str = "service.kubernetes.io/topology-aware-hints";
 
-fn with(annotations: &Value, distribution: Option<&str>) -> Objects {
+pub fn with(annotations: &Value, distribution: Option<&str>) -> Objects {
     let mut objects = plain();
     objects.services[0]["metadata"]["annotations"] = annotations.clone();
     objects.services[0]["spec"]["trafficDistribution"] = json!(distribution);
@@ -50,26 +49,23 @@ fn after_overlap(objects: Objects) -> Value {
 }
 
 #[test]
-fn the_command_adds_auto_unless_the_service_has_a_setting_of_kubernetes() {
-    let both = || json!({MODE: "Auto", KEY: "Overlap"});
+fn the_command_adds_only_the_key() {
+    let key = || json!({KEY: "Overlap"});
+    let beside = |name: &str, value: &str| json!({name: value, KEY: "Overlap"});
+    let prefer_zone = "zonewise.dev/PreferZone";
     for (before, distribution, after) in [
-        (json!({}), None, both()),
-        (json!({MODE: "Auto"}), None, both()),
-        (json!({MODE: "Auto"}), Some("PreferClose"), both()),
-        (json!({KEY: "Auto"}), None, both()),
-        (json!({MODE: "zonewise.dev/PreferZone"}), None, both()),
-        (json!({OLD: "zonewise.dev/PreferZone"}), None, both()),
+        (json!({}), None, key()),
+        (json!({}), Some("PreferSameZone"), key()),
+        (json!({KEY: "Auto"}), None, key()),
+        (json!({KEY: "PreferZone"}), Some("PreferClose"), key()),
+        (json!({MODE: "Auto"}), None, beside(MODE, "Auto")),
         (
-            json!({OLD: "auto"}),
-            None,
-            json!({OLD: "auto", KEY: "Overlap"}),
-        ),
-        (json!({}), Some("PreferSameZone"), json!({KEY: "Overlap"})),
-        (
-            json!({KEY: "PreferZone"}),
+            json!({MODE: "Auto"}),
             Some("PreferClose"),
-            json!({KEY: "Overlap"}),
+            beside(MODE, "Auto"),
         ),
+        (json!({MODE: prefer_zone}), None, beside(MODE, prefer_zone)),
+        (json!({OLD: "auto"}), None, beside(OLD, "auto")),
     ] {
         assert_eq!(
             after_overlap(with(&before, distribution)),
@@ -82,11 +78,11 @@ fn the_command_adds_auto_unless_the_service_has_a_setting_of_kubernetes() {
     objects
         .add_text(Path::new("test"), &namespace.to_string())
         .unwrap();
-    assert_eq!(after_overlap(objects), both());
+    assert_eq!(after_overlap(objects), key());
 }
 
 #[test]
-fn auto_is_not_added_and_not_removed_where_it_can_not_name_every_zone() {
+fn auto_is_not_removed_where_it_can_not_name_every_zone() {
     let names: Vec<String> = (0..10).map(|number| format!("a{number}")).collect();
     let zones: Vec<_> = (0..)
         .zip(&names)
@@ -124,46 +120,4 @@ fn the_key_that_a_reason_names_opts_the_service_in() {
             "{annotations}"
         );
     }
-}
-
-#[test]
-fn the_setting_beside_the_key_decides_what_happens_if_zonewise_is_down() {
-    let if_down = |objects: &Objects| {
-        let outage = web(objects).if_down.unwrap();
-        format!("{} {}", outage.fallback, busiest(outage.worst_overload))
-    };
-    for (annotations, distribution, expected) in [
-        (json!({}), Some("PreferClose"), "Unaffected -"),
-        (json!({KEY: "Overlap"}), None, "NoHints -"),
-        (json!({MODE: "zonewise.dev/Overlap"}), None, "NoHints -"),
-        (
-            json!({KEY: "Overlap", MODE: "Auto"}),
-            Some("PreferClose"),
-            "KubernetesAuto -",
-        ),
-        (json!({OLD: "auto"}), None, "KubernetesAuto -"),
-        (
-            json!({KEY: "Overlap"}),
-            Some("PreferSameZone"),
-            "SameZone +67%",
-        ),
-        (
-            json!({KEY: "Overlap"}),
-            Some("PreferSameNode"),
-            "SameNode -",
-        ),
-    ] {
-        assert_eq!(
-            if_down(&with(&annotations, distribution)),
-            expected,
-            "{annotations}"
-        );
-    }
-    let mut foreign = with(&json!({MODE: "Auto"}), None);
-    label(
-        &mut foreign.slices[0],
-        "endpointslice.kubernetes.io/managed-by",
-        "example.com",
-    );
-    assert_eq!(if_down(&foreign), "OtherManager -");
 }

@@ -25,7 +25,7 @@ fn a_second_patch_repeats_the_opt_in_of_the_first() {
     let first = patch(&annotated(json!({})));
     assert!(first.own_opt_in.is_empty());
     let opt_in = first.step.unwrap().annotations;
-    assert_eq!(json!(opt_in), json!({MODE: "Auto", KEY: "Overlap"}));
+    assert_eq!(json!(opt_in), json!({KEY: "Overlap"}));
     let second = patch(&annotated(json!(opt_in)));
     assert_eq!((second.own_opt_in, second.step), (opt_in, None));
 }

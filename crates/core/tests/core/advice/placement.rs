@@ -99,7 +99,7 @@ fn prefer_same_zone_needs_no_opt_in_to_even_out_its_load() {
     scene.change_pods(&before.placement_steps[0].message);
     let after = scene.decided().record().row;
     assert_eq!(after.category, Category::LeftToKubernetes);
-    assert_eq!(figures(after.now), "100% even");
+    assert_eq!(figures(after.now), "100% -");
     assert!(!after.problem);
 }
 

@@ -6,7 +6,7 @@ use zonewise_core::report::{Category, Filter, RemedyReport, ServiceReport, Sort}
 use zonewise_core::settings::WeightsFrom;
 
 use super::scene::{Scene, Seen, WEIGHTS_FROM};
-use super::{KEY, MODE, assert_names, doubts, figures, load_steps, remedies, report};
+use super::{KEY, assert_names, doubts, figures, load_steps, remedies, report};
 use crate::builders::{Build as _, endpoint};
 use crate::decisions::annotate;
 
@@ -42,20 +42,20 @@ fn order(scene: &Scene, sort: Sort) -> Vec<Box<str>> {
 }
 
 #[test]
-fn the_opt_in_has_two_annotations_whatever_the_source_of_the_weights() {
+fn the_opt_in_has_one_annotation_whatever_the_source_of_the_weights() {
     let scene = Scene::new(&EVEN, &[2, 2, 2], "");
-    assert_eq!(keys(&scene.record()), [MODE, KEY]);
+    assert_eq!(keys(&scene.record()), [KEY]);
     assert_names(&scene.record().notes.concat(), &["planned"]);
     let mut by_default = scene.clone();
     by_default.settings.weights_from = WeightsFrom::Load;
-    assert_eq!(keys(&by_default.record()), [MODE, KEY]);
+    assert_eq!(keys(&by_default.record()), [KEY]);
     for (key, value) in [
         (WEIGHTS_FROM, "capacity"),
         ("zonewise.dev/zone-weights", "a=1,b=1,c=1"),
     ] {
         let mut chosen = scene.clone();
         annotate(&mut chosen.objects.services[0], key, value);
-        assert_eq!(keys(&chosen.record()), [MODE, KEY]);
+        assert_eq!(keys(&chosen.record()), [KEY]);
     }
 }
 
@@ -67,7 +67,7 @@ fn an_installation_whose_loop_is_off_is_told_to_turn_it_on() {
         scene.settings.own_service = Some("tools/zonewise".into());
     }
     assert_eq!(doubts(&plain.record()), ["LoopOff"]);
-    assert_eq!(keys(&plain.record()), [MODE, KEY]);
+    assert_eq!(keys(&plain.record()), [KEY]);
     let [upgrade] = hot
         .record()
         .load_remedies
