@@ -119,7 +119,7 @@ impl Breach {
             if let Some(overloaded) = overloaded::find(merged, port, None) {
                 return Some(Self::Overloaded(overloaded));
             }
-            if merged.rules.names_every_zone
+            if merged.rules.requires_names()
                 && let Some(zone) = safety::unnamed_zone(merged, port)
             {
                 return Some(Self::ZoneNotNamed {

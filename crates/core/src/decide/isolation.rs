@@ -17,7 +17,7 @@ use std::collections::HashSet;
 use super::merge::{Merged, Port};
 use super::overloaded::followed_hints;
 use super::plan::{Start, plan};
-use super::plan_rules::PlanRules;
+use super::plan_rules::{Naming, PlanRules};
 use super::safety::{self, Write};
 use super::target::target;
 use crate::cluster::name_hash::NameHash;
@@ -74,7 +74,7 @@ impl<'a> Isolated<'a> {
         let names: HashSet<&NameHash> = stored.iter().flat_map(|hints| hints.zones()).collect();
         let planned = || port.members.iter().map(|member| self.target[*member]);
         let is_named = |zone: &u16| names.contains(&state.snapshot.capacity().zone_hash(*zone));
-        if rules.names_every_zone && !planned().all(|hint| hint.zones().iter().all(is_named)) {
+        if rules.requires_names() && !planned().all(|hint| hint.zones().iter().all(is_named)) {
             return false;
         }
 
@@ -210,7 +210,7 @@ impl<'a> Split<'a> {
 
         // A zone that no hint names would use all endpoints, including the isolated ones.
         let rules = PlanRules {
-            names_every_zone: true,
+            naming: Naming::Required,
             ..self.merged.rules
         };
         let others: Vec<usize> = self.others().collect();
@@ -248,7 +248,7 @@ impl<'a> Split<'a> {
 
         // On a port with endpoints on both sides, every zone needs a name, or it would use the isolated endpoints too. On any
         // other port, an unnamed zone may use all endpoints, unless `topology-mode: Auto` requires its name.
-        let names_all = self.merged.rules.names_every_zone;
+        let names_all = self.merged.rules.names_every_zone();
         for port in &self.merged.ports {
             let members = port.members.iter().copied();
             let (inside, outside): (Vec<usize>, Vec<usize>) =

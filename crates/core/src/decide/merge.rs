@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 
 use super::endpoint_set::{Backend, EndpointSet};
 use super::heuristics::strategy;
-use super::plan_rules::PlanRules;
+use super::plan_rules::{Naming, PlanRules};
 use super::ports::{self, Links, PortGroup};
 use super::snapshot::Snapshot;
 use super::zones::Zones;
+use crate::cluster::annotations::TopologyMode;
 use crate::cluster::slice::{HintSet, SliceRecord};
 use crate::planner::evaluation::Evaluation;
 use crate::planner::heuristic::Heuristic;
@@ -67,14 +68,30 @@ impl<'a> Merged<'a> {
                 numbers: Vec::new(),
             });
         }
-        Ok(Self {
+        let mut merged = Self {
             snapshot,
             zones,
             rules,
             slices,
             set,
             ports,
-        })
+        };
+        if !rules.requires_names() && merged.says_overlap() && merged.can_name_every_zone() {
+            merged.rules.naming = Naming::Wanted;
+        }
+        Ok(merged)
+    }
+
+    /// Whether the Service says `topology-mode: zonewise.dev/Overlap`, which some data planes read like `Auto`.
+    fn says_overlap(&self) -> bool {
+        let service = self.snapshot.service().and_then(|it| it.service.as_deref());
+        let mode = service.and_then(|it| it.annotations.topology_mode.as_ref());
+        matches!(mode, Some((_, TopologyMode::Heuristic(Heuristic::Overlap))))
+    }
+
+    /// Whether naming every zone never costs the hints: all zones fit into one, and a name reaches no other port.
+    fn can_name_every_zone(&self) -> bool {
+        self.zones.weights.len() <= ZoneSet::MAX && !self.has_several_views()
     }
 
     /// Only the `members` with these ascending indexes, numbered from 0, for a plan of their own.

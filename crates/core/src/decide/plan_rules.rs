@@ -13,10 +13,27 @@ pub(super) struct PlanRules {
     /// How much better a new plan must be to replace hints that are still valid.
     pub keep: KeepRules,
     pub region_limit: RegionLimit,
-    pub names_every_zone: bool,
+    pub naming: Naming,
+}
+
+/// Whether hints name every zone with capacity. See `plan/naming.rs`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Naming {
+    Unneeded,
+    /// Plans add the names, but hints without them are safe.
+    Wanted,
+    Required,
 }
 
 impl PlanRules {
+    pub fn names_every_zone(&self) -> bool {
+        self.naming != Naming::Unneeded
+    }
+
+    pub fn requires_names(&self) -> bool {
+        self.naming == Naming::Required
+    }
+
     pub fn no_overlap(&self, endpoints: usize) -> Reason {
         Reason::NoOverlap {
             endpoints: u32::try_from(endpoints).unwrap_or(u32::MAX),

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use super::callers::CallerCounts;
 use super::heuristics::strategy;
-use super::plan_rules::PlanRules;
+use super::plan_rules::{Naming, PlanRules};
 use super::snapshot::Snapshot;
 use super::verdict::NoPlan;
 use super::zones::Zones;
@@ -311,7 +311,11 @@ impl PlanParams {
             threshold: self.threshold,
             keep: settings.keep,
             region_limit: settings.region_overload,
-            names_every_zone: self.names_every_zone,
+            naming: if self.names_every_zone {
+                Naming::Required
+            } else {
+                Naming::Unneeded
+            },
         }
     }
 

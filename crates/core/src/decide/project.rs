@@ -166,7 +166,7 @@ fn if_safe(merged: &Merged<'_>, plan: &[ZoneSet]) -> Option<Vec<ZoneSet>> {
 /// Whether `slices`, which have the hints after the write, meet the naming rule. [`safety::holds`] sees only zones with
 /// weight.
 fn names_zones_without_weight(merged: &Merged<'_>, slices: &[&SliceRecord]) -> bool {
-    if !merged.rules.names_every_zone || !merged.zones.weights.contains(&0) {
+    if !merged.rules.requires_names() || !merged.zones.weights.contains(&0) {
         return true;
     }
     let written = Merged::new(merged.snapshot, merged.zones, merged.rules, slices);

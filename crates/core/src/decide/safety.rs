@@ -153,7 +153,7 @@ fn meets_ceiling(merged: &Merged<'_>, port: &Port<'_>, serving: &[Option<Coverag
     };
 
     let evaluation = merged.evaluate(port.members.iter().copied().zip(hints.iter().copied()));
-    (!rules.names_every_zone || evaluation.names_every_zone())
+    (!rules.requires_names() || evaluation.names_every_zone())
         && evaluation.holds(rules.heuristic, rules.threshold)
         && meets_floor(merged, port, &evaluation)
 }

@@ -104,7 +104,7 @@ fn figures_are_per_port_if_ports_have_different_endpoints() {
     assert_eq!(
         service.message,
         "Behind port a, 3 ready endpoints serve 3 zones in proportion to CPU; each serves its own zone; load is even. \
-         Behind port b, 2 ready endpoints serve 3 zones in proportion to CPU; each serves its own zone; load is even."
+         Behind port b, 2 ready endpoints serve 3 zones in proportion to CPU; 2 serve several zones; load is even."
     );
     assert_eq!(case.summary("app/lb1"), service.message);
     assert_eq!(
@@ -115,12 +115,12 @@ fn figures_are_per_port_if_ports_have_different_endpoints() {
         (67, 0)
     );
     assert!(service.zones.is_empty(), "zone figures are per port");
-    let uses_all: Vec<&str> = service.ports[1]
+    let modes: Vec<&str> = service.ports[1]
         .zones
         .iter()
         .map(|zone| &*zone.kube_proxy)
         .collect();
-    assert_eq!(uses_all, ["PreferSameZone", "PreferSameZone", "Cluster"]);
+    assert_eq!(modes, ["PreferSameZone"; 3]);
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn a_zone_without_weight_is_named_by_all_endpoints_and_the_figures_stay() {
 }
 
 #[test]
-fn a_zone_that_uses_all_endpoints_is_named_by_all_only_with_auto() {
+fn a_zone_that_uses_all_endpoints_is_named_by_all_only_with_a_mode_that_proxies_read() {
     let zones = [("a1", 2), ("a2", 2), ("a3", 0)];
     assert_eq!(
         result(&with_auto(PreferZone, &zones, "")),
@@ -53,7 +53,26 @@ fn a_zone_that_uses_all_endpoints_is_named_by_all_only_with_auto() {
     assert_eq!(result(&cluster(PreferZone, &zones)), "a1 a1 a2 a2");
     let zones = [("a1", 1), ("a2", 1), ("a3", 0)];
     assert_eq!(result(&with_auto(Overlap, &zones, "")), "a1+a3 a2+a3");
-    assert_eq!(result(&cluster(Overlap, &zones)), "a1 a2");
+    assert_eq!(result(&cluster(Overlap, &zones)), "a1+a3 a2+a3");
+    let mut objects = with_auto(Overlap, &zones, "");
+    objects.services[0]["metadata"]["annotations"][TOPOLOGY_MODE].take();
+    assert_eq!(result(&objects), "a1 a2");
+}
+
+#[test]
+fn the_mode_overlap_keeps_hints_that_cannot_name_every_zone() {
+    let names: Vec<String> = (0..10).map(|number| format!("a{number}")).collect();
+    let mut zones: Vec<_> = names.iter().map(|name| (&**name, 0)).collect();
+    zones[0].1 = 1;
+    zones[1].1 = 1;
+    let mut objects = with_auto(Overlap, &zones, "a0=1,a1=1");
+    assert_eq!(result(&objects), "ZoneNotNamed");
+    annotate(
+        &mut objects.services[0],
+        TOPOLOGY_MODE,
+        Overlap.annotation(),
+    );
+    assert_eq!(result(&objects), "a0 a1");
 }
 
 #[test]

@@ -90,7 +90,7 @@ impl Area<'_> {
 
     /// Whether `plan::naming` adds the zones that a plan leaves out.
     pub(super) fn is_named_later(&self) -> bool {
-        self.rules.names_every_zone && !self.is_region
+        self.rules.names_every_zone() && !self.is_region
     }
 
     /// The stored hints as a heuristic would have planned them: without the zones that all of them name. So new

@@ -72,7 +72,7 @@ impl Strategy for Auto {
 fn only_zone(area: &Area<'_>, stored: &HintSet) -> Option<u16> {
     match stored {
         HintSet::One(zone) => area.zones.number(*zone),
-        HintSet::Several(_) if area.rules.names_every_zone => area.zones.zone_set(stored).only(),
+        HintSet::Several(_) if area.rules.names_every_zone() => area.zones.zone_set(stored).only(),
         HintSet::Several(_) | HintSet::Empty => None,
     }
 }

@@ -6,6 +6,9 @@
 //! Example: three equal zones with 2, 2 and 0 endpoints. Overlap plans `a a b b`, and zone c uses all four. The hints
 //! become `a+c a+c b+c b+c`.
 //!
+//! With `topology-mode: zonewise.dev/Overlap`, hints name every zone too, unless that could cost the Service its hints
+//! (`merge.rs`). A missing name is then drift, but no breach.
+//!
 //! A zone without capacity stays unnamed, as with Kubernetes' Auto. Naming it would make the EndpointSlice controller
 //! rewrite the slices.
 
@@ -19,7 +22,7 @@ pub(super) fn name_zones_with_traffic(
     merged: &Merged<'_>,
     hints: &mut [ZoneSet],
 ) -> Result<Option<Reason>, Reason> {
-    if !merged.rules.names_every_zone {
+    if !merged.rules.names_every_zone() {
         return Ok(None);
     }
     add_unnamed(merged, hints, merged.zones.with_weight(), |_, hint| hint)
@@ -37,7 +40,7 @@ pub(super) fn name_zones_without_traffic(
     let is_idle =
         |zone: &u16| !merged.zones.has_weight(*zone) && counted[usize::from(*zone)].nodes > 0;
     let mut idle = zones.filter(is_idle).peekable();
-    if !merged.rules.names_every_zone || idle.peek().is_none() {
+    if !merged.rules.names_every_zone() || idle.peek().is_none() {
         return Ok(());
     }
 

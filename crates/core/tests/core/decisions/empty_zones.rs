@@ -3,7 +3,7 @@
 use super::*;
 
 fn overlap() -> Fixture {
-    Fixture::new(annotated("zonewise.dev/Overlap"))
+    Fixture::new(json!({}).annotated("zonewise.dev/heuristic", "Overlap"))
 }
 
 /// The hints after a write of endpoints in `zones`, whose stored hints are `stored`.
