@@ -16,6 +16,7 @@ mod replicas;
 mod rollout;
 mod scale;
 mod spread;
+mod timeline;
 mod two_leaders;
 mod webhook_gone;
 
@@ -37,6 +38,7 @@ tests![
     load_loop::the_loop_follows_changes_of_demand_and_pods(),
     load_loop::dead_pods_attract_no_traffic_under_a_new_leader(),
     load_loop::a_zone_that_fails_as_a_whole_gets_no_traffic(),
+    timeline::a_spike_of_one_sample_is_explained_thirty_windows_later(),
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),
     spread::the_leader_applies_and_ends_a_spread(),
