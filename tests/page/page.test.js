@@ -344,6 +344,49 @@ test("the page says why nothing is measured, and why weights stay", async () => 
   await shows(".notice.warning", /<b>zone-a<\/b>/);
 });
 
+test("a problem of the source shows only on the page of a Service that it affects", async () => {
+  const problem = { cause: "Partial", message: "the metrics of shop/blog are missing", remedy: "wait" };
+  const load = { state: "Failing", problem, holds: [] };
+  await open(priced, "services/shop/cart");
+  await answerWith({ load, controller: true, leader: "other" });
+  await shows("header", /Leader other/);
+  await shows(".notice", []);
+  await answerWith({ load, loadProblem: problem, generation: 1 });
+  await shows(".notice", /^Measuring fails\..*shop\/blog/);
+});
+
+test("the demo's timeline shows a burst and the return", async () => {
+  const { timeline, services: [record] } = await (await fetch(`${priced.url}api/v1/services/shop/cart`)).json();
+  await open(priced, "services/shop/cart");
+  await shows(".lead", /^57% of the traffic stays in its zone, and the busiest pod uses \d+% of its CPU capacity\.$/);
+  await shows("figcaption", ["CPU Busiest pod, at most 100% Average pod", "Traffic in zone Planned, at least 33%"]);
+  await shows(".history li", /^Hints .*\n(.*\n)*.*the usual plan applies again.*\n(.*\n)*Help .*all pods\. Pod cart-\S+ used 100% of its CPU capacity\.$/m);
+  assert.ok(Math.abs(timeline.points.at(-1).inZoneShare - record.now.inZoneShare) < 0.02, "the timeline ends in the present state");
+
+  // The help is marked where the line of the busiest pod first reaches the top.
+  const [mark, line] = await inPage(() => [".help", ".peakCpu"].map((css) => document.querySelector(`.plot ${css}`).getAttribute("d")));
+  assert.ok(Math.abs(mark.match(/^M(\S+)/)[1] - line.match(/H([\d.]+)V0\.0/)[1]) < 2, `${mark} ${line}`);
+  assert.equal((await browser.findElements({ css: "figure:first-child :is(.help, .change)" })).length, timeline.changes.length);
+  await shows("main", /64% from zone-a, 18% from zone-b, 18% from zone-c/);
+  assert.doesNotMatch((await texts("main"))[0], /zone-a=|Note:|undefined|null|NaN|\[object/);
+  await audit();
+});
+
+test("a timeline says why a spread stays, breaks at a gap, and does without the pods' capacity", async () => {
+  const at = (minute) => new Date(Date.UTC(2026, 0, 5, 12, minute)).toISOString();
+  const points = [0, 1, 3, 9].map((minute) => ({ time: at(minute), inZoneShare: 0.5, meanCpu: null, peakCpu: null }));
+  const changes = [{ time: at(1), help: true, message: `<b>${"w".repeat(253)}` }];
+  const spread = { share: 0.65, since: at(1), why: "the next step would fill pods" };
+  await open(priced, "services/shop/cart");
+  await answerWith({ generation: 1, timeline: { since: at(0), stepSeconds: 60, points, changes, cpu: null, spread } });
+  await shows(".lead", /^Spread since .*: each zone uses at least 65% of the pods, so 57% .*; the next step would fill pods\.$/);
+  await shows(".chart", /capacity is unknown/);
+  await shows(".history li:last-child", /<b>www/);
+  const line = await inPage(() => document.querySelector("path.inZoneShare").getAttribute("d"));
+  assert.deepEqual(line.match(/M[\d.]+/g), ["M0.00", "M90.00"]);
+  await audit();
+});
+
 test("the demo labels its costs as sample data, and ranks gains by dollars", async () => {
   const dollars = (text) => Number(text.match(/\$([\d,.]+)/)[1].replaceAll(",", ""));
   await open(priced);
