@@ -48,6 +48,7 @@ fn prometheus_understands_its_queries() {
     let rule = |(number, query): (usize, &String)| {
         let query = query
             .replace("$__rate_interval", "5m")
+            .replace("$__interval", "1m")
             .replace("$installation", "a")
             .replace("$job", "b");
         json!({"record": format!("query:{number}"), "expr": query})

@@ -109,6 +109,9 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
             series.values().any(|it| is_extreme(*it)),
             "{title}: {series:?}"
         );
+        if title == "Helps for full pods" {
+            assert_eq!(series.len(), 1, "one help is one bar: {series:?}");
+        }
         let first = series.iter().find(|(_, value)| Some(**value) != usual);
         let (first, _) = first.unwrap();
         assert!((before..time + 15).contains(first), "{title}: {series:?}");
@@ -195,6 +198,7 @@ fn panel(prometheus: &Prometheus, title: &str, service: &str, from: i64) -> Opti
         // Grafana's interval is four scrapes.
         let expression = text_of(&target["expr"])
             .replace("$__rate_interval", "4s")
+            .replace("$__interval", "1s")
             .replace("$installation", "zonewise")
             .replace("$job", "zonewise")
             .replace("$namespace", "default")
