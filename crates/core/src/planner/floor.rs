@@ -1,10 +1,10 @@
 //! The floor: the fewest endpoints that serve each zone, whatever its weight.
 //!
 //! Learned weights describe the past. Without a floor, a zone with few clients gets a single endpoint, which takes the
-//! whole jump when clients arrive. So if the smallest zone of a region has the share `s` of its capacity, each zone there
-//! is served by at least `⌈s · endpoints / (1 + threshold)⌉` endpoints. Whatever the clients then do, no load exceeds
-//! `(1 + threshold) / s` times the average. A higher floor for larger zones would not lower that bound, and would move
-//! hints whenever a large node joins.
+//! whole jump when clients arrive. So a zone with the share `s` of its region's capacity is served by at least
+//! `⌈s · endpoints / (1 + threshold)⌉` endpoints. Whatever the clients then do, no load exceeds `(1 + threshold) / s` times
+//! the average, for the smallest `s`. No zone counts with more than an equal share: that would not lower the bound, and would
+//! move hints whenever a large node joins.
 //!
 //! Example: three equal zones and nine endpoints. Each zone keeps `⌈9 / 3 / 1.2⌉ = 3` endpoints. If one zone suddenly sends
 //! all traffic, they carry three times the average. A single endpoint would carry nine times.
@@ -34,8 +34,8 @@ struct ZoneShare {
     capacity: u64,
     region: usize,
     region_capacity: u64,
-    /// The capacity of the region's smallest zone that has any.
-    smallest: u64,
+    /// How many zones of the region have capacity.
+    region_zones: u64,
 }
 
 impl Floor {
@@ -52,19 +52,19 @@ impl Floor {
         };
         let region_count = regions.map_or(1, |regions| regions.names.len());
         let mut totals = vec![0; region_count];
-        let mut smallest = vec![u64::MAX; region_count];
+        let mut zones = vec![0; region_count];
         for (zone, &capacity) in capacity.iter().enumerate() {
             let region = region_of(zone);
             totals[region] += capacity;
             if capacity > 0 {
-                smallest[region] = smallest[region].min(capacity);
+                zones[region] += 1;
             }
         }
         let share = |zone: usize| ZoneShare {
             capacity: capacity[zone],
             region: region_of(zone),
             region_capacity: totals[region_of(zone)],
-            smallest: smallest[region_of(zone)],
+            region_zones: zones[region_of(zone)],
         };
         Self {
             zones: (0..capacity.len()).map(share).collect(),
@@ -114,7 +114,10 @@ impl Floor {
             return 0;
         }
         let by_capacity = match self.threshold {
-            Some(threshold) => minimum(zone.smallest, zone.region_capacity, endpoints, threshold),
+            Some(threshold) => {
+                let own = minimum(zone.capacity, zone.region_capacity, endpoints, threshold);
+                own.min(minimum(1, zone.region_zones, endpoints, threshold))
+            }
             None => 0,
         };
         let by_spread = (u64::from(endpoints) * u64::from(self.spread)).div_ceil(100);
