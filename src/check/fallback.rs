@@ -12,9 +12,15 @@ pub(super) fn check(fallbacks: Option<&[ServiceFallback]>) -> Finding {
     let mut endangered: Vec<&ServiceFallback> =
         fallbacks.iter().filter(|it| it.overloads).collect();
     if endangered.is_empty() {
-        return ok(
+        let finding = ok(
             "by the known demand, Kubernetes' own hints would overload no pod if zonewise were down",
         );
+        let unknown = fallbacks.iter().filter(|it| it.is_unknown).count();
+        if unknown == 0 {
+            return finding;
+        }
+        let services = words::count(unknown, "Service");
+        return finding.noting(&format!("their load is unknown for {services}"));
     }
     let load = |it: &ServiceFallback| it.worst_overload.unwrap_or_default();
     endangered.sort_by(|a, b| load(b).total_cmp(&load(a)));
@@ -31,8 +37,8 @@ pub(super) fn check(fallbacks: Option<&[ServiceFallback]>) -> Finding {
             "if zonewise is down, Kubernetes' own hints overload pods of {}",
             count_and_list(&described)
         ),
-        "remove topology-mode: Auto and trafficDistribution from these Services, in Git too. zonewise strip -A --dry-run \
-         changes nothing, and prints a command for each that keeps its opt-in",
+        "remove topology-mode: Auto and trafficDistribution from these Services, in Git too, unless ingress-nginx or Calico \
+         with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each that keeps its opt-in",
     );
     Finding {
         services,

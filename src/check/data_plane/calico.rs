@@ -24,7 +24,9 @@ pub(super) async fn check(client: &Client, agent: &Agent) -> Option<Finding> {
     };
     Some(match (uses_ebpf(client, agent).await, follows) {
         (Ok(false), _) => return None,
-        (Ok(true), true) => ok(format!("{served} follows zone hints")),
+        (Ok(true), true) => ok(format!("{served} follows zone hints")).noting(
+            "it needs topology-mode: Auto, whose hints can overload pods while zonewise is down",
+        ),
         (Ok(true), false) => warning(
             format!("{served} {behavior}"),
             concat!(

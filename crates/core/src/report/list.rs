@@ -257,10 +257,12 @@ fn combined<'a>(
 ) -> Option<QualityReport> {
     let mut endpoints = 0.0;
     let mut in_zone = 0.0;
-    let mut worst = 0.0_f64;
+    let mut worst: Option<f64> = None;
     for row in rows {
         let quality = quality(row)?;
-        worst = worst.max(quality.worst_overload.unwrap_or_default());
+        if quality.worst_overload > worst {
+            worst = quality.worst_overload;
+        }
         // A Service whose endpoints have no known zone has an overload, but no in-zone share.
         if row.has_in_zone_shares() {
             let weight = ratio(row.ready_endpoints as u64, 1);
@@ -272,7 +274,7 @@ fn combined<'a>(
         return None;
     }
     Some(QualityReport {
-        worst_overload: Some(worst),
+        worst_overload: worst,
         in_zone_share: Some(in_zone / endpoints),
     })
 }

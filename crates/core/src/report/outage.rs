@@ -9,13 +9,13 @@ use serde_json::json;
 use super::dry_run::DryRun;
 use super::opt_in::set_mode;
 use super::{Keyword, command, regions};
-use crate::cluster::annotations::{HEURISTIC, TopologyMode};
+use crate::cluster::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::decide::Verdict;
 use crate::decide::fallback::{Fallback, is_foreign};
-use crate::decide::policy::Policy;
+use crate::decide::policy::opted_in_heuristic;
 use crate::decide::traffic::quality;
 use crate::load::is_overload;
 use crate::planner::heuristic::Heuristic;
@@ -46,18 +46,23 @@ pub struct ServiceFallback {
     pub worst_overload: Option<f64>,
     /// Whether that counts as an overload.
     pub overloads: bool,
-    /// The rewrites that `topology-mode: Auto` would avoid. 0 if Kubernetes' Auto would overload a pod.
+    /// Whether Kubernetes would write hints whose load is unknown.
+    pub is_unknown: bool,
+    /// The rewrites that `topology-mode: Auto` would avoid. 0 if Kubernetes' Auto could overload a pod.
     pub avoidable_rewrites: u32,
 }
 
 impl ServiceFallback {
     /// `measured` has the zones' weights by each measurement.
     pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Self {
-        let worst_overload = OutageReport::of(run, measured).and_then(|it| it.worst_overload);
+        let report = OutageReport::of(run, measured);
+        let worst_overload = report.as_ref().and_then(|it| it.worst_overload);
+        let has_hints = report
+            .is_some_and(|it| matches!(&*it.fallback, "KubernetesAuto" | "SameZone" | "SameNode"));
         let mut avoidable_rewrites = run.cluster.rewrites(run.service).avoidable();
         if avoidable_rewrites > 0
             && let Some(Load::Busiest(load)) = Load::of(Fallback::Auto, run, measured)
-            && is_overload(load, run.threshold())
+            && (is_overload(load, run.threshold()) || is_guess(run, measured))
         {
             avoidable_rewrites = 0;
         }
@@ -65,6 +70,7 @@ impl ServiceFallback {
             service: run.service.to_owned(),
             worst_overload,
             overloads: worst_overload.is_some_and(|load| is_overload(load, run.threshold())),
+            is_unknown: has_hints && worst_overload.is_none() && run.is_proxied(),
             avoidable_rewrites,
         }
     }
@@ -75,6 +81,7 @@ impl ServiceFallback {
             self.worst_overload = other.worst_overload;
         }
         self.overloads |= other.overloads;
+        self.is_unknown |= other.is_unknown;
         self.avoidable_rewrites = self.avoidable_rewrites.min(other.avoidable_rewrites);
         self
     }
@@ -116,14 +123,13 @@ impl OutageReport {
     }
 
     fn add_load(&mut self, fallback: Fallback, run: &DryRun<'_>, measured: &[Vec<u64>]) {
-        let is_guess = measured.is_empty() && run.is_by_capacity();
         let sentence = match Load::of(fallback, run, measured) {
             None => return,
             Some(Load::WithoutHints) => {
                 self.worst_overload = Some(0.0);
                 "For the present endpoints, it sets no hints.".to_owned()
             }
-            Some(Load::Busiest(load)) if is_guess && looks_even(load) => {
+            Some(Load::Busiest(load)) if is_guess(run, measured) && looks_even(load) => {
                 "The load then depends on where the clients run, which is not known.".to_owned()
             }
             Some(Load::Busiest(load)) => {
@@ -138,6 +144,15 @@ impl OutageReport {
         };
         self.message = format!("{} {sentence}", self.message);
     }
+}
+
+/// Whether nothing but the nodes' CPU suggests the demand. Weights that the load has confirmed are more than that.
+fn is_guess(run: &DryRun<'_>, measured: &[Vec<u64>]) -> bool {
+    measured.is_empty()
+        && run
+            .params
+            .as_ref()
+            .is_none_or(|it| it.zone_weights.is_none())
 }
 
 /// The load of a Service's endpoints under a fallback.
@@ -177,10 +192,7 @@ pub fn fallback_removal(
     settings: &Settings,
 ) -> Option<String> {
     let fallback = Fallback::of(service)?;
-    let heuristic_of = |service: &ServiceRecord| {
-        let params = Policy::resolve(name, service, namespace, settings).params();
-        params.map(|params| params.heuristic)
-    };
+    let heuristic_of = |service: &ServiceRecord| opted_in_heuristic(service, namespace, settings);
     let heuristic = heuristic_of(service);
     let mut changed = service.clone();
     let mut annotations = BTreeMap::new();
@@ -189,11 +201,21 @@ pub fn fallback_removal(
     if changed.traffic_distribution.take().is_some() {
         patch["spec"] = json!({"trafficDistribution": null});
     }
-    if fallback == Fallback::Auto
-        && let Some((key, _)) = changed.annotations.topology_mode.take()
-    {
-        // Cilium follows hints only while the annotation has a value, and Kubernetes ignores those of zonewise.
-        let own = heuristic.filter(|heuristic| *heuristic != Heuristic::Auto);
+    // Cilium follows hints only while the annotation has a value or the field is set, and Kubernetes ignores zonewise's values.
+    let key = match changed.annotations.topology_mode {
+        Some((key, _)) if fallback == Fallback::Auto => Some(key),
+        None if heuristic.is_some() => Some(AnnotationKey::TopologyMode),
+        _ => None,
+    };
+    if let Some(key) = key {
+        // zonewise's Auto has no value of its own there. `zonewise.dev/heuristic` selects it below.
+        let own = heuristic.map(|it| {
+            if it == Heuristic::Auto {
+                Heuristic::Overlap
+            } else {
+                it
+            }
+        });
         annotations.extend(set_mode(key, own.map(Heuristic::annotation)));
         changed.annotations.topology_mode = own.map(|it| (key, TopologyMode::Heuristic(it)));
     }

@@ -71,10 +71,10 @@ impl SpreadReport {
         let mut sentences = Vec::new();
         if (1..EVEN).contains(&self.fixed) {
             sentences.push(format!(
-                "Because of {SPREAD}, each zone is served by {}. No move of the clients loads a pod above {:.1} times the \
+                "Because of {SPREAD}, each zone is served by {}. No move of the clients loads a pod above {} times the \
                  average.",
                 at_least_of_pods(self.fixed),
-                100.0 / f64::from(self.fixed)
+                (10_000.0 / f64::from(self.fixed)).ceil() / 100.0
             ));
         }
         if let Some(safe) = &self.safe {
