@@ -596,7 +596,7 @@ rbac:
   viewerRole: false
 
 # -- Export the planned outcome of each of at most this many Services, opted-in Services first, each group by bytes. Each
-# address type of a Service adds four series per replica, and seven with `prometheus.url`.
+# address type of a Service adds four series per replica, and seven with `prometheus.url`. A measured Service adds three more.
 # @section -- Monitoring
 serviceMetrics: 0
 

@@ -360,7 +360,7 @@ test("the demo's timeline shows a burst and the return", async () => {
   await open(priced, "services/shop/cart");
   await shows(".lead", /^57% of the traffic stays in its zone, and the busiest pod uses \d+% of its CPU capacity\.$/);
   await shows("figcaption", ["CPU Busiest pod, at most 100% Average pod", "Traffic in zone Planned, at least 33%"]);
-  await shows(".history li", /^Hints .*\n(.*\n)*.*the usual plan applies again.*\n(.*\n)*Help .*all pods\. Pod cart-\S+ used 100% of its CPU capacity\.$/m);
+  await shows(".history li", /^Hints .*\n(.*\n)*.*the usual plan applies again.*\n(.*\n)*Help .*all pods\. Pod cart-\S+ used 100% of its CPU limit\.$/m);
   assert.ok(Math.abs(timeline.points.at(-1).inZoneShare - record.now.inZoneShare) < 0.02, "the timeline ends in the present state");
 
   // The help is marked where the line of the busiest pod first reaches the top.

@@ -17,6 +17,15 @@ pub enum Basis {
 }
 
 impl Basis {
+    /// What a share is a share of, as in "90% of its CPU limit".
+    pub fn noun(self) -> &'static str {
+        match self {
+            Self::Annotation => "CPU capacity",
+            Self::Limit => "CPU limit",
+            Self::Request => "CPU request",
+        }
+    }
+
     /// The capacity, as a multiple of this figure. A request is no limit: nodes usually have some CPU to spare.
     pub(crate) fn capacity_factor(self) -> f64 {
         match self {

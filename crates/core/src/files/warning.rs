@@ -101,8 +101,8 @@ impl Problem {
                 "The input has an error of the API server in place of objects: {subjects}. Run that request again."
             ),
             Self::FutureMetrics => format!(
-                "The PodMetrics of {subjects} are over {} minutes newer than most others, so the measured load may mix \
-                 different times. Save all PodMetrics at once, and check the clocks of the nodes.",
+                "The PodMetrics of {subjects} are over {} minutes newer than most others, so they are \
+                 ignored. Save all PodMetrics at once, and check the clocks of the nodes.",
                 Samples::MAX_AGE.as_secs() / 60
             ),
             Self::ForbiddenCaller => format!(

@@ -38,8 +38,8 @@ const SILENT_WINDOWS: usize = 2;
 pub(super) struct BusyWatch {
     /// That of the last reading.
     pub utilization: Option<Utilization>,
-    /// The name of the pod behind [`Utilization::busiest`].
-    pub busiest: Option<Box<str>>,
+    /// The name and share of the fullest busy pod, or else of the fullest of all. `None` if only the slices show a need.
+    pub fullest: Option<(Box<str>, f64)>,
     /// Why pods need help.
     pub need: Option<ChangeCause>,
     /// Sorted.
@@ -70,8 +70,17 @@ impl BusyWatch {
     ) {
         let assessment = assess(service, history);
         self.utilization = assessment.as_ref().map(|it| it.utilization);
-        self.busiest = assessment.as_ref().map(|it| it.busiest.into());
+        self.fullest = assessment
+            .as_ref()
+            .map(|it| (it.busiest.into(), it.utilization.busiest));
         let busy = assessment.map(|it| it.busy).unwrap_or_default();
+
+        if let Some(pod) = busy
+            .iter()
+            .max_by(|one, other| one.share.total_cmp(&other.share))
+        {
+            self.fullest = Some((pod.sample.pod.clone(), pod.share));
+        }
 
         let fullness = self.utilization.and_then(|it| it.mean_fullness());
         if !busy.is_empty() || fullness.is_some_and(|fullness| fullness > WATCHED) {
@@ -83,6 +92,7 @@ impl BusyWatch {
             self.need = Some(ChangeCause::Busy);
         } else if self.is_at_risk(history, window) && history.has_lost_several(&service.snapshot) {
             self.need = Some(ChangeCause::Unready);
+            self.fullest = None;
             // The pods that remain may look quiet, but the Service is not.
             if let Some(utilization) = &mut self.utilization {
                 utilization.pressure.get_or_insert(Pressure::Busy);

@@ -2,8 +2,10 @@
 
 use std::fmt;
 
+use strum::IntoStaticStr;
+
 /// Why the weights, the spread or the threshold change. It displays as a lowercase clause.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 #[non_exhaustive]
 pub enum ChangeCause {
     /// By the estimate, the hints overload a pod.
@@ -45,6 +47,11 @@ pub enum ChangeCause {
 }
 
 impl ChangeCause {
+    /// The name used in JSON.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+
     /// Whether the change spreads the traffic for pods that are short of CPU.
     pub fn is_help(self) -> bool {
         matches!(self, Self::Busy | Self::Unready)

@@ -40,6 +40,8 @@ pub(super) struct PodUsage<'a> {
     pub pod: PodId,
     pub sample: &'a Sample,
     pub usage: Usage,
+    /// The share of the sample itself. `usage` may be lowered to that of the pod's group.
+    pub share: f64,
     pub zone: Option<u16>,
     region: Option<u16>,
     hints: &'a [NameHash],
@@ -233,6 +235,7 @@ fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Ve
                 pod,
                 sample,
                 usage,
+                share: usage.share(),
                 zone,
                 region: capacity.region_of(zone, endpoint.node),
                 hints: endpoint.hints.zones(),

@@ -131,7 +131,7 @@ impl Tracker {
         };
         match review {
             Ok(Some(update)) => {
-                self.note_trigger();
+                self.last_trigger.clone_from(&self.busy.fullest);
                 observation.change = Some(update.change);
                 observation.writes.push((name.clone(), update.stored));
             }
@@ -161,7 +161,7 @@ impl Tracker {
             pods: &self.pods,
         };
         let update = self.learner.as_mut()?.glance(&service, reading)?;
-        self.note_trigger();
+        self.last_trigger.clone_from(&self.busy.fullest);
         Some((update.change, update.stored))
     }
 
@@ -201,11 +201,6 @@ impl Tracker {
     /// How much of their capacity the pods used in the last reading, if it is known.
     pub fn utilization(&self) -> Option<Utilization> {
         self.busy.utilization
-    }
-
-    /// The name of the pod behind [`Utilization::busiest`].
-    pub fn busiest_pod(&self) -> Option<&str> {
-        self.busy.busiest.as_deref()
     }
 
     /// The busiest pod and its share of its capacity, when this tracker returned its last change.
@@ -258,11 +253,6 @@ impl Tracker {
     fn window_length(&self) -> SignedDuration {
         self.last_window
             .map_or(DEFAULT_WINDOW, |(_, length)| length)
-    }
-
-    fn note_trigger(&mut self) {
-        let share = self.busy.utilization.map(|it| it.busiest);
-        self.last_trigger = self.busy.busiest.clone().zip(share);
     }
 
     /// Takes note of new weights, pods and hints.

@@ -250,10 +250,10 @@ impl ServiceHistory {
             state = Some(LoopStatus { is_learned, reason });
         }
         let utilization = self.tracker.utilization();
-        let lacks_samples = matches!(
-            observation.measurement,
-            Err(Silence::MissingSamples { .. } | Silence::StaleSamples)
-        );
+        // A new pod's first samples are missing for a moment, which has nothing to do with the gaps of other Services.
+        let is_missing = matches!(observation.measurement, Err(Silence::MissingSamples { .. }));
+        let has_none = read.samples.iter().next().is_none();
+        let lacks_samples = self.gaps.defect().is_some() || (is_missing && has_none);
         let entry = Entry {
             lacks_samples: lacks_samples && self.has_pods,
             load: ServiceLoad {
@@ -312,13 +312,18 @@ impl ServiceHistory {
         let is_learned = self.tracker.has_learned();
         let needs_event = is_learned != has_learned(&snapshot, params.as_ref())
             || cause.is_help()
-            || cause == ChangeCause::Move;
+            || matches!(cause, ChangeCause::Move | ChangeCause::IdlePods);
         // A confirmation changes no hints, so only the log has it.
         let is_reported = cause != ChangeCause::Confirmed;
         let mut record = LoopChange::new(read.now, cause, tunings);
         record.set_weights(change, is_learned);
-        if let Some((pod, cpu)) = self.tracker.last_trigger() {
-            record.set_trigger(pod, cpu);
+        if let Some((pod, cpu)) = self.tracker.last_trigger()
+            && let Some(utilization) = self.tracker.utilization()
+        {
+            record.set_trigger(pod, cpu, utilization.basis);
+        }
+        if weights.spared_zone().is_some() {
+            record.note_spared_zone();
         }
         Some(Proposal {
             message: record.describe(change),

@@ -44,11 +44,7 @@ pub(super) fn same_pods(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
     let pods = advice.utilization?;
-    let capacity = match pods.basis {
-        Basis::Annotation => "CPU capacity",
-        Basis::Limit => "CPU limit",
-        Basis::Request => "CPU request",
-    };
+    let capacity = pods.basis.noun();
     let pressure = match pods.pressure {
         Some(Pressure::Busy) => " Some pods are busy while others have room.",
         Some(Pressure::Full) => " All pods are nearly full, so hints can't help: add pods or CPU.",

@@ -6,12 +6,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use super::{Percent, time};
 use zonewise_client::status_api::timeline::ChangeReport;
 use zonewise_core::cluster::tuning::Tuning;
+use zonewise_core::cluster::utilization::Basis;
 use zonewise_core::load::{Change, ChangeCause};
 use zonewise_core::words;
 
 #[derive(Debug, Clone)]
 pub(crate) struct LoopChange {
-    second: i64,
+    second: u32,
     cause: ChangeCause,
     weights: Weights,
     /// In percent, before and after the change. A whole [`Tuning`] would take more room.
@@ -20,6 +21,9 @@ pub(crate) struct LoopChange {
     /// The pod that led to the change, and its CPU.
     pod: Option<Box<str>>,
     cpu: Percent,
+    basis: Basis,
+    /// Whether the pods of one zone serve no other after the change.
+    spares: bool,
 }
 
 /// What happens to the zone weights. Their figures would double the size of a change, so only the log and the Event have them.
@@ -34,13 +38,15 @@ impl LoopChange {
     /// A change of the tuning alone. `tunings` are those before and after it.
     pub(crate) fn new(time: Timestamp, cause: ChangeCause, tunings: [Tuning; 2]) -> Self {
         Self {
-            second: time.as_second(),
+            second: time.as_second().try_into().unwrap_or_default(),
             cause,
             weights: Weights::Same,
             spreads: tunings.map(|it| it.spread),
             thresholds: tunings.map(|it| it.threshold),
             pod: None,
             cpu: Percent::UNKNOWN,
+            basis: Basis::Annotation,
+            spares: false,
         }
     }
 
@@ -55,12 +61,17 @@ impl LoopChange {
     }
 
     /// Names the busiest pod, if the change is a response to it. The steps of a return are not.
-    pub(crate) fn set_trigger(&mut self, pod: &str, cpu: f64) {
+    pub(crate) fn set_trigger(&mut self, pod: &str, cpu: f64, basis: Basis) {
         if !self.is_help() && !self.follows_overload() {
             return;
         }
         self.pod = Some(pod.into());
         self.cpu = Percent::of(Some(cpu));
+        self.basis = basis;
+    }
+
+    pub(crate) fn note_spared_zone(&mut self) {
+        self.spares = true;
     }
 
     pub(crate) fn is_help(&self) -> bool {
@@ -72,7 +83,7 @@ impl LoopChange {
     }
 
     pub(super) fn time(&self) -> Time {
-        time(self.second)
+        time(self.second.into())
     }
 
     /// The spread after the change, as a fraction.
@@ -88,7 +99,7 @@ impl LoopChange {
         };
         ChangeReport {
             time: self.time(),
-            cause: format!("{:?}", self.cause).into(),
+            cause: self.cause.as_str().into(),
             help: self.is_help(),
             pod: self.pod.as_deref().map(str::to_owned),
             cpu: self.cpu.fraction(),
@@ -123,7 +134,12 @@ impl LoopChange {
     fn sentences(&self, weights: Option<String>) -> String {
         let mut changes = Vec::from_iter(weights);
         let [old, new] = self.spreads;
-        if new > 0 && new != old {
+        if self.spares {
+            changes.push(
+                "one zone keeps its pods to itself, while the others share all of theirs"
+                    .to_owned(),
+            );
+        } else if new > 0 && (new != old || self.cause == ChangeCause::LendAgain) {
             let pods = words::at_least_of_pods(new);
             changes.push(format!("each zone now uses {pods}"));
         } else if new != old {
@@ -144,6 +160,9 @@ impl LoopChange {
             return message;
         };
         let cpu = words::share(self.cpu.fraction());
-        format!("{message}. Pod {pod} used {cpu} of its CPU capacity")
+        format!(
+            "{message}. Pod {pod} used {cpu} of its {}",
+            self.basis.noun()
+        )
     }
 }

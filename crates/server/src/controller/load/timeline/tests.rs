@@ -135,10 +135,10 @@ fn the_steps_of_a_return_never_evict_the_last_help() {
 #[test]
 fn a_help_names_the_pod_and_its_cpu() {
     let mut help = change(1, ChangeCause::Busy, 100);
-    help.set_trigger("web-3", 0.984);
+    help.set_trigger("web-3", 0.984, Basis::Limit);
     let report = help.report();
     assert_eq!((&*report.cause, report.cpu), ("Busy", Some(0.98)));
-    let end = ", each zone now uses all pods. Pod web-3 used 98% of its CPU capacity.";
+    let end = ", each zone now uses all pods. Pod web-3 used 98% of its CPU limit.";
     assert!(report.message.ends_with(end), "{report:?}");
 }
 
