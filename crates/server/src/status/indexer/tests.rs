@@ -250,9 +250,16 @@ async fn rows_records_and_totals_agree_after_each_measurement() {
                 .set(&name.into(), load.clone());
         }
         let services = indexer.settle();
-        let records = services
-            .keys()
-            .map(|name| indexer.state.inputs().records(name).unwrap().remove(0).row);
+        let records = services.keys().map(|name| {
+            indexer
+                .state
+                .inputs()
+                .records(name)
+                .unwrap()
+                .remove(0)
+                .record
+                .row
+        });
         let records: Vec<ServiceRow> = records.collect();
         for (service, record) in services.values().zip(&records) {
             assert_eq!(service.rows[0].details, record.details, "{step}");

@@ -2,6 +2,7 @@ use std::time::Duration;
 
 use super::*;
 use zonewise_core::cluster::tuning::Tuning;
+use zonewise_core::cluster::utilization::Basis;
 use zonewise_core::load::ChangeCause;
 
 const START: i64 = 1_800_000_000;
