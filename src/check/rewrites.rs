@@ -72,8 +72,7 @@ mod tests {
     #[test]
     fn more_than_ten_seconds_are_a_warning_with_the_remedies_that_help() {
         let fallback = |service: &str, avoidable: u32| {
-            let json =
-                json!({"service": service, "overloads": false, "avoidableRewrites": avoidable});
+            let json = json!({"service": service, "overloads": false, "isUnknown": false, "avoidableRewrites": avoidable});
             serde_json::from_value(json).unwrap()
         };
         for (slices, avoidable, status, remedies) in [

@@ -129,8 +129,9 @@ fn conditions_send_annotated_objects_and_hinted_slices_that_people_write() {
     ];
     let annotated = condition(
         "has-a-topology-annotation",
-        "object.metadata.?annotations.orValue({}).exists(key, key.startsWith('zonewise.dev/') || \
-         key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints'])",
+        "[object, oldObject].exists(it, it != null && \
+         it.metadata.?annotations.orValue({}).exists(key, key.startsWith('zonewise.dev/') || \
+         key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints']))",
     );
     let annotated = [&common[..], &[annotated]].concat();
     assert_eq!(of(SERVICES), annotated);

@@ -80,6 +80,13 @@ fn warning(message: &str) -> (Status, String) {
     (Status::Warning, message.to_owned())
 }
 
+/// The finding about Cilium, which also says how to opt in.
+fn with_opt_in((status, message): (Status, String)) -> (Status, String) {
+    let opt_in = "Cilium does not read zonewise.dev/heuristic, so to opt in, annotate each Service with \
+                  service.kubernetes.io/topology-mode: zonewise.dev/Overlap";
+    (status, format!("{message}; {opt_in}"))
+}
+
 #[tokio::test]
 async fn kube_proxy_alone_follows_hints_under_any_of_its_names() {
     let follows = ok("kube-proxy, which follows zone hints");
@@ -97,25 +104,25 @@ async fn cilium_follows_hints_only_with_service_topology() {
     let on = config_map(&json!({"enable-service-topology": "true"}));
     assert_eq!(
         with_config(&["cilium"], on.clone()).await,
-        ok(
+        with_opt_in(ok(
             "Cilium serves ClusterIPs and follows zone hints: enable-service-topology is \"true\" in the \
             ConfigMap cilium-config in namespace kube-system"
-        )
+        ))
     );
     assert_eq!(
         with_config(&["kube-proxy", "cilium"], on).await,
-        ok(
+        with_opt_in(ok(
             "Cilium runs beside kube-proxy and serves ClusterIPs for pods; both follow zone hints: \
             enable-service-topology is \"true\" in the ConfigMap cilium-config in namespace kube-system"
-        )
+        ))
     );
     let off = config_map(&json!({"enable-service-topology": "false"}));
     assert_eq!(
         with_config(&["kube-proxy", "cilium"], off).await,
-        warning(
+        with_opt_in(warning(
             "Cilium runs beside kube-proxy and serves ClusterIPs for pods, but ignores zone hints: \
              enable-service-topology is \"false\" in the ConfigMap cilium-config in namespace kube-system"
-        )
+        ))
     );
 }
 
@@ -150,21 +157,23 @@ async fn the_remedy_names_the_namespace_of_the_agents() {
 async fn a_config_map_that_can_not_be_read_is_named() {
     assert_eq!(
         without_config(&["cilium"]).await,
-        warning(
+        with_opt_in(warning(
             "Cilium serves ClusterIPs; there is no ConfigMap cilium-config in namespace kube-system, so it may ignore \
              zone hints"
-        )
+        ))
     );
     assert_eq!(
         with_config(&["cilium", "kube-proxy"], forbidden()).await,
-        warning(
+        with_opt_in(warning(
             "Cilium runs beside kube-proxy and serves ClusterIPs for pods: not checked: needs permission to get the \
              ConfigMap cilium-config in namespace kube-system"
-        )
+        ))
     );
     assert_eq!(
         with_config(&["cilium"], status(500, "InternalError")).await,
-        warning("Cilium serves ClusterIPs: not checked: scripted: InternalError (500)")
+        with_opt_in(warning(
+            "Cilium serves ClusterIPs: not checked: scripted: InternalError (500)"
+        ))
     );
 }
 

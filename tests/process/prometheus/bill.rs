@@ -262,7 +262,10 @@ fn the_list_marks_doubted_savings_and_warns_of_a_loss() {
     );
 
     // With four pods, Auto would remove the stored hints of api1.
-    annotate(&mut objects, " svc/api1 zonewise.dev/heuristic=Overlap");
+    annotate(
+        &mut objects,
+        " svc/api1 service.kubernetes.io/topology-mode=Auto",
+    );
     let is_slice =
         |it: &&mut Value| it["kind"] == "EndpointSlice" && it["metadata"]["name"] == "api1";
     let slice = objects.iter_mut().find(is_slice).unwrap();

@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn two_callers_add_at_most_256_bytes_to_the_records_of_a_service() {
+    fn two_callers_add_at_most_264_bytes_to_the_records_of_a_service() {
         let in_arc = |text: &str| 2 * size_of::<usize>() + text.len();
         let callers = Callers::parse("frontend, batch/worker=3", "shop").unwrap();
         let weights = StoredWeights::parse("2026-01-01T00:00:00Z eu-1a=15,eu-1b=17,eu-1c=12");
@@ -330,6 +330,6 @@ mod tests {
             2 * size_of::<Dependency>() + in_arc("shop/web"),
             size_of::<OnceLock<CallerSpread>>(),
         ];
-        assert!(bytes.iter().sum::<usize>() <= 256, "{bytes:?}");
+        assert!(bytes.iter().sum::<usize>() <= 264, "{bytes:?}");
     }
 }

@@ -10,10 +10,9 @@ use jiff::Timestamp;
 
 use super::loose::WireText;
 use super::name_hash::NameHash;
-use super::store::MeasuredCapacity;
 use super::tuning::{SPARED, TUNING, Tuning};
 use super::wire::{EndpointSlice, Wire as _};
-use crate::planner::capacity::MAX_ZONES;
+use crate::planner::capacity::{MAX_ZONES, Zone};
 use crate::planner::decimal;
 use crate::planner::zone_weights::ZoneWeights;
 
@@ -200,12 +199,12 @@ impl StoredWeights {
     pub(crate) fn confirmed(
         previous: Option<&Self>,
         now: Timestamp,
-        capacity: &MeasuredCapacity,
+        zones: &[Zone],
+        weights: &[u64],
     ) -> Option<Self> {
-        let total: u64 = capacity.weights.iter().sum();
+        let total: u64 = weights.iter().sum();
         let digits = total.checked_ilog10()? + 1;
-        let zones = capacity.capacity.zones.iter().zip(&capacity.weights);
-        let weights = zones.map(|(zone, weight)| {
+        let weights = zones.iter().zip(weights).map(|(zone, weight)| {
             let scaled = u128::from(*weight) * u128::from(ONE) / 10_u128.pow(digits);
             (&*zone.name, u64::try_from(scaled).unwrap_or(ONE).max(1))
         });

@@ -146,7 +146,8 @@ fn the_hints_of_kubernetes_reveal_the_demand() {
     let report = json!(report(&objects, &metrics(&objects, SKEWED)));
     let web = &report["services"][0];
     let measured = &web["measured"];
-    assert_near(&web["now"]["worstOverload"], 0.0);
+    // By the nodes' CPU, these hints look even. That is only a guess, so the report leaves it out.
+    assert_eq!(web["now"]["worstOverload"], Value::Null);
     assert_near(&measured["worstOverload"], 1.25);
     for (index, (zone, share)) in ZONES.iter().zip(SKEWED).enumerate() {
         assert_near(&measured["weights"][zone], share);

@@ -18,7 +18,9 @@ pub(super) fn confirm(service: &CachedService<'_>) -> Option<WeightsUpdate> {
         return None;
     }
     let capacity = service.snapshot.capacity();
-    let stored = StoredWeights::confirmed(service.stored.as_ref(), service.now, capacity)?;
+    let previous = service.stored.as_ref();
+    let stored =
+        StoredWeights::confirmed(previous, service.now, service.zones(), &capacity.weights)?;
     Some(update(service, stored))
 }
 

@@ -164,6 +164,8 @@ pub(super) static RULES: &[Rule] = {
     rule(Note, "CpuTarget", "", cpu::target),
     rule(Note, "InvalidCpuAnnotation", "", cpu::invalid_annotation),
     rule(Note, "InvalidSpread", "", spread::invalid),
+    rule(Note, "SpreadWithoutOptIn", "", spread::without_opt_in),
+    rule(Note, "HandedToKubernetes", "", handed_to_kubernetes),
     rule(Note, "Planned", "", only_planned),
     rule(Note, "UnfitNodes", "", nodes::without_unfit_nodes),
     rule(Note, "WindowsNodes", "", nodes::windows_nodes),
@@ -236,6 +238,17 @@ fn sticky_clients(advice: &Advice<'_>) -> Option<String> {
     }
     let sentence = "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: at the opt-in, and whenever \
                     pods or nodes change. Use hints only if clients can lose their session.";
+    Some(sentence.into())
+}
+
+fn handed_to_kubernetes(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    run.record()?.traffic_distribution?;
+    if !matches!(run.overall.reason, Some(Reason::OptedOut)) {
+        return None;
+    }
+    let sentence = "Despite the opt-out, Kubernetes hints this Service by its trafficDistribution, without a ceiling. For no \
+                    hints, remove spec.trafficDistribution.";
     Some(sentence.into())
 }
 

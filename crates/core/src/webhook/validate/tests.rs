@@ -802,7 +802,11 @@ fn a_namespace_that_opts_out_names_the_services_that_kubernetes_takes_over() {
         (&service("web", &json!({})), "shop", json!({}), false),
     ] {
         let write = review(&namespace(name, new), Some(&namespace(name, key())));
-        let reply = send_to(&cluster_with(service), &Settings::default(), &write);
+        let settings = Settings {
+            validation: Validation::Warn,
+            ..Settings::default()
+        };
+        let reply = send_to(&cluster_with(service), &settings, &write);
         assert_eq!(
             reply.warnings.concat().ends_with(": web"),
             expected,

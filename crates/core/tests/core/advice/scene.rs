@@ -300,7 +300,10 @@ impl Scene {
     pub fn after_the_loop(mut self) -> (Self, bool) {
         let (mut tracker, service) = (Tracker::default(), Arc::from(WEB));
         let mut cluster = self.cluster();
-        for window in 1..=25 {
+        let mut last = 25;
+        let mut window = 0;
+        while window < last {
+            window += 1;
             let now = crate::now() + MINUTE * window;
             let (samples, names) = (self.samples(now), cluster.service_names());
             let load = NamespaceLoad::new(&cluster, &self.settings, &names, &samples);
@@ -310,6 +313,10 @@ impl Scene {
                 }
                 self = self.decided();
                 cluster = self.cluster();
+                // Where zones share pods, the loop may try the starting weights again. It leaves them after five windows.
+                if weights.zones().count() == 0 {
+                    last = last.max(window + 10);
+                }
             }
         }
         (

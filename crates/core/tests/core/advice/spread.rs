@@ -3,7 +3,7 @@
 use zonewise_core::report::FullRecord;
 
 use super::scene::{Scene, Seen, WEB};
-use super::{KEY, assert_names, doubts};
+use super::{KEY, MODE, assert_names, doubts};
 use crate::decisions::annotate;
 
 const SPREAD: &str = "zonewise.dev/spread";
@@ -99,7 +99,7 @@ fn a_spread_that_the_heuristic_ignores_is_reported_with_a_remedy() {
 
     let found = record(&with(scene, KEY, "Overlap"));
     assert!(doubts(&found).is_empty());
-    assert_names(&found.notes.join(" "), &["66% of the pods", "1.5 times"]);
+    assert_names(&found.notes.join(" "), &["66% of the pods", "1.52 times"]);
 }
 
 #[test]
@@ -110,4 +110,25 @@ fn invalid_annotations_are_named() {
     let overridden = with(scene(), SPREAD, "100%");
     let overridden = with(overridden, "zonewise.dev/overload-threshold", "much");
     assert_names(&notes(overridden), &["\"much\""]);
+}
+
+#[test]
+fn an_opted_out_service_names_the_hints_of_kubernetes_and_the_spread_that_it_ignores() {
+    let scene = with(
+        Scene::new(&[8; 3], &[2; 3], "PreferSameZone"),
+        SPREAD,
+        "100%",
+    );
+    let mut scene = with(scene, MODE, "Disabled");
+    let remedies = [
+        "remove spec.trafficDistribution",
+        "until the Service is opted in",
+    ];
+    assert_names(&record(&scene).notes.join(" "), &remedies);
+
+    scene.objects.services[0]["spec"]["trafficDistribution"].take();
+    let notes = record(&with(scene, MODE, "zonewise.dev/Overlap"))
+        .notes
+        .join(" ");
+    assert!(!remedies.iter().any(|it| notes.contains(it)), "{notes}");
 }

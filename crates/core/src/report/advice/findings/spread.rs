@@ -40,6 +40,18 @@ pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+pub(super) fn without_opt_in(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let spread = run.snapshot.fixed_spread(run.service);
+    let policy = Policy::of(run.snapshot, run.service, run.settings);
+    if spread == 0 || policy.source.is_some() {
+        return None;
+    }
+    Some(format!(
+        "{SPREAD} is {spread}%, which has no effect until the Service is opted in."
+    ))
+}
+
 pub(super) fn invalid(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let inherited = run.cluster.inherited_cpu(run.service);

@@ -2,8 +2,12 @@
 
 use super::*;
 use crate::controller::load::proposals::Proposal;
+use crate::controller::load::timeline::LoopChange;
+use jiff::Timestamp;
 use zonewise_core::cluster::annotations::{HEURISTIC, WEIGHTS_FROM};
+use zonewise_core::cluster::tuning::Tuning;
 use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
+use zonewise_core::load::ChangeCause;
 
 const FIRST: &str = "2026-01-01T00:00:01Z zone-a=34.5,zone-b=33,zone-c=32.5";
 const SECOND: &str = "2026-01-01T00:00:02Z zone-a=35.5,zone-b=32,zone-c=32.5";
@@ -36,8 +40,10 @@ impl Fixture {
     }
 
     fn propose(&self, weights: &str) {
+        let tunings = [Tuning::default(); 2];
+        let change = LoopChange::new(Timestamp::UNIX_EPOCH, ChangeCause::Overload, tunings);
         let proposal = Proposal {
-            change: None,
+            change: Some(change),
             weights: StoredWeights::parse(weights).unwrap(),
             cluster_hold: None,
             is_learned: true,
