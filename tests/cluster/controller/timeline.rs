@@ -144,7 +144,8 @@ async fn report_cpu(env: &ControllerEnv, spike: Arc<AtomicBool>) -> MetricsApi {
                 "containers": [{"name": "main", "usage": {"cpu": format!("{millicores}m")}}],
             })
         };
-        std::future::ready(Value::from_iter(pods.iter().map(item)).to_string())
+        let items: Value = pods.iter().map(item).collect();
+        std::future::ready(items.to_string())
     };
     MetricsApi::serve(&env.client, "v1", "default", items).await
 }

@@ -10,7 +10,7 @@ use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::decide::drift::SliceWrite;
 use crate::decide::policy::uses_confirmed;
-use crate::decide::policy::{PlanParams, configured_threshold};
+use crate::decide::policy::{PlanParams, Policy, configured_threshold};
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::{Action, Decision, Snapshot, Verdict, decide_stored, is_ignored};
 use crate::files::Problem;
@@ -196,6 +196,11 @@ impl<'a> DryRun<'a> {
     pub fn threshold(&self) -> Threshold {
         let params = self.params.as_ref();
         params.map_or(self.settings.threshold, |params| params.threshold)
+    }
+
+    /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
+    pub fn fixed_spread(&self) -> u8 {
+        Policy::of(self.snapshot, self.service, self.settings).spread
     }
 
     /// Whether the load loop has raised the threshold.

@@ -15,7 +15,6 @@ use super::trial::Stripping;
 use crate::cluster::annotations::SPREAD;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::tuning::Tuning;
-use crate::decide::policy::Policy;
 use crate::load::{BUSY, would_be_busy};
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
@@ -53,7 +52,7 @@ impl SpreadReport {
             return None;
         }
         let params = run.overall.params.as_ref()?;
-        let fixed = fixed_in_force(run);
+        let fixed = run.fixed_spread();
         let stored = run.snapshot.service()?.stored_weights();
         let of_loop = match stored {
             Some(stored) if params.has_learned(&stored) => stored.tuning().spread,
@@ -89,11 +88,6 @@ impl SpreadReport {
         }
         sentences
     }
-}
-
-/// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
-pub(super) fn fixed_in_force(run: &DryRun<'_>) -> u8 {
-    Policy::of(run.snapshot, run.service, run.settings).spread
 }
 
 impl SafeSpread {

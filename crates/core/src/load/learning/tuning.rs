@@ -1,12 +1,11 @@
 //! The rules that narrow the spread of a Service and change its threshold. Savings come slowly, and never at the price of busy
 //! pods.
 
-use super::weights::tolerance;
+use super::weights::{makes_pods_busy, tolerance};
 use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::demand::is_near;
-use crate::load::fullness::would_be_busy;
 use crate::load::headroom;
 use crate::load::lag::{NO_WORK, Response};
 use crate::load::measurement::is_overload;
@@ -143,19 +142,6 @@ fn step_to_start(
         return None;
     }
     Some(update)
-}
-
-/// Whether the `update` would, under the demand of the `comparison`.
-pub(super) fn makes_pods_busy(
-    comparison: &Comparison<'_>,
-    update: &WeightsUpdate,
-    reading: ServiceReading<'_>,
-) -> bool {
-    let Some(utilization) = &reading.busy.utilization else {
-        return false;
-    };
-    let planned = comparison.predict(update.stored.clone()).quality();
-    planned.is_some_and(|planned| would_be_busy(utilization, planned.worst_overload))
 }
 
 /// While the threshold was high, no overload made the weights follow the estimate. So they do now, if they need to. The

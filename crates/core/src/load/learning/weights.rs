@@ -10,11 +10,11 @@
 //!
 //! The table in docs/load.md has the figures.
 
-use super::tuning::makes_pods_busy;
 use super::{Learner, ServiceReading, confirm};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::is_near;
+use crate::load::fullness::would_be_busy;
 use crate::load::hold::Hold;
 use crate::load::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, Response};
 use crate::load::lasting::WINDOWS;
@@ -321,6 +321,19 @@ fn is_suboptimal(
     service.is_learned()
         && service.tuning().spread == 0
         && (is_near_start || keeps_more_in_zone(comparison, now, demand))
+}
+
+/// Whether the `update` would make pods busy, under the demand of the `comparison`.
+pub(super) fn makes_pods_busy(
+    comparison: &Comparison<'_>,
+    update: &WeightsUpdate,
+    reading: ServiceReading<'_>,
+) -> bool {
+    let Some(utilization) = &reading.busy.utilization else {
+        return false;
+    };
+    let planned = comparison.predict(update.stored.clone()).quality();
+    planned.is_some_and(|planned| would_be_busy(utilization, planned.worst_overload))
 }
 
 /// Makes the estimate the weights. The first learned weights rest on five windows. Later ones rest on one, which may show only

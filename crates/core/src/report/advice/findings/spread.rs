@@ -5,12 +5,11 @@ use crate::cluster::annotations::{HEURISTIC, SPREAD};
 use crate::decide::policy::Policy;
 use crate::planner::floor::EVEN;
 use crate::planner::reason::Reason;
-use crate::report::spread::fixed_in_force;
 
 /// No other change has an effect meanwhile, so there is no advice.
 pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if fixed_in_force(run) != EVEN {
+    if run.fixed_spread() != EVEN {
         return None;
     }
     let mut sentence = format!(
@@ -31,7 +30,7 @@ pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let heuristic = run.overall.params.as_ref()?.heuristic.as_str();
     let spread = run.snapshot.fixed_spread(run.service);
-    if spread == fixed_in_force(run) {
+    if spread == run.fixed_spread() {
         return None;
     }
     Some(format!(
