@@ -85,9 +85,10 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
     let gate = explain(&tenant, "-ntenant --fail-on=invalid").await;
     assert_eq!(gate.code, Some(2), "{gate:?}");
 
-    // Only the Namespace opts the Services in.
+    // Only the Namespace opts the Services in. Its mode keeps the leader from storing weights, which would replace the callers.
     allow_in(&ns, "get", "", "namespaces").await;
-    let opt_in = json!({"metadata": {"annotations": {"zonewise.dev/heuristic": "Overlap"}}});
+    let annotations = json!({"zonewise.dev/heuristic": "Overlap", "zonewise.dev/mode": "Observe"});
+    let opt_in = json!({"metadata": {"annotations": annotations}});
     let namespaces = Api::<Namespace>::all(env.client.clone());
     let (parameters, opt_in) = (PatchParams::default(), Patch::Merge(opt_in));
     let patched = namespaces.patch(TENANT, &parameters, &opt_in).await;

@@ -4,6 +4,7 @@ use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::ListParams;
+use serde_json::json;
 
 use super::controller::{Controller, Updates, key, selecting, start_env};
 use crate::check::command::{check, check_as};
@@ -31,7 +32,10 @@ async fn create(ns: &TestNamespace<'_>, names: &[String]) {
     }
     for_each(names, async |name| {
         let app = if crate::is_full_size() { name } else { first };
-        let changes = [mode("zonewise.dev/Overlap"), selecting(app)];
+        // `check` advises Auto only if it knows the demand.
+        let weights = json!({"zonewise.dev/zone-weights": "zone-a=1,zone-b=1,zone-c=1"});
+        let weights = json!({"metadata": {"annotations": weights}});
+        let changes = [mode("zonewise.dev/Overlap"), weights, selecting(app)];
         ns.create(&service(name, &changes)).await;
     })
     .await;

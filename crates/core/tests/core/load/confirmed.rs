@@ -52,7 +52,8 @@ fn they_yield_at_once_to_a_new_zone_and_to_other_annotations() {
         |it| it.scene.nodes.push(node("d", "d", 4)),
         |it| annotations(&mut it.scene.services[0])["zonewise.dev/heuristic"] = "Auto".into(),
         |it| {
-            annotations(&mut it.scene.namespace)["zonewise.dev/zone-weights"] = "a=4,b=1,c=1".into()
+            annotations(&mut it.scene.namespace)["zonewise.dev/zone-weights"] =
+                "a=4,b=1,c=1".into();
         },
     ];
     for change in changes {
