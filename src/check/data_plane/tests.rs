@@ -128,10 +128,10 @@ async fn cilium_follows_hints_only_with_service_topology() {
 
 #[tokio::test]
 async fn a_config_map_without_the_key_is_service_topology_off() {
-    let lacks = warning(
+    let lacks = with_opt_in(warning(
         "Cilium serves ClusterIPs, but ignores zone hints: the ConfigMap cilium-config in namespace kube-system has no \
          enable-service-topology",
-    );
+    ));
     for data in [json!({"kube-proxy-replacement": "true"}), Value::Null] {
         let line = with_config(&["cilium"], config_map(&data)).await;
         assert_eq!(line, lacks, "{data}");
