@@ -82,7 +82,7 @@ test("the demo's page has the figures that it prints", async () => {
   const [, cost, costs, saved] = printed.match(/Cost a month: (\S+) now, (.*?); present hints save (\S+)/);
   await shows(".totals .value", [inZone, "1", cost]);
   await shows(".totals p", [shares, "of 2 measured Services, in one sample", "The busiest pod is 102% above average.", costs, `Present hints save ${saved} against no hints.`,
-    "Kubernetes' own hints would cost $135 less, but can overload pods."]);
+    "zonewise saves $75 against Kubernetes' own hints."]);
   await shows(".gains a", ["shop/search", "shop/web"]);
   await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average."]);
   await shows("td.why", /^weights learned from load$/m);

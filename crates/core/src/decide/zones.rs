@@ -61,6 +61,7 @@ impl<'a> Zones<'a> {
     pub(super) fn with_spread(mut self, spread: u8) -> Self {
         if spread > 0 {
             self.floor = Floor::new(&self.capacity.weights, self.regions(), None, spread);
+            self.weigh_every_zone();
         }
         self
     }
@@ -69,16 +70,22 @@ impl<'a> Zones<'a> {
     pub(super) fn with_floor(mut self, threshold: Threshold, spread: u8) -> Self {
         let capacity = &self.capacity.weights;
         self.floor = Floor::new(capacity, self.regions(), Some(threshold), spread);
-        // A zone can be newer than the weights. It then uses all endpoints, which is safe in one region. With several, it
-        // needs some weight to be planned within its region.
-        if self.regions().is_some() {
-            for (weight, capacity) in self.weights.to_mut().iter_mut().zip(capacity) {
-                if *weight == 0 && *capacity > 0 {
-                    *weight = 1;
-                }
+        self.weigh_every_zone();
+        self
+    }
+
+    /// A zone can have capacity but no weight. It then uses all endpoints, which is safe in one region. With several, it
+    /// needs some weight to get its floor within its region.
+    fn weigh_every_zone(&mut self) {
+        if self.regions().is_none() {
+            return;
+        }
+        let capacity = &self.capacity.weights;
+        for (weight, capacity) in self.weights.to_mut().iter_mut().zip(capacity) {
+            if *weight == 0 && *capacity > 0 {
+                *weight = 1;
             }
         }
-        self
     }
 
     /// The same zones, with no traffic from those that `is_dropped` marks by number.

@@ -37,6 +37,7 @@ use super::judge::{Source, Verdict};
 use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
 use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::CALLERS;
+use crate::decide::fallback::is_foreign;
 use crate::load::is_overload;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -244,7 +245,8 @@ fn sticky_clients(advice: &Advice<'_>) -> Option<String> {
 fn handed_to_kubernetes(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     run.record()?.traffic_distribution?;
-    if !matches!(run.overall.reason, Some(Reason::OptedOut)) {
+    let is_opted_out = matches!(run.overall.reason, Some(Reason::OptedOut));
+    if !is_opted_out || run.before.iter().all(|slice| is_foreign(slice)) {
         return None;
     }
     let sentence = "Despite the opt-out, Kubernetes hints this Service by its trafficDistribution, without a ceiling. For no \

@@ -42,8 +42,8 @@ pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
 pub(super) fn without_opt_in(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let spread = run.snapshot.fixed_spread(run.service);
-    let policy = Policy::of(run.snapshot, run.service, run.settings);
-    if spread == 0 || policy.source.is_some() {
+    let is_opted_out = matches!(run.overall.reason, Some(Reason::OptedOut));
+    if spread == 0 || !(run.may_opt_in() || is_opted_out) {
         return None;
     }
     Some(format!(
