@@ -20,7 +20,7 @@ func anotherReplicaLeadsWhenTheLeadersNodeDies(t *testing.T) {
 	install(t, chart, currentImage())
 	writer := newWriter(t)
 	createWeb(t, 0)
-	createService(t, "web", onlyHeuristic)
+	createService(t, "web", kube.Overlap)
 	awaitCrossing(t, "web", evenRates, 0, 0)
 	leader, err := kube.Leader()
 	check(t, err)

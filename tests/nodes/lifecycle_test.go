@@ -64,7 +64,7 @@ func warningsAbout(t *testing.T, pods []string) []string {
 func theEmergencyStopTakesTheHintsOutOfEffect(t *testing.T) {
 	install(t, chart, currentImage())
 	createWeb(t, 0)
-	createService(t, "web", onlyHeuristic)
+	createService(t, "web", kube.Overlap)
 	awaitCrossing(t, "web", evenRates, 0, 0)
 	writer := newWriter(t)
 
@@ -100,8 +100,8 @@ func anUninstallLeavesNoHintsAndNoObjects(t *testing.T) {
 	createWeb(t, 0)
 	// With these weights, zone-a borrows pods. So zonewise's hints differ from Kubernetes' own.
 	const weights = ", zonewise.dev/zone-weights: 'zone-a=4,zone-b=1,zone-c=1'"
-	createService(t, "web", onlyHeuristic+weights)
-	createService(t, "auto", onlyHeuristic+weights+", service.kubernetes.io/topology-mode: Auto")
+	createService(t, "web", kube.Overlap+weights)
+	createService(t, "auto", kube.OverlapBesideAuto+weights)
 	eventually(t, func() error {
 		for _, service := range []string{"web", "auto"} {
 			if endpoints := endpointsOf(t, service); serving(endpoints, "zone-a") <= 2 {

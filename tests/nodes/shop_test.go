@@ -15,9 +15,6 @@ const (
 	unhinted = "a:-,- b:-,- c:-,-"
 )
 
-// onlyHeuristic opts a Service in, and asks Kubernetes for no hints of its own.
-const onlyHeuristic = "zonewise.dev/heuristic: Overlap"
-
 // create applies manifests in the namespace shop.
 func create(t *testing.T, manifests string) {
 	t.Helper()

@@ -27,7 +27,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	install(t, os.Getenv("NODES_RELEASED_CHART"), releasedImage(), "loadWindowSeconds=15")
 	writer := newWriter(t)
 	createWeb(t, time.Millisecond)
-	createService(t, "web", kube.Overlap)
+	createService(t, "web", kube.OverlapBesideAuto)
 	awaitHints(t, "web", inZone)
 	learn(t, unevenRates, "zone-a")
 	before := certificates(t)
@@ -60,6 +60,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	helm("upgrade", "zonewise", chart, "--reuse-values", "--set", "loadWindowSeconds=15")
 	learn(t, movedRates, "zone-c")
 	call(t, "web", noRates)
+	storeOtherForms(t)
 	helm("rollback", "zonewise", "1")
 	if image := runningImage(t); image != oldImage {
 		t.Fatalf("the replicas run %s instead of %s", image, oldImage)
@@ -68,7 +69,50 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	run(t, "kubectl", "-n", shop, "rollout", "restart", "deployment/web")
 	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
 	awaitStoredWeights(t, "zone-c")
+	expectOtherFormsToWork(t)
 	expectEvenLoad(t, movedRates)
+}
+
+// otherForms names a Service for each stored form that the clients of this test do not bring about.
+var otherForms = map[string]struct{ weights, tuning, hints string }{
+	"confirmed": {"zone-a=0.01,zone-b=0.01,zone-c=0.01", "", inZone},
+	"spared":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=100,except=zone-c", "a:abc,abc b:abc,abc c:c,c"},
+}
+
+// storeOtherForms writes them as a restore would, and waits until this version plans by them.
+func storeOtherForms(t *testing.T) {
+	for name, form := range otherForms {
+		createService(t, name, kube.Overlap)
+		awaitHints(t, name, inZone)
+		now := time.Now().UTC().Format(time.RFC3339) + " "
+		command := []string{"kubectl", "-n", shop, "annotate", "--overwrite", "endpointslices", "-l", "kubernetes.io/service-name=" + name}
+		command = append(command, "zonewise.dev/weights="+now+form.weights)
+		if form.tuning != "" {
+			command = append(command, "zonewise.dev/tuning="+now+form.tuning)
+		}
+		run(t, command...)
+		awaitHints(t, name, form.hints)
+		if stored := slicesOf(t, name)[0].Weights(); stored != now+form.weights {
+			t.Fatalf("%s has the weights %q", name, stored)
+		}
+	}
+}
+
+// expectOtherFormsToWork checks that the release has hinted each new pod, and that none of its replicas has crashed.
+func expectOtherFormsToWork(t *testing.T) {
+	for name := range otherForms {
+		endpoints := endpointsOf(t, name)
+		t.Logf("Under %s, %s has the hints %s", runningImage(t), name, kube.Hints(endpoints))
+		if len(endpoints) == 0 || lacksAHint(endpoints) {
+			t.Errorf("%s lacks hints", name)
+		}
+	}
+	for _, pod := range replicaNames(t) {
+		restarts := run(t, "kubectl", "-n", "zonewise", "get", "pod", pod, "-o", "jsonpath={.status.containerStatuses[0].restartCount}")
+		if restarts != "0" {
+			t.Errorf("%s has restarted %s times", pod, restarts)
+		}
+	}
 }
 
 // learn lets the clients call until the weights follow them.

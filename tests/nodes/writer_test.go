@@ -30,7 +30,7 @@ type writer struct {
 // newWriter creates the Service, and returns when a write gets hints.
 func newWriter(t *testing.T) *writer {
 	t.Helper()
-	create(t, "---\n{apiVersion: v1, kind: Service, metadata: {name: manual, annotations: {"+onlyHeuristic+"}}, spec: {ports: [{port: 80}]}}\n")
+	create(t, "---\n{apiVersion: v1, kind: Service, metadata: {name: manual, annotations: {"+kube.Overlap+"}}, spec: {ports: [{port: 80}]}}\n")
 	create(t, "---\n"+manualSlice(0))
 	// Starting kubectl for each write would leave gaps in which the webhook could fail unnoticed.
 	socket := filepath.Join(t.TempDir(), "api")

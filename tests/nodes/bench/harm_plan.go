@@ -51,9 +51,6 @@ const (
 	sameZoneService = "same-zone"
 )
 
-// recommended is the opt-in that the docs recommend.
-const recommended = "zonewise.dev/heuristic: Overlap"
-
 var (
 	evenClients = demand{1, 1, 1}
 	burst       = demand{50, 25, 25}
@@ -91,7 +88,7 @@ type scene struct {
 // scenes returns all rows, for the clients after a plain move, after a far one, and after one that nearly empties a zone.
 func scenes(plain, far, skewed demand) []scene {
 	optedIn := func(name, title string) service {
-		return service{name: name, title: title, pods: harmPods, annotations: recommended}
+		return service{name: name, title: title, pods: harmPods, annotations: kube.Overlap}
 	}
 	firstSteps := []step{{0, busyLoad, evenClients}, {firstMove, busyLoad, plain}}
 	secondSteps := func(load float64, after demand) []step {
@@ -110,7 +107,7 @@ func scenes(plain, far, skewed demand) []scene {
 	pooled := optedIn("pool-1m", "zonewise, pools of one minute")
 	pooled.lifetime = 1
 	withAuto := optedIn("down-auto", "the same, with `topology-mode: Auto`")
-	withAuto.annotations = kube.Overlap
+	withAuto.annotations = kube.OverlapBesideAuto
 
 	return []scene{
 		{service: control, steps: slices.Concat(firstSteps, secondSteps(busyLoad, far)), actions: []action{rollout}, until: runSeconds},

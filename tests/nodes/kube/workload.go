@@ -10,8 +10,11 @@ import (
 	"zonewise.dev/nodes/workload/control"
 )
 
-// Overlap opts a Service in, with Kubernetes' Auto as its fallback.
-const Overlap = "service.kubernetes.io/topology-mode: Auto, zonewise.dev/heuristic: Overlap"
+// Overlap is the recommended opt-in, which asks Kubernetes for no hints of its own.
+const Overlap = "zonewise.dev/heuristic: Overlap"
+
+// OverlapBesideAuto opts a Service in, with Kubernetes' Auto as its fallback.
+const OverlapBesideAuto = Overlap + ", service.kubernetes.io/topology-mode: Auto"
 
 // WorkloadImage names the image of tests/nodes/workload.
 func WorkloadImage() string {
