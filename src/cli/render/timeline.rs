@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::{BOLD, DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
-use zonewise_client::status_api::timeline::{SpreadReport, TimelineReport};
+use zonewise_client::status_api::timeline::{PresentSpread, TimelineReport};
 use zonewise_core::words::share;
 
 pub(in crate::cli) fn timeline(
@@ -36,7 +36,7 @@ pub(in crate::cli) fn timeline(
     Ok(())
 }
 
-fn about_spread(spread: &SpreadReport) -> String {
+fn about_spread(spread: &PresentSpread) -> String {
     let pods = if spread.share < 1.0 {
         format!("at least {} of the pods", share(Some(spread.share)))
     } else {

@@ -79,9 +79,10 @@ async fn check_names(ns: &TestNamespace<'_>, expected: &[&str]) {
     eventually("a viewer gets the same from a replica", async || {
         let report = check_as(&viewer, &["-nshop"]).await;
         let found = report.line("fallback");
-        (found == line)
-            .then_some(())
-            .ok_or_else(|| found.to_string())
+        if found != line {
+            return Err(found.to_string());
+        }
+        Ok(())
     })
     .await;
 }

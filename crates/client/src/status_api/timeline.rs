@@ -21,7 +21,7 @@ pub struct TimelineReport {
     /// That of the busiest pod in the last reading.
     pub cpu: Option<f64>,
     /// `None` under the usual plan.
-    pub spread: Option<SpreadReport>,
+    pub spread: Option<PresentSpread>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -55,7 +55,7 @@ pub struct ChangeReport {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SpreadReport {
+pub struct PresentSpread {
     /// The least share of the pods that serves each zone.
     pub share: f64,
     pub since: Time,

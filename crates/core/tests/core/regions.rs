@@ -101,6 +101,15 @@ fn a_region_without_weight_names_its_own_zones() {
 }
 
 #[test]
+fn a_spread_also_holds_for_zones_and_regions_without_weight() {
+    let mut objects = cluster(Overlap, &[("a1", 1), ("a2", 1), ("b1", 1), ("b2", 1)]);
+    let service = &mut objects.services[0];
+    annotate(service, "zonewise.dev/zone-weights", "a1=1");
+    annotate(service, "zonewise.dev/spread", "100%");
+    assert_eq!(result(&objects), "a1+a2 a1+a2 b1+b2 b1+b2");
+}
+
+#[test]
 fn hints_that_route_like_none_are_not_written() {
     for heuristic in Heuristic::ALL {
         assert_eq!(

@@ -44,7 +44,7 @@ pub(super) fn plan(
     if !merged.ports.iter().any(has_effect) {
         return Err(Reason::NoBetterThanNone { zoneless: None });
     }
-    hint_idle_regions(merged, regions, &mut hints)?;
+    hint_idle_regions(merged, regions, &mut hints);
     Ok(hints)
 }
 
@@ -157,30 +157,13 @@ impl Region<'_> {
 }
 
 /// Hints the members of regions without traffic. Each member gets its own zone. If that zone is unknown or has no
-/// capacity, the member gets its region's first zone. A spread must hold if clients arrive, so each member then gets all
-/// zones of its region.
-///
-/// # Errors
-/// [`Reason::TooManyZones`] if these do not fit into a hint.
-fn hint_idle_regions(
-    merged: &Merged<'_>,
-    regions: &Regions,
-    hints: &mut [ZoneSet],
-) -> Result<(), Reason> {
+/// capacity, the member gets its region's first zone.
+fn hint_idle_regions(merged: &Merged<'_>, regions: &Regions, hints: &mut [ZoneSet]) {
     let members = merged.set.members().iter().zip(hints);
     for (member, hint) in members.filter(|(_, hint)| hint.is_empty()) {
         let all = (0..).zip(&regions.by_zone);
         let near = all.filter(|(_, region)| Some(**region) == member.region);
         let mut near = near.map(|(zone, _)| zone);
-        if !merged.zones.floor.has_spread() {
-            *hint = member.zone.counted().or_else(|| near.next()).into();
-            continue;
-        }
-        let zones = near.clone().count();
-        if zones > ZoneSet::MAX {
-            return Err(Reason::TooManyZones { zones });
-        }
-        *hint = near.collect();
+        *hint = member.zone.counted().or_else(|| near.next()).into();
     }
-    Ok(())
 }

@@ -6,6 +6,7 @@ use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::demand::is_near;
+use crate::load::fullness::would_be_busy;
 use crate::load::headroom;
 use crate::load::lag::{NO_WORK, Response};
 use crate::load::measurement::is_overload;
@@ -136,8 +137,11 @@ fn step_to_start(
     let comparison = Comparison::new(service, demand);
     let update = comparison.change_to(None, ChangeCause::Calm).ok()??;
     let planned = comparison.predict(update.stored.clone()).quality()?;
-    if is_overload(planned.worst_overload, service.threshold())
-        || makes_pods_busy(&comparison, &update, reading)
+    if is_overload(planned.worst_overload, service.threshold()) {
+        return None;
+    }
+    if let Some(utilization) = &reading.busy.utilization
+        && would_be_busy(utilization, planned.worst_overload)
     {
         return None;
     }

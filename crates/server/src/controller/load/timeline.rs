@@ -13,7 +13,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 pub(crate) use self::change::LoopChange;
 use self::points::Points;
 pub(super) use self::reading::Reading;
-use zonewise_client::status_api::timeline::{SpreadReport, TimelineReport};
+use zonewise_client::status_api::timeline::{PresentSpread, TimelineReport};
 use zonewise_core::cluster::name_hash::NameHash;
 
 const MAX_CHANGES: usize = 8;
@@ -33,7 +33,7 @@ pub(super) struct Timeline {
     cpu: Percent,
     /// The busiest pod since the start of each recent window, the newest first.
     peaks: [Percent; PEAK_WINDOWS + 1],
-    spread: Option<Box<SpreadReport>>,
+    spread: Option<Box<PresentSpread>>,
     helps: u32,
 }
 
@@ -97,7 +97,7 @@ impl Timeline {
         let share = change.spread();
         if share > 0.0 {
             let why = None;
-            self.spread = Some(Box::new(SpreadReport { share, since, why }));
+            self.spread = Some(Box::new(PresentSpread { share, since, why }));
         }
     }
 

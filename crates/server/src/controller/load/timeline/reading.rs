@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::time;
-use zonewise_client::status_api::timeline::SpreadReport;
+use zonewise_client::status_api::timeline::PresentSpread;
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::slice::{AddressType, SliceRecord};
 use zonewise_core::cluster::store::Cluster;
@@ -25,7 +25,7 @@ pub(crate) struct Reading {
     pub in_zone_share: Option<f64>,
     pub mean_cpu: Option<f64>,
     pub busiest_cpu: Option<f64>,
-    pub spread: Option<SpreadReport>,
+    pub spread: Option<PresentSpread>,
 }
 
 impl Reading {
@@ -51,7 +51,7 @@ impl Reading {
 }
 
 /// The spread that the slices store. The tracker may be a change ahead of them, and then only their time is known.
-fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<SpreadReport> {
+fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<PresentSpread> {
     // Only weights that follow the load have a spread.
     tracker.stance()?;
     let stored = snapshot.service()?.stored_weights()?;
@@ -59,7 +59,7 @@ fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<SpreadReport> {
     if percent == 0 {
         return None;
     }
-    let mut report = SpreadReport {
+    let mut report = PresentSpread {
         share: f64::from(percent) / 100.0,
         since: Time(stored.time().parse().ok()?),
         why: None,
