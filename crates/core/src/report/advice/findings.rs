@@ -12,7 +12,7 @@
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
-//! | `UnusedSpread` | the heuristic ignores a lower `zonewise.dev/spread` | none |
+//! | `InvalidSpread`, `UnusedSpread` | `zonewise.dev/spread` is invalid, or the heuristic ignores a value below 100 % | none |
 //! | `BusyPods` | a higher threshold or moved pods would make pods busy | these are not advised |
 //! | `LoopOff` | the installation's load loop is off | none |
 //! | `UnmeasuredThreshold` | no measurement supports a higher threshold | only the JSON suggests that threshold |
@@ -142,6 +142,7 @@ pub(super) static RULES: &[Rule] = {
         withholds: |suggestion| suggestion.change.pods.is_some(),
         ..rule(Doubt, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
     },
+    rule(Doubt, "InvalidSpread", "zonewise.dev/spread is invalid", spread::invalid),
     rule(Doubt, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
     rule(Doubt, "HighThreshold", "the threshold is 200% or more", high_threshold),
     rule(Doubt, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::would_be_busy),
@@ -164,7 +165,6 @@ pub(super) static RULES: &[Rule] = {
     rule(Note, "Utilization", "", cpu::utilization),
     rule(Note, "CpuTarget", "", cpu::target),
     rule(Note, "InvalidCpuAnnotation", "", cpu::invalid_annotation),
-    rule(Note, "InvalidSpread", "", spread::invalid),
     rule(Note, "SpreadWithoutOptIn", "", spread::without_opt_in),
     rule(Note, "HandedToKubernetes", "", handed_to_kubernetes),
     rule(Note, "Planned", "", only_planned),

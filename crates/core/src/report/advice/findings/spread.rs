@@ -13,8 +13,8 @@ pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     let mut sentence = format!(
-        "{SPREAD} is 100% on the Service or its Namespace, so new connections spread evenly, whatever the heuristic and the \
-         weights. To keep traffic in its zone again, lower or remove it."
+        "{SPREAD} is 100% on the Service or its Namespace, so Overlap spreads new connections evenly, whatever the heuristic \
+         and the weights. To keep traffic in its zone again, lower or remove it."
     );
 
     // The decision does not name an invalid annotation while this spread overrides it.
