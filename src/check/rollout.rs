@@ -4,25 +4,70 @@ use k8s_openapi::api::apps::v1::Deployment;
 use kube::{Client, ResourceExt as _};
 
 use super::report::{Finding, failure, ok, warning};
-use crate::replicas::installed::Search;
+use crate::replicas::installed::{Installed, Search, SearchError};
 
-/// `None` if no Deployment is found. An unfinished rollout is a failure only if it `is_awaited`, because zonewise still works.
+const ASK_KUBECTL: &str =
+    "run kubectl rollout status for zonewise, as a user who may read its Deployment";
+
+/// An unfinished rollout is a failure only if it `is_awaited`, because zonewise still works. `None` if no Deployment is read, and
+/// nobody waits for it.
 pub(super) async fn check(client: &Client, search: &Search, is_awaited: bool) -> Option<Finding> {
-    let deployment = search.run(client).await.ok()??.deployment?;
+    let unread = match search.run(client).await {
+        Ok(Some(Installed {
+            deployment: Some(deployment),
+            ..
+        })) => return Some(judge(&deployment, is_awaited)),
+        Ok(_) => warning("not checked: found no Deployment of zonewise", ASK_KUBECTL),
+        Err(error) => failed_search(&error),
+    };
+    if !is_awaited {
+        return None;
+    }
+    Some(unread)
+}
+
+fn judge(deployment: &Deployment, is_awaited: bool) -> Finding {
     let namespace = deployment.namespace().unwrap_or_default();
     let name = format!("Deployment {namespace}/{}", deployment.name_any());
-    let Some(why) = unfinished(&deployment) else {
-        return Some(ok(format!("{name} has rolled out")));
+    let Some(why) = unfinished(deployment) else {
+        return ok(format!("{name} has rolled out"));
     };
-    let message = format!("{name} has not rolled out: {why}");
+    let mut message = format!("{name} has not rolled out: {why}");
+    if let Some(cause) = standstill(deployment) {
+        message = format!("{message}, and {cause}");
+    }
     let advice = format!(
         "run kubectl -n {namespace} describe replicasets,pods, and look for an image that can't be pulled, a quota, or a \
          pod that is not ready"
     );
     if is_awaited {
-        Some(failure(message, advice))
+        failure(message, advice)
     } else {
-        Some(warning(message, advice))
+        warning(message, advice)
+    }
+}
+
+/// An error that may pass is a failure, so that the wait goes on.
+fn failed_search(error: &SearchError) -> Finding {
+    match error {
+        SearchError::Elsewhere(error) => failed_search(error),
+        SearchError::ListAll(_) | SearchError::List { .. } => {
+            failure(error.to_string(), ASK_KUBECTL)
+        }
+        SearchError::Forbidden(_) | SearchError::Several { .. } => {
+            warning(format!("not checked: {error}"), ASK_KUBECTL)
+        }
+    }
+}
+
+/// Why more time will not finish the rollout.
+fn standstill(deployment: &Deployment) -> Option<&'static str> {
+    let conditions = deployment.status.as_ref()?.conditions.as_ref()?;
+    let progress = conditions.iter().find(|it| it.type_ == "Progressing")?;
+    match progress.reason.as_deref()? {
+        "ProgressDeadlineExceeded" => Some("its deadline has passed"),
+        "DeploymentPaused" => Some("it is paused"),
+        _ => None,
     }
 }
 

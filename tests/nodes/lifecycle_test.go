@@ -3,6 +3,7 @@ package nodes
 import (
 	"errors"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -40,6 +41,19 @@ func aRollingRestartLosesNoHint(t *testing.T) {
 	if after := warningsAbout(t, old); !slices.Equal(before, after) {
 		t.Errorf("the terminating replicas caused Warning Events: %q became %q", before, after)
 	}
+}
+
+func checkWaitsInVainUntilTheRollback(t *testing.T) {
+	install(t, chart, currentImage())
+	run(t, "helm", "-n", "zonewise", "upgrade", "zonewise", chart, "--reuse-values", "--set", "image.tag=missing,image.pullPolicy=Never")
+	run(t, "zonewise", "check", "--namespace", "zonewise")
+	output, err := kube.Run("zonewise", "check", "--wait=10s", "--namespace", "zonewise")
+	var exit *exec.ExitError
+	if !errors.As(err, &exit) || exit.ExitCode() != 1 || !hasLine(output, "failure rollout") {
+		t.Fatalf("check --wait ended with %v:\n%s", err, output)
+	}
+	run(t, "helm", "-n", "zonewise", "rollback", "zonewise")
+	run(t, "zonewise", "check", "--wait", "--namespace", "zonewise")
 }
 
 // warningsAbout lists the Warning Events of some replicas, with their counts.

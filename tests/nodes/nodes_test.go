@@ -29,6 +29,7 @@ func TestOnRealNodes(t *testing.T) {
 		{"quickstart", theQuickstartWorksAsPrinted},
 		{"helm-test", helmTestPasses},
 		{"restart", aRollingRestartLosesNoHint},
+		{"failed-rollout", checkWaitsInVainUntilTheRollback},
 		{"upgrade", anUpgradeAndARollbackKeepWeightsAndCertificates},
 		{"emergency", theEmergencyStopTakesTheHintsOutOfEffect},
 		{"uninstall", anUninstallLeavesNoHintsAndNoObjects},

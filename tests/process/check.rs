@@ -5,6 +5,7 @@ mod platforms;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
 use crate::binary::{kubeconfig, replace, run, stderr, stdout};
 
@@ -97,6 +98,34 @@ async fn a_rollout_that_does_not_finish_fails_the_wait() {
         });
         let server = cluster(&[]).with_list("/apis/apps/v1/deployments", &[deployment]);
         let line = finding_with(server, "rollout", flags).await;
+        assert_eq!(line["status"], expected, "{line}");
+    }
+}
+
+#[tokio::test]
+async fn a_rollout_that_stands_still_says_why() {
+    for (reason, expected) in [
+        ("ProgressDeadlineExceeded", "deadline"),
+        ("DeploymentPaused", "paused"),
+    ] {
+        let deployment = json!({
+            "metadata": {"namespace": "infra", "name": "zonewise"},
+            "status": {"conditions": [{"type": "Progressing", "status": "False", "reason": reason}]},
+        });
+        let server = cluster(&[]).with_list("/apis/apps/v1/deployments", &[deployment]);
+        let line = finding(server, "rollout").await;
+        assert!(line["message"].to_string().contains(expected), "{line}");
+    }
+}
+
+#[tokio::test]
+async fn a_wait_does_not_take_an_unread_deployment_for_a_finished_rollout() {
+    let path = "/apis/apps/v1/namespaces/infra/deployments";
+    for (code, expected) in [(500, "failure"), (403, "warning"), (404, "warning")] {
+        let server = cluster(&[]).with_fault(path, Fault::status(code, "Refused"));
+        let namespace = json!({"metadata": {"name": "infra"}});
+        let server = server.with("/api/v1/namespaces/infra", &namespace);
+        let line = finding_with(server, "rollout", &["--wait=1s", "-ninfra"]).await;
         assert_eq!(line["status"], expected, "{line}");
     }
 }
