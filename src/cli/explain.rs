@@ -218,7 +218,6 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let view = View {
         origin: Origin::Cluster {
             connection: &connection,
-            namespace,
             refusals: &listing.refusals,
         },
         own_namespace,
@@ -250,8 +249,6 @@ struct View<'a> {
 enum Origin<'a> {
     Cluster {
         connection: &'a ApiConnection,
-        /// Where the lists were read that the API server refused for the whole cluster.
-        namespace: &'a str,
         refusals: &'a Refusals,
     },
     Files(&'a Input),
@@ -287,11 +284,7 @@ async fn explain(
     let filter = args.services.filter(default_namespace, Some(&known))?;
     let plain = Reporter::new(&cluster, &settings, Depth::Decisions);
     let input = match origin {
-        Origin::Cluster {
-            namespace,
-            refusals,
-            ..
-        } => InputReport::announce_refusals(refusals, namespace),
+        Origin::Cluster { refusals, .. } => InputReport::announce_refusals(refusals),
         Origin::Files(files) => Some(InputReport::announce(files, &filter, &plain)),
     };
     args.services.check_exist(&filter, &known)?;
@@ -311,13 +304,11 @@ async fn explain(
         None
     };
     let source = match origin {
-        Origin::Cluster {
-            namespace,
-            refusals,
-            ..
-        } => {
-            let lacks_callers = refusals.hide_callers() && !settings.callers_in_namespace_only;
-            let source = SourceObjects::new(objects).only_in(lacks_callers.then_some(namespace));
+        Origin::Cluster { refusals, .. } => {
+            let mut source = SourceObjects::new(objects);
+            if refusals.hides_callers() && !settings.callers_in_namespace_only {
+                source = source.only_in(&refusals.namespace);
+            }
             source.with_signs(view.proxied, sampling.as_ref())
         }
         Origin::Files(input) => SourceObjects::of_files(input),
@@ -332,8 +323,7 @@ async fn explain(
         loads: &|service| loads.get(service).cloned(),
         ..Reporter::new(&cluster, &settings, depth)
     };
-    let is_complete = input.as_ref().is_none_or(|input| input.complete);
-    let if_empty = services::empty_message(&filter, &known, is_complete);
+    let if_empty = services::empty_message(&filter, &known, input.as_ref());
     let mistakes = if args.fail_on.contains(&FailOn::Invalid) {
         let services: Box<dyn Iterator<Item = _>> = match files {
             Some(input) => Box::new(input.services()),

@@ -138,9 +138,11 @@ pub(super) fn check<'a>(
 
     // No overload was found, but that means something only where the load was measured.
     if !basis.has_samples {
-        let advice = match basis.input {
-            Some(_) => "; add the output of `kubectl get podmetrics -A -o yaml`",
-            None => "",
+        let advice = match &basis.input {
+            Some(input) if input.is_from_files => {
+                "; add the output of `kubectl get podmetrics -A -o yaml`"
+            }
+            _ => "",
         };
         return Err(Failure::usage(format!(
             "--fail-on overload can't be checked without metrics of the pods{advice}"

@@ -24,6 +24,9 @@ pub(super) struct InputReport {
     /// A broken file, or a Namespace that the user may not get. Either can hide an invalid annotation.
     #[serde(skip)]
     pub has_unread_object: bool,
+    /// If false, the input is what the user may read of a cluster.
+    #[serde(skip)]
+    pub is_from_files: bool,
 }
 
 impl InputReport {
@@ -43,12 +46,13 @@ impl InputReport {
             has_unread_object: warnings
                 .iter()
                 .any(|warning| warning.problem == Problem::BrokenFile),
+            is_from_files: true,
         }
     }
 
-    /// Prints what the report on `namespace` lacks. `None` if the whole cluster was read.
-    pub(super) fn announce_refusals(refusals: &Refusals, namespace: &str) -> Option<Self> {
-        let warnings = refusals.warnings(namespace);
+    /// Prints what the report lacks. `None` if the whole cluster was read.
+    pub(super) fn announce_refusals(refusals: &Refusals) -> Option<Self> {
+        let warnings = refusals.warnings();
         if warnings.is_empty() {
             return None;
         }
@@ -62,6 +66,7 @@ impl InputReport {
             skipped_folders: 0,
             undecided: Vec::new(),
             has_unread_object: refusals.lacks_namespace,
+            is_from_files: false,
         })
     }
 

@@ -71,6 +71,7 @@ impl Listing {
                 } else {
                     load(client, writer, resource, Some(namespace), keep).await
                 };
+                namespace.clone_into(&mut listing.refusals.namespace);
                 listing.refusals.lists.push(resource);
             }
             listed.map_err(|error| list_failure(connection, resource.as_str(), &error))?;

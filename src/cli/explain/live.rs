@@ -36,7 +36,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let replica = LiveReplica::find(&args.replicas.installation(), &connection.client).await?;
     let known = known_names(&replica, &args.services, &filter).await?;
     // Unlike files, a replica has the whole cluster, so the input is complete.
-    let if_empty = services::empty_message(&filter, &known, true);
+    let if_empty = services::empty_message(&filter, &known, None);
     // `show` consumes the replica, but these warnings come last.
     let warnings = replica.warnings();
     let traffic = replica.summary.traffic.as_ref();
@@ -74,7 +74,7 @@ async fn show(
         let report = report(replica.summary, patches, &all, args.sort(), |patch| {
             &patch.row
         });
-        return args.show_patch(&report, filter, if_empty, &basis);
+        return args.show_patch(&report, filter, if_empty, basis);
     }
     if !args.is_list() {
         let mut records = replica.services(filter, Detail::Full).await?;

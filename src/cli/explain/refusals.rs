@@ -4,6 +4,8 @@ use zonewise_core::cluster::store::Resource;
 
 #[derive(Debug, Default)]
 pub(super) struct Refusals {
+    /// Where the refused lists were read instead.
+    pub namespace: String,
     /// The resources that the user may not list in the whole cluster.
     pub lists: Vec<Resource>,
     /// Whether the user may not even get the Namespace of the selected Services.
@@ -12,20 +14,21 @@ pub(super) struct Refusals {
 
 impl Refusals {
     /// Whether the Services or the slices of other namespaces are missing.
-    pub(super) fn hide_callers(&self) -> bool {
+    pub(super) fn hides_callers(&self) -> bool {
         self.lists.contains(&Resource::Services) || self.lists.contains(&Resource::EndpointSlices)
     }
 
-    /// Names what the report on `namespace` lacks. Empty if nothing was refused.
-    pub(super) fn warnings(&self, namespace: &str) -> Vec<String> {
+    /// Names what the report lacks. Empty if nothing was refused.
+    pub(super) fn warnings(&self) -> Vec<String> {
         if self.lists.is_empty() {
             return Vec::new();
         }
+        let namespace = &self.namespace;
         let mut unknown = Vec::new();
         if self.lists.contains(&Resource::Namespaces) {
             unknown.push("isolated zones");
         }
-        if self.hide_callers() {
+        if self.hides_callers() {
             unknown.push("the callers and proxies in other namespaces");
         }
         let refused: Vec<&str> = self.lists.iter().map(|it| it.as_str()).collect();

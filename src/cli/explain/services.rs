@@ -7,6 +7,7 @@ use std::sync::Arc;
 use clap::builder::{BoolishValueParser, PossibleValuesParser, TypedValueParser as _};
 use strum::VariantNames as _;
 
+use super::input::InputReport;
 use crate::cli::{Failure, values};
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::selector::is_label;
@@ -234,7 +235,12 @@ fn exists(known: &[Arc<str>], namespace: Option<&str>, name: Option<&str>) -> bo
 }
 
 /// What to say in place of an empty list.
-pub(super) fn empty_message(filter: &Filter, known: &[Arc<str>], is_complete: bool) -> String {
+pub(super) fn empty_message(
+    filter: &Filter,
+    known: &[Arc<str>],
+    input: Option<&InputReport>,
+) -> String {
+    let is_complete = input.is_none_or(|input| input.complete);
     let namespace = filter.namespace.as_deref();
     let message = if !exists(known, namespace, None) {
         &no_match_message(known, namespace, None)
@@ -247,7 +253,8 @@ pub(super) fn empty_message(filter: &Filter, known: &[Arc<str>], is_complete: bo
     } else {
         "no Service matches the selector"
     };
-    if namespace.is_some() {
+    let may_read_all = input.is_none_or(|input| input.is_from_files);
+    if namespace.is_some() && may_read_all {
         return format!("{message}; -A shows all namespaces");
     }
     message.to_owned()

@@ -49,7 +49,7 @@ impl ExplainArgs {
     ) -> Result<(), Failure> {
         if let ExplainOutput::Patch = self.output {
             let report = reporter.patch_list(&with_all_gains(filter), self.sort());
-            return self.show_patch(&report, filter, if_empty, &basis);
+            return self.show_patch(&report, filter, if_empty, basis);
         }
         if !self.is_list() {
             let (report, rest) = self.records(reporter, filter);
@@ -127,7 +127,7 @@ impl ExplainArgs {
         report: &Report<ServicePatch>,
         filter: &Filter,
         if_empty: &str,
-        basis: &Basis,
+        mut basis: Basis,
     ) -> Result<(), Failure> {
         let are_named = !filter.names.is_empty();
         let file = PatchFile::new(&report.services, are_named, self.services.limit());
@@ -149,7 +149,8 @@ impl ExplainArgs {
         let printed = file.print_notes(&mut anstream::stderr());
         printed.or_else(ignore_closed_pipe)?;
         rewrites::warn_if_too_many(file.changed(), basis.rewrites.slices);
-        fail_on::check(&self.fail_on, rows.iter(), basis)
+        basis.add_rows(rows.iter(), &report.totals);
+        fail_on::check(&self.fail_on, rows.iter(), &basis)
     }
 
     /// Ends a text with where its bytes come from, or with how to get bytes.

@@ -100,6 +100,19 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
     let called = report(&tenant, "tenant/called").await;
     assert_eq!(called["services"][0]["reason"], "IncompleteInput");
     assert_eq!(called["input"]["complete"], false);
+    assert_eq!(called["services"][0]["weights"]["callers"], json!([]));
+    let file = tenant.to_str().unwrap();
+    for (flags, code, named) in [
+        (["-opatch", "--fail-on=strip"], 2, "tenant/called"),
+        (["web", "--fail-on=overload"], 2, "without metrics"),
+        (["-l", "no=match"], 0, "no Service matches"),
+    ] {
+        let arguments = ["explain", "-ntenant", "--kubeconfig", file];
+        let output = run(&[&arguments[..], &flags].concat()).await;
+        let text = format!("{}{}", output.out, output.err);
+        assert_eq!(output.code, Some(code), "{text}");
+        assert!(text.contains(named) && !text.contains(" -A "), "{text}");
+    }
     let without_callers = "tenant/called --callers-across-namespaces=false";
     let called = report(&tenant, without_callers).await;
     assert_eq!(called["input"]["complete"], true);

@@ -49,6 +49,8 @@ pub(super) struct DryRun<'a> {
     pub gap: Option<Problem>,
     /// Whether files have an object that the Service depends on, but that was skipped. It is set even without an opt-in.
     pub has_skipped_object: bool,
+    /// Whether the user may read only the Service's own namespace.
+    pub lacks_other_namespaces: bool,
 }
 
 impl<'a> DryRun<'a> {
@@ -80,6 +82,7 @@ impl<'a> DryRun<'a> {
             is_excluded: false,
             gap: None,
             has_skipped_object: false,
+            lacks_other_namespaces: false,
         };
 
         let name = if service.is_empty() {

@@ -77,6 +77,7 @@ impl<'a> Gaps<'a> {
     /// Leaves the slices as they are, if the Service is planned and the plan needs what is missing.
     pub fn withdraw_decision(&self, run: &mut DryRun<'_>) {
         run.has_skipped_object = self.has_skipped_object(run);
+        run.lacks_other_namespaces = self.only_namespace.is_some();
         if run.overall.params.is_none() || run.overall.verdict() == Verdict::Kept {
             return;
         }
@@ -104,12 +105,17 @@ impl<'a> Gaps<'a> {
             Some(Problem::Malformed)
         } else if run.before.is_empty() && expects_slices {
             Some(Problem::NoSlices)
-        } else if !self.lacks_caller(run) {
-            None
-        } else if self.only_namespace.is_some() {
-            Some(Problem::ForbiddenCaller)
+        } else if self.lacks_caller(run) {
+            Some(self.gap_of_callers())
         } else {
-            Some(Problem::NoCallerSlices)
+            None
+        }
+    }
+
+    fn gap_of_callers(&self) -> Problem {
+        match self.only_namespace {
+            Some(_) => Problem::ForbiddenCaller,
+            None => Problem::NoCallerSlices,
         }
     }
 

@@ -80,12 +80,12 @@ impl<'a> SourceObjects<'a> {
         }
     }
 
-    /// With a `namespace`, says that only its Services and slices are known. A Service that has a caller elsewhere gets
+    /// Says that only the Services and slices of `namespace` are known. A Service that has a caller elsewhere gets
     /// the reason `IncompleteInput`.
     #[must_use]
     #[doc(hidden)]
-    pub fn only_in(mut self, namespace: Option<&'a str>) -> Self {
-        self.gaps.only_namespace = namespace;
+    pub fn only_in(mut self, namespace: &'a str) -> Self {
+        self.gaps.only_namespace = Some(namespace);
         self
     }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::dry_run::DryRun;
+use crate::cluster::split;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::PlanParams;
@@ -103,10 +104,15 @@ impl WeightsReport {
         } else {
             WeightsSource::ZoneWeights
         };
+        let mut callers: Vec<CallerReport> = counts.iter().flat_map(CallerReport::all).collect();
+        // A caller that was not read would pass for one that does not exist.
+        if run.lacks_other_namespaces {
+            callers.retain(|caller| split(&caller.name).0 == split(run.service).0);
+        }
         Self {
             source,
             stored: stored.map(|stored| stored.as_str().to_owned()),
-            callers: counts.iter().flat_map(CallerReport::all).collect(),
+            callers,
             learns,
         }
     }
