@@ -53,6 +53,7 @@ pub use self::repair::written_address;
 #[doc(hidden)]
 pub use self::warning::{Problem, Warning};
 use crate::cluster::node;
+use crate::cluster::pod_id::PodId;
 use crate::cluster::provider::HostedNode;
 use crate::cluster::sampling::{Sampling, SteadySlice};
 use crate::cluster::store::{Resource, ServiceUpdate, SliceUpdate, StoreRules, Writer};
@@ -145,6 +146,17 @@ enum LeanObject {
     Slice(SliceUpdate, Option<SteadySlice>),
 }
 
+impl LeanObject {
+    /// The pods of a slice's endpoints. Other objects have none.
+    fn pods(&self) -> impl Iterator<Item = PodId> {
+        let endpoints = match self {
+            Self::Slice(slice, _) => &slice.record.endpoints[..],
+            _ => &[],
+        };
+        endpoints.iter().filter_map(|endpoint| endpoint.pod)
+    }
+}
+
 impl LeanObjects {
     /// Reads files as [`Objects::read`] does.
     ///
@@ -158,13 +170,20 @@ impl LeanObjects {
 
     /// Takes out the samples of the PodMetrics; `None` if the files have none.
     pub fn take_sampling(&mut self) -> Option<Sampling> {
-        let objects = self.0.objects.iter_mut().flatten();
-        let slices = objects.filter_map(|(_, object)| match object {
-            LeanObject::Slice(_, steady) => steady.take(),
+        let objects = self.0.objects.iter().flatten().map(|(_, object)| object);
+        let slices = objects.clone().filter_map(|object| match object {
+            LeanObject::Slice(_, steady) => steady.clone(),
             _ => None,
         });
+        let pods = objects.flat_map(LeanObject::pods);
         let usages = std::mem::take(&mut self.0.usages);
-        metrics::sampling(usages, DEFAULT_NAMESPACE, slices, &mut self.0.warnings)
+        metrics::sampling(
+            usages,
+            DEFAULT_NAMESPACE,
+            slices,
+            pods,
+            &mut self.0.warnings,
+        )
     }
 
     /// Replaces the contents of the store with these objects, and logs what the files lack.
@@ -387,7 +406,7 @@ mod tests {
             "cluster.yaml:1: document 1: a List has the key \"itmes\"; did you mean items?"
         );
 
-        let custom = format!("kind: Basket\napiVersion: example.com/v1\nitems: {items}\n");
+        let custom = format!("kind: Lint\napiVersion: example.com/v1\nitems: {items}\n");
         for text in [&custom, "kind: List\nitems: null\n"] {
             assert!(read(text).unwrap().nodes.is_empty(), "{text}");
         }

@@ -72,6 +72,20 @@ fn a_sample_from_the_future_is_named_and_makes_no_other_stale() {
 }
 
 #[test]
+fn the_samples_of_pods_that_have_gone_put_no_others_in_the_future() {
+    let mut items = [hinted(), old(400)].concat();
+    for time in ["2025-01-01T00:00:00Z", "2025-06-01T00:00:00Z"] {
+        for mut item in metrics(100, time) {
+            item["metadata"]["name"] = format!("gone-{}", items.len()).into();
+            items.push(item);
+        }
+    }
+    let report = Folder::with("a", documents(&items)).report("-f a");
+    assert!(is_doubled(&report), "{report}");
+    assert_eq!(report["input"]["warnings"], json!([]));
+}
+
+#[test]
 fn fail_on_overload_allows_the_margin_and_needs_metrics() {
     let folder = Folder::with("cluster", documents(&hinted()));
     assert_eq!(folder.status("explain -f cluster --fail-on overload"), 2);

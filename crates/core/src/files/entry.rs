@@ -276,7 +276,9 @@ fn typo_in_list<T>(
         let key = others.keys().find(|key| resembles(key, "items"))?;
         return Some(format!("a {kind} has the key {key:?}; did you mean items?"));
     }
-    if !has_items {
+    // A custom resource can have any kind and any field.
+    let group = group_of(api_version.unwrap_or_default());
+    if !has_items || (group.contains('.') && !group.ends_with(".k8s.io")) {
         return None;
     }
 
@@ -285,7 +287,7 @@ fn typo_in_list<T>(
     let mut lists = item_kinds.map(|item_kind| format!("{item_kind}List"));
     let meant = match lists.find(|list| resembles(kind, list)) {
         Some(list) => list,
-        // Only lists have items in the core group. A custom resource can have any field.
+        // Only lists have items in the core group.
         None if api_version == Some("v1") => "List".to_owned(),
         None => return None,
     };

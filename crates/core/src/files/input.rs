@@ -154,10 +154,12 @@ impl Input {
         let objects = reading.objects.into_iter().flatten();
         let objects = objects.map(|(resource, object)| reduce(object, resource, namespace));
         let unique = last_copies(objects, &mut input.warnings);
-        let records = unique.into_iter().map(|object| input.add(object)).collect();
+        let records: Vec<LeanObject> = unique.into_iter().map(|object| input.add(object)).collect();
 
         let steady = input.steady.iter().cloned();
-        input.sampling = metrics::sampling(reading.usages, namespace, steady, &mut input.warnings);
+        let pods = records.iter().flat_map(LeanObject::pods);
+        input.sampling =
+            metrics::sampling(reading.usages, namespace, steady, pods, &mut input.warnings);
         (input, records)
     }
 

@@ -1,6 +1,6 @@
 //! Reads PodMetrics, as `kubectl get podmetrics` and `kubectl get --raw` print them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use jiff::Timestamp;
 use serde::Deserialize as _;
@@ -60,17 +60,18 @@ impl PodUsage {
     }
 }
 
-/// `None` without any PodMetrics.
+/// `None` without any PodMetrics. `endpoints` are the pods in the slices.
 pub(super) fn sampling(
     usages: Vec<PodUsage>,
     default_namespace: &str,
     slices: impl Iterator<Item = SteadySlice>,
+    endpoints: impl Iterator<Item = PodId>,
     warnings: &mut Vec<Warning>,
 ) -> Option<Sampling> {
     if usages.is_empty() {
         return None;
     }
-    let now = time_of(&usages, default_namespace, warnings);
+    let now = time_of(&usages, default_namespace, &endpoints.collect(), warnings);
 
     let mut found: BTreeMap<Box<str>, Usages> = BTreeMap::new();
     for usage in usages {
@@ -88,7 +89,12 @@ pub(super) fn sampling(
 
 /// Files can be of any age, so their newest sample gives the time. A sample that is far ahead of most others would make
 /// them all stale, so it gets a warning instead.
-fn time_of(usages: &[PodUsage], default_namespace: &str, warnings: &mut Vec<Warning>) -> Timestamp {
+fn time_of(
+    usages: &[PodUsage],
+    default_namespace: &str,
+    endpoints: &HashSet<PodId>,
+    warnings: &mut Vec<Warning>,
+) -> Timestamp {
     // The files can have several samples of a pod, and only its newest one is used.
     let mut ends = BTreeMap::new();
     for usage in usages {
@@ -97,6 +103,11 @@ fn time_of(usages: &[PodUsage], default_namespace: &str, warnings: &mut Vec<Warn
             let end = ends.entry((namespace, &*sample.pod)).or_insert(sample.to);
             *end = sample.to.max(*end);
         }
+    }
+    // Earlier dumps can be full of pods that have gone since.
+    let is_endpoint = |pod: &str| endpoints.contains(&PodId::of(pod));
+    if ends.keys().any(|(_, pod)| is_endpoint(pod)) {
+        ends.retain(|(_, pod), _| is_endpoint(pod));
     }
     let mut sorted: Vec<Timestamp> = ends.values().copied().collect();
     sorted.sort_unstable();
