@@ -156,11 +156,14 @@ test-chart: need-rust
 		ZONEWISE_HELM=$$helm cargo test --workspace --test chart --no-fail-fast; \
 		else echo 'SKIPPED: the chart (install helm, or run `make chart-tools`)'; fi
 
-# tests/count repeats these in the last line of `make test`.
+# tests/count repeats these in the last line of `make test`. `make ci` runs all but the last in other steps.
 test-others:
 	$(call step,suites with a target of their own)
+ifndef IN_CI
 	@printf 'SKIPPED: %s\n' 'the control plane (`make test-cluster`)' 'the status page (`make test-page`)' \
-		'the public API (`make test-api`)' 'the Go programs (`make test-peers quantities`)' 'real nodes (`make test-nodes`)'
+		'the public API (`make test-api`)' 'the Go programs (`make test-peers quantities`)'
+endif
+	@echo 'SKIPPED: real nodes (`make test-nodes`)'
 
 test-page: page-tools ## Test the status page in a browser (needs Node.js, Chromium and chromedriver)
 	$(call step,the status page in Chromium)
@@ -183,7 +186,7 @@ test-cluster: need-rust prometheus-tools $(CONTROLPLANE) $(HELM) ## Test zonewis
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
 
 ci: need-rust-and-go ## Run all checks that a change must pass
-	@$(run_steps) $(CI_STEPS)
+	@IN_CI=1 $(run_steps) $(CI_STEPS)
 
 test-peers: need-go
 	$(call step,the Go peer that benchmarks compare with)

@@ -142,7 +142,7 @@ affinity:
 containers:
   - {{ include "zonewise.container" .context | indent 4 | trim }}
     {{- include (printf "zonewise.%s.container" .command) . | nindent 4 }}
-    {{- /* A ResourceQuota or a LimitRange that admits the resources of a replica also admits these. */}}
+    {{- /* A LimitRange that admits a replica also admits this pod. A ResourceQuota needs room for it, as in a rollout. */}}
     resources:
       {{- toYaml .context.Values.resources | nindent 6 }}
 {{- end -}}

@@ -187,12 +187,12 @@ certificates.certManager.caDuration ({{ .caDuration }}) is less than twice certi
 {{- end -}}
 
 {{/*
-The remedy for a reserved flag. Takes the context and the flag.
+The remedy for a reserved flag. Takes a dict with the context and the flag.
 */}}
 {{- define "zonewise.flagRemedy" -}}
-{{- $files := (first .).Files -}}
-{{- $value := get ($files.Get "files/reserved-flags.yaml" | fromYaml).values (last .) -}}
-{{- $namesake := last . | trimPrefix "--" | camelcase | untitle -}}
+{{- $files := .context.Files -}}
+{{- $value := get ($files.Get "files/reserved-flags.yaml" | fromYaml).values .flag -}}
+{{- $namesake := .flag | trimPrefix "--" | camelcase | untitle -}}
 {{- if and (not $value) (hasKey ($files.Get "files/fallback-values.yaml" | fromYaml) $namesake) -}}
 {{- $value = $namesake -}}
 {{- end -}}
@@ -213,7 +213,7 @@ which the chart sets or which does not apply in a pod: remove it.
 extraArgs has {{ $flag }}, which is not a flag of this version: remove it, or look up its name in docs/reference.md.
 {{- end }}
 {{- if has $flag $reserved }}
-extraArgs has {{ $flag }}, {{ include "zonewise.flagRemedy" (list $ $flag) }}
+extraArgs has {{ $flag }}, {{ include "zonewise.flagRemedy" (dict "context" $ "flag" $flag) }}
 {{- end }}
 {{- if has $flag $seen }}
 extraArgs has {{ $flag }} twice: remove one of them.
@@ -230,7 +230,7 @@ extraEnv has {{ printf "%q" .name }}: give each variable a name without spaces.
 {{- end }}
 {{- $flag := printf "--%s" (.name | trimPrefix "ZONEWISE_" | lower | replace "_" "-") }}
 {{- if and (hasPrefix "ZONEWISE_" .name) (has $flag $reserved) }}
-extraEnv has {{ .name }}, {{ include "zonewise.flagRemedy" (list $ $flag) }}
+extraEnv has {{ .name }}, {{ include "zonewise.flagRemedy" (dict "context" $ "flag" $flag) }}
 {{- end }}
 {{- if hasPrefix "ZONEWISE_KEEP_" .name }}
 extraEnv has {{ .name }}: give {{ $flag }} in extraArgs, so that the helm test gets it too.

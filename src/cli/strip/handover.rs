@@ -58,7 +58,7 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, fallbacks: &Fallbacks) 
          They ignore the load, so they can overload a pod."
     ));
     anstream::eprintln!(
-        "For no hints at all, make these changes in your manifests, and run them now{}:",
+        "To prevent that, make these changes in your manifests, and run them now{}:",
         connection_suffix(args)
     );
 
