@@ -81,8 +81,9 @@ go_install = @.ci/require go; mkdir -p $(@D); set -m; GOBIN=$(abspath $(@D)) $(c
 run_steps = MAKE='$(MAKE)' CASES=$(CASES) .ci/steps
 TEST_STEPS := test-library test-docs test-process test-chart test-others
 LINT_STEPS := format-check lint-scripts lint-page lint-rust lint-layers lint-go
-CI_STEPS := prometheus-tools stores chart-tools quantities $(LINT_STEPS) docs test-api test-peers test test-ignored test-page test-cluster-ci
-RELEASE_STEPS := fuzz-build test-panic test-install test-traffic test-load-loop
+CI_STEPS := prometheus-tools chart-tools quantities $(LINT_STEPS) docs test-peers test test-ignored test-page test-cluster-ci
+# With the stores, the process tests try each query on all of them.
+RELEASE_STEPS := test-api prometheus-tools stores test-process fuzz-build test-panic test-install test-traffic test-load-loop
 
 .PHONY: $(TEST_STEPS) $(CI_STEPS) $(RELEASE_STEPS)
 .PHONY: help demo test-core page-tools screenshot test-cluster ci full-size controlplane chart-readme lint bench simulate-bench replica-table memory-bench image clean
@@ -156,14 +157,14 @@ test-chart: need-rust
 		ZONEWISE_HELM=$$helm cargo test --workspace --test chart --no-fail-fast; \
 		else echo 'SKIPPED: the chart (install helm, or run `make chart-tools`)'; fi
 
-# tests/count repeats these in the last line of `make test`. `make ci` runs all but the last in other steps.
+# tests/count repeats these in the last line of `make test`. `make ci` runs the first three in other steps.
 test-others:
 	$(call step,suites with a target of their own)
 ifndef IN_CI
 	@printf 'SKIPPED: %s\n' 'the control plane (`make test-cluster`)' 'the status page (`make test-page`)' \
-		'the public API (`make test-api`)' 'the Go programs (`make test-peers quantities`)'
+		'the Go programs (`make test-peers quantities`)'
 endif
-	@echo 'SKIPPED: real nodes (`make test-nodes`)'
+	@printf 'SKIPPED: %s\n' 'the public API (`make test-api`)' 'real nodes (`make test-nodes`)'
 
 test-page: page-tools ## Test the status page in a browser (needs Node.js, Chromium and chromedriver)
 	$(call step,the status page in Chromium)

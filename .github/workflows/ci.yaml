@@ -53,6 +53,7 @@ jobs:
         env:
           # The runner's chromedriver matches its Chrome, not its Chromium.
           CHROME_BIN: google-chrome
+      - run: make test-api
 
   audit:
     runs-on: ubuntu-24.04
