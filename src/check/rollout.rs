@@ -17,7 +17,10 @@ pub(super) async fn check(client: &Client, search: &Search, is_awaited: bool) ->
             deployment: Some(deployment),
             ..
         })) => return Some(judge(&deployment, is_awaited)),
-        Ok(_) => warning("not checked: found no Deployment of zonewise", ASK_KUBECTL),
+        Ok(_) => warning(
+            "not checked: found no Deployment of zonewise that you may read",
+            ASK_KUBECTL,
+        ),
         Err(error) => failed_search(&error),
     };
     if !is_awaited {
@@ -33,13 +36,21 @@ fn judge(deployment: &Deployment, is_awaited: bool) -> Finding {
         return ok(format!("{name} has rolled out"));
     };
     let mut message = format!("{name} has not rolled out: {why}");
-    if let Some(cause) = standstill(deployment) {
-        message = format!("{message}, and {cause}");
-    }
-    let advice = format!(
+    let mut advice = format!(
         "run kubectl -n {namespace} describe replicasets,pods, and look for an image that can't be pulled, a quota, or a \
          pod that is not ready"
     );
+    match progress_reason(deployment) {
+        Some("ProgressDeadlineExceeded") => message.push_str(", and its deadline has passed"),
+        Some("DeploymentPaused") => {
+            message.push_str(", and it is paused");
+            advice = format!(
+                "run kubectl -n {namespace} rollout resume deployment/{}",
+                deployment.name_any()
+            );
+        }
+        _ => {}
+    }
     if is_awaited {
         failure(message, advice)
     } else {
@@ -60,15 +71,10 @@ fn failed_search(error: &SearchError) -> Finding {
     }
 }
 
-/// Why more time will not finish the rollout.
-fn standstill(deployment: &Deployment) -> Option<&'static str> {
+fn progress_reason(deployment: &Deployment) -> Option<&str> {
     let conditions = deployment.status.as_ref()?.conditions.as_ref()?;
     let progress = conditions.iter().find(|it| it.type_ == "Progressing")?;
-    match progress.reason.as_deref()? {
-        "ProgressDeadlineExceeded" => Some("its deadline has passed"),
-        "DeploymentPaused" => Some("it is paused"),
-        _ => None,
-    }
+    progress.reason.as_deref()
 }
 
 /// What the rollout waits for, by the rule of `kubectl rollout status`.

@@ -106,7 +106,7 @@ async fn a_rollout_that_does_not_finish_fails_the_wait() {
 async fn a_rollout_that_stands_still_says_why() {
     for (reason, expected) in [
         ("ProgressDeadlineExceeded", "deadline"),
-        ("DeploymentPaused", "paused"),
+        ("DeploymentPaused", "rollout resume"),
     ] {
         let deployment = json!({
             "metadata": {"namespace": "infra", "name": "zonewise"},
@@ -114,15 +114,19 @@ async fn a_rollout_that_stands_still_says_why() {
         });
         let server = cluster(&[]).with_list("/apis/apps/v1/deployments", &[deployment]);
         let line = finding(server, "rollout").await;
-        assert!(line["message"].to_string().contains(expected), "{line}");
+        assert!(line.to_string().contains(expected), "{line}");
     }
 }
 
 #[tokio::test]
 async fn a_wait_does_not_take_an_unread_deployment_for_a_finished_rollout() {
     let path = "/apis/apps/v1/namespaces/infra/deployments";
-    for (code, expected) in [(500, "failure"), (403, "warning"), (404, "warning")] {
-        let server = cluster(&[]).with_fault(path, Fault::status(code, "Refused"));
+    for (code, reason, expected) in [
+        (500, "InternalError", "failure"),
+        (403, "Forbidden", "warning"),
+        (404, "NotFound", "warning"),
+    ] {
+        let server = cluster(&[]).with_fault(path, Fault::status(code, reason));
         let namespace = json!({"metadata": {"name": "infra"}});
         let server = server.with("/api/v1/namespaces/infra", &namespace);
         let line = finding_with(server, "rollout", &["--wait=1s", "-ninfra"]).await;

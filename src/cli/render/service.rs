@@ -57,8 +57,11 @@ fn cause_and_figures(out: &mut impl Write, service: &ServiceReport) -> io::Resul
         DIM
     };
     paragraph(out, style, Indent::BLOCK, &service.cause)?;
-    for sentence in service.weights.sentences() {
-        paragraph(out, DIM, Indent::HANGING, &sentence)?;
+    // The input may lack the callers that the weights would come from.
+    if service.row.reason_name() != Some(ReasonName::IncompleteInput) {
+        for sentence in service.weights.sentences() {
+            paragraph(out, DIM, Indent::HANGING, &sentence)?;
+        }
     }
 
     if !matches!(category, Category::Idle | Category::Ineligible) {

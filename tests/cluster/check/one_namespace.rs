@@ -103,15 +103,18 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
     assert_eq!(called["services"][0]["weights"]["callers"], json!([]));
     let file = tenant.to_str().unwrap();
     for (flags, code, named) in [
-        (["-opatch", "--fail-on=strip"], 2, "tenant/called"),
-        (["web", "--fail-on=overload"], 2, "without metrics"),
-        (["-l", "no=match"], 0, "no Service matches"),
+        ("called -opatch --fail-on=strip", 2, "tenant/called"),
+        ("web --fail-on=overload", 2, "without metrics"),
+        ("called", 0, "IncompleteInput"),
+        ("-l no=match", 0, "no Service matches"),
     ] {
-        let arguments = ["explain", "-ntenant", "--kubeconfig", file];
-        let output = run(&[&arguments[..], &flags].concat()).await;
+        let mut arguments = vec!["explain", "-ntenant", "--kubeconfig", file];
+        arguments.extend(flags.split(' '));
+        let output = run(&arguments).await;
         let text = format!("{}{}", output.out, output.err);
         assert_eq!(output.code, Some(code), "{text}");
         assert!(text.contains(named) && !text.contains(" -A "), "{text}");
+        assert!(!text.contains("no caller has"), "{text}");
     }
     let without_callers = "tenant/called --callers-across-namespaces=false";
     let called = report(&tenant, without_callers).await;

@@ -44,14 +44,18 @@ fn a_sample_from_the_future_is_named_and_makes_no_other_stale() {
     };
     for time in ["2026-01-01T01:05:01Z", "9999-01-01T00:00:00Z"] {
         let mut items = old(400);
+        items[1]["timestamp"] = time.into();
+        let warnings = report(items)["input"]["warnings"].to_string();
+        assert!(warnings.contains("of shop/pod-1 are"), "{warnings}");
+
+        // No slice names this pod, so its sample does not matter.
+        let mut items = old(400);
         let mut other = items[1].clone();
         other["metadata"]["name"] = "other".into();
         other["timestamp"] = time.into();
         items.push(other);
         let report = report(items);
         assert!(is_doubled(&report), "{report}");
-        let warnings = report["input"]["warnings"].to_string();
-        assert!(warnings.contains("of shop/other are"), "{warnings}");
         assert_eq!(report["input"]["complete"], true);
     }
 
