@@ -63,7 +63,7 @@ fn released_calls_keep_their_exit_code_and_json_keys() {
     });
 }
 
-const ROUTES: [&str; 16] = [
+const ROUTES: [&str; 17] = [
     "webhook POST /mutate",
     "webhook POST /validate",
     "webhook GET /healthz",
@@ -80,6 +80,7 @@ const ROUTES: [&str; 16] = [
     "status GET /api/v1/services?problems=true&search=check&labelSelector=!legacy&sort=in-zone",
     "status GET /api/v1/services?namespace=shop&names=web&sort=name&after=shop/a&detail=full",
     "status GET /api/v1/services?sort=overload",
+    "status GET /api/v1/services?detail=fallbacks",
 ];
 
 #[test]

@@ -44,7 +44,7 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::cluster::annotations::{AnnotationKey, Annotations, CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, InvalidValue, MODE,
-        ON_NAMESPACES, ON_SERVICES, OVERLOAD_THRESHOLD, OWN_PREFIX, ParseResult, TARGET_CPU, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+        ON_NAMESPACES, ON_SERVICES, OVERLOAD_THRESHOLD, OWN_PREFIX, ParseResult, SPREAD, TARGET_CPU, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
         TopologyMode, WEIGHTS_FROM, ZONE_WEIGHTS, invalid, misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service,
         on_namespaces, on_services, own_keys};
     variants!(AnnotationKey: TopologyAwareHints, TopologyMode);
@@ -99,7 +99,7 @@ const _: fn() = || {
     let Objects { nodes, namespaces, services, slices } = any::<Objects>();
     items!(Objects: read add_text load apply);
     variants!(Problem: BrokenFile, OtherVersion, NoNodes, NoServices, NoSlices, NoCallerSlices, Masked, Unquoted, Repeated, BadMetrics,
-        Malformed, MisspeltKind, FailedRequest; _);
+        Malformed, MisspeltKind, FailedRequest, FutureMetrics, ForbiddenCaller; _);
     items!(Problem: is_gap sentence);
     variants!(Retention: Rows, Records, Whole; _);
     let Skipped { files, folders } = any::<Skipped>();
@@ -195,10 +195,10 @@ const _: fn() = || {
     <Revision>::are_mixed(std::iter::empty());
     items!(Revision: new);
     let Sample { pod, load, from, to, revision } = any::<Sample>();
-    items!(Sample: template);
+    items!(Sample: template own_template);
     let Samples { idle_below, .. } = any::<Samples>();
     <Samples>::new(std::iter::empty(), any());
-    items!(Samples: MAX_AGE with_signs set_resources usual_length of iter);
+    items!(Samples: MAX_AGE with_signs set_resources standing_out usual_length of iter);
 };
 
 const _: fn() = || {
@@ -290,6 +290,7 @@ const _: fn() = || {
 const _: fn() = || {
     use zonewise_core::cluster::utilization::{Basis, Pressure, Utilization, Utilizations};
     variants!(Basis: Annotation, Limit, Request; _);
+    items!(Basis: noun);
     variants!(Pressure: Busy, Full; _);
     let Utilization { busiest, mean, mean_of_request, basis, pressure, .. } = any::<Utilization>();
     <Utilizations>::keep_only(any(), std::iter::empty());
@@ -299,7 +300,7 @@ const _: fn() = || {
 const _: fn() = || {
     use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
     <StoredWeights>::read::<Box<str>>(any());
-    items!(StoredWeights: parse annotations tuning as_str time zones);
+    items!(StoredWeights: parse annotations tuning spared_zone as_str time zones);
 };
 
 const _: fn() = || {
@@ -486,10 +487,12 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::load::{Change, ChangeCause, FailingZone, Fit, Hold, HotPod, MARGIN, Measurement, Moment, NOT_READY_WINDOWS,
-        NamespaceLoad, Observation, Silence, Stance, TOLERANCE, Tracker, WINDOWS, ZoneLoad, ZoneWatch, respect_holds, windows_per_sample};
+        NamespaceLoad, Observation, Silence, SpreadState, SpreadWait, Stance, TOLERANCE, Tracker, WINDOWS, ZoneLoad, ZoneWatch,
+        respect_holds, windows_per_sample};
     let Change { weights, before, overload } = any::<Change>();
     variants!(ChangeCause: Overload, Move, Locality, NearStart, Pause, FailingZone, NewStart, NoPlan, Busy, Calm, SpareCpu, NoSpareCpu,
-        Unmeasured; _);
+        Unmeasured, Unready, IdlePods, LendAgain, FixedSpread, Confirmed; _);
+    items!(ChangeCause: as_str is_help);
     let FailingZone { zone, until, services, remaining, .. } = any::<FailingZone>();
     items!(FailingZone: hold);
     let Fit { worst_overload, reveals_demand, zones, hottest, outliers, sampled_at } = any::<Fit>();
@@ -504,10 +507,12 @@ const _: fn() = || {
     variants!(Silence: NoEndpoints, NoHints, NodeHints, UncountedZone, UnevenPorts, SharedPods { 0: _ }, Rollout, RecentChange,
         MissingSamples { missing, pods }, StaleSamples, UnevenPeers, Idle);
     items!(Silence: as_str);
+    let SpreadState { percent, since, wait, .. } = any::<SpreadState>();
+    variants!(SpreadWait: Busy, Calm { 0: _ }, Lag, Unmeasured, NoRoom, IdlePods, Hold { 0: _ }, Fixed; _);
     variants!(Stance: Content, Correcting, Doubting { zone, remaining, .. }, Paused { zone, remaining, windows, .. }; _);
     items!(Stance: suspicion);
-    items!(Tracker: observe glance needs_glances utilization is_warming_up lasting_pressure last_cause has_news lasting_overload stance
-        has_learned);
+    items!(Tracker: observe glance watch_pods needs_glances utilization last_trigger spread is_warming_up lasting_pressure last_cause
+        has_news lasting_overload stance has_learned);
     let ZoneLoad { name, share, overload } = any::<ZoneLoad>();
     items!(ZoneWatch: failing);
     <ZoneWatch>::observe(any(), std::iter::empty(), any());
@@ -682,13 +687,14 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::report::{AnnotationValues, Borrower, CapacityReport, Category, DemandReport, DemandZone, Dependence, Depth,
-        DoubtReport, EndpointLoad, EndpointReport, EndpointsBehind, Exposure, Filter, Gain, HoldReport, IgnoredNodeReport,
+        DoubtReport, EndpointLoad, EndpointReport, EndpointsBehind, Exposure, Filter, FullRecord, Gain, HoldReport, IgnoredNodeReport,
         InsufficientNodeReport, IsolatedZoneReport, Keyword, LOOP_VALUES, LoadRemedy, MeasuredDetails, MeasuredReport, MeasuredTotals,
         MeasuredZone, Obstacle, OutageReport, PatchStep, Placement, PlacementStep, PodCoverage, PortGroupReport, PortsReport, Price,
         QualityReport, RegionReport, RegionalReport, RemedyReport, Report, Reporter, Reservation, RoutingReport, RowDetails, SCHEMA_VERSION,
-        Savings, ServiceLoad, ServiceLoads, ServicePatch, ServiceReport, ServiceRow, ServingPods, SharedPods, Shares, SliceReport, Sort,
-        SourceObjects, Stages, Totals, TradeOffReport, TrafficReport, TrafficTable, TrafficTotals, ZoneCapacityReport, ZoneFlow, ZonePods,
-        ZoneReport, advice, kubernetes_in_zone, measure_once, port_list, slice_name, summary, trial, weights};
+        SafeSpread, Savings, ServiceFallback, ServiceLoad, ServiceLoads, ServicePatch, ServiceReport, ServiceRow, ServingPods, SharedPods,
+        Shares, SliceReport, Sort, SourceObjects, SpreadReport, Stages, Totals, TradeOffReport, TrafficReport, TrafficTable, TrafficTotals,
+        ZoneCapacityReport, ZoneFlow, ZonePods, ZoneReport, advice, fallback_removal, kubernetes_in_zone, measure_once, port_list,
+        slice_name, summary, trial, weights};
     let Borrower { zone, share } = any::<Borrower>();
     let CapacityReport { usable, reason, message, frozen, isolated_zones, invalid_isolation, measure, zones, cordoned_zones,
         not_ready_zones, insufficient_nodes, ignored_nodes, notes } = any::<CapacityReport>();
@@ -708,6 +714,7 @@ const _: fn() = || {
     items!(Exposure: is_confined is_helped);
     let Filter { namespace, names, text, selector, problems, gains } = any::<Filter>();
     items!(Filter: selects keeps);
+    let FullRecord { record, spread, .. } = any::<FullRecord>();
     let Gain { overlap, score, command } = any::<Gain>();
     let HoldReport { reason, message } = any::<HoldReport>();
     let IgnoredNodeReport { name, because } = any::<IgnoredNodeReport>();
@@ -740,16 +747,18 @@ const _: fn() = || {
     let Reporter { cluster, settings, depth, source, excludes, loads, traffic } = any::<Reporter<'static>>();
     items!(Reporter<'static>: reservations exposures);
     items!(Reporter<'static>: repeats);
-    items!(Reporter<'static>: new rows remeasured records records_of_lasting_overload patches list full full_without_stored patch_list
-        is_opted_in);
+    items!(Reporter<'static>: new rows remeasured records records_of_lasting_overload patches fallback full_records list full
+        full_without_stored full_record_list patch_list is_opted_in);
     let Reservation { service, address_type, ready_endpoints, reserved_endpoints, zone_weights, command, undo_command, .. } =
         any::<Reservation>();
     let RoutingReport { quality, matrix, loads } = any::<RoutingReport>();
     let RowDetails { address_type, opt_in, heuristic, requested, mode, decision, reason, category, ready_endpoints, without_hints, now,
         after, changes, drifted, problem, why, gain, placement, doubts } = any::<RowDetails>();
     items!(RowDetails: loses_by_decision lacks_ceiling);
+    let SafeSpread { percent, result, command, .. } = any::<SafeSpread>();
     let Savings { monthly_saved_by_zonewise, doubted_saving, .. } = any::<Savings>();
     <Savings>::of(std::iter::empty());
+    let ServiceFallback { service, worst_overload, overloads, is_unknown, avoidable_rewrites, .. } = any::<ServiceFallback>();
     let ServiceLoad { measurement, hold, is_one_sample } = any::<ServiceLoad>();
     let ServicePatch { row, own_opt_in, step, .. } = any::<ServicePatch>();
     let ServiceReport { row, threshold, weights, message, cause, ports_differ, worst_overload, in_zone_share, least_threshold, remedies,
@@ -765,7 +774,8 @@ const _: fn() = || {
     let SliceReport { name, endpoints, patch } = any::<SliceReport>();
     variants!(Sort: Problems, Name, InZone, Busiest, Endpoints, Gain, Overload);
     items!(Sort: compare);
-    items!(SourceObjects<'static>: new of_files with_signs);
+    items!(SourceObjects<'static>: new of_files only_in with_signs);
+    let SpreadReport { percent, fixed, safe, .. } = any::<SpreadReport>();
     let Stages { without_hints, now, after, with_overlap, possible } = any::<Stages>();
     items!(Stages: first_saving);
     items!(Stages: saving);
