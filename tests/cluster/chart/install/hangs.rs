@@ -64,23 +64,20 @@ pub async fn the_port_is_a_black_hole(env: &InstallEnv) {
     hints::all_are_hinted(env, [4, 4, 4]).await;
 }
 
-/// Asserts that every write is stored after the webhook times out, and that one of them waits for a single timeout.
+/// Asserts that every write is stored without hints, and that one of them waits for a single timeout.
 ///
 /// Other writes can take longer. A write that removes hints also waits for the validating webhook, and the API server
-/// repeats admission after a conflict.
+/// repeats admission after a conflict. A call can also fail at once, if the API server gives up its connection.
 async fn writes_fail_open(env: &InstallEnv, round: usize) {
     eventually("a write waits for one timeout", async || {
         let started = Instant::now();
         let written = hints::write(env, round).await;
         let took = started.elapsed();
-        assert!(
-            took > TIMEOUT * 9 / 10,
-            "the webhook does not hang: {took:?}"
-        );
-        assert_eq!(slices::unhinted(&[written]), Ok(()));
-        (took < TIMEOUT * 2)
-            .then_some(())
-            .ok_or_else(|| format!("it took {took:?}"))
+        assert_eq!(slices::unhinted(&[written]), Ok(()), "after {took:?}");
+        if took < TIMEOUT * 9 / 10 || took > TIMEOUT * 2 {
+            return Err(format!("it took {took:?}"));
+        }
+        Ok(())
     })
     .await;
 }
