@@ -67,7 +67,7 @@ pub async fn the_port_is_a_black_hole(env: &InstallEnv) {
 /// Asserts that every write is stored without hints, and that one of them waits for a single timeout.
 ///
 /// Other writes can take longer. A write that removes hints also waits for the validating webhook, and the API server
-/// repeats admission after a conflict. A call can also fail at once, if the API server gives up its connection.
+/// repeats admission after a conflict. On a busy machine, a write can also return at once.
 async fn writes_fail_open(env: &InstallEnv, round: usize) {
     eventually("a write waits for one timeout", async || {
         let started = Instant::now();
