@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `pod.rs` | pods and their containers |
 //! | `workload.rs` | probes, rollouts and the autoscaler |
+//! | `outage.rs` | nodes that go dark, and return |
 //! | `hints.rs` | the slice and its hints |
 //! | `traffic.rs` | routing, connections and CPU. This is the truth, so it uses no code of zonewise |
 //! | `metrics.rs` | the samples, and the pods' resources as the leader knows them |
@@ -16,6 +17,7 @@
 mod hints;
 mod leader;
 mod metrics;
+mod outage;
 mod pod;
 mod traffic;
 mod windows;
@@ -29,11 +31,13 @@ use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::internal::Driver;
 use zonewise_core::load::{Observation, Stance, Tracker, ZoneWatch};
+use zonewise_core::settings::Settings;
 
 pub use self::hints::Router;
 pub use self::leader::Reading;
 use self::metrics::KnownResources;
 pub use self::metrics::Scrapes;
+pub use self::outage::NodeState;
 pub use self::pod::{Container, Pod};
 pub use self::workload::{Autoscaler, Workload};
 use super::Scene;
@@ -68,8 +72,10 @@ pub struct World {
     pub is_cpu: bool,
     pub is_sampled: bool,
     pub dice: Dice,
-    /// How often the leader has stored weights.
+    /// How often the leader has stored weights, without confirmations.
     pub changes: usize,
+    /// The same with confirmations.
+    pub writes: usize,
 
     // Only `windows.rs` reads the following settings. It applies them to the pods before each step.
     /// The zone whose pods do no work.
@@ -89,9 +95,12 @@ pub struct World {
 
     /// The leader's cache of `scene`.
     cache: Writer,
+    settings: Settings,
     /// In each step, each pod's share of each zone's new connections.
     splits: Vec<Vec<Vec<f64>>>,
     known_resources: KnownResources,
+    /// The names of the nodes that are cut off.
+    dark_nodes: Vec<String>,
     name: Arc<str>,
     driver: Driver,
     weights: Vec<u64>,
@@ -111,13 +120,16 @@ fn draw(dice: &mut Dice) -> f64 {
     float(dice.below(2001)) / 1000.0 - 1.0
 }
 
+fn store_rules() -> StoreRules {
+    StoreRules {
+        own_namespace: Some("shop".into()),
+        ..StoreRules::default()
+    }
+}
+
 impl World {
     /// `pods` lists the zone of each pod.
     pub fn new(pods: &str) -> Self {
-        let rules = StoreRules {
-            own_namespace: Some("shop".into()),
-            ..StoreRules::default()
-        };
         let mut world = Self {
             scene: Scene::new(pods),
             tracker: Tracker::default(),
@@ -134,6 +146,7 @@ impl World {
             is_sampled: true,
             dice: Dice(0),
             changes: 0,
+            writes: 0,
             dead: None,
             silent: None,
             idle: 0.35,
@@ -142,9 +155,11 @@ impl World {
             bias: Vec::new(),
             limit: None,
             request: None,
-            cache: Writer::new(rules),
+            cache: Writer::new(store_rules()),
+            settings: Settings::default(),
             splits: Vec::new(),
             known_resources: KnownResources::default(),
+            dark_nodes: Vec::new(),
             name: NAME.into(),
             driver: Driver::default(),
             weights: Vec::new(),

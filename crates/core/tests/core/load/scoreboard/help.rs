@@ -8,15 +8,11 @@ use crate::dice::Dice;
 use crate::for_all::cases;
 
 /// The clients crowd into zone a or b, twice. The working pods together always have room for them.
-pub fn random_scene(case: u32) -> Scene {
+pub fn crowd_scene(case: u32) -> Scene {
     let mut dice = Dice(case.into());
     let zones = 2 + dice.below(2);
     let pods = vec![2 + dice.below(3); zones];
-    let mut scene = scene(
-        format!("random/{case}"),
-        &pods,
-        dice.pick(&[0.6, 0.65, 0.7]),
-    );
+    let mut scene = scene(format!("crowd/{case}"), &pods, dice.pick(&[0.6, 0.65, 0.7]));
     scene = scene.beside(dice.pick(&[0, 3]), 0.5);
     if zones == 3 {
         scene = scene.beside_without_c(dice.pick(&[0, 3]));
@@ -71,7 +67,7 @@ pub fn random_scene(case: u32) -> Scene {
 fn full_pods_get_help_within_two_windows_and_are_reported_until_then() {
     let mut missed = Vec::new();
     for case in cases(120) {
-        let scene = random_scene(case);
+        let scene = crowd_scene(case);
         for miss in scene.check() {
             missed.push(format!("{}: {miss}", scene.name));
         }

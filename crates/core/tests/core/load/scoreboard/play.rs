@@ -6,8 +6,9 @@ use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::load::ZoneWatch;
 
 use super::super::world::{
-    Container, Reading, Router, Scrapes, TICKS_IN_WINDOW, Workload, World, float,
+    Container, NodeState, Reading, Router, Scrapes, TICKS_IN_WINDOW, Workload, World, float,
 };
+use super::moment::Recording;
 use super::score::Score;
 use crate::builders::node;
 use crate::dice::Dice;
@@ -23,6 +24,10 @@ pub const APP: Container = Container {
 pub struct Play {
     pub services: Vec<World>,
     pub score: Score,
+    /// Only a random scene has one.
+    pub recording: Option<Recording>,
+    /// The demand that [`super::scene::Scene::remember_clients`] saw.
+    pub remembered_demand: Vec<f64>,
     pub is_watched: bool,
     pub is_traced: bool,
     zones: ZoneWatch,
@@ -39,6 +44,8 @@ impl Play {
         Self {
             services: Vec::new(),
             score: Score::default(),
+            recording: None,
+            remembered_demand: Vec::new(),
             is_watched: false,
             is_traced: false,
             zones: ZoneWatch::default(),
@@ -72,6 +79,7 @@ impl Play {
 
         world.scene.nodes.clear();
         world.pods.clear();
+        world.write_endpoints();
         for (zone, count) in ('a'..='z').zip(pods) {
             let names = [0, 1].map(|number| format!("{zone}-{number}"));
             world
@@ -126,6 +134,9 @@ impl Play {
             self.zones.observe(trackers, self.services[0].now);
         }
 
+        if let Some(recording) = &mut self.recording {
+            recording.add(&self.services[0]);
+        }
         if self.is_watched {
             self.score.add(&self.services[0], reading);
         }
@@ -135,7 +146,7 @@ impl Play {
     }
 
     /// A pod shows as its zone, its hints and its CPU in hundredths of a core. `!` is not ready, `~` terminating, `x`
-    /// broken and `*` full. The CPU is that of the last tick, and the hints are those for the next.
+    /// broken, `?` on a NotReady node and `*` full. The CPU is that of the last tick, and the hints are those for the next.
     fn trace(&mut self, reading: Option<Reading>, is_change: bool) {
         let world = &self.services[0];
         let mut endpoints = String::new();
@@ -147,9 +158,10 @@ impl Play {
                 is_unready,
                 pod.is_terminating(),
                 pod.is_broken,
+                pod.node_state == NodeState::NotReady,
                 pod.is_full(),
             ];
-            label.extend("!~x*".chars().zip(marks).filter(|it| it.1).map(|it| it.0));
+            label.extend("!~x?*".chars().zip(marks).filter(|it| it.1).map(|it| it.0));
             let cores = pod.usages.last().map_or(0.0, |usage| usage.wanted);
             write!(pods, " {label}:{:.0}", 100.0 * cores).unwrap();
             endpoints += &label;

@@ -3,6 +3,7 @@
 use super::super::world::{
     Autoscaler, Container, Pod, Router, Scrapes, TICKS_IN_WINDOW, World, annotations,
 };
+use super::moment::Moment;
 use super::play::{APP, Play};
 use super::score::{Figure, Score};
 
@@ -31,7 +32,13 @@ pub fn scene(name: impl Into<String>, pods: &[usize], load: f64) -> Scene {
 
 impl Scene {
     pub fn play(&self, router: Router, scrapes: Scrapes, seed: u64) -> Score {
-        self.run(Play::new(router, scrapes, seed))
+        self.run(Play::new(router, scrapes, seed)).score
+    }
+
+    /// Every tick from the first [`Self::phase`] on.
+    pub fn record(&self, router: Router, scrapes: Scrapes, seed: u64) -> Vec<Moment> {
+        let play = self.run(Play::new(router, scrapes, seed));
+        play.recording.unwrap().moments
     }
 
     pub fn trace(&self, scrapes: Scrapes, seed: u64) {
@@ -41,11 +48,11 @@ impl Scene {
         self.run(play);
     }
 
-    fn run(&self, mut play: Play) -> Score {
+    fn run(&self, mut play: Play) -> Play {
         for step in &self.steps {
             step(&mut play);
         }
-        play.score
+        play
     }
 
     /// Describes each bound that zonewise misses with the first seed.
@@ -97,6 +104,16 @@ impl Scene {
     /// The score covers these windows, and all time after them.
     pub fn watch(self, windows: usize) -> Self {
         self.step(|play| play.is_watched = true).wait(windows)
+    }
+
+    /// Names the time from here on, for the causes of misses.
+    pub fn phase(self, name: &'static str) -> Self {
+        self.step(move |play| {
+            play.recording.get_or_insert_default().phase = name;
+            if play.is_traced {
+                println!("--- {name}");
+            }
+        })
     }
 
     /// Waits until all pods have the newest revision.
@@ -179,6 +196,14 @@ impl Scene {
     pub fn b_falls_first(self) -> Self {
         let fallen = self.then(|world| world.demand[1] *= 0.4).seconds(20);
         fallen.then(|world| world.demand[1] /= 0.4)
+    }
+
+    pub fn remember_clients(self) -> Self {
+        self.step(|play| play.remembered_demand.clone_from(&play.services[0].demand))
+    }
+
+    pub fn clients_return(self) -> Self {
+        self.step(|play| play.services[0].demand.clone_from(&play.remembered_demand))
     }
 
     pub fn even_clients(self) -> Self {

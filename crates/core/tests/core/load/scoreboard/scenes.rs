@@ -1,6 +1,6 @@
 //! The scenes, and what is right in each. A name has the count of pods, and their mean CPU in percent.
 
-use super::super::world::{Container, Pod, Scrapes};
+use super::super::world::{Container, Pod, Scrapes, World};
 use super::play::APP;
 use super::scene::{Scene, scene};
 use super::score::Figure::{
@@ -89,6 +89,11 @@ pub fn cases() -> Vec<Scene> {
     let busy_proxy = Container { request: Some(0.1), limit: Some(0.2), work: 0.2, ..proxy };
     let each_minute = Scrapes { delays: [0, 0], ..Scrapes::EACH_MINUTE };
     let slow_start = Container { warm_up: 0.42, warm_up_steps: 18, ..APP };
+    // The last zone goes dark with its clients, and Kubernetes is slow to mark its pods.
+    let dark_zone = |scene: Scene, zone: &'static str| {
+        scene.wait(5).then(move |it| it.cut_off(|node| node.starts_with(zone))).then(|it| *it.demand.last_mut().unwrap() = 0.)
+            .watch(0).seconds(40).then(World::mark_dark_nodes).wait(1).then(|it| it.mark_dark_pods(|_| true)).wait(3).at_most(Lent, 0.)
+    };
     vec![
         case("autoscaled-steady", SEVEN, 2.67 / 7.).containers(&[unlimited(0.5, 2.)]).watch(15).at_least(InZoneLeast, 90.),
         case("leader-among-three", THREE, 0.62).containers(&[guaranteed]).wait(2).pod(1, |it| it.containers[0].base = 0.23)
@@ -122,6 +127,11 @@ pub fn cases() -> Vec<Scene> {
         case("two-pods-warm-up", SIX, 0.55).containers(&[slow_start]).wait(3).pods_in('a', Pod::terminate).watch(8).at_most(Spreads, 0.),
         case("move-after-the-steps-back", SIX, 0.72).containers(&[unlimited(1., 4.)]).wait(3).clients(&[10, 34, 10]).wait(9)
             .clients(&[8, 8, 40]).watch(9).at_least(InZoneEnd, 40.),
+        dark_zone(case("dead-zone-is-lent", SIX, 0.37), "c"),
+        dark_zone(case("dead-zone-is-lent-by-the-net", SIX, 0.37).then(World::use_safety_net), "c"),
+        dark_zone(case("dead-zone-of-two-is-lent", TWO_ZONES, 0.37), "b"),
+        case("broken-zone-is-lent", NINE, 0.37).containers(&[guaranteed]).wait(8).pods_in('b', |it| it.is_broken = true)
+            .clients(&[1, 0, 1]).watch(14).at_most(Lent, 0.),
     ]
 }
 

@@ -1,13 +1,19 @@
 //! Writes the slice, as the EndpointSlice controller and the webhook do.
 
 use serde::Deserialize;
+use zonewise_core::cluster::cpu_annotations::CpuTarget;
+use zonewise_core::cluster::slice::SliceRecord;
+use zonewise_core::cluster::store::{ClusterOptions, Writer};
 use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::decide::{EndpointHints, Snapshot, decide_all};
+use zonewise_core::cluster::wire::EndpointSlice;
+use zonewise_core::decide::stored::StoredHints;
+use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide, decide_all};
 use zonewise_core::load::ChangeCause;
-use zonewise_core::settings::Settings;
+use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_core::settings::WeightsFrom;
 
-use super::{NAME, Pod, World, annotations};
-use crate::builders::hints;
+use super::{NAME, Pod, World, annotations, store_rules};
+use crate::builders::{Build as _, hints, service};
 
 /// What sets the hints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,10 +24,72 @@ pub enum Router {
 }
 
 impl World {
+    /// The Service only sets `PreferSameZone`, and has Kubernetes' hints. zonewise starts with the README's safety net.
+    pub fn use_safety_net(&mut self) {
+        self.scene.services[0] = service("web").with("/spec/trafficDistribution", "PreferSameZone");
+        self.settings.traffic_distribution = Some(Heuristic::Overlap);
+        self.settings.weights_from = WeightsFrom::Load;
+        let mut options = ClusterOptions::new(store_rules());
+        options.cpu_target = CpuTarget::parse("80%").unwrap();
+        self.cache = Writer::with_options(options);
+        self.write_kubernetes_hints();
+    }
+
+    fn prefers_same_zone(&self) -> bool {
+        self.scene.services[0]["spec"]["trafficDistribution"] == "PreferSameZone"
+    }
+
+    /// Writes the slice as the EndpointSlice controller sends it.
+    pub fn write_kubernetes_hints(&mut self) {
+        let prefers_same_zone = self.prefers_same_zone();
+        for pod in &mut self.pods {
+            pod.hints.clear();
+            if prefers_same_zone && pod.is_ready {
+                pod.hints.push(pod.zone);
+            }
+        }
+        self.write_endpoints();
+    }
+
     /// Call this after a change of the pods or of `scene`.
     pub fn publish(&mut self) {
-        self.write_endpoints();
-        self.plan();
+        match self.router {
+            Router::Zonewise => self.write_through_webhook(),
+            Router::NoHints => self.pods.iter_mut().for_each(|pod| pod.hints.clear()),
+            Router::PreferSameZone => {
+                for pod in &mut self.pods {
+                    pod.hints = vec![pod.zone];
+                }
+            }
+        }
+    }
+
+    /// The webhook decides on the controller's write, while its cache still has the slice from before.
+    fn write_through_webhook(&mut self) {
+        self.fill_cache();
+        let stored = self.slice();
+        let hints_before: Vec<_> = self.pods.iter().map(|pod| pod.hints.clone()).collect();
+        self.write_kubernetes_hints();
+        let sent = self.slice();
+
+        let cluster = self.cache.cluster();
+        let decision = decide(
+            &Snapshot::take(&cluster, Some(NAME)),
+            Some(NAME),
+            &SliceRecord::read(&sent),
+            &StoredHints::of(&sent, Some(&stored)),
+            &self.settings,
+        );
+        for (index, before) in hints_before.into_iter().enumerate() {
+            if matches!(decision.endpoint(index), EndpointHints::Stored(_)) {
+                self.pods[index].hints = before;
+            }
+        }
+        self.apply(&decision);
+    }
+
+    fn slice(&self) -> EndpointSlice<Box<str>> {
+        Deserialize::deserialize(&self.scene.slices[0]).unwrap()
     }
 
     pub fn write_endpoints(&mut self) {
@@ -36,27 +104,23 @@ impl World {
         if self.tracker.last_cause() != Some(ChangeCause::Confirmed) {
             self.changes += 1;
         }
+        self.writes += 1;
         self.plan();
-    }
-
-    pub(super) fn plan(&mut self) {
-        match self.router {
-            Router::Zonewise => self.plan_with_zonewise(),
-            Router::NoHints => self.pods.iter_mut().for_each(|pod| pod.hints.clear()),
-            Router::PreferSameZone => {
-                for pod in &mut self.pods {
-                    pod.hints = vec![pod.zone];
-                }
-            }
+        // The controller answers the leader's write with its own hints.
+        if self.prefers_same_zone() {
+            self.publish();
         }
     }
 
     /// The planner starts from the hints in the slice.
-    fn plan_with_zonewise(&mut self) {
+    pub(super) fn plan(&mut self) {
         self.fill_cache();
         let cluster = self.cache.cluster();
         let snapshot = Snapshot::take(&cluster, Some(NAME));
-        let decision = decide_all(&snapshot, Some(NAME), &Settings::default()).remove(0);
+        self.apply(&decide_all(&snapshot, Some(NAME), &self.settings)[0]);
+    }
+
+    fn apply(&mut self, decision: &Decision) {
         let zones = &decision.capacity.capacity.zones;
         let letter = |zone: &u16| zones[usize::from(*zone)].name.parse::<char>().unwrap();
 
@@ -69,8 +133,7 @@ impl World {
             }
             slice["endpoints"][index]["hints"] = hints(&pod.hints);
         }
-        self.cache
-            .apply_slice(&Deserialize::deserialize(&*slice).unwrap());
+        self.cache.apply_slice(&self.slice());
         self.weights = decision.weights();
     }
 
@@ -88,6 +151,12 @@ impl World {
                 cache.apply_slice(&Deserialize::deserialize(slice).unwrap());
             }
         });
+    }
+
+    pub fn is_frozen(&self) -> bool {
+        Snapshot::take(&self.cache.cluster(), None)
+            .capacity()
+            .frozen
     }
 
     pub fn has_hints(&self) -> bool {

@@ -5,7 +5,6 @@ use std::time::Duration;
 use jiff::Timestamp;
 use zonewise_core::internal::{Driven, Driver};
 use zonewise_core::load::{NamespaceLoad, ZoneWatch};
-use zonewise_core::settings::Settings;
 
 use super::{TICK, World};
 
@@ -45,7 +44,7 @@ impl World {
     /// Shows new samples to the driver, and stores the weights that it returns.
     pub(super) fn read(&mut self, reading: Reading, zones: &ZoneWatch, time: Timestamp) {
         let samples = self.samples();
-        let (cluster, settings) = (self.cache.cluster(), Settings::default());
+        let (cluster, settings) = (self.cache.cluster(), self.settings.clone());
         let load = NamespaceLoad::new(&cluster, &settings, &[], &samples).avoiding(zones);
         let service = Driven {
             name: &self.name,

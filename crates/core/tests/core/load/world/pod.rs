@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::NodeState;
 use crate::builders::{Build as _, endpoint};
 
 /// The steps from a pod's deletion to its end, as with a `preStop` sleep.
@@ -95,7 +96,7 @@ pub struct Pod {
     pub is_broken: bool,
     /// Whether it has no samples.
     pub is_silent: bool,
-    pub is_on_not_ready_node: bool,
+    pub node_state: NodeState,
 
     /// The traffic of its open connections from each zone, in the last step.
     pub traffic: Vec<f64>,

@@ -1,7 +1,7 @@
 //! What Kubernetes does to the pods: the Deployment, the scheduler, the probes and the autoscaler. All counts of time are
 //! ticks.
 
-use super::{Container, Pod, World, draw, float};
+use super::{Container, NodeState, Pod, World, draw, float};
 use crate::builders::ZONE;
 
 /// A readiness probe fails after about 30 s in a full pod, and passes about as long after that ends.
@@ -60,7 +60,11 @@ impl World {
         while let Some(index) = self.pods.iter().position(|pod| pod.ends_in == Some(1)) {
             self.remove_pod(index);
         }
-        for pod in self.pods.iter_mut().filter(|it| !it.is_on_not_ready_node) {
+        for pod in self
+            .pods
+            .iter_mut()
+            .filter(|it| it.node_state == NodeState::Up)
+        {
             if let Some(ticks) = &mut pod.ends_in {
                 *ticks -= 1;
                 continue;
@@ -207,35 +211,6 @@ impl World {
         for pod in &mut self.pods {
             if pod.node.as_deref() == Some(name) {
                 pod.terminate();
-            }
-        }
-    }
-
-    /// Makes the nodes whose names start with `prefix` NotReady. Their pods stay listed.
-    pub fn fail_nodes(&mut self, prefix: &str) {
-        for node in &mut self.scene.nodes {
-            if node["metadata"]["name"]
-                .as_str()
-                .unwrap()
-                .starts_with(prefix)
-            {
-                node["status"]["conditions"][0]["status"] = "Unknown".into();
-            }
-        }
-        for pod in &mut self.pods {
-            if pod.node.as_ref().is_some_and(|it| it.starts_with(prefix)) {
-                pod.is_on_not_ready_node = true;
-                pod.is_ready = false;
-                pod.is_broken = true;
-                pod.is_silent = true;
-            }
-        }
-        // The clients give up their connections to these pods.
-        for split in &mut self.splits {
-            for (shares, pod) in split.iter_mut().zip(&self.pods) {
-                if pod.is_on_not_ready_node {
-                    shares.fill(0.0);
-                }
             }
         }
     }
