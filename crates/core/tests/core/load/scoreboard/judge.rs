@@ -136,17 +136,18 @@ impl Plays {
     fn cause_of_loss(&self, tick: usize) -> &'static str {
         let now = &self.zonewise[tick];
         let began = |health| now.loans.iter().any(|it| it.first_health == health);
-        if now.is_frozen {
-            "price: capacity is frozen"
-        } else if !now.has_hints {
-            "the Service has no hints"
-        } else if began(Health::OnNotReadyNode) {
-            "lent after its node turned NotReady"
-        } else if now
+        let is_lent = |health| now.loans.iter().any(|it| it.health == health);
+        let has_new_loan = now
             .loans
             .iter()
-            .any(|it| it.health == Health::OnNotReadyNode)
-        {
+            .any(|it| it.first_health != Health::Working);
+        if has_new_loan && now.is_frozen {
+            "lent while capacity is frozen"
+        } else if has_new_loan && !now.has_hints {
+            "the hints were removed"
+        } else if began(Health::OnNotReadyNode) {
+            "lent after its node turned NotReady"
+        } else if is_lent(Health::OnNotReadyNode) && now.has_hints && !now.is_frozen {
             "still lent on a NotReady node"
         } else if began(Health::OnDarkNode) {
             "lent on a dark node that is still Ready"
