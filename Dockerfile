@@ -4,7 +4,7 @@ ARG BUILDER_IMAGE=docker.io/library/rust:1.95.0-slim-trixie
 ARG BASE_IMAGE=gcr.io/distroless/static-debian13:nonroot
 
 # Cross-compile for TARGETARCH: rustc is many times slower under emulation.
-FROM --platform=$BUILDPLATFORM ${BUILDER_IMAGE} AS toolchain
+FROM --platform=$BUILDPLATFORM ${BUILDER_IMAGE} AS build
 ARG TARGETARCH
 WORKDIR /build
 # gcc compiles ring and links the binary. The image ships the target's libc6 and libgcc-s1.
@@ -23,48 +23,23 @@ RUN set -eu; \
     mkdir .cargo; \
     printf '[build]\ntarget = "%s"\n[target.%s]\nlinker = "%s-gcc"\n' "$rust" "$rust" "$gnu" > .cargo/config.toml
 
-# Build the dependencies with stub sources. This layer stays cached until Cargo.toml or Cargo.lock changes.
-FROM toolchain AS dependencies
-COPY Cargo.toml Cargo.lock ./
-COPY crates/client/Cargo.toml crates/client/
-COPY crates/core/Cargo.toml crates/core/
-COPY crates/server/Cargo.toml crates/server/
-COPY crates/simulator/Cargo.toml crates/simulator/
-COPY fuzz/Cargo.toml fuzz/
-COPY tests/support/Cargo.toml tests/support/
-RUN set -eu; \
-    mkdir src benches; \
-    echo 'fn main() { println!("the-empty-zonewise"); }' > src/main.rs; \
-    for crate in . crates/*; do mkdir -p "$crate/src"; echo '//! Empty.' > "$crate/src/lib.rs"; done; \
-    for bench in $(sed -n '/^\[\[bench\]\]/,/^$/s/^name = "\(.*\)"/\1/p' Cargo.toml); do \
-        cp src/main.rs "benches/$bench.rs"; \
-    done; \
-    cargo build --profile dist --locked
-
-FROM dependencies AS build
-ARG TARGETARCH
+# .dockerignore selects the sources.
+COPY . .
 ARG REVISION
-COPY build.rs ./
-COPY src src
-COPY crates crates
-COPY examples examples
-COPY LICENSE ./
-# Touch the sources: cargo would skip them if they are older than the build of the stub.
+# The caches keep the compiled dependencies. Touch the sources: cargo would skip those that are older than a cached build.
+RUN --mount=type=cache,id=zonewise-registry,target=/usr/local/cargo/registry,sharing=locked \
+    --mount=type=cache,id=zonewise-target,target=/target,sharing=locked \
+    set -eu; \
+    .ci/crates /image/usr/share/doc/zonewise; \
+    find . -type f -exec touch {} +; \
+    COMMIT_OF_ZONEWISE="${REVISION:-}" cargo build --profile dist --locked --bin zonewise --target-dir "/target/$TARGETARCH"; \
+    install -D -t /image/usr/local/bin "/target/$TARGETARCH"/*-linux-gnu/dist/zonewise
+# Add the binary's shared libraries, the other licenses, and the package lists that vulnerability scanners read.
 RUN set -eu; \
-    touch src/main.rs src/lib.rs crates/*/src/lib.rs; \
-    COMMIT_OF_ZONEWISE="${REVISION:-}" cargo build --profile dist --locked --bin zonewise; \
-    if grep -q the-empty-zonewise target/*-linux-gnu/dist/zonewise; then \
-        echo 'cargo did not rebuild the stub binary' >&2; exit 1; \
-    fi
-# Collect the binary, its shared libraries, all licenses, and the package lists that vulnerability scanners read.
-COPY .ci/crates .ci/
-RUN set -eu; \
-    zonewise=$(echo target/*-linux-gnu/dist/zonewise); \
+    zonewise=/image/usr/local/bin/zonewise; \
     interpreter=$(readelf --program-headers "$zonewise" | sed -n 's/.*interpreter: \(.*\)]/\1/p'); \
     libraries=$(dirname "$(readlink -f "/usr$interpreter")"); \
-    install -D -t /image/usr/local/bin "$zonewise"; \
     install -D -m 644 -t /image/usr/share/doc/zonewise LICENSE; \
-    .ci/crates /image/usr/share/doc/zonewise; \
     for library in "$(basename "$interpreter")" \
             $(readelf --dynamic "$zonewise" | sed -n 's/.*NEEDED.*\[\(.*\)\]/\1/p'); do \
         install -D -t "/image$libraries" "$libraries/$library"; \
