@@ -1,7 +1,7 @@
 # `make help` lists the targets.
 
-SHELL := /bin/bash
-.SHELLFLAGS := -euo pipefail -c
+# macOS has make 3.81, which ignores .SHELLFLAGS.
+SHELL := /bin/bash -euo pipefail
 .DEFAULT_GOAL := help
 
 # Where cargo builds.
@@ -9,16 +9,17 @@ TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 DIST := $(TARGET)/dist/zonewise
 # Built tools are kept here, keyed by version and sources.
 CACHE := .cache
+SHA256 := $(shell command -v sha256sum || echo shasum -a 256)
 KUBERNETES := v1.37.2
 CONTROLPLANE_SOURCES := $(wildcard tests/controlplane/*.go) tests/controlplane/go.mod tests/controlplane/go.sum
 # Without these flags the API server reports v0.0.0, which fails the chart's kubeVersion.
 version_ldflags = -s -w $(foreach it,gitVersion=$(1) gitMajor=1 gitMinor=$(word 2,$(subst ., ,$(1))),-X k8s.io/component-base/version.$(it))
 CONTROLPLANE_LDFLAGS := $(call version_ldflags,$(KUBERNETES))
-CONTROLPLANE_KEY := $(KUBERNETES)-$(shell (cat $(CONTROLPLANE_SOURCES); echo '$(CONTROLPLANE_LDFLAGS)') | sha256sum | cut -c1-12)
+CONTROLPLANE_KEY := $(KUBERNETES)-$(shell (cat $(CONTROLPLANE_SOURCES); echo '$(CONTROLPLANE_LDFLAGS)') | $(SHA256) | cut -c1-12)
 CONTROLPLANE := $(CACHE)/controlplane/$(CONTROLPLANE_KEY)/controlplane
 # The versions of Kubernetes that `make compat` tests.
 VERSIONS := v1.33.13 v1.35.12 $(KUBERNETES)
-VERSIONED := $(CACHE)/versioned/%-$(shell cat tests/controlplane/versioned/* | sha256sum | cut -c1-12)/versioned
+VERSIONED := $(CACHE)/versioned/%-$(shell cat tests/controlplane/versioned/* | $(SHA256) | cut -c1-12)/versioned
 # The program with the API server, controllers and scheduler of version $(1).
 components_of = $(if $(filter $(KUBERNETES),$(1)),$(CONTROLPLANE),$(subst %,$(1),$(VERSIONED)))
 ACTIONLINT := $(CACHE)/actionlint/v1.7.12/actionlint
@@ -345,9 +346,9 @@ $(VICTORIA_METRICS):
 $(CHART_CRDS): ; $(call step,fetching the CRDs of the Prometheus operator and of cert-manager)
 	@.ci/require go
 	@mkdir -p $@.new
-	@dir=$$(go mod download -json $(PROMETHEUS_OPERATOR) | sed -n 's/^\t"Dir": "\(.*\)",$$/\1/p'); \
+	@dir=$$(go mod download -json $(PROMETHEUS_OPERATOR) | sed -n 's/.*"Dir": "\(.*\)",$$/\1/p'); \
 		cp $$dir/example/prometheus-operator-crd/monitoring.coreos.com_{servicemonitors,prometheusrules}.yaml $@.new
-	@dir=$$(go mod download -json $(CERT_MANAGER) | sed -n 's/^\t"Dir": "\(.*\)",$$/\1/p'); \
+	@dir=$$(go mod download -json $(CERT_MANAGER) | sed -n 's/.*"Dir": "\(.*\)",$$/\1/p'); \
 		cp $$dir/deploy/crds/cert-manager.io_{certificates,issuers}.yaml $@.new
 	@rm -rf $@ && mv $@.new $@
 
@@ -398,7 +399,7 @@ lint-layers: need-rust
 
 lint-go: need-go
 	$(call step,lint: Go)
-	@for module in $(GO_MODULES); do (cd $$module && $(call fast_go,vet) ./...); done
+	@for module in $(GO_MODULES); do $(call fast_go,vet -C $$module) ./...; done
 
 .PHONY: audit
 audit: need-rust $(CARGO_DENY) $(CARGO_AUDIT) ## Check the crates' licenses, sources and advisories (ADVISORY_DB names a local database)

@@ -18,6 +18,7 @@ mod isolate;
 mod leader;
 mod lease;
 mod load;
+mod make;
 mod prometheus;
 mod released;
 mod serve;

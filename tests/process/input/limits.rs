@@ -11,9 +11,12 @@ use crate::builders::{Build as _, slice};
 use crate::dumps::{Folder, documents, gzip, objects};
 use crate::program::binary;
 
-/// Runs a command that may use so many MiB of address space.
+/// Runs a command that may use so many MiB of address space. The limit applies only on Linux, because macOS refuses it.
 fn within(mebibytes: u32, folder: &Folder, arguments: &str) -> Output {
-    let script = format!("ulimit -v {} && exec \"$0\" \"$@\"", mebibytes * 1024);
+    let mut script = String::from("exec \"$0\" \"$@\"");
+    if cfg!(target_os = "linux") {
+        script = format!("ulimit -v {} && {script}", mebibytes * 1024);
+    }
     Command::new("sh")
         .args(["-c", &script])
         .arg(binary())
