@@ -63,6 +63,7 @@ CASES = 0.1
 ci: CASES = 1
 endif
 SHELL_SCRIPTS := .ci/package-chart .ci/require .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/fetch-tool tests/install.sh tests/rustc-wrapper tests/released/api tests/released/record tests/released/links
+SHELL_SCRIPTS += .ci/image-sources .ci/stand-in .ci/test-image
 SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 CRATES := zonewise $(addprefix zonewise-,$(notdir $(wildcard crates/*)) fuzz)
 GO_MODULES := tests/controlplane tests/nodes tests/quantities benches/peers
@@ -90,13 +91,13 @@ fetch_or_build = tests/fetch-tool $@ $(1) || $(call go_install,$(2)@$(notdir $(@
 run_steps = MAKE='$(MAKE)' CASES=$(CASES) .ci/steps
 LIBRARY_TESTS := --lib --test core --test corpus
 TEST_STEPS := test-build test-library test-docs test-process test-chart test-others
-LINT_STEPS := format-check lint-scripts lint-page lint-rust lint-layers lint-go
+LINT_STEPS := format-check lint-scripts lint-image lint-page lint-rust lint-layers lint-go
 # lint-layers reuses the build of the tests. The steps that compile Kubernetes come late, so that its build in the
 # background has done most of their work.
 CI_STEPS := prometheus-tools chart-tools $(filter-out lint-layers lint-go,$(LINT_STEPS)) docs test lint-layers test-ignored \
 	test-page quantities test-peers lint-go test-cluster-ci
 # With the stores, the process tests try each query on all of them.
-RELEASE_STEPS := test-api prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-load-loop test-opt-in
+RELEASE_STEPS := test-image test-api prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-load-loop test-opt-in
 
 .PHONY: $(TEST_STEPS) $(CI_STEPS) $(RELEASE_STEPS)
 .PHONY: help demo test-core page-tools screenshot test-cluster ci full-size controlplane chart-readme lint bench simulate-bench replica-table memory-bench image clean
@@ -111,7 +112,7 @@ help: ## List the targets
 	$(call help_group,Long tests,test-nodes full-size compat traffic faults soak fuzz)
 	$(call help_group,Benchmarks,scoreboard bench memory-bench prometheus-bench simulate-bench bench-nodes)
 	$(call help_group,Generated files,reference chart-files chart-readme replica-table screenshot fuzz-corpus docs)
-	$(call help_group,Release,release-check dist audit test-install package image record-release)
+	$(call help_group,Release,release-check dist audit test-install package image test-image record-release)
 	$(call help_group,Tools,controlplane chart-tools stores node-images clean help)
 	@echo 'Variables, as in `make demo ARGS=--once`:'
 	@printf '  %-18s %s\n' ARGS 'arguments of `zonewise demo` or `simulate`; `make demo ARGS=--help` lists them' \
@@ -381,6 +382,10 @@ lint-scripts: $(ACTIONLINT)
 	@.ci/need shellcheck:shellcheck
 	@shellcheck $(SHELL_SCRIPTS)
 
+lint-image: need-rust
+	$(call step,lint: the sources of the image)
+	@.ci/image-sources
+
 lint-page: $(PAGE_MODULES)
 	$(call step,lint: JavaScript)
 	@tests/page/node_modules/.bin/eslint --config tests/page/eslint.config.js --max-warnings 0 crates/server/src/page tests/page
@@ -438,7 +443,7 @@ traffic: need-rust traffic-tools $(CONTROLPLANE) ## Count real connections throu
 bench-nodes: NODES_OUTPUT ?= $(TARGET)/bench-nodes
 test-nodes node-images: NODES_OUTPUT ?= $(TARGET)/test-nodes
 NODES_FOLDER = $(abspath $(NODES_OUTPUT))
-PREPARE_NODES = tests/nodes/prepare $(NODES_FOLDER) $(HELM) $(or $(NODES_BINARY),$(DIST))
+PREPARE_NODES = tests/nodes/prepare $(NODES_FOLDER) $(HELM) $(or $(NODES_BINARY),$(DIST)) $(NODES_ARCHIVE)
 NODES_ENV = PATH="$(NODES_FOLDER)/bin:$$PATH" NODES_TOOLS=$(abspath $(CACHE))/nodes NODES_CONTROLPLANE=$(abspath $(CONTROLPLANE))
 WITH_NODES = tests/nodes/cluster/with-nodes $(NODES_FOLDER)
 # The program and the chart of the latest release.
@@ -521,6 +526,10 @@ record-release: need-rust $(CONTROLPLANE) ## Record what this version offers in 
 
 image: ## Build the container image with docker, podman or buildah (.ci/image lists its variables)
 	@.ci/image
+
+test-image: ## Build the image, run its demo, and save it as target/image.tar (Linux; as root without docker)
+	$(call step,the image)
+	@.ci/test-image $(TARGET)/image.tar
 
 clean: need-rust ## Remove build output and cached tools
 	@cargo clean

@@ -55,6 +55,16 @@ jobs:
           CHROME_BIN: google-chrome
       - run: make test-api
 
+  image:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make image TAG=ci
+      - run: docker run --rm zonewise:ci demo --once
+
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
