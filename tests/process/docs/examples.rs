@@ -54,8 +54,8 @@ fn the_sample_list_has_rows_that_explain_prints() {
 #[test]
 fn the_readme_shows_rows_that_its_command_prints() {
     let page = read("README.md");
-    let mut commands = page.lines().filter_map(|it| it.strip_prefix("zonewise "));
-    let command = commands.find(|it| it.starts_with("explain ")).unwrap();
+    let (_, rest) = page.split_once("\ntarget/debug/zonewise ").unwrap();
+    let command = rest.lines().next().unwrap();
     let output = zonewise().args(command.split(' ')).output().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap();
     let rows = block(&page, "text\n");
