@@ -168,10 +168,11 @@ stores: $(STORES) ## Build Prometheus 3 and VictoriaMetrics, for the tests of qu
 	@rm -rf $(CACHE)/stores && mkdir -p $(CACHE)/stores
 	@$(foreach store,$(STORES),ln -s $(patsubst $(CACHE)/%,../%,$(store)) $(CACHE)/stores;)
 
+# These tests open more than the 256 files that macOS allows by default.
 test-process: need-rust
 	$(call step,the binary against scripted servers)
 	@$(NEED_PROMETHEUS) || true
-	@cargo test --workspace --test process --no-fail-fast -- --test-threads 12
+	@ulimit -Sn 4096 || true; cargo test --workspace --test process --no-fail-fast -- --test-threads 12
 
 # These tests take minutes, so the first `make test` in a checkout leaves them out, even if helm is installed.
 test-chart: need-rust
