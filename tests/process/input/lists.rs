@@ -88,6 +88,7 @@ fn an_invalid_annotation_is_named_before_the_opt_in() {
     for (key, value) in [
         ("zonewise.dev/overload-threshold", "ten"),
         ("zonewise.dev/zone-weights", "zone-x=1"),
+        ("zonewise.dev/spread", "100"),
     ] {
         let annotations = json!({key: value});
         let namespace = json!({"apiVersion": "v1", "kind": "Namespace",

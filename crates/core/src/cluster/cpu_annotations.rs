@@ -1,8 +1,7 @@
 //! The annotations that say how much CPU a Service's pods can take, how much of it they may use, and how far their load
 //! must be spread.
 //!
-//! The released [`Annotations`](super::annotations::Annotations) can't grow, so these are read and cached beside it. An
-//! invalid value is reported, and has no other effect.
+//! The released [`Annotations`](super::annotations::Annotations) can't grow, so these are read and cached beside it.
 
 use super::annotations::{
     CPU_CAPACITY, InvalidValue, ParseResult, SPREAD, TARGET_CPU, error, invalid,

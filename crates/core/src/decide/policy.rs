@@ -109,11 +109,17 @@ impl Policy {
             .params
             .and_then(|params| with_current_weights(params, snapshot, name, settings))
             .map(|params| with_raised_threshold(params, snapshot, name));
-        let policy = Self { params, ..policy };
-        match snapshot.fixed_spread(name) {
-            EVEN => policy.evened(snapshot, settings),
-            spread => policy.with_spread(spread),
+        let mut policy = Self { params, ..policy };
+        let spread = snapshot.fixed_spread(name);
+        if spread == EVEN {
+            return policy.evened(snapshot, settings);
         }
+        if let Ok(params) = &policy.params
+            && let Err(error) = check_cpu_annotations(params, snapshot, name)
+        {
+            policy.params = Err(invalid_annotation(name, error.owner, &error.invalid));
+        }
+        policy.with_spread(spread)
     }
 
     /// Only Overlap can follow a spread, because the other heuristics give each endpoint one zone.
@@ -165,6 +171,29 @@ impl Policy {
     pub(crate) fn obstacle(self) -> Option<Reason> {
         Some(self.params.err()?.reason)
     }
+}
+
+/// Checks the spread, and the annotations that only the load loop reads.
+fn check_cpu_annotations(
+    params: &PlanParams,
+    snapshot: &Snapshot<'_>,
+    name: &str,
+) -> Result<(), AnnotationError> {
+    let own = snapshot.cpu();
+    let inherited = snapshot.cluster.inherited_cpu(name);
+    let inherited = inherited.as_deref().cloned().unwrap_or_default();
+
+    // The larger spread applies, so neither overrides the other. Each may be a mistyped 100%, which all heuristics follow.
+    first_set([(Owner::Service, own.spread.as_ref())])?;
+    first_set([(Owner::Namespace, inherited.spread.as_ref())])?;
+    if params.learns() {
+        first_set([(Owner::Service, own.capacity.as_ref())])?;
+        first_set([
+            (Owner::Service, own.target.as_ref()),
+            (Owner::Namespace, inherited.target.as_ref()),
+        ])?;
+    }
+    Ok(())
 }
 
 /// Gives `params` the stored weights, or else those of the callers.

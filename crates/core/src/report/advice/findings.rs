@@ -15,7 +15,7 @@
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
-//! | `InvalidSpread`, `UnusedSpread` | `zonewise.dev/spread` is invalid, or the heuristic ignores a value below 100 % | none |
+//! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
 //! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | Overlap is advised, even if less stays in zone |
 //! | `StoredLentPod` | only the stored hints lend such a pod | none |
 //! | `LendingRemedy` | under Auto, other pods or another threshold would lend such a pod | none |

@@ -44,7 +44,6 @@ fn a_record_has_the_share_of_the_busiest_pod_and_says_whether_hints_can_help() {
         ([1, 1, 1], "4", &["25%"][..]),
         ([3, 1, 1], "2", &["90%", "50%", "others have room"]),
         ([1, 1, 1], "1050m", &["95%", "hints can't help"]),
-        ([1, 1, 1], "a lot", &[CAPACITY, "a lot"]),
     ] {
         assert_names(
             &notes(&with(following(&demand), &[(CAPACITY, capacity)])),
@@ -52,6 +51,16 @@ fn a_record_has_the_share_of_the_busiest_pod_and_says_whether_hints_can_help() {
         );
     }
     assert_eq!(notes(&following(&[1; 3])), "");
+}
+
+#[test]
+fn an_invalid_value_is_a_problem_if_the_loop_reads_it_and_otherwise_a_note() {
+    for key in [CAPACITY, TARGET] {
+        let scene = with(following(&[1; 3]), &[(key, "a lot")]);
+        assert!(scene.record().row.problem, "{key}");
+        let scene = with(scene, &[("zonewise.dev/weights-from", "capacity")]);
+        assert_names(&notes(&scene), &[key, "a lot"]);
+    }
 }
 
 #[test]
@@ -151,7 +160,6 @@ fn a_target_without_effect_says_why() {
         ),
         ((TARGET, "80%"), "--load-query"),
         ((CAPACITY, "2"), "3 windows"),
-        ((TARGET, "80"), "such as 80%"),
     ] {
         let scene = with(following(&[1; 3]), &[(TARGET, "80%"), annotation]);
         assert_names(&notes(&scene), &[why, "configured threshold"]);

@@ -118,9 +118,9 @@ fn a_spread_that_the_heuristic_ignores_is_reported_with_a_remedy() {
 fn invalid_annotations_are_named() {
     let scene = || Scene::new(&[8; 3], &[2; 3], "Overlap");
     let notes = |scene: Scene| record(&scene).notes.join(" ");
-    let mistyped = with(scene(), SPREAD, "100");
-    assert_names(&record(&mistyped).row.why, &["spread is invalid"]);
-    assert_names(&notes(mistyped), &["\"100\"", "60%"]);
+    let mistyped = record(&with(scene(), SPREAD, "100"));
+    assert!(mistyped.row.problem);
+    assert_names(&mistyped.row.why, &["invalid annotation"]);
     let overridden = with(scene(), SPREAD, "100%");
     let overridden = with(overridden, "zonewise.dev/overload-threshold", "much");
     assert_names(&notes(overridden), &["\"much\""]);

@@ -5,8 +5,11 @@ use zonewise_core::decide::decide_all;
 use super::*;
 
 const SPREAD: &str = "zonewise.dev/spread";
+const TARGET: &str = "zonewise.dev/target-cpu-utilization";
+const WEIGHTS_FROM: &str = "zonewise.dev/weights-from";
 const MODES: [&str; 3] = ["Auto", "zonewise.dev/Overlap", "zonewise.dev/PreferZone"];
 const EVEN: &str = "abc abc abc abc abc abc";
+const LENT: &str = "ab ab bc bc ac ac";
 const OWN: &str = "a a b b c c";
 
 fn with_spread(mode: &str, spread: &str) -> Fixture {
@@ -38,10 +41,47 @@ fn the_widest_spread_works_with_every_heuristic_and_a_lower_one_with_overlap() {
 }
 
 #[test]
-fn a_spread_opts_nothing_in_and_an_invalid_one_has_no_effect() {
+fn a_spread_opts_nothing_in() {
     let plain = Fixture::new(json!({}).annotated(SPREAD, "100%"));
     assert_eq!(plain.verdict(&slice("abc")), "Untouched NotOptedIn");
-    assert_eq!(hints(&with_spread("zonewise.dev/Overlap", "100")), OWN);
+}
+
+/// The hints that a write leaves of those from a spread of 66%.
+fn after_lending(env: &Fixture) -> String {
+    let stored = hinted(slice("aabbcc"), LENT);
+    env.stored_hints(&slice("aabbcc"), Some(&stored))
+}
+
+#[test]
+fn a_mistyped_spread_keeps_the_stored_hints() {
+    for mode in MODES {
+        for (own, inherited) in [("100", "none"), ("100", "10%"), ("10%", "100")] {
+            let mut env = with_spread(mode, own);
+            env.add(namespace("shop").annotated(SPREAD, inherited));
+            assert_eq!(env.verdict(&slice("aabbcc")), "Kept InvalidAnnotation");
+            assert_eq!(after_lending(&env), LENT, "{mode} {own} {inherited}");
+        }
+    }
+}
+
+#[test]
+fn a_mistyped_target_or_capacity_keeps_the_stored_hints_if_the_load_loop_reads_it() {
+    for key in [TARGET, "zonewise.dev/cpu-capacity"] {
+        for (weights_from, expected) in [("load", LENT), ("capacity", OWN)] {
+            let service = annotated("zonewise.dev/Overlap").annotated(key, "500");
+            let env = Fixture::new(service.annotated(WEIGHTS_FROM, weights_from));
+            assert_eq!(after_lending(&env), expected, "{key} {weights_from}");
+        }
+    }
+}
+
+#[test]
+fn a_services_own_target_overrides_a_mistyped_one_on_its_namespace() {
+    let mut env = Fixture::new(annotated("zonewise.dev/Overlap").annotated(WEIGHTS_FROM, "load"));
+    env.add(namespace("shop").annotated(TARGET, "80"));
+    assert_eq!(after_lending(&env), LENT);
+    annotate(&mut env.objects.services[0], TARGET, "80%");
+    assert_eq!(after_lending(&env), OWN);
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn without_samples_it_steps_down_by_itself_under_any_leader() {
 
 #[test]
 fn it_ends_with_the_target_even_without_a_leader() {
-    for value in [None, Some("none"), Some("80")] {
+    for value in [None, Some("none")] {
         let mut world = raised();
         annotations(&mut world.scene.services[0])[TARGET] = value.into();
         assert_eq!(threshold(&world), 20);

@@ -7,6 +7,7 @@ use crate::cluster::utilization::{Basis, Pressure};
 use crate::decide::policy::configured_threshold;
 use crate::load::{BUSY, RISE_WINDOWS, has_twin_zones};
 use crate::planner::heuristic::Heuristic;
+use crate::planner::reason::Reason;
 use crate::report::slow_samples::SlowSamples;
 use crate::report::weights::uses_learned_weights;
 use crate::words::{at_least_of_pods, share};
@@ -144,18 +145,19 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+/// An invalid capacity or target, unless the reason of the decision names it.
 pub(super) fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let own = run.snapshot.service()?.cpu.as_ref();
     let capacity = own.and_then(|cpu| cpu.capacity.clone()?.err());
     let invalid = capacity.or(run.cluster.cpu_target(run.service).err())?;
-    let effect = if invalid.key == TARGET_CPU {
-        "The configured threshold applies."
-    } else {
-        "The pods' own limits and requests apply."
-    };
+    if let Some(Reason::InvalidAnnotation { key, .. }) = &run.overall.reason
+        && *key == invalid.key
+    {
+        return None;
+    }
     Some(format!(
-        "{} {:?} is invalid: {}. {effect}",
+        "{} {:?} is invalid: {}.",
         invalid.key, invalid.value, invalid.problem
     ))
 }

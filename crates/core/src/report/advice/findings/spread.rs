@@ -54,15 +54,19 @@ pub(super) fn without_opt_in(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+/// An invalid spread that one of 100% overrides. Any other is reported as `InvalidAnnotation`.
 pub(super) fn invalid(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
+    if run.snapshot.fixed_spread(run.service) != EVEN {
+        return None;
+    }
     let inherited = run.cluster.inherited_cpu(run.service);
     let (owner, invalid) = match run.snapshot.cpu().spread {
         Some(Err(invalid)) => ("Service", invalid),
         _ => ("Namespace", inherited?.spread.clone()?.err()?),
     };
     Some(format!(
-        "{SPREAD} {:?} on the {owner} is invalid, and has no effect: {}.",
+        "{SPREAD} {:?} on the {owner} is invalid: {}. Correct it before you end the spread of 100%.",
         invalid.value, invalid.problem
     ))
 }
