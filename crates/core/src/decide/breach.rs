@@ -5,7 +5,7 @@
 //! traffic, which is 33 % above the average.
 //!
 //! One ready endpoint without a hint makes kube-proxy ignore all hints on its ports. That is a breach only if other zones
-//! then use an isolated zone.
+//! then use an isolated zone. Its repair is urgent all the same (`priority.rs`).
 
 use std::sync::Arc;
 

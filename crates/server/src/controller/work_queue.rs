@@ -532,12 +532,26 @@ impl ServiceEntry {
             return;
         }
 
+        if priority == Priority::PartialHints {
+            self.shorten_revert_backoff();
+        }
         // Harm must end soon after the webhook is back, so an urgent repair is never parked.
         for retry in self.slices.values_mut().chain(&mut self.urgent_retry) {
             retry.tries = retry.tries.min(MAX_TRIES - 1);
         }
         let retry = self.urgent_retry.get_or_insert_default();
         self.is_urgent = retry.is_due(now);
+    }
+
+    /// Any change of a pod looks like a revert. A change of several slices must not rest halfway for that, so it waits only
+    /// for the first step of the backoff.
+    fn shorten_revert_backoff(&mut self) {
+        for (slice, stored) in &mut self.stored {
+            if stored.is_reverted && stored.times > 1 {
+                stored.times = 1;
+                self.slices.remove(slice);
+            }
+        }
     }
 
     /// Replaces the drifted slices. Those that still drift keep their retry state. Returns the first that may be written.

@@ -122,10 +122,11 @@ async fn only_services_that_zonewise_hints_have_breaches() {
     for namespace in ["bare", "trial", "shop"] {
         replica.writer.remove_slice(&format!("{namespace}/web-2"));
     }
-    // Drift without a breach: kube-proxy ignores hints while one is missing.
+    // Drift without a breach: two zones have swapped an endpoint.
     let mut calm = rewritten(part("calm", 2, "bc"), 5);
     calm["metadata"]["labels"]["hints"] = "please".into();
-    calm["endpoints"][0]["hints"] = Value::Null;
+    calm["endpoints"][0]["hints"] = builders::hints(["zone-c"]);
+    calm["endpoints"][1]["hints"] = builders::hints(["zone-b"]);
     replica.apply_slice(&calm);
     replica.writer.remove_slice("shop/last-2");
     replica.await_patch("last-1").await;

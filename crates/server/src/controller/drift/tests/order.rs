@@ -78,7 +78,7 @@ impl Fixture {
         let before = self.patched().len();
         tokio::time::sleep(Duration::from_millis(200)).await;
         let new = self.patched().split_off(before);
-        new.iter().filter(|slice| *slice == "web-1").count()
+        new.iter().filter(|slice| slice.starts_with("web-")).count()
     }
 }
 
@@ -150,5 +150,44 @@ async fn a_new_spread_waits_neither_for_breaches_nor_for_a_quiet_period() {
         let web = overlap("web").annotated(SPREAD, spread);
         leader.replica.apply_service(&web);
         assert_eq!(leader.next_patches_of_web().await, patches, "{spread}");
+    }
+}
+
+/// The second slice of `web`, without hints.
+fn unhinted(version: u32) -> Value {
+    let mut slice = rewritten(part("web", 2, "abc"), version);
+    for endpoint in slice["endpoints"].as_array_mut().unwrap() {
+        endpoint["hints"].take();
+    }
+    slice
+}
+
+#[tokio::test(start_paused = true)]
+async fn partial_hints_wait_neither_for_breaches_nor_for_a_quiet_period() {
+    let other_port = unhinted(5).with("/ports", json!([{"name": "admin", "port": 81}]));
+    for (slice, patches) in [(unhinted(5), 1), (other_port, 0)] {
+        let mut leader = Fixture::with_a_queue().await;
+        leader.replica.apply_slice(&slice);
+        assert_eq!(leader.next_patches_of_web().await, patches, "{slice}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn partial_hints_are_urgent_during_an_opt_out_too() {
+    let mut leader = Fixture::with_a_queue().await;
+    leader
+        .replica
+        .apply_service(&overlap("web").mode("Disabled"));
+    leader.replica.apply_slice(&unhinted(5));
+    assert_eq!(leader.next_patches_of_web().await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn partial_hints_back_off_for_only_a_second_after_foreign_writes() {
+    let mut leader = Fixture::with_a_queue().await;
+    for round in 1..=5 {
+        leader.replica.apply_slice(&unhinted(10 + round));
+        assert_eq!(leader.next_patches_of_web().await, 1, "round {round}");
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
