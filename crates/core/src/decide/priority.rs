@@ -29,6 +29,8 @@ pub enum Priority {
     NoBackend,
     /// An endpoint exceeds the ceiling. This has its load in thousandths of the ceiling, so that the worst comes first.
     Overload(Reverse<u64>),
+    /// New weights or a new tuning take load off a pod. As with [`Self::Help`], only the leader knows that.
+    Relief,
     /// The stored hints do no harm.
     #[default]
     Drift,

@@ -147,7 +147,8 @@ impl<'a> Snapshot<'a> {
 
     /// `zonewise.dev/spread` of the Service `namespace/name`, in percent; 0 if it has none. The Namespace's value is a
     /// lower limit too, so that one annotation evens all of its Services.
-    pub(crate) fn fixed_spread(&self, name: &str) -> u8 {
+    #[doc(hidden)]
+    pub fn fixed_spread(&self, name: &str) -> u8 {
         let inherited = self.cluster.inherited_cpu(name);
         let inherited = inherited.map_or(0, |it| it.valid_spread());
         self.cpu().valid_spread().max(inherited)

@@ -4,6 +4,8 @@ use std::fmt;
 
 use strum::IntoStaticStr;
 
+use crate::cluster::tuning::Tuning;
+
 /// Why the weights, the spread or the threshold change. It displays as a lowercase clause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 #[non_exhaustive]
@@ -56,6 +58,23 @@ impl ChangeCause {
     /// Whether the change spreads the traffic for pods that are short of CPU.
     pub fn is_help(self) -> bool {
         matches!(self, Self::Busy | Self::Unready)
+    }
+
+    /// Whether a change with this cause and these tunings takes load off a pod. The others can wait, because they only keep
+    /// more traffic in its zone, or record what already applies.
+    #[doc(hidden)]
+    pub fn relieves_a_pod(self, before: Tuning, after: Tuning) -> bool {
+        match self {
+            Self::Busy
+            | Self::Unready
+            | Self::Overload
+            | Self::NewStart
+            | Self::NoSpareCpu
+            | Self::FailingZone
+            | Self::IdlePods
+            | Self::LendAgain => true,
+            _ => after.threshold < before.threshold,
+        }
     }
 }
 

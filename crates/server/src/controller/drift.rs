@@ -38,6 +38,7 @@ use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::cluster::interner::Interner;
 use zonewise_core::cluster::isolation::Isolation;
 use zonewise_core::cluster::store::{Cluster, MeasuredCapacity};
+use zonewise_core::decide::Snapshot;
 use zonewise_core::decide::drift::SliceWrite;
 use zonewise_core::decide::settling::Settling;
 use zonewise_core::settings::Settings;
@@ -202,11 +203,13 @@ impl DriftController {
         for (name, change) in changed.services {
             let name = self.deps.cluster.shared_name(&name);
             self.term.queue.record_change(&name, &change, now);
+            let spread = Snapshot::take(&self.deps.cluster, Some(&name)).fixed_spread(&name);
+            self.term.queue.record_spread(&name, spread);
             names.push(name);
         }
         let proposed = self.deps.proposals.take_changed();
         for name in &proposed {
-            if self.deps.proposals.has_help(name) {
+            if self.deps.proposals.priority(name).is_urgent() {
                 self.term.queue.start_afresh(name, now);
             }
         }

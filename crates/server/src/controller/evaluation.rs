@@ -181,6 +181,19 @@ pub(crate) fn may_be_urgent(cluster: &Cluster, settings: &Settings, service: &st
     catch_unwind(AssertUnwindSafe(find)).unwrap_or(true)
 }
 
+/// Whether the stored hints of `service` would be a breach under these new `weights`.
+pub(crate) fn is_breach_under(
+    cluster: &Cluster,
+    settings: &Settings,
+    service: &str,
+    weights: StoredWeights,
+) -> bool {
+    let snapshot = Snapshot::take(cluster, Some(service)).with_weights(Some(weights));
+    let find = || Breach::find(&snapshot, service, settings).is_some();
+    // The evaluation after the write reports a panic.
+    catch_unwind(AssertUnwindSafe(find)).unwrap_or(false)
+}
+
 /// Summarizes the effect of a Service's hints for one address type, for an Event. The cache may have changed since the
 /// Service was evaluated, so only `decided.is_in_sync` is reused.
 pub(crate) fn summary(

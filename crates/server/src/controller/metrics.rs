@@ -90,7 +90,7 @@ impl ControllerMetrics {
             ),
             failing_urgent_repairs: registry.add(
                 "zonewise_failing_urgent_repairs",
-                "Services with a breach, or that wait for a spread, whose last two patches failed or changed nothing",
+                "Services with a breach or another urgent repair, whose last two patches failed or changed nothing",
             ),
             learned: registry.add(
                 "zonewise_load_weight_changes",

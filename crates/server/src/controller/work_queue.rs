@@ -115,6 +115,8 @@ struct ServiceEntry {
     /// The number of the last position.
     arrival: Option<u64>,
     own: Option<OwnWrite>,
+    /// `zonewise.dev/spread` in percent, as of the last change.
+    spread: u8,
 }
 
 /// A series of foreign writes without a quiet period between them.
@@ -186,6 +188,17 @@ impl WorkQueue {
             // The watch shows this replica's own write, so the Service's next slice can follow at once.
             self.schedule_by(name, now);
         }
+    }
+
+    /// Records the Service's `zonewise.dev/spread`. A wider one ends its backoff, because it is the switch for an incident.
+    pub(crate) fn record_spread(&mut self, name: &str, spread: u8) {
+        let Some(service) = self.services.get_mut(name) else {
+            return;
+        };
+        if spread > service.spread {
+            service.forget_failures();
+        }
+        service.spread = spread;
     }
 
     /// Records a capacity change and schedules a debounced resync.

@@ -185,8 +185,8 @@ impl DriftController {
         if !may_repair || evaluation.drifted.is_empty() {
             breach = None;
             priority = Priority::Drift;
-        } else if self.deps.proposals.has_help(name) {
-            priority = priority.min(Priority::Help);
+        } else {
+            priority = priority.min(self.deps.proposals.priority(name));
         }
         self.term.breaches.record(name, breach.as_ref(), now);
 

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::DriftController;
-use crate::controller::evaluation::ServiceEvaluation;
+use crate::controller::evaluation::{ServiceEvaluation, is_breach_under};
 use crate::controller::events::EventState;
 use crate::controller::load::proposals::Proposal;
 use crate::log;
 use zonewise_core::decide::policy::PlanParams;
+use zonewise_core::internal::Priority;
 use zonewise_core::load::Hold;
 
 impl DriftController {
@@ -96,6 +97,9 @@ impl DriftController {
         let settling = self.term.settling.entry(name.clone()).or_default();
         if let Some(weights) = settling.observe(&counts, self.deps.settings.callers_settle, time) {
             evaluation.store_weights(&weights);
+            if is_breach_under(&self.deps.cluster, &self.deps.decisions, name, weights) {
+                evaluation.priority = evaluation.priority.min(Priority::Relief);
+            }
         }
 
         let wait = settling.wakes_at()?.duration_since(time);

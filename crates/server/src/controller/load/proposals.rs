@@ -7,6 +7,7 @@ use tokio::sync::Notify;
 
 use super::timeline::LoopChange;
 use zonewise_core::cluster::weights::StoredWeights;
+use zonewise_core::internal::Priority;
 use zonewise_core::load::Hold;
 
 /// How many proposals of one Service are kept. While writes fail, each window and each glance can add one.
@@ -74,17 +75,17 @@ impl Proposals {
         }
     }
 
-    /// Whether the Service waits for help. A proposal that replaces unwritten help builds on it, so it counts too.
-    pub(crate) fn has_help(&self, service: &str) -> bool {
+    /// How urgent the pending write of the Service is. A proposal builds on the unwritten ones that it replaces, so they count too.
+    pub(crate) fn priority(&self, service: &str) -> Priority {
         let state = self.state();
         let Some(pending) = state.pending.get(service) else {
-            return false;
+            return Priority::Drift;
         };
         if pending.iter().all(|proposal| proposal.is_withdrawn) {
-            return false;
+            return Priority::Drift;
         }
-        let mut changes = pending.iter().flat_map(|proposal| &proposal.change);
-        changes.any(LoopChange::is_help)
+        let changes = pending.iter().flat_map(|proposal| &proposal.change);
+        changes.map(LoopChange::priority).min().unwrap_or_default()
     }
 
     pub(super) fn clear(&self) {

@@ -4,9 +4,11 @@ use super::breaches::{part, rewritten};
 use super::*;
 use crate::controller::load::proposals::Proposal;
 use crate::controller::load::timeline::LoopChange;
-use zonewise_core::cluster::annotations::{HEURISTIC, OVERLOAD_THRESHOLD, SPREAD, WEIGHTS_FROM};
+use zonewise_core::cluster::annotations::{
+    CALLERS, HEURISTIC, OVERLOAD_THRESHOLD, SPREAD, WEIGHTS_FROM,
+};
 use zonewise_core::cluster::tuning::Tuning;
-use zonewise_core::cluster::weights::StoredWeights;
+use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
 use zonewise_core::load::ChangeCause;
 
 /// A leader with the default rate and delays.
@@ -36,12 +38,21 @@ impl Fixture {
 
     /// `web` follows its load, and has the right hints. 100 other Services have a breach.
     async fn with_a_queue() -> Self {
+        Self::beside(100, |name| part(name, 1, "aaabc")).await
+    }
+
+    /// The same, but the other Services only lack their hints.
+    async fn with_harmless_drift(others: usize) -> Self {
+        Self::beside(others, |name| slice(name, 3, false)).await
+    }
+
+    async fn beside(others: usize, slice_of: fn(&str) -> Value) -> Self {
         let mut services = vec![overlap("web").annotated(WEIGHTS_FROM, "load")];
         let mut slices = vec![part("web", 1, "aabbcc")];
-        for number in 0..100 {
+        for number in 0..others {
             let name = format!("other{number}");
             services.push(overlap(&name));
-            slices.push(part(&name, 1, "aaabc"));
+            slices.push(slice_of(&name));
         }
         let leader = Self::start(services, slices).await;
         until("the repairs begin", || !leader.patched().is_empty()).await;
@@ -49,8 +60,11 @@ impl Fixture {
     }
 
     fn propose(&self, second: u32, cause: ChangeCause) {
+        self.propose_with(second, cause, [Tuning::default(); 2]);
+    }
+
+    fn propose_with(&self, second: u32, cause: ChangeCause, tunings: [Tuning; 2]) {
         let weights = format!("2026-01-01T00:00:{second:02}Z zone-a=34.5,zone-b=33,zone-c=32.5");
-        let tunings = [Tuning::default(); 2];
         let proposal = Proposal {
             change: Some(LoopChange::new(Timestamp::UNIX_EPOCH, cause, tunings)),
             weights: StoredWeights::parse(&weights).unwrap(),
@@ -189,5 +203,54 @@ async fn partial_hints_back_off_for_only_a_second_after_foreign_writes() {
         leader.replica.apply_slice(&unhinted(10 + round));
         assert_eq!(leader.next_patches_of_web().await, 1, "round {round}");
         tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_that_relieves_a_pod_waits_neither_for_drift_nor_for_a_quiet_period() {
+    let plain = Tuning::default();
+    let mut raised = plain;
+    raised.threshold = 200;
+    for (cause, tunings, patches) in [
+        (ChangeCause::Overload, [plain, plain], 1),
+        (ChangeCause::FailingZone, [plain, plain], 1),
+        (ChangeCause::NoSpareCpu, [raised, plain], 1),
+        (ChangeCause::Unmeasured, [raised, plain], 1),
+        (ChangeCause::SpareCpu, [plain, raised], 0),
+        (ChangeCause::Locality, [plain, plain], 0),
+    ] {
+        let mut leader = Fixture::with_harmless_drift(20).await;
+        leader.write_web(5);
+        leader.propose_with(1, cause, tunings);
+        assert_eq!(leader.next_patches_of_web().await, patches, "{cause:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_weights_of_callers_go_before_drift_if_they_relieve_a_pod() {
+    for (callers, is_relief) in [("aaaabc", true), ("aaaaaabbbbbccccc", false)] {
+        let mut leader = Fixture::with_harmless_drift(100).await;
+        let even = "2026-01-01T00:00:00Z zone-a=1,zone-b=1,zone-c=1";
+        let replica = &mut leader.replica;
+        replica.apply_service(&service("front", false));
+        replica.apply_slice(&part("front", 1, callers));
+        replica.apply_service(&overlap("web").annotated(CALLERS, "front"));
+        replica.apply_slice(&rewritten(part("web", 1, "aabbcc"), 5).annotated(WEIGHTS, even));
+        // Half of the other Services still wait then.
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        let is_patched = leader.patched().contains(&"web-1".to_owned());
+        assert_eq!(is_patched, is_relief, "{callers}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wider_spread_ends_the_backoff_and_an_unchanged_one_does_not() {
+    let mut leader = Fixture::with_a_queue().await;
+    for (version, spread, patches) in [(5, "50%", 1), (6, "50%", 0), (7, "66%", 1), (8, "100%", 1)]
+    {
+        leader.write_web(version);
+        let web = overlap("web").annotated(SPREAD, spread);
+        leader.replica.apply_service(&web);
+        assert_eq!(leader.next_patches_of_web().await, patches, "{version}");
     }
 }

@@ -7,7 +7,7 @@ use super::{Percent, time};
 use zonewise_client::status_api::timeline::ChangeReport;
 use zonewise_core::cluster::tuning::Tuning;
 use zonewise_core::cluster::utilization::Basis;
-use zonewise_core::internal::rounded_weights;
+use zonewise_core::internal::{Priority, rounded_weights};
 use zonewise_core::load::{Change, ChangeCause};
 use zonewise_core::planner::zone_weights::ZoneWeights;
 use zonewise_core::words;
@@ -26,6 +26,7 @@ pub(crate) struct LoopChange {
     basis: Basis,
     /// Whether the pods of one zone serve no other after the change.
     spares: bool,
+    relieves_a_pod: bool,
 }
 
 /// What happens to the zone weights. Their figures would double the size of a change, so only the log and the Event have them.
@@ -50,6 +51,7 @@ impl LoopChange {
             cpu: Percent::UNKNOWN,
             basis: Basis::Annotation,
             spares: false,
+            relieves_a_pod: cause.relieves_a_pod(tunings[0], tunings[1]),
         }
     }
 
@@ -79,6 +81,17 @@ impl LoopChange {
 
     pub(crate) fn is_help(&self) -> bool {
         self.cause.is_help()
+    }
+
+    /// How urgent the write of this change is.
+    pub(crate) fn priority(&self) -> Priority {
+        if self.is_help() {
+            Priority::Help
+        } else if self.relieves_a_pod {
+            Priority::Relief
+        } else {
+            Priority::Drift
+        }
     }
 
     /// Whether a person would see a difference in the weights, the spread or the threshold.
