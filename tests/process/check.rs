@@ -148,7 +148,7 @@ async fn cilium_beside_kube_proxy_is_a_warning_until_its_service_topology_is_on(
     let planes = ["kube-proxy", "cilium", "cilium-envoy"];
     let config = |value: &str| {
         json!({"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "cilium-config"},
-            "data": {"enable-service-topology": value}})
+            "data": {"enable-service-topology": value, "bpf-lb-sock": "true"}})
     };
     let line = data_plane(cluster(&planes).with(CONFIG, &config("false"))).await;
     let message = &line["message"];

@@ -10,43 +10,48 @@ use zonewise_core::internal::{IgnoringNodes, Requirement};
 
 const SERVED: &str = "Calico with eBPF serves ClusterIPs and";
 
+const PARTIAL_HINTS: &str = "without topology-mode: Auto, it follows hints even while only some endpoints have them, which can \
+                             overload those; with Auto, hints can overload pods while zonewise is down";
+
 /// Returns `None` if eBPF is off, because Calico then leaves Services to kube-proxy.
 pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
     let version = agent.version();
-    let follows = version.is_some_and(|version| version >= [3, 31, 5]);
-    let finding = match (uses_ebpf(source, agent).await, follows) {
+    let is_recent = version.is_some_and(|version| version >= [3, 32, 0]);
+    let finding = match (uses_ebpf(source, agent).await, is_recent) {
         (Ok(false), _) => return None,
         (Ok(true), _) => {
-            let mut guess = if follows { recent() } else { outdated(version) };
+            let mut guess = if is_recent { recent() } else { outdated(version) };
             guess.drops_lent_pods = guess.ignoring == IgnoringNodes::None;
             return Some(guess);
         }
         (Err(_), true) => ok("kube-proxy or Calico with eBPF; both follow zone hints"),
         (Err(error), false) => not_checked(&error, "get the FelixConfiguration default")
-            .about("Calico may ignore zone hints if it uses eBPF"),
+            .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF"),
     };
     Some(Guess::new(finding))
 }
 
 fn recent() -> Guess {
-    Guess::new(ok(format!("{SERVED} follows zone hints")).noting(
-        "without topology-mode: Auto, it does so even while only some endpoints have hints, which can overload those; with \
-         Auto, hints can overload pods while zonewise is down",
-    ))
+    Guess::new(ok(format!("{SERVED} follows zone hints")).noting(PARTIAL_HINTS))
 }
 
-/// Versions 3.31.0 to 3.31.4 ignore hints, and older ones need an annotation. docs/data-planes.md has the sources.
+/// Versions 3.31.0 to 3.31.4 ignore hints, later ones of 3.31 break connections, and older ones need an annotation.
+/// docs/data-planes.md has the sources.
 fn outdated(version: Option<[u32; 3]>) -> Guess {
     let finding = |behavior: &str| {
         warning(
             format!("{SERVED} {behavior}"),
             concat!(
-                "run Calico 3.31.5 or newer; see ",
+                "run Calico 3.32 or newer; see ",
                 doc_url!("data-planes.md#calico-with-ebpf")
             ),
         )
     };
     match version {
+        Some([3, 31, patch]) if patch >= 5 => {
+            let breaks = finding("follows zone hints, but can break a zone's open TCP connections to a pod that stops serving it");
+            Guess::new(breaks.noting(PARTIAL_HINTS))
+        }
         Some([3, 31, _]) => Guess::ignoring(finding("ignores zone hints")),
         Some(_) => Guess::new(finding(
             "follows zone hints only for Services with topology-mode: Auto; a zone without a hint can't reach them",

@@ -58,9 +58,7 @@ struct Setting {
 
 impl Setting {
     fn is_on(&self) -> bool {
-        // These are the true values of Go's `strconv.ParseBool`.
-        let value = self.value.as_deref();
-        matches!(value, Some("true" | "True" | "TRUE" | "t" | "T" | "1"))
+        is_true(self.value.as_deref())
     }
 
     fn describe(&self) -> String {
@@ -128,6 +126,21 @@ fn text(value: &Value) -> Option<String> {
     }
 }
 
+/// These are the true values of Go's `strconv.ParseBool`.
+fn is_true(value: Option<&str>) -> bool {
+    matches!(value, Some("true" | "True" | "TRUE" | "t" | "T" | "1"))
+}
+
+/// Whether Cilium looks up the backend for each packet of a pod, and not once for each socket. `data` is that of its ConfigMap.
+fn balances_by_packet(data: &Value) -> bool {
+    let is_on = |key: &str| is_true(text(&data[key]).as_deref());
+    // Replacing kube-proxy turns the socket balancer on (Cilium's `pkg/kpr`). Old versions say `strict` for that.
+    let replaces_kube_proxy =
+        is_on("kube-proxy-replacement") || data["kube-proxy-replacement"] == "strict";
+    let has_socket_balancer = replaces_kube_proxy || is_on("bpf-lb-sock");
+    !has_socket_balancer || is_on("bpf-lb-sock-hostns-only")
+}
+
 fn is_empty(value: &Value) -> bool {
     match value {
         Value::Object(fields) => fields.is_empty(),
@@ -171,14 +184,21 @@ impl Cilium<'_> {
             Ok(overrides) => (overrides, true),
             Err(_) => (Overrides::default(), false),
         };
+        let kind = kind("", "v1", "ConfigMap");
+        let config = source.get(&kind, Some(namespace), CILIUM_CONFIG).await;
+        let is_by_packet =
+            matches!(&config, Ok(Some(config)) if balances_by_packet(&config["data"]));
         let setting = match overrides.for_all_nodes {
             Some(setting) => setting,
-            None => match self.config_map(source).await {
+            None => match self.setting_in(config) {
                 Ok(setting) => setting,
                 Err(unknown) => return Guess::new(unknown),
             },
         };
         let mut guess = self.judge(&setting, &overrides.for_some_nodes);
+        if is_by_packet && guess.ignoring != IgnoringNodes::All {
+            guess.finding = guess.finding.and(self.resets());
+        }
         if !is_complete {
             let remark = "CiliumNodeConfigs can override that, but can't be listed";
             guess.finding = guess.finding.noting(remark);
@@ -187,7 +207,7 @@ impl Cilium<'_> {
     }
 
     /// Fails with a warning if the setting is unknown.
-    async fn config_map(&self, source: Source<'_>) -> Result<Setting, Finding> {
+    fn setting_in(&self, config_map: Result<Option<Value>, ApiError>) -> Result<Setting, Finding> {
         let (served, _) = self.served();
         let namespace = &self.agent.namespace;
         let object = format!("ConfigMap {CILIUM_CONFIG} in namespace {namespace}");
@@ -198,8 +218,7 @@ impl Cilium<'_> {
             )
         };
 
-        let kind = kind("", "v1", "ConfigMap");
-        let config = match source.get(&kind, Some(namespace), CILIUM_CONFIG).await {
+        let config = match config_map {
             Ok(Some(config)) => config,
             Ok(None) => return Err(unknown(&format!("there is no {object}"))),
             Err(error) => {
@@ -265,6 +284,25 @@ impl Cilium<'_> {
         } = self.agent;
         format!(
             "{change}, then restart the agents: kubectl -n {namespace} rollout restart daemonset/{name}"
+        )
+    }
+
+    /// A node forgets a backend that its zone no longer uses, so the next packet of an open connection goes to another.
+    fn resets(&self) -> Finding {
+        let mut advice = "opt in only Services whose clients retry".to_owned();
+        if self.manager().is_none() {
+            advice += ", or set socketLB.enabled=true,socketLB.hostNamespaceOnly=false in Cilium's Helm values and restart the \
+                       agents, unless a service mesh forbids that";
+        }
+        warning(
+            format!(
+                "Cilium follows zone hints, but resets a zone's open TCP connections to a pod that stops serving it: by the \
+                 ConfigMap {CILIUM_CONFIG}, pods do not use the socket balancer"
+            ),
+            format!(
+                "{advice}; see {}",
+                doc_url!("data-planes.md#open-connections")
+            ),
         )
     }
 

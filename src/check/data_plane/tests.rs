@@ -104,7 +104,7 @@ async fn kube_proxy_alone_follows_hints_under_any_of_its_names() {
 
 #[tokio::test]
 async fn cilium_follows_hints_only_with_service_topology() {
-    let on = config_map(&json!({"enable-service-topology": "true"}));
+    let on = (200, topology("true"));
     assert_eq!(
         with_config(&["cilium"], on.clone()).await,
         with_opt_in(ok(
@@ -198,7 +198,29 @@ fn agent(name: &str, tag: &str) -> Value {
 }
 
 fn topology(value: impl Into<Value>) -> Value {
-    config_map(&json!({SERVICE_TOPOLOGY: value.into()})).1
+    config_map(&json!({SERVICE_TOPOLOGY: value.into(), "bpf-lb-sock": "true"})).1
+}
+
+#[tokio::test]
+async fn cilium_resets_connections_unless_pods_use_the_socket_balancer() {
+    let replaced = || json!({"kube-proxy-replacement": "true", "bpf-lb-sock": "false"});
+    for (settings, resets) in [
+        (json!({}), true),
+        (json!({"kube-proxy-replacement": "false"}), true),
+        (replaced().with("/bpf-lb-sock-hostns-only", "true"), true),
+        (replaced(), false),
+        (json!({"kube-proxy-replacement": "strict"}), false),
+        (json!({"bpf-lb-sock": "true"}), false),
+    ] {
+        let (_, config) = config_map(&settings.merged(&json!({SERVICE_TOPOLOGY: "true"})));
+        for (name, is_managed) in [("cilium", false), ("anetd", true)] {
+            let guess = guess_for(&[agent(name, "v1.20.4"), config.clone()]).await;
+            assert_eq!(guess.ignoring, IgnoringNodes::None);
+            assert_eq!(guess.finding.status == Status::Warning, resets, "{config}");
+            let advice = guess.finding.advice.unwrap_or_default();
+            assert_eq!(advice.contains("socketLB"), resets && !is_managed);
+        }
+    }
 }
 
 #[tokio::test]
@@ -322,7 +344,8 @@ async fn other_data_planes_are_checked_by_version() {
         ("antrea-agent", ":v2.1.0", "warning: Antrea", "mode: Auto"),
         ("antrea-agent", ":v1.11.3", "warning: Antrea", "ignores"),
         ("antrea-agent", ":latest", "warning: Antrea", "no version"),
-        ("calico-node", ":v3.31.5@sha256:1", "ok: Calico", "follows"),
+        ("calico-node", ":v3.32.0@sha256:1", "ok: Calico", "follows"),
+        ("calico-node", ":v3.31.5", "warning: Calico", "open TCP"),
         ("calico-node", ":v3.31.4-1", "warning: Calico", "ignores"),
         ("calico-node", ":v3.30.9", "warning: Calico", "mode: Auto"),
         ("calico-node", "@sha256:1", "warning: Calico", "no version"),
@@ -347,6 +370,8 @@ async fn settings_decide_whether_kube_proxy_is_replaced() {
         (router, not_found(), "ok: kube-proxy,"),
         (calico("node:v3.30.0"), felix(false), "ok: kube-proxy,"),
         (calico("node:v3.30.0"), forbidden(), "warning: Calico may"),
+        (calico("node:v3.31.7"), felix(false), "ok: kube-proxy,"),
+        (calico("node:v3.31.7"), forbidden(), "warning: Calico may"),
         (calico("node:v3.32.1"), forbidden(), "ok: kube-proxy or"),
         (by_variable("false"), felix(true), "ok: kube-proxy,"),
         (by_variable("true"), felix(false), "warning: Calico with"),
@@ -359,7 +384,7 @@ async fn settings_decide_whether_kube_proxy_is_replaced() {
 #[tokio::test]
 async fn slices_that_zonewise_ignores_are_a_warning_where_kube_proxy_reads_them() {
     let mesh = "endpointslice-mesh-controller.cilium.io";
-    let on = config_map(&json!({"enable-service-topology": "true"}));
+    let on = (200, topology("true"));
     let check_ignored = async |names: &[&str], managers: &[&str]| {
         let answers = [(DAEMON_SETS, daemon_sets(names)), (CONFIG, on.clone())];
         check_server(answers, managers).await

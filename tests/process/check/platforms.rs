@@ -65,7 +65,7 @@ async fn cilium(tag: &str, topology: &str, services: &[Value]) -> Value {
         {"name": "cilium-agent", "image": format!("host:5000/cilium{tag}")}]);
     let agent = json!({"metadata": {"name": "cilium", "namespace": "kube-system"},
         "spec": {"template": {"spec": {"containers": containers}}}});
-    let config = json!({"metadata": {}, "data": {"enable-service-topology": topology}});
+    let config = json!({"metadata": {}, "data": {"enable-service-topology": topology, "bpf-lb-sock": "true"}});
     let server = FixedServer::new()
         .with("/version", &super::version())
         .with_list("/apis/apps/v1/daemonsets", &[agent])

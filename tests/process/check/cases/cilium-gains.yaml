@@ -6,7 +6,7 @@
 ---
 {"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "cilium", "namespace": "kube-system"}, "spec": {"selector": {"matchLabels": {"k8s-app": "cilium"}}, "template": {"metadata": {"labels": {"k8s-app": "cilium"}}, "spec": {"containers": [{"name": "cilium-agent", "image": "registry.example.com/cilium:v1.20.4"}]}}}}
 ---
-{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "cilium-config", "namespace": "kube-system"}, "data": {"enable-service-topology": "true"}}
+{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "cilium-config", "namespace": "kube-system"}, "data": {"enable-service-topology": "true", "bpf-lb-sock": "true"}}
 ---
 {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "media"}}
 ---
