@@ -189,7 +189,8 @@ impl StoredWeights {
     }
 
     /// Whether the value is a capacity that the load has confirmed.
-    pub(crate) fn is_confirmed(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_confirmed(&self) -> bool {
         let total: u64 = self.zones().map(|(_, weight)| weight).sum();
         (1..ONE).contains(&total)
     }

@@ -452,6 +452,11 @@ impl WorkQueue {
         self.ready.keys().next().map(|(priority, _)| *priority)
     }
 
+    /// Counts the Services whose next write waits only for its turn.
+    pub(crate) fn queued(&self) -> usize {
+        self.ready.len()
+    }
+
     /// Counts the drifted slices that wait for a write, and the parked ones.
     pub(crate) fn waiting_and_parked(&self) -> (usize, usize) {
         let slices = || {

@@ -14,6 +14,10 @@ use zonewise_core::decide::policy::PlanParams;
 use zonewise_core::internal::Priority;
 use zonewise_core::load::Hold;
 
+/// No confirmation joins a queue of this many writes. Each would hold about 4 KiB while it waits, and the load loop proposes
+/// it again in the next window.
+pub(super) const LONG_QUEUE: usize = 200;
+
 impl DriftController {
     /// Adds writes of the weights that the load loop proposes, until a slice has them. The other slices then drift.
     pub(super) fn store_learned(&self, name: &str, evaluation: &mut ServiceEvaluation) {
@@ -32,6 +36,10 @@ impl DriftController {
 
             // Stored weights sort by their time, so this also drops a proposal that newer weights have overtaken.
             if stored.as_ref() >= Some(&proposal.weights) {
+                return false;
+            }
+            let is_waiting = self.term.evaluations.contains_key(name);
+            if proposal.is_confirmation() && !is_waiting && self.term.queue.queued() >= LONG_QUEUE {
                 return false;
             }
             if self.may_store(proposal, evaluation) {

@@ -29,6 +29,13 @@ pub(crate) struct Proposal {
     pub is_withdrawn: bool,
 }
 
+impl Proposal {
+    /// Whether it only stores the weights that already apply. The end of a confirmation has no `change` either, but can change hints.
+    pub(crate) fn is_confirmation(&self) -> bool {
+        self.change.is_none() && self.weights.is_confirmed()
+    }
+}
+
 /// The weights that are not stored yet, by `namespace/name`.
 #[derive(Debug, Default)]
 pub(crate) struct Proposals {

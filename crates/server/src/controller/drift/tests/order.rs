@@ -2,6 +2,7 @@
 
 use super::breaches::{part, rewritten};
 use super::*;
+use crate::controller::drift::weights::LONG_QUEUE;
 use crate::controller::load::proposals::Proposal;
 use crate::controller::load::timeline::LoopChange;
 use zonewise_core::cluster::annotations::{
@@ -252,5 +253,31 @@ async fn a_wider_spread_ends_the_backoff_and_an_unchanged_one_does_not() {
         let web = overlap("web").annotated(SPREAD, spread);
         leader.replica.apply_service(&web);
         assert_eq!(leader.next_patches_of_web().await, patches, "{version}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_confirmation_joins_only_a_short_queue() {
+    let confirmed = "2026-01-01T00:00:00Z zone-a=0.04,zone-b=0.04,zone-c=0.04";
+    let ended = "2026-01-01T00:00:00Z";
+    for (others, weights, is_written) in [
+        (20, confirmed, true),
+        (LONG_QUEUE + 20, confirmed, false),
+        (LONG_QUEUE + 20, ended, true),
+    ] {
+        let leader = Fixture::with_harmless_drift(others).await;
+        let proposal = Proposal {
+            change: None,
+            weights: StoredWeights::parse(weights).unwrap(),
+            cluster_hold: None,
+            is_learned: false,
+            message: weights.to_owned(),
+            needs_event: false,
+            is_withdrawn: false,
+        };
+        leader.proposals.add("shop/web".into(), proposal);
+        tokio::time::sleep(Duration::from_secs(30)).await;
+        let is_patched = leader.patched().contains(&"web-1".to_owned());
+        assert_eq!(is_patched, is_written, "{others} {weights}");
     }
 }
