@@ -24,6 +24,7 @@ func runBalance(o options) error {
 	}
 	start := time.Now()
 	cpu := sampleCPU(files)
+	defer cpu.ticker.Stop()
 	observer := observer{options: o, files: files, zoneOf: map[string]string{}}
 	fmt.Print(tableHeader(o))
 	files.append("minutes.txt", tableHeader(o))

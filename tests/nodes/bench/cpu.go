@@ -27,12 +27,13 @@ type podMetrics struct {
 type cpuSampler struct {
 	lock    sync.Mutex
 	samples map[string][]float64
+	ticker  *time.Ticker
 }
 
 func sampleCPU(files files) *cpuSampler {
-	sampler := &cpuSampler{samples: map[string][]float64{}}
+	sampler := &cpuSampler{samples: map[string][]float64{}, ticker: time.NewTicker(sampleInterval)}
 	go func() {
-		for range time.Tick(sampleInterval) {
+		for range sampler.ticker.C {
 			if err := sampler.sample(files); err != nil {
 				log.Print(err)
 			}

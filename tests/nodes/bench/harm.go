@@ -15,7 +15,7 @@ import (
 	"zonewise.dev/nodes/workload/control"
 )
 
-// harmRun is the part harm. It measures latency and timeouts of Deployments that have a real CPU limit.
+// harmRun is the part harm or loss. It measures latency and timeouts of Deployments that have a real CPU limit.
 type harmRun struct {
 	harmOptions
 	chart string
@@ -28,6 +28,10 @@ type harmRun struct {
 	zoneOf map[string]string
 	// stopZonewise calls stopReplicas once for all scenes.
 	stopZonewise func() error
+	// darkenZone calls endLastNode once for all scenes.
+	darkenZone func() (deadNode, error)
+	// lastZoneIsRead is closed when the client of the last zone has given its last results.
+	lastZoneIsRead chan struct{}
 
 	// Actions and slow commands run in the background, so that they delay no reading.
 	background sync.WaitGroup
@@ -39,8 +43,8 @@ type harmRun struct {
 	failures []error
 }
 
-func runHarm(o options) error {
-	files, err := newFiles(filepath.Join(o.output, "harm"), "raw", "logs", "timeline", "timeline.jsonl", "summary.md", "harm.svg", "spot.svg")
+func runScenes(o options, selected harmOptions) error {
+	files, err := newFiles(filepath.Join(o.output, selected.part.name), "raw", "logs", "timeline", "timeline.jsonl", "summary.md", "harm.svg", "spot.svg")
 	if err != nil {
 		return err
 	}
@@ -49,8 +53,10 @@ func runHarm(o options) error {
 		return err
 	}
 	defer proxy.Stop()
-	h := &harmRun{harmOptions: o.harm, chart: o.chart, files: files, proxy: proxy, timeline: map[string][]moment{}, zoneOf: map[string]string{}}
+	h := &harmRun{harmOptions: selected, chart: o.chart, files: files, proxy: proxy, timeline: map[string][]moment{}, zoneOf: map[string]string{}}
 	h.stopZonewise = sync.OnceValue(h.stopReplicas)
+	h.darkenZone = sync.OnceValues(h.endLastNode)
+	h.lastZoneIsRead = make(chan struct{})
 	if err := h.deploy(); err != nil {
 		return err
 	}
@@ -69,8 +75,11 @@ func runHarm(o options) error {
 		}
 	}
 	for period := h.firstPeriod(); period < h.periods(); period++ {
+		if h.isDark(period) && !h.isDark(period-1) {
+			close(h.lastZoneIsRead)
+		}
 		// The commands run once in a minute, and end before the outage begins.
-		if period%endPeriods == endPeriods-3 && period < h.period(outage) {
+		if period%endPeriods == endPeriods-3 && period < h.period(h.part.keepUntil) {
 			h.keep(period)
 		}
 		h.sleepUntil(period + 1)
@@ -79,6 +88,9 @@ func runHarm(o options) error {
 		}
 	}
 	h.background.Wait()
+	if h.isDark(h.periods()) {
+		files.keepLeaderLog()
+	}
 	fmt.Printf("\n%s\nThe results are in %s\n", h.writeSummary(), files)
 	return errors.Join(h.failures...)
 }
@@ -190,7 +202,7 @@ func (h *harmRun) perform(service string, a action) {
 func (h *harmRun) observe(period int) error {
 	var r reading
 	err := kube.Eventually(time.Minute, func() (err error) {
-		r, err = read(h.proxy, period)
+		r, err = read(h.proxy, period, h.liveZones(period))
 		return err
 	})
 	if err != nil {
@@ -213,8 +225,9 @@ func (h *harmRun) observe(period int) error {
 	}
 	fmt.Print(progressLine(added))
 	h.writeSummary()
-	h.files.write("harm.svg", harmChart(h.harmOptions, h.timeline).svg())
-	h.files.write("spot.svg", spotChart(h.harmOptions, h.timeline).svg())
+	for name, draw := range h.part.pictures {
+		h.files.write(name, draw(h.harmOptions, h.timeline).svg())
+	}
 	return nil
 }
 

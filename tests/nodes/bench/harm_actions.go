@@ -65,13 +65,9 @@ func endSpotCapacity() error {
 
 // losePod deletes a pod of the last zone, and returns when its replacement is ready in the first.
 func (h *harmRun) losePod(service string) (string, error) {
-	slices, err := readSlices(h.proxy)
+	ready, err := h.readyPods(service, "2/2/2")
 	if err != nil {
 		return "", err
-	}
-	ready := kube.Ready(slices, service)
-	if found := podsByZone(ready); found != "2/2/2" {
-		return "", fmt.Errorf("the ready pods are %s before the loss, not 2/2/2", found)
 	}
 	lost := ready[len(ready)-1].TargetRef.Name
 	if _, err := kube.Run("kubectl", "-n", namespace, "delete", "pod", lost, "--wait=false"); err != nil {
@@ -85,6 +81,19 @@ func (h *harmRun) losePod(service string) (string, error) {
 		return isReplaced(kube.Endpoints(slices, service))
 	})
 	return "the pods went from 2/2/2 to 3/2/1", err
+}
+
+// readyPods fails unless each zone has the wanted number of ready pods, as in "2/2/2".
+func (h *harmRun) readyPods(service, wanted string) ([]kube.Endpoint, error) {
+	slices, err := readSlices(h.proxy)
+	if err != nil {
+		return nil, err
+	}
+	ready := kube.Ready(slices, service)
+	if found := podsByZone(ready); found != wanted {
+		return nil, fmt.Errorf("the ready pods are %s, not %s", found, wanted)
+	}
+	return ready, nil
 }
 
 // isReplaced accepts an unready pod in the last zone, because an overload there can fail its probes.

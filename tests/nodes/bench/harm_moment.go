@@ -55,12 +55,12 @@ type reading struct {
 	time    time.Time
 	slices  []kube.Slice
 	samples map[string]podMetrics
-	// results has an entry for the client of each zone.
+	// results has an entry for the client of each zone that is not dark.
 	results map[string]control.Results
 }
 
-// read waits until the requests of a period have ended.
-func read(proxy *kube.Proxy, period int) (reading, error) {
+// read waits until the requests of a period have ended in the given zones.
+func read(proxy *kube.Proxy, period int, liveZones []string) (reading, error) {
 	r := reading{time: time.Now().UTC().Truncate(time.Millisecond), results: map[string]control.Results{}}
 	var err error
 	if r.slices, err = readSlices(proxy); err != nil {
@@ -70,7 +70,7 @@ func read(proxy *kube.Proxy, period int) (reading, error) {
 	if r.samples, err = readSamples(proxy); err != nil {
 		log.Print(err)
 	}
-	for _, zone := range zones {
+	for _, zone := range liveZones {
 		var results control.Results
 		if err := proxy.Call(namespace, "client-"+zone, control.ResultsPath, period, &results); err != nil {
 			return r, err

@@ -17,7 +17,7 @@ const (
 	// podMillicores is each pod's request, and its limit if it has one. It is small, so that a run needs less than one core.
 	// With much less, the pods would come near the 5m that zonewise takes for idle.
 	podMillicores = 15
-	// quietMillicores replaces podMillicores at quietLoad, which would otherwise count as idle.
+	// quietMillicores replaces podMillicores at quietLoad and unevenLoad, where pods would otherwise count as idle.
 	quietMillicores = 25
 	// requestCost fits into the 1.5 ms that the limit allows in one period of the kernel's scheduler.
 	requestCost = time.Millisecond
@@ -110,6 +110,8 @@ type scene struct {
 	// isNew delays the Deployment until the traffic is about to start.
 	isNew      bool
 	usesGoHTTP bool
+	// goesDark ends the node of the last zone when the row begins.
+	goesDark bool
 }
 
 // request is the CPU request of each pod, in millicores.
@@ -198,7 +200,40 @@ func scenes(plain, far, skewed demand) []scene {
 	}...)
 }
 
+// scenePart has what differs between the parts harm and loss, apart from their scenes.
+type scenePart struct {
+	name string
+	// controls are the Services that only a busy machine can harm.
+	controls []string
+	// Until the end of each of these rows, its traffic leaves the zone only if a node ignores the hints.
+	localRows []scene
+	// keepUntil is the second from which a replica of zonewise may be gone, so that the commands of keep would fail.
+	keepUntil int
+	// legend stands below the table of the summary.
+	legend func(harmOptions) string
+	// pictures has a chart for each file name.
+	pictures map[string]sceneChart
+}
+
+type sceneChart func(o harmOptions, timeline map[string][]moment) chart
+
+var harmPart = scenePart{
+	name:     "harm",
+	controls: []string{spotControlService, controlService},
+	localRows: []scene{
+		{service: service{name: spotSameZoneService}, until: spotLoss},
+		{service: service{name: sameZoneService}, until: firstMove},
+	},
+	keepUntil: outage,
+	legend: func(o harmOptions) string {
+		return fmt.Sprintf("The rows of spot and net-spot begin with the loss of the pod. The clients move at the seconds %d and %d.",
+			o.period(firstMove)*periodSeconds, o.period(secondMove)*periodSeconds)
+	},
+	pictures: map[string]sceneChart{"harm.svg": harmChart, "spot.svg": spotChart},
+}
+
 type harmOptions struct {
+	part     scenePart
 	services []scene
 	// scale is a factor for all seconds of the scenes.
 	scale float64
@@ -209,9 +244,9 @@ type harmOptions struct {
 // harmFlags declares the flags of the part harm. The function that it returns reads them after they are parsed, and
 // returns all scenes.
 func harmFlags(flags *flag.FlagSet) func() (harmOptions, error) {
-	var o harmOptions
+	o := harmOptions{part: harmPart}
 	shares := flags.String("harm-demands", "60:20:20 10:10:80 60:30:10", "harm: the zones' shares after a plain, a far and a skewed move")
-	flags.Float64Var(&o.scale, "scale", 1, "harm: a factor for the length of the scenes; zonewise's window stays")
+	flags.Float64Var(&o.scale, "scale", 1, "harm and loss: a factor for the length of the scenes; zonewise's window stays")
 	flags.StringVar(&o.spread, "spread", "", "harm: the spread of far-spread, such as 70% (default: what explain gives)")
 	return func() (harmOptions, error) {
 		demands, err := parseDemands(words(*shares))

@@ -113,8 +113,7 @@ func harmSummary(o harmOptions, timeline map[string][]moment, notes []string) st
 		fmt.Fprintf(&text, "| `%s`: %s | %s | %s | %d s | %d s | %d | %s | %s |\n", s.name, s.title, clientsText(s), spacedPercent(&moments[0].Load),
 			len(moments)*periodSeconds, it.harm, it.all.failed(), spacedPercent(it.all.inZone()), spacedPercent(it.end.inZone()))
 	}
-	fmt.Fprintf(&text, "\nThe rows of spot and net-spot begin with the loss of the pod. The safety net is `%s`.\n", safetyNet)
-	fmt.Fprintf(&text, "The clients move at the seconds %d and %d.\n", o.period(firstMove)*periodSeconds, o.period(secondMove)*periodSeconds)
+	fmt.Fprintf(&text, "\n%s\nThe safety net is `%s`.\n", o.part.legend(o), safetyNet)
 	for _, note := range notes {
 		fmt.Fprintf(&text, "- %s.\n", note)
 	}
@@ -130,16 +129,13 @@ func validity(o harmOptions, timeline map[string][]moment) string {
 		}
 	}
 	text := fmt.Sprintf("The clients sent each request at most %d ms late. ", delay)
-	for _, before := range []scene{
-		{service: service{name: spotSameZoneService}, until: spotLoss},
-		{service: service{name: sameZoneService}, until: firstMove},
-	} {
+	for _, before := range o.part.localRows {
 		if all := harmOf(o.counted(before, timeline[before.name])).all; all.answersInZone < all.answers {
 			text += "**Traffic of " + before.name + " left its zone while all was even: a node ignored the hints.** "
 		}
 	}
 	var verdicts []string
-	for _, name := range []string{spotControlService, controlService} {
+	for _, name := range o.part.controls {
 		control, hasControl := timeline[name]
 		switch {
 		case !hasControl:

@@ -52,6 +52,16 @@ func (f files) keepReplicaLogs() {
 	f.keep("logs/zonewise.log", "kubectl", "-n", "zonewise", "logs", "-l", "app.kubernetes.io/name=zonewise", "--prefix", "--tail", "-1")
 }
 
+// keepLeaderLog also works if the other replica is on a dead node.
+func (f files) keepLeaderLog() {
+	leader, err := kube.Leader()
+	if err != nil {
+		log.Print("the leader's log: ", err)
+		return
+	}
+	f.keep("logs/leader.log", "kubectl", "-n", "zonewise", "logs", leader)
+}
+
 // keepSummary reads the status API, which listens only on the pod's loopback address.
 func (f files) keepSummary(file, pod string) error {
 	forward := exec.Command("kubectl", "-n", "zonewise", "port-forward", "--address", "127.0.0.1", pod, ":8081")

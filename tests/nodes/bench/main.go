@@ -1,5 +1,5 @@
-// Command bench lets real clients call real servers behind each router, side by side. It has two parts: harm
-// measures latency and timeouts under a CPU limit, and balance counts each pod's requests.
+// Command bench lets real clients call real servers behind each router, side by side. It has three parts: harm
+// measures latency and timeouts under a CPU limit, balance counts each pod's requests, and loss takes away a pod and a zone.
 // `make bench-nodes` runs it. README.md lists the files that it writes.
 package main
 
@@ -32,17 +32,26 @@ func run(o options) error {
 	if err := kube.UseNamedCluster(); err != nil {
 		return err
 	}
-	if len(o.harm.services) == 0 {
-		return runBalance(o)
+	var parts []func() error
+	if len(o.harm.services) > 0 {
+		parts = append(parts, func() error { return runScenes(o, o.harm) })
 	}
-	if err := runHarm(o); err != nil {
-		return err
+	if len(o.services) > 0 {
+		parts = append(parts, func() error { return runBalance(o) })
 	}
-	if len(o.services) == 0 {
-		return nil
+	// This part comes last, because it ends a node for good.
+	if len(o.loss.services) > 0 {
+		parts = append(parts, func() error { return runScenes(o, o.loss) })
 	}
-	if err := uninstall(); err != nil {
-		return err
+	for index, runPart := range parts {
+		if index > 0 {
+			if err := uninstall(); err != nil {
+				return err
+			}
+		}
+		if err := runPart(); err != nil {
+			return err
+		}
 	}
-	return runBalance(o)
+	return nil
 }

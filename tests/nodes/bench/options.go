@@ -13,6 +13,8 @@ import (
 
 var zones = []string{"zone-a", "zone-b", "zone-c"}
 
+const allParts = "harm balance loss"
+
 // runMinutes is what all phases share by default. With the start of the cluster, a run then stays under 40 minutes.
 const runMinutes = 36
 
@@ -40,6 +42,7 @@ type options struct {
 	// onlyCheck ends the program before it needs a cluster.
 	onlyCheck bool
 	harm      harmOptions
+	loss      harmOptions
 
 	// The other fields belong to the part balance. A part without Services does not run.
 	services []service
@@ -60,7 +63,7 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 	flags.SetOutput(usage)
 	flags.StringVar(&o.output, "output", ".", "folder for the results")
 	flags.StringVar(&o.chart, "chart", "charts/zonewise", "the chart to install")
-	parts := flags.String("parts", "harm balance", "the parts to run")
+	parts := flags.String("parts", allParts, "the parts to run")
 	parseHarm := harmFlags(flags)
 	services := flags.String("services", "", "names of the Services to run (default: all)")
 	demands := flags.String("demands", "30:10:10 10:10:40", "balance: for each phase, the requests a second from each zone")
@@ -80,6 +83,7 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 	if o.harm, err = parseHarm(); err != nil {
 		return o, err
 	}
+	o.loss = harmOptions{part: lossPart, services: lossScenes(), scale: o.harm.scale}
 	if err := checkWindow(o.window); err != nil {
 		return o, err
 	}
@@ -113,11 +117,11 @@ func words(list string) []string {
 // selectServices keeps the named Services of the named parts. Without names, it keeps all Services of those parts.
 func (o *options) selectServices(parts, names []string) error {
 	if len(parts) == 0 {
-		return errors.New("name at least one part: harm or balance")
+		return errors.New("name at least one part of " + allParts)
 	}
 	for _, part := range parts {
-		if part != "harm" && part != "balance" {
-			return fmt.Errorf("there is no part %q; choose from harm balance", part)
+		if !slices.Contains(words(allParts), part) {
+			return fmt.Errorf("there is no part %q; choose from %s", part, allParts)
 		}
 	}
 	var known []string
@@ -127,9 +131,11 @@ func (o *options) selectServices(parts, names []string) error {
 		}
 		return len(names) == 0 || slices.Contains(names, name)
 	}
-	o.harm.services = slices.DeleteFunc(o.harm.services, func(s scene) bool {
-		return !slices.Contains(parts, "harm") || !isSelected(s.name)
-	})
+	for _, it := range []*harmOptions{&o.harm, &o.loss} {
+		it.services = slices.DeleteFunc(it.services, func(s scene) bool {
+			return !slices.Contains(parts, it.part.name) || !isSelected(s.name)
+		})
+	}
 	for _, service := range allServices {
 		if slices.Contains(parts, "balance") && isSelected(service.name) {
 			o.services = append(o.services, service)
