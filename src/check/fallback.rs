@@ -1,6 +1,6 @@
 //! Checks whether the hints that Kubernetes writes without zonewise would overload pods.
 
-use super::report::{Finding, count_and_list, ok, warning};
+use super::report::{Finding, Status, count_and_list, ok, warning};
 use zonewise_core::report::ServiceFallback;
 use zonewise_core::words;
 
@@ -9,8 +9,56 @@ pub(super) fn check(fallbacks: Option<&[ServiceFallback]>) -> Finding {
     let Some(fallbacks) = fallbacks else {
         return ok("not checked: the replica is too old to predict it");
     };
-    let mut endangered: Vec<&ServiceFallback> =
-        fallbacks.iter().filter(|it| it.overloads).collect();
+    let (chosen, others): (Vec<_>, Vec<_>) = fallbacks.iter().partition(|it| it.is_own_choice);
+    if chosen.is_empty() {
+        return overloads(&others);
+    }
+    let returns = own_choices(&chosen);
+    if others.is_empty() {
+        return returns;
+    }
+    if returns.status == Status::Ok {
+        return overloads(&others).noting(&returns.message);
+    }
+    overloads(&others).and(returns)
+}
+
+/// These Services had their `trafficDistribution` before zonewise, so an uneven load alone is no reason to warn. The finding
+/// has no `services`, because scripts remove the field from those.
+fn own_choices(fallbacks: &[&ServiceFallback]) -> Finding {
+    let busy = fallbacks
+        .iter()
+        .filter(|it| it.makes_pods_busy == Some(true));
+    let busy: Vec<String> = busy.map(|it| it.service.clone()).collect();
+    if !busy.is_empty() {
+        return warning(
+            format!(
+                "if zonewise is down, their own trafficDistribution makes pods busy in {}",
+                count_and_list(&busy)
+            ),
+            "where pods would be busy, add pods in the zone that borrows, which zonewise explain --live shows",
+        );
+    }
+
+    let services = words::count(fallbacks.len(), "Service");
+    let finding = ok(format!(
+        "without zonewise, {services} with only a trafficDistribution would return to Kubernetes' hints"
+    ));
+    let unknown = fallbacks
+        .iter()
+        .filter(|it| it.makes_pods_busy.is_none())
+        .count();
+    if unknown == 0 {
+        return finding.noting("that would make no pod busy");
+    }
+    finding.noting(&format!(
+        "for {unknown} of them, it is unknown whether a pod would then be busy"
+    ))
+}
+
+fn overloads(fallbacks: &[&ServiceFallback]) -> Finding {
+    let mut endangered = fallbacks.to_vec();
+    endangered.retain(|it| it.overloads);
     if endangered.is_empty() {
         let finding = ok(
             "by the known demand, Kubernetes' own hints would overload no pod if zonewise were down",
@@ -37,11 +85,42 @@ pub(super) fn check(fallbacks: Option<&[ServiceFallback]>) -> Finding {
             "if zonewise is down, Kubernetes' own hints overload pods of {}",
             count_and_list(&described)
         ),
-        "remove topology-mode: Auto and trafficDistribution from these Services, in Git too, unless ingress-nginx or Calico \
+        "remove topology-mode: Auto and trafficDistribution from the overloaded Services, in Git too, unless ingress-nginx or Calico \
          with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each that keeps its opt-in",
     );
     Finding {
         services,
         ..finding
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn uneven(service: &str, is_own_choice: bool, is_busy: Option<bool>) -> ServiceFallback {
+        let fallback = json!({"service": service, "worstOverload": 0.8, "overloads": true, "isUnknown": false,
+            "avoidableRewrites": 0, "isOwnChoice": is_own_choice, "makesPodsBusy": is_busy});
+        serde_json::from_value(fallback).unwrap()
+    }
+
+    #[test]
+    fn an_own_traffic_distribution_stays_and_is_a_warning_only_for_busy_pods() {
+        for (is_busy, status) in [
+            (None, Status::Ok),
+            (Some(false), Status::Ok),
+            (Some(true), Status::Warning),
+        ] {
+            let own = || uneven("shop/own", true, is_busy);
+            let alone = check(Some(&[own()]));
+            assert_eq!(alone.status, status);
+            assert!(!alone.advice.unwrap_or_default().contains("remove"));
+
+            let both = check(Some(&[own(), uneven("shop/auto", false, None)]));
+            assert_eq!(both.status, Status::Warning);
+            assert_eq!(both.services, ["shop/auto"]);
+        }
     }
 }

@@ -36,8 +36,8 @@ use zonewise_core::words;
 /// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone.
 ///
 /// Kubernetes then writes its own hints for Services with topology-mode: Auto or a trafficDistribution. Before it writes,
-/// strip names these Services, their predicted load, and the commands that prevent this. It also removes zonewise.dev/weights
-/// from the slices.
+/// strip names these Services, their predicted load, and the commands that prevent this. A Service that opts in only by
+/// trafficDistribution gets no command, and keeps that field. strip also removes zonewise.dev/weights from the slices.
 ///
 /// The installation's settings and selectors apply, even in mode Off. A flag or a variable wins. At the end, strip names
 /// the slices that still have hints which Kubernetes did not ask for.

@@ -13,7 +13,7 @@ use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::{Cluster, Resource, StoreRules, Writer};
 use zonewise_core::cluster::wire::{Namespace, Service};
-use zonewise_core::decide::policy::Policy;
+use zonewise_core::decide::policy::{OptInSource, Policy};
 use zonewise_core::decide::removal::Strip;
 use zonewise_core::report::fallback_removal;
 use zonewise_core::settings::{Mode, Settings};
@@ -115,6 +115,18 @@ impl OptIns {
             Strip::NotOurs if self.claim.leftovers => Rule::Remove,
             Strip::NotOurs => Rule::Leftover,
         }
+    }
+
+    /// Whether only its `trafficDistribution` opts the slice's `service` in, so that its owner has chosen Kubernetes' hints.
+    pub(super) fn chose_fallback(&self, slice: &Candidate, service: &ServiceRecord) -> bool {
+        let namespace = self.cluster.namespace(&slice.namespace);
+        let policy = Policy::resolve(
+            &slice.service,
+            service,
+            namespace.as_deref(),
+            self.settings(),
+        );
+        policy.source == Some(OptInSource::TrafficDistribution)
     }
 
     /// The command after which Kubernetes writes no hints for the slice's `service`; `None` if it writes none already.

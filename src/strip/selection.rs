@@ -66,7 +66,9 @@ pub(crate) struct StripPlan {
     pub unasked: Vec<String>,
     /// The Services that lose hints which can't be Kubernetes' own, by `namespace/name`.
     pub hinted_by_zonewise: BTreeSet<String>,
-    /// The Services that Kubernetes hints once zonewise does not, by `namespace/name`. Each has the command that prevents it.
+    /// The Services that return to the hints of their own `trafficDistribution`, by `namespace/name`.
+    pub returning: BTreeSet<String>,
+    /// The other Services that Kubernetes hints once zonewise does not, by `namespace/name`. Each has the command that prevents it.
     pub handed_over: BTreeMap<String, String>,
 }
 
@@ -118,9 +120,12 @@ impl StripPlan {
         if let Some(service) = service
             && matches!(rule, Rule::Remove | Rule::LeftToKubernetes)
             && slice.is_of_controller
-            && let Some(command) = services.fallback_removal(&slice, &service)
         {
-            self.handed_over.insert(slice.service.clone(), command);
+            if services.chose_fallback(&slice, &service) {
+                self.returning.insert(slice.service.clone());
+            } else if let Some(command) = services.fallback_removal(&slice, &service) {
+                self.handed_over.insert(slice.service.clone(), command);
+            }
         }
 
         if services.removal(&slice, rule).is_some() {

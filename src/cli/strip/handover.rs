@@ -49,6 +49,7 @@ pub(super) async fn predict(
 
 /// Prints the Services, those with the highest load first.
 pub(super) fn report(args: &StripArgs, plan: &StripPlan, fallbacks: &Fallbacks) {
+    report_returning(plan);
     if plan.handed_over.is_empty() {
         return;
     }
@@ -72,6 +73,27 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, fallbacks: &Fallbacks) 
         let load = describe(fallbacks.get(name));
         anstream::eprintln!("  # {}: {load}", words::printable(name));
         anstream::eprintln!("  {}", words::printable(command));
+    }
+}
+
+/// These Services get no command, because their owners chose their `trafficDistribution`.
+fn report_returning(plan: &StripPlan) {
+    if plan.returning.is_empty() {
+        return;
+    }
+    let count = words::count(plan.returning.len(), "Service");
+    anstream::eprintln!(
+        "{count} with only a trafficDistribution will return to Kubernetes' own hints. Keep that field."
+    );
+    let borrowing: Vec<&String> = plan
+        .returning
+        .intersection(&plan.hinted_by_zonewise)
+        .collect();
+    if !borrowing.is_empty() {
+        anstream::eprintln!(
+            "That ends the borrowing of pods in {}. While zonewise runs, zonewise check warns if a pod would then be busy.",
+            words::printable(&words::short_list(&borrowing))
+        );
     }
 }
 

@@ -79,6 +79,23 @@ async fn after_a_stop_nothing_says_to_wait_for_a_leader() {
     );
 }
 
+#[tokio::test]
+async fn the_way_out_keeps_a_traffic_distribution_that_is_the_only_opt_in() {
+    let own = service("web")
+        .distribution("PreferSameZone")
+        .annotated("zonewise.dev/zone-weights", "a=9,b=1");
+    let safety_net = "--traffic-distribution=Overlap";
+    for (web, is_removed) in [(own.clone(), false), (own.mode(OVERLAP), true)] {
+        let line = finding_with(shop(web.clone(), SHARED), "fallback", &[safety_net]).await;
+        assert_eq!(line["status"] == "warning", is_removed, "{line:#}");
+
+        let output = run_on(shop(web, SHARED), &["strip", "-A", "--dry-run", safety_net]).await;
+        let text = stderr(&output);
+        assert_eq!(text.contains("kubectl patch"), is_removed, "{text}");
+        assert_eq!(text.contains("pods in shop/web"), !is_removed, "{text}");
+    }
+}
+
 /// An installation whose pods never started.
 fn without_pods() -> FixedServer {
     let configuration = |path: &str| {

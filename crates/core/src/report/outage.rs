@@ -15,9 +15,9 @@ use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::decide::Verdict;
 use crate::decide::fallback::{Fallback, is_foreign};
-use crate::decide::policy::opted_in_heuristic;
+use crate::decide::policy::{OptInSource, Policy, opted_in_heuristic};
 use crate::decide::traffic::quality;
-use crate::load::is_overload;
+use crate::load::{is_overload, would_be_busy};
 use crate::planner::heuristic::Heuristic;
 use crate::settings::Settings;
 use crate::words::{busiest, looks_even};
@@ -50,6 +50,11 @@ pub struct ServiceFallback {
     pub is_unknown: bool,
     /// The rewrites that `topology-mode: Auto` would avoid. 0 if Kubernetes' Auto could overload a pod.
     pub avoidable_rewrites: u32,
+    /// Whether only its `trafficDistribution` opts the Service in. The fallback is then the routing that its owner chose.
+    #[serde(default)]
+    pub is_own_choice: bool,
+    /// For such a Service, whether the fallback would make a pod busy. `None` unless the demand and the pods' CPU are known.
+    pub makes_pods_busy: Option<bool>,
 }
 
 impl ServiceFallback {
@@ -66,7 +71,14 @@ impl ServiceFallback {
         {
             avoidable_rewrites = 0;
         }
+        let is_own_choice = is_own_choice(run);
+        let mut makes_pods_busy = None;
+        if is_own_choice && worst_overload.is_some() {
+            makes_pods_busy = own_zones_make_pods_busy(run, measured);
+        }
         Self {
+            is_own_choice,
+            makes_pods_busy,
             service: run.service.to_owned(),
             worst_overload,
             overloads: worst_overload.is_some_and(|load| is_overload(load, run.threshold())),
@@ -82,6 +94,7 @@ impl ServiceFallback {
         }
         self.overloads |= other.overloads;
         self.is_unknown |= other.is_unknown;
+        self.makes_pods_busy = self.makes_pods_busy.max(other.makes_pods_busy);
         self.avoidable_rewrites = self.avoidable_rewrites.min(other.avoidable_rewrites);
         self
     }
@@ -135,13 +148,36 @@ impl OutageReport {
             Some(Load::Busiest(load)) => {
                 self.worst_overload = Some(load);
                 let mut sentence = format!("Result: busiest {}.", busiest(Some(load)));
-                if is_overload(load, run.threshold()) {
+                if is_overload(load, run.threshold()) && !is_own_choice(run) {
                     sentence += " To get no hints instead, opt in with topology-mode: zonewise.dev/Overlap alone.";
                 }
                 sentence
             }
         };
         self.message = format!("{} {sentence}", self.message);
+    }
+}
+
+fn is_own_choice(run: &DryRun<'_>) -> bool {
+    Policy::of(run.snapshot, run.service, run.settings).source
+        == Some(OptInSource::TrafficDistribution)
+}
+
+/// A measurement replaces the weights here, because those may only be a guess by the nodes.
+fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<bool> {
+    let pods = run.cluster.utilizations().get(run.service)?;
+    if is_guess(run, measured) || pods.mean_fullness().is_none() {
+        return None;
+    }
+    let weights = [run.weights()];
+    let demands = if measured.is_empty() {
+        &weights[..]
+    } else {
+        measured
+    };
+    match Load::under(Fallback::SameZone, run, demands)? {
+        Load::Busiest(load) => Some(would_be_busy(&pods, load)),
+        Load::WithoutHints => Some(false),
     }
 }
 
@@ -157,16 +193,21 @@ fn is_guess(run: &DryRun<'_>, measured: &[Vec<u64>]) -> bool {
 /// The load of a Service's endpoints under a fallback.
 enum Load {
     WithoutHints,
-    /// The busiest endpoint above the average, by the weights or by a measurement, whichever is worse.
+    /// The busiest endpoint above the average, under the worst demand.
     Busiest(f64),
 }
 
 impl Load {
-    /// `None` if no endpoint gets traffic.
+    /// By the weights or by a measurement, whichever is worse.
     fn of(fallback: Fallback, run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
+        Self::under(fallback, run, &[measured, &[run.weights()]].concat())
+    }
+
+    /// `None` if no endpoint gets traffic.
+    fn under(fallback: Fallback, run: &DryRun<'_>, demands: &[Vec<u64>]) -> Option<Self> {
         let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
         let mut worst = 0.0_f64;
-        for weights in measured.iter().chain([&run.weights()]) {
+        for weights in demands {
             let Some(ports) = fallback.traffic(run.snapshot, &slices, weights) else {
                 return Some(Self::WithoutHints);
             };

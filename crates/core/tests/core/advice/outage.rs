@@ -180,3 +180,34 @@ fn the_removal_of_a_fallback_keeps_the_heuristic() {
         }
     }
 }
+
+#[test]
+fn a_services_own_traffic_distribution_is_judged_by_the_cpu_of_its_pods() {
+    // The pods use one core on average. The nodes suggest +80%, whatever the clients do.
+    for (demand, seen, capacity, is_busy) in [
+        ([3, 1, 1], Seen::Window, "2", Some(true)),
+        ([3, 1, 1], Seen::Window, "8", Some(false)),
+        ([1, 1, 1], Seen::Window, "2", Some(false)),
+        ([3, 1, 1], Seen::Never, "2", None),
+    ] {
+        let mut scene = Scene::new(&[12, 4, 4], &[2, 2, 2], "PreferSameZone").under(&demand, seen);
+        scene.settings.traffic_distribution = Some(Heuristic::Overlap);
+        label(
+            &mut scene.objects.slices[0],
+            MANAGED_BY_LABEL,
+            Manager::CONTROLLER,
+        );
+        annotate(
+            &mut scene.objects.services[0],
+            "zonewise.dev/cpu-capacity",
+            capacity,
+        );
+        scene.hint_own_zones();
+        let found = fallback(&scene);
+        assert!(found.is_own_choice);
+        assert_eq!(found.makes_pods_busy, is_busy, "{demand:?} {capacity}");
+
+        annotate(&mut scene.objects.services[0], KEY, "Overlap");
+        assert!(!fallback(&scene).is_own_choice);
+    }
+}
