@@ -85,6 +85,7 @@ impl ClusterState {
             load: load::of_replica(
                 replica.summary.load.as_ref(),
                 replica.summary.opted_in_services,
+                replica.summary.services_with_cpu_target,
             ),
             mode,
             ignored_slice_managers: replica.summary.settings.ignored_slice_managers,

@@ -13,7 +13,31 @@ use zonewise_core::report::LOOP_VALUES;
 use zonewise_core::words;
 
 /// `load` is `None` if the replica has no controller. The result is `None` if no Service is opted in.
-pub(super) fn of_replica(load: Option<&LoadSummary>, opted_in: usize) -> Option<Finding> {
+pub(super) fn of_replica(
+    load: Option<&LoadSummary>,
+    opted_in: usize,
+    with_cpu_target: usize,
+) -> Option<Finding> {
+    let finding = of_loop(load, opted_in)?;
+    // A source that fails has a warning of its own.
+    let is_off = load.is_none_or(|load| load.state == LoadState::Off);
+    if !is_off || with_cpu_target == 0 {
+        return Some(finding);
+    }
+    let services = words::count(with_cpu_target, "Service");
+    let unused_target = warning(
+        format!(
+            "the CPU target of {services} has no metrics, so it protects no pod that becomes busy"
+        ),
+        format!(
+            "run metrics-server and the controller, with the chart values {LOOP_VALUES}; or set targetCpuUtilization=none, and \
+             remove {TARGET_CPU}"
+        ),
+    );
+    Some(unused_target.noting(&finding.message))
+}
+
+fn of_loop(load: Option<&LoadSummary>, opted_in: usize) -> Option<Finding> {
     if let Some(finding) = load.and_then(check) {
         return Some(finding);
     }
@@ -304,8 +328,8 @@ mod tests {
 
     #[test]
     fn without_a_controller_the_ceiling_of_opted_in_services_is_only_planned() {
-        assert!(of_replica(None, 0).is_none());
-        assert_eq!(of_replica(None, 1).map(|it| it.status), Some(Status::Ok));
+        assert!(of_replica(None, 0, 0).is_none());
+        assert_eq!(of_replica(None, 1, 0).map(|it| it.status), Some(Status::Ok));
     }
 
     #[test]
@@ -313,8 +337,25 @@ mod tests {
         let summary =
             json!({"state": "Off", "services": 0, "measured": 0, "overloaded": [], "holds": []});
         let summary = serde_json::from_value(summary).unwrap();
-        let message = of_replica(Some(&summary), 1).unwrap().message;
+        let message = of_replica(Some(&summary), 1, 0).unwrap().message;
         assert!(message.contains("after an opt-in"), "{message}");
+    }
+
+    #[test]
+    fn a_cpu_target_without_metrics_is_a_warning() {
+        let absent = json!({"cause": "Absent", "message": "symptom", "remedy": "remedy"});
+        for (state, unavailable, status) in [
+            ("Off", absent, Status::Warning),
+            ("Off", Value::Null, Status::Warning),
+            ("Pending", Value::Null, Status::Ok),
+            ("Ok", Value::Null, Status::Ok),
+        ] {
+            let load = json!({"state": state, "unavailable": unavailable, "services": 1, "measured": 0, "overloaded": [], "holds": []});
+            let load = serde_json::from_value(load).unwrap();
+            assert_eq!(of_replica(Some(&load), 1, 1).unwrap().status, status);
+            assert_eq!(of_replica(Some(&load), 1, 0).unwrap().status, Status::Ok);
+        }
+        assert_eq!(of_replica(None, 1, 1).unwrap().status, Status::Warning);
     }
 
     #[test]

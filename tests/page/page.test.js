@@ -495,6 +495,13 @@ test("the page says how to get bytes, and why there are none or old ones", async
   await shows(".notice.warning", /<b>; wait.*10 minutes old.*60 minutes/);
 });
 
+test("the header shows a CPU target only if the installation has one", async () => {
+  await open(sample);
+  await shows("header", /Threshold 20% Controller/);
+  await answerWith({ settings: { overloadThreshold: 0.2, targetCpuUtilization: 0.8 } });
+  await shows("header", /Threshold 20% CPU target 80%/);
+});
+
 test("brief states: not synced, gains pending, frozen, and a replica that does not lead", async () => {
   const { capacity, totals } = await (await fetch(`${sample.url}api/v1/summary`)).json();
   await open(sample);

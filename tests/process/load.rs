@@ -332,6 +332,24 @@ async fn the_default_needs_no_metrics_api_until_one_has_answered() {
 }
 
 #[tokio::test]
+async fn the_summary_counts_the_services_with_a_cpu_target_without_metrics_too() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "");
+    add(&api, "blog/web", "Overlap", "");
+    let blog = api.objects.get(Resource::Services, "blog/web");
+    let blog = blog.annotated("zonewise.dev/target-cpu-utilization", "none");
+    api.objects.put(Resource::Services, blog);
+    api.set_metrics(|_| Fault::status(404, "NotFound"));
+    let serve = start(&api, &[("--target-cpu-utilization", "80%")]).await;
+    shows(&serve, "summary", "/optedInServices", json!(2)).await;
+    assert_eq!(status(&serve, "summary", "/servicesWithCpuTarget"), 1);
+    assert_eq!(
+        status(&serve, "summary", "/settings/targetCpuUtilization"),
+        0.8
+    );
+}
+
+#[tokio::test]
 async fn a_cordoned_zone_holds_the_weights_with_one_event_once_they_would_burden_it() {
     let api = cluster();
     let cordoned = node("c", "c", 4).merged(&json!({"spec": {"unschedulable": true}}));

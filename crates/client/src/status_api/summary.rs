@@ -27,6 +27,9 @@ pub struct ReplicaSummary {
     pub selectors_known: bool,
     pub capacity: CapacityReport,
     pub opted_in_services: usize,
+    /// How many of them have a CPU target.
+    #[serde(default)]
+    pub services_with_cpu_target: usize,
     pub totals: Totals,
     pub pending_gains: usize,
     pub failing_services: Vec<Arc<str>>,
@@ -60,6 +63,7 @@ pub struct ReplicaIdentity {
 #[serde(rename_all = "camelCase")]
 pub struct SettingsReport {
     pub overload_threshold: f64,
+    pub target_cpu_utilization: Option<f64>,
     pub region_overload: f64,
     pub keep_overload: f64,
     pub keep_in_zone: f64,

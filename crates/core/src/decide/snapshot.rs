@@ -135,7 +135,8 @@ impl<'a> Snapshot<'a> {
     }
 
     /// The share of their CPU request that the pods of the Service `namespace/name` may use, if it has a valid target.
-    pub(crate) fn cpu_target(&self, name: &str) -> Option<f64> {
+    #[doc(hidden)]
+    pub fn cpu_target(&self, name: &str) -> Option<f64> {
         self.cluster.cpu_target(name).ok()?.share()
     }
 

@@ -31,6 +31,7 @@ export function header({ summary, error }) {
     summary && h("ul.inline.hint", { "aria-label": "Installation" },
       fact("Mode", summary.mode),
       fact("Threshold", setting(summary.settings.overloadThreshold)),
+      summary.settings.targetCpuUtilization && fact("CPU target", setting(summary.settings.targetCpuUtilization)),
       summary.controller ? fact("Leader", summary.leader ?? "none") : fact("Controller", "off"),
       summary.controller && !summary.replica.leader && fact("Read from", summary.replica.name),
       summary.capacity.frozen && fact("Capacity", "frozen")),

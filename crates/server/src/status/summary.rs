@@ -7,8 +7,8 @@ use zonewise_client::status_api::summary::{
     ReplicaIdentity, ReplicaSummary, SettingsReport, Unprotected,
 };
 use zonewise_core::VERSION;
+use zonewise_core::decide::Snapshot;
 use zonewise_core::report::CapacityReport;
-use zonewise_core::settings::Settings;
 
 const MAX_NAMES: usize = 100;
 
@@ -47,10 +47,11 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         can_isolate: state.settings.own_namespace().is_some(),
         synced: index.is_synced(),
         mode: state.settings.mode,
-        settings: settings_report(&state.settings),
+        settings: settings_report(state),
         selectors_known: !controller.scopes.load().is_empty(),
         capacity: CapacityReport::of(&state.cluster),
         opted_in_services: index.opted_in,
+        services_with_cpu_target: with_cpu_target(state, &index),
         totals: index.totals.clone(),
         pending_gains: index.pending_gains,
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
@@ -65,9 +66,21 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
     }
 }
 
-fn settings_report(settings: &Settings) -> SettingsReport {
+fn with_cpu_target(state: &StatusState, index: &ServiceIndex) -> usize {
+    let has_target = |name: &str| {
+        Snapshot::take(&state.cluster, Some(name))
+            .cpu_target(name)
+            .is_some()
+    };
+    let opted_in = index.services.iter().filter(|service| service.is_opted_in);
+    opted_in.filter(|service| has_target(&service.name)).count()
+}
+
+fn settings_report(state: &StatusState) -> SettingsReport {
+    let settings = &state.settings;
     SettingsReport {
         overload_threshold: settings.threshold.as_fraction(),
+        target_cpu_utilization: state.cluster.options().cpu_target.share(),
         region_overload: settings.region_overload.0.as_fraction(),
         keep_overload: settings.keep.overload,
         keep_in_zone: settings.keep.in_zone,
