@@ -20,11 +20,12 @@
 //! | decision | the result for a slice: `Hints` (set hints), `Strip` (remove them), `Kept` (keep the stored hints) or `Untouched` (leave the write alone) |
 //! | member | a ready endpoint, after duplicates are merged |
 //! | free, fixed | a plan may change the hint of a *free* endpoint, but not that of a *fixed* one |
-//! | breach | drift that does harm: stored hints exceed the ceiling, leave a zone or a node without a backend, or ignore an isolation |
+//! | breach | drift that does harm: stored hints exceed the ceiling, leave a zone or a node without a backend, lend a dead pod, or ignore an isolation |
 
 pub mod breach;
 #[doc(hidden)]
 pub mod callers;
+pub(crate) mod dead_pods;
 mod decision;
 #[doc(hidden)]
 pub mod drift;

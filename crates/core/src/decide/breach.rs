@@ -9,6 +9,7 @@
 
 use std::sync::Arc;
 
+use super::dead_pods::DeadPods;
 use super::isolation::Isolated;
 use super::merge::{self, Merged};
 use super::overloaded::{self, Overloaded};
@@ -50,6 +51,12 @@ pub enum Breach {
         /// The address of the first such endpoint.
         address: Box<str>,
     },
+    /// An endpoint on a NotReady node serves another zone than its own, or is all that its zone has.
+    #[non_exhaustive]
+    UsesNotReadyNode {
+        /// The address of the first such endpoint.
+        address: Box<str>,
+    },
 }
 
 impl Breach {
@@ -58,7 +65,18 @@ impl Breach {
     ///
     /// Only an opted-in Service in mode `Active` can have one: zonewise promises nothing for the hints of others.
     pub fn find(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
-        find_in_stored(snapshot, name, settings, Self::in_plan)
+        find_in_slices(snapshot, name, settings, |slices, policy| {
+            let breach = find_in_plans(snapshot, slices, policy, settings, Self::in_plan);
+            if !matches!(breach, Some(Self::EntersIsolatedZone { .. }))
+                && slices.iter().any(|slice| slice.has_zone_hints())
+                && let Some(dead_pods) = DeadPods::among(snapshot, slices)
+                && let Some(address) = dead_pods.in_use()
+            {
+                let address = address.to_string().into();
+                return Some(Self::UsesNotReadyNode { address });
+            }
+            breach
+        })
     }
 
     /// The first breach among slices that share a plan. Traffic into an isolated zone, on any port, comes before the other kinds.
@@ -108,6 +126,9 @@ impl Breach {
                 "other zones use the endpoints{} in zone {zone}, which is isolated",
                 words::behind_port(port.as_deref())
             ),
+            Self::UsesNotReadyNode { address } => {
+                format!("endpoint {address} is on a NotReady node, and clients depend on it")
+            }
             Self::LosesOwnZone { address } => format!(
                 "endpoint {address} is hinted only for other zones, so Calico with eBPF has no backend on its node"
             ),
@@ -126,14 +147,24 @@ pub(super) fn find_in_stored<T>(
     settings: &Settings,
     judge: impl Fn(&Merged<'_>) -> Option<T>,
 ) -> Option<T> {
+    find_in_slices(snapshot, name, settings, |slices, policy| {
+        find_in_plans(snapshot, slices, policy, settings, &judge)
+    })
+}
+
+/// Like [`find_in_stored`]. `judge` gets the slices of each address type.
+fn find_in_slices<T>(
+    snapshot: &Snapshot<'_>,
+    name: &str,
+    settings: &Settings,
+    judge: impl Fn(&[&SliceRecord], &Policy) -> Option<T>,
+) -> Option<T> {
     let state = snapshot.service().filter(|state| state.service.is_some())?;
     let policy = Policy::of(snapshot, name, settings);
-    if policy.mode != Mode::Active || policy.is_reserved || !snapshot.is_synced() {
+    let is_planned = policy.params.is_ok() && !policy.is_reserved;
+    if policy.mode != Mode::Active || !is_planned || !snapshot.is_synced() {
         return None;
     }
-    let spread = policy.spread;
-    let params = policy.params()?;
-    let rules = params.rules(settings);
 
     // Slices without hints do no harm, except that they let traffic into an isolated zone.
     let is_isolating = !snapshot.capacity().isolation.is_empty();
@@ -144,15 +175,32 @@ pub(super) fn find_in_stored<T>(
                 && !is_ignored(slice, settings)
                 && (is_isolating || slice.has_zone_hints())
         })?;
-        let slices = with_siblings(state, first, settings);
-        let zones = usable_zones(snapshot, &slices, &params, spread, settings).ok()?;
-        let among =
-            |slices: &[&SliceRecord]| judge(&Merged::new(snapshot, &zones, rules, slices).ok()?);
-        if !is_isolating {
-            return among(&slices);
-        }
-        // An isolation applies to each group of slices that has a plan of its own.
-        let groups = merge::groups(&slices, params.heuristic).ok()?;
-        groups.iter().find_map(|group| among(group))
+        judge(&with_siblings(state, first, settings), &policy)
     })
+}
+
+/// The first finding of `judge` among `slices`, as a plan sees them.
+fn find_in_plans<T>(
+    snapshot: &Snapshot<'_>,
+    slices: &[&SliceRecord],
+    policy: &Policy,
+    settings: &Settings,
+    judge: impl Fn(&Merged<'_>) -> Option<T>,
+) -> Option<T> {
+    let marked = DeadPods::among(snapshot, slices).map(|pods| pods.marked());
+    let slices = match &marked {
+        Some(marked) => &Vec::from_iter(marked),
+        None => slices,
+    };
+    let params = policy.params.as_ref().ok()?;
+    let rules = params.rules(settings);
+    let zones = usable_zones(snapshot, slices, params, policy.spread, settings).ok()?;
+    let among =
+        |slices: &[&SliceRecord]| judge(&Merged::new(snapshot, &zones, rules, slices).ok()?);
+    if snapshot.capacity().isolation.is_empty() {
+        return among(slices);
+    }
+    // An isolation applies to each group of slices that has a plan of its own.
+    let groups = merge::groups(slices, params.heuristic).ok()?;
+    groups.iter().find_map(|group| among(group))
 }

@@ -24,7 +24,8 @@ pub struct Decision {
     pub params: Option<PlanParams>,
     /// Controls whether the decision is applied. It comes from the settings or a Namespace annotation.
     pub mode: Mode,
-    /// The capacity used for the decision. Zone numbers index its zones.
+    /// The capacity used for the decision. Zone numbers index its zones. If a hint names a zone without capacity, such zones
+    /// follow the others.
     pub capacity: Arc<MeasuredCapacity>,
 }
 

@@ -18,6 +18,8 @@ use crate::settings::{Mode, Settings};
 pub enum Priority {
     /// Other zones use an isolated zone.
     Isolation,
+    /// Clients depend on a pod whose node is NotReady.
+    DeadPod,
     /// The load loop has found a full pod. Only the leader knows that, so [`Self::of`] never returns this.
     Help,
     /// Only some ready endpoints have hints, as between the writes of two slices. kube-proxy then ignores all hints, but
@@ -46,6 +48,7 @@ impl Priority {
     ) -> Self {
         let priority = match breach {
             Some(Breach::EntersIsolatedZone { .. }) => Self::Isolation,
+            Some(Breach::UsesNotReadyNode { .. }) => Self::DeadPod,
             Some(Breach::ZoneNotNamed { .. } | Breach::LosesOwnZone { .. }) => Self::NoBackend,
             Some(Breach::Overloaded(overloaded)) => Self::Overload(Reverse(severity(overloaded))),
             None => Self::Drift,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::dead_pods::DeadPods;
 use super::decision::{Action, Decision};
 use super::kept::KeptHints;
 use super::merge::{self, Merged};
@@ -9,7 +10,7 @@ use super::policy::{OptInSource, PlanParams, Policy, configured_threshold, uses_
 use super::siblings::{is_ignored, with_siblings};
 use super::snapshot::Snapshot;
 use super::stored::StoredHints;
-use super::verdict::{NoPlan, Verdict};
+use super::verdict::{NoPlan, Planned, Verdict};
 use super::zones::Zones;
 use super::{ports, project};
 use crate::cluster::slice::{AddressType, EndpointRecord, SliceRecord};
@@ -18,9 +19,6 @@ use crate::planner::capacity::MAX_ZONES;
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 use crate::settings::{Mode, Settings};
-
-/// The hints of each endpoint of a slice, or why it gets none.
-type Planned = Result<Vec<ZoneSet>, NoPlan>;
 
 /// Decides the hints of the slice `sent`, for a write of that slice alone. `service` is its Service as
 /// `namespace/name`, if it has one.
@@ -69,10 +67,8 @@ pub fn decide_all(
             Ok((state, params)) => {
                 if !waiting.contains_key(&*slice.name) {
                     let slices = with_siblings(state, slice, settings);
-                    match plan_all(snapshot, &slices, params, policy.spread, settings) {
-                        Ok(planned) => waiting.extend(planned),
-                        Err(no_plan) => waiting.extend(repeat(&slices, &no_plan)),
-                    }
+                    let planned = plan_all(snapshot, &slices, params, policy.spread, settings);
+                    waiting.extend(slices.iter().map(|slice| &*slice.name).zip(planned));
                 }
                 waiting
                     .remove(&*slice.name)
@@ -102,6 +98,8 @@ fn conclude(
     params: Option<PlanParams>,
     planned: Planned,
 ) -> Decision {
+    let named = planned.iter().flatten().flat_map(ZoneSet::zones);
+    let capacity = snapshot.capacity.covering(named.copied()).clone();
     let (action, reason) = match planned {
         Ok(hints) => (Action::Hint(hints), None),
         Err(NoPlan { verdict, reason }) => {
@@ -109,10 +107,9 @@ fn conclude(
                 // No constructor of `NoPlan` gives `Hints`.
                 Verdict::Hints | Verdict::Strip => Action::Strip,
                 Verdict::Kept => {
-                    let capacity = &snapshot.capacity;
                     let zones = match &params {
-                        Some(params) => params.zones(capacity),
-                        None => Zones::of(capacity, None),
+                        Some(params) => params.zones(&capacity),
+                        None => Zones::of(&capacity, None),
                     };
                     let zone_of = |record: &EndpointRecord| snapshot.zone_of(record);
                     Action::Keep(KeptHints::of(sent, stored, &zones, zone_of))
@@ -127,7 +124,7 @@ fn conclude(
         reason,
         params,
         mode,
-        capacity: snapshot.capacity.clone(),
+        capacity,
     }
 }
 
@@ -193,6 +190,9 @@ fn plan_one(
     settings: &Settings,
 ) -> Planned {
     let slices = with_siblings(state, slice, settings);
+    if DeadPods::among(snapshot, &slices).is_some() {
+        return plan_all(snapshot, &slices, params, spread, settings).swap_remove(0);
+    }
     let zones = usable_zones(snapshot, &slices, params, spread, settings)?;
     let groups = merge::groups(&slices, params.heuristic).map_err(NoPlan::strip)?;
     let cached = state.slices.get(&slice.name);
@@ -204,33 +204,56 @@ fn plan_one(
         .map_err(|reason| without_plan(reason, params, &zones))
 }
 
-/// The result for each of `slices`, by name.
-fn plan_all<'a>(
+/// The result for each of `slices`, once all of them are written.
+fn plan_all(
     snapshot: &Snapshot<'_>,
-    slices: &[&'a SliceRecord],
+    slices: &[&SliceRecord],
     params: &PlanParams,
     spread: u8,
     settings: &Settings,
-) -> Result<Vec<(&'a str, Planned)>, NoPlan> {
-    let zones = usable_zones(snapshot, slices, params, spread, settings)?;
-    let mut planned = Vec::with_capacity(slices.len());
-    for group in merge::groups(slices, params.heuristic).map_err(NoPlan::strip)? {
-        let merged = Merged::new(snapshot, &zones, params.rules(settings), &group);
-        match merged.and_then(|merged| project::all(&merged)) {
-            Ok(hints) => {
-                for (slice, hints) in group.iter().zip(hints) {
-                    planned.push((&*slice.name, Ok(hints)));
-                }
-            }
-            Err(reason) => planned.extend(repeat(&group, &without_plan(reason, params, &zones))),
-        }
-    }
-    Ok(planned)
+) -> Vec<Planned> {
+    let plan = |slices: &[&SliceRecord], params: &PlanParams| {
+        plan_groups(snapshot, slices, params, spread, settings)
+            .unwrap_or_else(|no_plan| vec![Err(no_plan); slices.len()])
+    };
+    let Some(dead_pods) = DeadPods::among(snapshot, slices) else {
+        return plan(slices, params);
+    };
+
+    let marked = dead_pods.marked();
+    let params = PlanParams {
+        names_every_zone: true,
+        ..params.clone()
+    };
+    let planned = plan(&Vec::from_iter(&marked), &params);
+    let results = slices.iter().zip(planned);
+    results
+        .map(|(slice, planned)| dead_pods.complete(slice, planned))
+        .collect()
 }
 
-fn repeat<'a>(slices: &[&'a SliceRecord], no_plan: &NoPlan) -> Vec<(&'a str, Planned)> {
-    let names = slices.iter().map(|slice| &*slice.name);
-    names.map(|name| (name, Err(no_plan.clone()))).collect()
+/// Plans each group of `slices` that share ports. The results are in the order of the slices.
+fn plan_groups(
+    snapshot: &Snapshot<'_>,
+    slices: &[&SliceRecord],
+    params: &PlanParams,
+    spread: u8,
+    settings: &Settings,
+) -> Result<Vec<Planned>, NoPlan> {
+    let zones = usable_zones(snapshot, slices, params, spread, settings)?;
+    let mut by_name = BTreeMap::new();
+    for group in merge::groups(slices, params.heuristic).map_err(NoPlan::strip)? {
+        let merged = Merged::new(snapshot, &zones, params.rules(settings), &group);
+        let planned = match merged.and_then(|merged| project::all(&merged)) {
+            Ok(hints) => hints.into_iter().map(Ok).collect(),
+            Err(reason) => vec![Err(without_plan(reason, params, &zones)); group.len()],
+        };
+        by_name.extend(group.iter().map(|slice| &*slice.name).zip(planned));
+    }
+    let results = slices
+        .iter()
+        .filter_map(|slice| by_name.remove(&*slice.name));
+    Ok(results.collect())
 }
 
 /// Whether two versions of a slice are the same to a plan, apart from their hints.

@@ -1,5 +1,6 @@
 //! Computes how kube-proxy distributes the traffic of each port under the slices' hints.
 
+use super::dead_pods::DeadPods;
 use super::endpoint_set::{Backend, EndpointSet};
 use super::ports;
 use super::snapshot::Snapshot;
@@ -65,7 +66,12 @@ pub fn by_port(
             node_hints: nodes.iter().flatten().filter_map(number).collect(),
         }
     };
-    let traffic = |ports: Vec<&PortKey>, backends: Vec<Backend<'_>>| {
+    let dead_pods = DeadPods::among(snapshot, slices);
+    let traffic = |ports: Vec<&PortKey>, mut backends: Vec<Backend<'_>>| {
+        // These endpoints do no work, so they would make all others look overloaded.
+        if let Some(dead_pods) = &dead_pods {
+            backends.retain(|backend| !dead_pods.is_confined(set.used_entry(*backend).record));
+        }
         let pods = backends
             .iter()
             .map(|backend| set.used_entry(*backend).record.pod);

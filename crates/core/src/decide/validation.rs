@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use strum::IntoStaticStr;
 
+use super::dead_pods::DeadPods;
 use super::merge::Merged;
 use super::overloaded::{self, Overloaded};
 use super::policy::PlanParams;
@@ -69,8 +70,9 @@ pub fn validate_hints(
     if unhinted == ready {
         return not_ready.into_iter().collect();
     }
-    // Without usable capacity, neither the zones nor the load can be judged.
-    if snapshot.capacity().capacity.obstacle().is_some() {
+    // Without usable capacity, neither the zones nor the load can be judged. Dead pods would distort both.
+    if snapshot.capacity().capacity.obstacle().is_some() || has_dead_pods(snapshot, slice, settings)
+    {
         if unhinted > 0 {
             return vec![partial];
         }
@@ -90,6 +92,13 @@ pub fn validate_hints(
         faults.push(HintFault::Overloaded(overloaded));
     }
     faults
+}
+
+fn has_dead_pods(snapshot: &Snapshot<'_>, slice: &SliceRecord, settings: &Settings) -> bool {
+    let Some(state) = snapshot.service() else {
+        return false;
+    };
+    DeadPods::among(snapshot, &with_siblings(state, slice, settings)).is_some()
 }
 
 /// Finds an unready endpoint that is hinted for a zone that no ready endpoint of the Service serves.

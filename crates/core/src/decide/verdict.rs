@@ -4,6 +4,10 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use crate::planner::reason::Reason;
+use crate::planner::zone_set::ZoneSet;
+
+/// The hints of each endpoint of a slice, or why it gets none.
+pub(super) type Planned = Result<Vec<ZoneSet>, NoPlan>;
 
 /// The kind of an [`Action`](super::Action), without its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, IntoStaticStr, Serialize, Deserialize)]

@@ -13,9 +13,11 @@ use crate::words;
 /// `slices` are the Service's slices of one address type, after [`Decision::apply`]. Leave out ignored slices.
 /// `decision` is the decision for any one of `slices`.
 pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceRecord]) -> String {
-    let weights = decision.weights();
+    let mut weights = decision.weights();
+    // The decision may also number zones without capacity.
+    weights.truncate(snapshot.capacity().weights.len());
     let ports = by_port(snapshot, slices, &weights);
-    summarize(&ports, &weights, &decision.capacity, loads)
+    summarize(&ports, &weights, snapshot.capacity(), loads)
 }
 
 /// Like [`hinted`], for traffic that is already computed. `ending` completes the sentence of each port group.

@@ -2,6 +2,7 @@
 
 mod breaches;
 mod callers;
+mod dead_pods;
 mod empty_zones;
 mod heuristics;
 mod isolation;

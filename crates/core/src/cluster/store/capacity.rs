@@ -1,8 +1,10 @@
 //! The cached capacity.
 
+mod all_zones;
 mod node_facts;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 pub(super) use self::node_facts::NodeFacts;
 use crate::cluster::isolation::Isolation;
@@ -30,6 +32,10 @@ pub struct MeasuredCapacity {
     /// The region of every Node that has one, even an ignored Node. Empty if the cluster is one region.
     pub(super) node_regions: HashMap<NameHash, u16>,
     pub(crate) facts: NodeFacts,
+    /// The same zones, and then those without capacity. `None` if there are no such zones.
+    all_zones: Option<Arc<Self>>,
+    /// The [numbers](Self::hint_number) of the zones that have a Ready node, even one that does not count.
+    pub(crate) ready_zones: Vec<u16>,
 }
 
 impl MeasuredCapacity {
@@ -47,6 +53,8 @@ impl MeasuredCapacity {
             by_hash,
             node_regions: HashMap::new(),
             facts: NodeFacts::default(),
+            all_zones: None,
+            ready_zones: Vec::new(),
             isolation: Isolation::default(),
             frozen,
             capacity,

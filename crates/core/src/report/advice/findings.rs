@@ -5,7 +5,7 @@
 //!
 //! | doubt | fact | effect on the advice |
 //! |---|---|---|
-//! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
+//! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `PodsOnNotReadyNodes`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
 //! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `LoadBalancerNodes`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
 //! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
@@ -143,6 +143,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "IstioMesh", "Istio ignores hints", bypass::istio_mesh),
     rule(Blocker, "BothPoliciesLocal", "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
+    rule(Blocker, "PodsOnNotReadyNodes", "pods on NotReady nodes are still marked ready", nodes::pods_on_not_ready_nodes),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
@@ -212,7 +213,7 @@ pub(super) static RULES: &[Rule] = {
 fn failing_zone(advice: &Advice<'_>) -> Option<String> {
     let zone = advice.failing_zone.as_ref()?;
     Some(format!(
-        "In many Services, the load of the pods in {zone} fell. Either they fail, or their clients have left, and other weights \
+        "The load of the pods in {zone} fell far below that of the others. Either they fail, or their clients have left, and other weights \
          could send them more traffic. Check those pods. If the whole zone fails, run zonewise isolate {}.",
         quoted(zone)
     ))

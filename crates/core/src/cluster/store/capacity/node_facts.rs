@@ -155,9 +155,12 @@ impl NodeFacts {
         }
     }
 
-    /// Whether the change from `before` can alter the weights of callers, or the advice for an unchanged Service.
+    /// Whether the change from `before` can alter the weights of callers, or the hints or the advice for an unchanged Service.
     pub(in crate::cluster::store) fn affects_services(&self, before: &Self) -> bool {
-        self.windows != before.windows
+        // The readiness of an excluded node changes no capacity, but tells whether its pods are dead.
+        let mut turned = self.not_ready.symmetric_difference(&before.not_ready);
+        turned.any(|node| before.excluded.contains_key(node))
+            || self.windows != before.windows
             || self.windows_weight != before.windows_weight
             || self.without_tainted != before.without_tainted
             || self.with_control_plane != before.with_control_plane

@@ -124,6 +124,7 @@ impl Writer {
         let mut next = MeasuredCapacity::new(result.capacity, result.frozen);
         next.isolation = isolation;
         next.facts = NodeFacts::of(nodes.clone(), &next, self.freeze);
+        next.index_all_zones(nodes.clone().map(|record| &record.node));
         next.index_regions(nodes.map(|record| &record.node));
 
         let current = self.cluster.capacity.load_full();

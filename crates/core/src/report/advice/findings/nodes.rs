@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::figures;
 use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
+use crate::decide::dead_pods::DeadPods;
 use crate::load::is_overload;
 use crate::planner::capacity::Exclusion;
 use crate::report::advice::Advice;
@@ -17,6 +18,19 @@ use crate::words::short_list;
 
 pub(super) fn no_zones(advice: &Advice<'_>) -> Option<String> {
     node_notes::too_few_zones(advice.run.cluster, advice.run.snapshot.capacity())
+}
+
+pub(super) fn pods_on_not_ready_nodes(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    run.overall.params.as_ref()?;
+    let slices: Vec<_> = run.before.iter().map(|slice| &**slice).collect();
+    let pods = DeadPods::among(run.snapshot, &slices)?;
+    let addresses: Vec<String> = pods.dead().map(|it| it.address.to_string()).collect();
+    Some(format!(
+        "Some endpoints are on NotReady nodes, and Kubernetes has not marked them unready yet: {}. zonewise plans without \
+         them, and hints them for no other zone.",
+        short_list(&addresses)
+    ))
 }
 
 /// Applies if a ready pod runs in a zone whose nodes are all cordoned.

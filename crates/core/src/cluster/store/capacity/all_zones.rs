@@ -1,0 +1,74 @@
+//! Numbers for the zones that have nodes but no capacity, so that a hint can name them. No plan counts these zones.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::MeasuredCapacity;
+use crate::cluster::name_hash::NameHash;
+use crate::planner::capacity::{CapacityNode, MAX_ZONES, Zone};
+use crate::planner::quantity::Millicores;
+
+impl MeasuredCapacity {
+    /// Numbers the zones of all `nodes`. Those without capacity come last, so that the others keep their numbers.
+    pub(in crate::cluster::store) fn index_all_zones<'a>(
+        &mut self,
+        nodes: impl Iterator<Item = &'a CapacityNode>,
+    ) {
+        let mut has_ready_node: BTreeMap<&Arc<str>, bool> = BTreeMap::new();
+        for node in nodes {
+            if let Some(zone) = &node.zone {
+                *has_ready_node.entry(zone).or_default() |= node.ready;
+            }
+        }
+        if has_ready_node.len() > MAX_ZONES {
+            return;
+        }
+
+        if has_ready_node.len() > self.capacity.zones.len() {
+            let all = self.with_empty_zones(has_ready_node.keys().copied());
+            self.all_zones = Some(Arc::new(all));
+        }
+        for (zone, is_ready) in has_ready_node {
+            if is_ready && let Some(number) = self.hint_number(NameHash::of(zone)) {
+                self.ready_zones.push(number);
+            }
+        }
+    }
+
+    fn with_empty_zones<'a>(&self, names: impl Iterator<Item = &'a Arc<str>>) -> Self {
+        let mut capacity = self.capacity.clone();
+        for name in names {
+            if self.zone_number(NameHash::of(name)).is_some() {
+                continue;
+            }
+            capacity.zones.push(Zone {
+                name: name.clone(),
+                cpu: Millicores(0),
+                nodes: 0,
+            });
+            // The zone has no traffic, so any region will do.
+            if let Some(regions) = &mut capacity.regions {
+                regions.by_zone.push(0);
+            }
+        }
+        Self {
+            isolation: self.isolation.clone(),
+            ..Self::new(capacity, self.frozen)
+        }
+    }
+
+    /// Like [`Self::zone_number`], for any zone that has a node.
+    pub(crate) fn hint_number(&self, zone: NameHash) -> Option<u16> {
+        self.all_zones.as_deref().unwrap_or(self).zone_number(zone)
+    }
+
+    /// The capacity that has all of these [numbers](Self::hint_number).
+    pub(crate) fn covering(self: &Arc<Self>, mut numbers: impl Iterator<Item = u16>) -> &Arc<Self> {
+        if let Some(all) = &self.all_zones
+            && numbers.any(|zone| usize::from(zone) >= self.weights.len())
+        {
+            return all;
+        }
+        self
+    }
+}

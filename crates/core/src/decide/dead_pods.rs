@@ -1,0 +1,130 @@
+//! No zone borrows a pod that is probably dead.
+//!
+//! A node's CPU leaves the capacity as soon as it is NotReady. But Kubernetes marks only about ten pods a second as unready,
+//! so those of a dark zone can look like spare capacity for a minute.
+//!
+//! A ready endpoint on a NotReady node is called *dead* here. It is planned as if it were unready, and is hinted only for its
+//! own zone. The other endpoints name every zone that has a Ready node. Otherwise, a zone's clients would use all endpoints,
+//! or only the dead ones.
+//!
+//! Example: three zones have two pods each. If all nodes of zone c are NotReady, the hints stay `a a b b c c`. If a node
+//! without these pods is left there, they become `a+c a+c b+c b+c c c`.
+//!
+//! Without hints, all zones would use the dead endpoints. So a Service keeps hints even if the other endpoints have no plan,
+//! and these then share all traffic. For the same reason, each slice gets its part of the target without waiting for its
+//! siblings.
+
+use super::snapshot::Snapshot;
+use super::verdict::{Planned, Verdict};
+use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
+use crate::planner::zone_set::ZoneSet;
+
+/// The slices of one address type, of which some ready endpoints are dead and some are not.
+pub(crate) struct DeadPods<'a> {
+    snapshot: &'a Snapshot<'a>,
+    slices: &'a [&'a SliceRecord],
+}
+
+impl<'a> DeadPods<'a> {
+    /// `None` if the rule does not apply.
+    pub fn among(snapshot: &'a Snapshot<'a>, slices: &'a [&'a SliceRecord]) -> Option<Self> {
+        // During a freeze, the nodes have probably lost only their way to the API server.
+        let capacity = snapshot.capacity();
+        if capacity.frozen || capacity.facts.not_ready.is_empty() {
+            return None;
+        }
+        let pods = Self { snapshot, slices };
+        if pods.dead().next().is_none() || pods.alive().next().is_none() {
+            return None;
+        }
+        Some(pods)
+    }
+
+    pub fn dead(&self) -> impl Iterator<Item = &'a EndpointRecord> {
+        self.ready().filter(|it| self.zone_if_dead(it).is_some())
+    }
+
+    fn alive(&self) -> impl Iterator<Item = &'a EndpointRecord> {
+        self.ready().filter(|it| self.zone_if_dead(it).is_none())
+    }
+
+    fn ready(&self) -> impl Iterator<Item = &'a EndpointRecord> {
+        let routed = self.slices.iter().filter(|slice| !slice.ports.is_empty());
+        routed.flat_map(|it| &it.endpoints).filter(|it| it.ready)
+    }
+
+    /// No hint can confine an endpoint whose zone is unknown, so that is planned as usual.
+    fn zone_if_dead(&self, endpoint: &EndpointRecord) -> Option<u16> {
+        let capacity = self.snapshot.capacity();
+        if !endpoint.ready || !capacity.facts.not_ready.contains(&endpoint.node?) {
+            return None;
+        }
+        capacity.hint_number(self.snapshot.zone_name_at(endpoint.location())?)
+    }
+
+    /// Whether the endpoint is dead, and its hint names only its own zone.
+    pub(super) fn is_confined(&self, endpoint: &EndpointRecord) -> bool {
+        let HintSet::One(zone) = endpoint.hints else {
+            return false;
+        };
+        let own = self.zone_if_dead(endpoint);
+        own.is_some() && own == self.snapshot.capacity().hint_number(zone)
+    }
+
+    /// The slices as they will be once Kubernetes has marked the dead endpoints.
+    pub(super) fn marked(&self) -> Vec<SliceRecord> {
+        let mut slices: Vec<SliceRecord> = self.slices.iter().copied().cloned().collect();
+        for endpoint in slices.iter_mut().flat_map(|slice| &mut slice.endpoints) {
+            if self.zone_if_dead(endpoint).is_some() {
+                endpoint.ready = false;
+            }
+        }
+        slices
+    }
+
+    /// Turns what is `planned` for a [marked](Self::marked) slice into the hints of the `slice` itself.
+    pub(super) fn complete(&self, slice: &SliceRecord, planned: Planned) -> Planned {
+        let capacity = self.snapshot.capacity();
+        let ready_zones = &capacity.ready_zones;
+        let has_hints = self.slices.iter().any(|slice| slice.has_zone_hints());
+        let can_share = has_hints && (1..=ZoneSet::MAX).contains(&ready_zones.len());
+        let mut hints = match planned {
+            Ok(hints) => hints,
+            Err(no_plan) if can_share && no_plan.verdict != Verdict::Kept => {
+                vec![ready_zones.iter().copied().collect(); slice.endpoints.len()]
+            }
+            Err(no_plan) => return Err(no_plan),
+        };
+
+        // A plan names only zones with capacity, but clients can also run on a node of the control plane, for example.
+        let is_uncounted = |zone: &&u16| usize::from(**zone) >= capacity.weights.len();
+        for (endpoint, hint) in slice.endpoints.iter().zip(&mut hints) {
+            if let Some(own) = self.zone_if_dead(endpoint) {
+                *hint = ZoneSet::one(own);
+            } else if !hint.is_empty() {
+                for &zone in ready_zones.iter().filter(is_uncounted) {
+                    hint.insert(zone);
+                }
+            }
+        }
+        Ok(hints)
+    }
+
+    /// A dead endpoint that the stored hints lend, or that a zone uses because no other endpoint names it.
+    pub(super) fn in_use(&self) -> Option<Address> {
+        if let Some(lent) = self.dead().find(|it| !self.is_confined(it)) {
+            return Some(lent.address);
+        }
+        let capacity = self.snapshot.capacity();
+        let mut is_named = vec![false; capacity.weights.len()];
+        let named = self.alive().flat_map(|endpoint| endpoint.hints.zones());
+        for zone in named.filter_map(|zone| capacity.zone_number(*zone)) {
+            is_named[usize::from(zone)] = true;
+        }
+        let mut zones = capacity.capacity.zones.iter().zip(is_named);
+        if zones.any(|(zone, is_named)| zone.nodes > 0 && !is_named) {
+            return Some(self.dead().next()?.address);
+        }
+        None
+    }
+}

@@ -1,0 +1,171 @@
+//! Pods on NotReady nodes that Kubernetes has not marked yet.
+
+use zonewise_core::decide::breach::Breach;
+use zonewise_core::decide::decide_all;
+
+use super::*;
+use crate::dice::Dice;
+
+const OVERLAP: &str = "zonewise.dev/Overlap";
+const MODES: [&str; 3] = ["Auto", OVERLAP, "zonewise.dev/PreferZone"];
+
+/// Each letter of `nodes` is a node in that zone. Uppercase means NotReady.
+fn cluster(mode: &str, nodes: &str) -> Fixture {
+    let mut env = Fixture::new(annotated(mode));
+    env.objects.nodes.clear();
+    for name in nodes.chars() {
+        let status = if name.is_uppercase() {
+            "Unknown"
+        } else {
+            "True"
+        };
+        env.objects
+            .nodes
+            .push(node(name, name.to_lowercase(), 4).readiness(status));
+    }
+    env
+}
+
+/// A ready pod on each of these nodes, hinted for its own zone.
+fn pods_from(name: &str, nodes: &str, first: usize) -> Value {
+    let pod = |(index, node): (usize, char)| {
+        let pod = endpoint(format!("10.0.0.{}", first + index)).on_node(node);
+        let zone = node.to_ascii_lowercase();
+        pod.in_zone(zone).with("/hints", builders::hints([zone]))
+    };
+    builders::slice(name, "web", nodes.chars().enumerate().map(pod))
+}
+
+fn pods(nodes: &str) -> Value {
+    pods_from("web-1", nodes, 1)
+}
+
+fn rewritten(env: &Fixture, slice: &Value) -> String {
+    env.stored_hints(slice, Some(slice))
+}
+
+fn breach(mut env: Fixture, slice: Value) -> Option<Breach> {
+    let cluster = env.add(slice).writer().cluster();
+    let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+    Breach::find(&snapshot, "shop/web", &env.settings)
+}
+
+#[test]
+fn the_hints_stay_when_a_zone_goes_dark() {
+    for mode in MODES {
+        assert_eq!(
+            rewritten(&cluster(mode, "abC"), &pods("aabbCC")),
+            "a a b b c c"
+        );
+        assert_eq!(breach(cluster(mode, "abC"), pods("aabbCC")), None);
+    }
+}
+
+#[test]
+fn a_pod_that_was_lent_before_is_taken_back_urgently() {
+    let lent = hinted(pods("abCCCC"), "a b a b c c");
+    assert_eq!(rewritten(&cluster(OVERLAP, "abC"), &lent), "a b c c c c");
+    let breach = breach(cluster(OVERLAP, "abC"), lent);
+    assert!(matches!(breach, Some(Breach::UsesNotReadyNode { .. })));
+}
+
+#[test]
+fn surviving_clients_get_living_pods_even_on_a_node_that_does_not_count() {
+    let mut env = cluster(OVERLAP, "abcC");
+    assert_eq!(rewritten(&env, &pods("aabbCC")), "ac ac bc bc c c");
+    env.objects.nodes[2]["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = "".into();
+    assert_eq!(rewritten(&env, &pods("aabbCC")), "ac ac bc bc c c");
+}
+
+#[test]
+fn with_two_zones_the_hints_stay_until_the_pods_are_marked() {
+    for mode in MODES {
+        let env = cluster(mode, "aB");
+        assert_eq!(rewritten(&env, &pods("aaB")), "a a b");
+        let marked = pods("aaB").with("/endpoints/2/conditions/ready", false);
+        assert_eq!(env.verdict(&marked), "Strip NodesReadyInOneZoneOnly");
+    }
+}
+
+#[test]
+fn a_spread_counts_only_the_living_pods() {
+    let mut env = cluster(OVERLAP, "abC");
+    annotate(&mut env.objects.services[0], "zonewise.dev/spread", "100%");
+    assert_eq!(rewritten(&env, &pods("aabbCC")), "ab ab ab ab c c");
+}
+
+#[test]
+fn nothing_changes_if_no_other_pod_is_ready() {
+    assert_eq!(rewritten(&cluster("Auto", "abC"), &pods("CC")), "a b");
+}
+
+#[test]
+fn nothing_changes_during_a_freeze() {
+    let mut env = cluster(OVERLAP, "aBC");
+    for node in &mut env.objects.nodes {
+        node["status"]["conditions"][0]["lastTransitionTime"] = crate::now().to_string().into();
+    }
+    assert!(env.writer().cluster().capacity().frozen);
+    assert_eq!(rewritten(&env, &pods("aaBBCC")), "a a b b c c");
+}
+
+#[test]
+fn in_any_slices_the_hints_come_to_rest_and_lend_no_dead_pod() {
+    for seed in 0..300 {
+        let mut dice = Dice(seed);
+        let nodes = ["abC", "abcC", "aB", "abB", "abcBC"][dice.below(5)];
+        let names: Vec<char> = nodes.chars().collect();
+        let mut env = cluster(MODES[dice.below(3)], nodes);
+        for (number, first) in [names[0], names[names.len() - 1]].into_iter().enumerate() {
+            let more: String = (0..dice.below(6))
+                .map(|_| names[dice.below(names.len())])
+                .collect();
+            env.add(pods_from(
+                &format!("web-{number}"),
+                &format!("{first}{more}"),
+                10 * number,
+            ));
+        }
+        for index in [0, 1].repeat(3) {
+            let hints = rewritten(&env, &env.objects.slices[index]);
+            for (pod, hint) in hints.split(' ').enumerate() {
+                assert_ne!(hint, "-", "{seed}");
+                env.objects.slices[index]["endpoints"][pod]["hints"] =
+                    builders::hints(hint.chars());
+            }
+        }
+
+        let mut served = Vec::new();
+        for pod in env
+            .objects
+            .slices
+            .iter()
+            .flat_map(|it| it["endpoints"].as_array().unwrap())
+        {
+            let zones = pod["hints"]["forZones"].as_array().unwrap();
+            if pod["nodeName"] == pod["zone"] {
+                served.extend(zones.iter().map(|zone| zone["name"].as_str().unwrap()));
+            } else {
+                assert_eq!(*zones, [json!({"name": pod["zone"]})], "{seed}");
+            }
+        }
+        for zone in nodes.matches(char::is_lowercase) {
+            assert!(served.contains(&zone), "{seed}");
+        }
+
+        let cluster = env.writer().cluster();
+        let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+        assert_eq!(
+            Breach::find(&snapshot, "shop/web", &env.settings),
+            None,
+            "{seed}"
+        );
+        let decisions = decide_all(&snapshot, Some("shop/web"), &env.settings);
+        for (decision, slice) in decisions
+            .iter()
+            .zip(snapshot.service().unwrap().slices.iter())
+        {
+            assert!(!decision.differs(slice), "{seed}");
+        }
+    }
+}
