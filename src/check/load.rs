@@ -254,7 +254,9 @@ fn overloads(load: &LoadSummary) -> Option<Finding> {
     let describe = |overloaded: &Overloaded| {
         let state = match &overloaded.hold {
             // The reason is a code of the status API. The warning about the failing zone names the zone.
-            Some(hold) if hold.reason == "ZoneCollapsed" => "held by that zone".into(),
+            Some(hold) if hold.reason == "ZoneCollapsed" && !load.failing_zones.is_empty() => {
+                "held by that zone".into()
+            }
             Some(hold) => format!("the weights stay: {}", hold.message),
             None if overloaded.follows_load => "the loop is correcting the weights".into(),
             None => "the weights do not follow the load".into(),

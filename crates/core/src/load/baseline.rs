@@ -3,7 +3,10 @@
 
 use std::sync::Arc;
 
-use super::failing::LoadDrop;
+use jiff::Timestamp;
+
+use super::failing::{LONGEST_HOLD, LoadDrop};
+use super::hold::Hold;
 use super::lag::NO_WORK;
 use super::lasting::WINDOWS;
 use super::measurement::PodLoads;
@@ -20,6 +23,9 @@ const IDLE: f64 = 1.0 / 3.0;
 /// The weight of each new window in the baseline.
 const SMOOTHING: f64 = 0.2;
 
+/// The samples show new hints within so many windows.
+const MOVING_WINDOWS: usize = 2;
+
 /// An exponential moving average of the mean load of each zone's pods. A new leader has none.
 #[derive(Debug)]
 pub(super) struct Baseline {
@@ -28,6 +34,8 @@ pub(super) struct Baseline {
     moved_in: usize,
     /// The zone whose load had fallen to idle in the last window.
     pub idle_zone: Option<Arc<str>>,
+    /// When it fell, and what remained of it. `None` if new hints or a quieter Service explain the fall.
+    fall: Option<(Timestamp, f64)>,
 }
 
 impl Baseline {
@@ -36,6 +44,7 @@ impl Baseline {
             zones: Box::default(),
             moved_in: window,
             idle_zone: None,
+            fall: None,
         }
     }
 
@@ -56,7 +65,8 @@ impl Baseline {
         let name_of = |mean: &ZoneMean| service.zones()[mean.zone].name.clone();
 
         let mut load_drop = None;
-        self.idle_zone = None;
+        let was_idle = self.idle_zone.take();
+        let earlier_fall = self.fall.take();
         if let Some((quietest, remaining)) = quietest(&means)
             && let zone = name_of(&quietest)
             && let Some(baseline) = self.of(&zone)
@@ -64,6 +74,13 @@ impl Baseline {
         {
             if quietest.load < IDLE * baseline {
                 self.idle_zone = Some(zone.clone());
+                if self.idle_zone == was_idle {
+                    self.fall = earlier_fall;
+                } else if window - self.moved_in > MOVING_WINDOWS
+                    && self.has_steady_zone(service, &means)
+                {
+                    self.fall = Some((service.now, remaining));
+                }
             }
             // The load of a zone that has borrowed pods also drops when its demand returns to normal.
             if quietest.load < BELOW_BASELINE * baseline
@@ -89,6 +106,24 @@ impl Baseline {
         }
         self.zones = updated.into();
         load_drop
+    }
+
+    /// The hold for a zone that has fallen to idle, until its time is up.
+    pub(super) fn hold(&self, now: Timestamp) -> Option<Hold> {
+        let (since, remaining) = self.fall?;
+        if now.duration_since(since) >= LONGEST_HOLD {
+            return None;
+        }
+        let zone = self.idle_zone.clone()?;
+        Some(Hold::ZoneCollapsed { zone, remaining })
+    }
+
+    /// Whether the load of any zone has not dropped.
+    fn has_steady_zone(&self, service: &CachedService<'_>, means: &[ZoneMean]) -> bool {
+        means.iter().any(|mean| {
+            let baseline = self.of(&service.zones()[mean.zone].name);
+            baseline.is_some_and(|baseline| mean.load >= BELOW_BASELINE * baseline)
+        })
     }
 
     fn of(&self, zone: &str) -> Option<f64> {

@@ -169,6 +169,14 @@ impl BusyWatch {
         self.need.is_some() || !self.busy.is_empty()
     }
 
+    /// Whether the pods' capacity is known, and none of them needs help.
+    pub(super) fn has_room(&self) -> bool {
+        self.need.is_none()
+            && self
+                .utilization
+                .is_some_and(|it| it.mean_fullness().is_some())
+    }
+
     /// Whether pods in this zone are busy, or have lost readiness under load.
     pub(super) fn is_needy(&self, zone: u16) -> bool {
         self.needy_zone == Some(zone) || self.is_busy_in(zone.into())

@@ -14,7 +14,7 @@ use super::hold::Hold;
 const LEAST_SERVICES: usize = 3;
 
 /// After this time, the clients have probably moved for good.
-const LONGEST_HOLD: SignedDuration = SignedDuration::from_hours(3);
+pub(super) const LONGEST_HOLD: SignedDuration = SignedDuration::from_hours(3);
 
 /// A zone whose load dropped, in one Service.
 #[derive(Debug, Clone)]

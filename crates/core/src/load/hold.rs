@@ -19,7 +19,7 @@ pub enum Hold {
     ZoneNotReady(Arc<str>),
     /// All nodes of this zone are cordoned, and better weights would send it more traffic.
     ZoneCordoned(Arc<str>),
-    /// The load of this zone fell in many Services, and new weights could send it more traffic.
+    /// The load of this zone fell in many Services, or to idle in this one, and new weights could send it more traffic.
     ZoneCollapsed {
         /// The zone.
         zone: Arc<str>,
@@ -68,7 +68,7 @@ impl fmt::Display for Hold {
                 let share = words::share(Some(*remaining));
                 write!(
                     f,
-                    "in many Services, the load of the pods in {zone} fell to {share} of that of other pods"
+                    "the load of the pods in {zone} fell to {share} of that of other pods"
                 )
             }
             Self::SharedPods(other) => write!(f, "the pods also serve {other}"),

@@ -85,7 +85,7 @@ pub(super) struct Advice<'a> {
     ready: usize,
     overload: Overload,
     overloaded_region: Option<RegionLoad>,
-    /// The zone whose load fell in many Services. The load then shows no demand.
+    /// The zone whose load fell far below that of the others. The load then shows no demand.
     failing_zone: Option<Arc<str>>,
     is_one_sample: bool,
     utilization: Option<Utilization>,

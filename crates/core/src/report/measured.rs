@@ -26,7 +26,7 @@ pub struct ServiceLoad {
 }
 
 impl ServiceLoad {
-    /// The zone whose load fell in many Services.
+    /// The zone whose load fell far below that of the others.
     pub(super) fn failing_zone(&self) -> Option<&Arc<str>> {
         match &self.hold {
             Some(Hold::ZoneCollapsed { zone, .. }) => Some(zone),
@@ -98,7 +98,7 @@ pub struct MeasuredZone {
 pub(super) struct Measured {
     pub report: MeasuredReport,
     pub fit: Option<Fit>,
-    /// The zone whose load fell in many Services.
+    /// The zone whose load fell far below that of the others.
     pub failing_zone: Option<Arc<str>>,
 }
 

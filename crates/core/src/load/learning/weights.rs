@@ -4,7 +4,7 @@
 //!
 //! 1. The estimate of the demand fades toward the starting weights.
 //! 2. If the load does not follow the hints, the window teaches nothing. `lag.rs` says what happens if that lasts.
-//! 3. Any other window moves the estimate by one step.
+//! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 
 use super::{Learner, ServiceReading, confirm};
@@ -155,6 +155,12 @@ impl Learner {
             Response::Lags { .. } | Response::Follows { .. } => {}
         }
 
+        if !matches!(evidence, Evidence::ZoneFails(_))
+            && let Some(hold) = self.idle_hold(service, reading)
+        {
+            return Err(hold);
+        }
+
         // 3 and 4. Learn, and review the weights. If there is nothing to learn, only stored weights can need a change.
         let has_stored_weights = service.is_learned() || service.is_confirmed();
         match evidence {
@@ -183,6 +189,19 @@ impl Learner {
             }
             _ => Ok(None),
         }
+    }
+
+    /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have room,
+    /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
+    pub(super) fn idle_hold(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<Hold> {
+        if service.tuning().spread > 0 || !reading.busy.has_room() {
+            return None;
+        }
+        self.baseline.hold(service.now)
     }
 
     /// Rule 2.

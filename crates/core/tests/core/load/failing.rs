@@ -2,7 +2,7 @@
 
 use zonewise_core::load::{Hold, ZoneWatch};
 
-use super::world::{EVEN, SIX, World};
+use super::world::{EVEN, NINE, SIX, World};
 use crate::builders::node;
 
 const LEFT: &[f64] = &[1.5, 1.5, 0.];
@@ -164,4 +164,40 @@ fn neither_a_surge_in_all_services_nor_its_end_blames_a_zone() {
         }
         assert!(cluster.services[0].overload() <= 0.3, "{pods}");
     }
+}
+
+/// One Service whose pods use a third of their limit, and all of it beyond a demand of 3.
+fn with_room() -> World {
+    let mut world = World::new(NINE);
+    world.idle = 0.05;
+    world.limit = Some(3.0);
+    world.play(8, EVEN);
+    world
+}
+
+#[test]
+fn an_idle_zone_of_one_service_is_not_lent_for_three_hours_while_the_others_have_room() {
+    let mut world = with_room();
+    assert_eq!(world.play(180, LEFT), 0);
+    let hold = &world.last().hold;
+    assert!(matches!(hold, Some(Hold::ZoneCollapsed { zone, .. }) if &**zone == "c"));
+
+    world.play(10, LEFT);
+    assert!(world.has_learned() && world.last().hold.is_none());
+}
+
+#[test]
+fn the_hold_of_an_idle_zone_ends_with_its_load() {
+    let mut world = with_room();
+    world.play(10, LEFT);
+    assert_eq!(world.play(1, EVEN), 0);
+    assert_eq!(world.last().hold, None);
+}
+
+#[test]
+fn busy_pods_get_help_beside_an_idle_zone() {
+    let mut world = with_room();
+    world.play(10, LEFT);
+    world.play(1, &[3.2, 1.5, 0.]);
+    assert_eq!(world.spread(), 100);
 }

@@ -257,7 +257,7 @@ impl ServiceHistory {
             Some(hold) => Some(HoldReason::Cluster(hold.clone())),
             None => own_reason,
         };
-        let announces_hold = is_active && self.announce(reason.as_ref(), is_overloaded);
+        let announces_hold = is_active && self.announce(reason.as_ref(), is_overloaded, read.zones);
 
         // Only a Service whose weights follow its load has a stance.
         let mut state = None;
@@ -398,10 +398,16 @@ impl ServiceHistory {
     ///
     /// A hold or a pause gets one Event, and none while the Service is not overloaded: a freeze would otherwise cause an
     /// Event for every Service.
-    fn announce(&mut self, reason: Option<&HoldReason>, is_overloaded: bool) -> bool {
+    fn announce(
+        &mut self,
+        reason: Option<&HoldReason>,
+        is_overloaded: bool,
+        zones: &ZoneWatch,
+    ) -> bool {
+        let fails = |zone: &Arc<str>| zones.failing().iter().any(|it| it.zone == *zone);
         let name = match reason {
             // A failing zone has one Event for the whole cluster.
-            Some(HoldReason::Cluster(Hold::ZoneCollapsed { .. })) => None,
+            Some(HoldReason::Cluster(Hold::ZoneCollapsed { zone, .. })) if fails(zone) => None,
             Some(reason) if reason.is_hold_or_pause() => Some(reason.as_str()),
             _ => None,
         };
