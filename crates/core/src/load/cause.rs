@@ -47,6 +47,8 @@ pub enum ChangeCause {
     FixedSpread,
     /// The load agrees with the weights by capacity, so they stay when nodes come and go.
     Confirmed,
+    /// No weights end an overload, so the traffic is spread.
+    TooFewPods,
 }
 
 impl ChangeCause {
@@ -98,6 +100,7 @@ impl fmt::Display for ChangeCause {
             Self::IdlePods => "the pods of one zone do no work",
             Self::LendAgain => "the pods that were not lent may work again",
             Self::FixedSpread => "zonewise.dev/spread asks for it",
+            Self::TooFewPods => "no weights could end an overload with so few pods",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })
     }

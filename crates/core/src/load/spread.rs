@@ -25,8 +25,11 @@ use crate::words;
 /// The spread for busy pods, as a percentage of the region's pods that serves each zone.
 pub(super) const WIDEST: u8 = 100;
 
+/// Like any spread, this one shares all pods if nothing else has a plan. Otherwise, it costs little.
+pub(super) const NARROWEST: u8 = 50;
+
 /// The steps from the widest spread to none.
-pub(super) const STEPS: [u8; 3] = [65, 50, 0];
+pub(super) const STEPS: [u8; 3] = [65, NARROWEST, 0];
 
 /// The calm windows before the first step, by the number of relapses. Later steps take the first of these.
 const WAITS: [usize; 7] = [2, 10, 20, 40, 80, 160, 320];
@@ -157,6 +160,7 @@ impl Patience {
                 self.has_moved |= self.tried_in.is_some();
                 self.tried_in = None;
             }
+            ChangeCause::TooFewPods => self.helped_zone = None,
             ChangeCause::Calm => self.tried_in = Some(window),
             // No spread precedes these attempts, so every setback is a relapse.
             ChangeCause::Locality | ChangeCause::NearStart => {
@@ -185,6 +189,11 @@ impl Patience {
             WAITS[0]
         };
         (self.calm_since + windows).saturating_sub(window)
+    }
+
+    /// The calm windows that are left of the longest wait.
+    pub(super) fn longest_left(&self, window: usize) -> usize {
+        (self.calm_since + wait(usize::MAX)).saturating_sub(window)
     }
 
     /// The windows in a row in which other weights must promise more traffic in zone. No spread protects such a change, so it

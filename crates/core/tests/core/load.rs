@@ -3,6 +3,7 @@
 mod busy;
 mod confirmed;
 mod failing;
+mod few_pods;
 mod harmless;
 mod headroom;
 mod learning;

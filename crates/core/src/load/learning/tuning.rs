@@ -1,7 +1,7 @@
 //! The rules that narrow the spread of a Service and change its threshold. Savings come slowly, and never at the price of busy
 //! pods.
 
-use super::weights::{makes_pods_busy, tolerance};
+use super::weights::{has_too_few_pods, makes_pods_busy, tolerance};
 use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
@@ -86,6 +86,16 @@ impl Learner {
                 }
             }
             return Err(SpreadWait::NoRoom);
+        }
+
+        // Only the return of the overload would show whether it is over, so the loop tries that as rarely as it tries anything.
+        let windows = self.patience.longest_left(reading.window);
+        if present == spread::NARROWEST
+            && windows > 0
+            && !self.patience.follows_help()
+            && has_too_few_pods(service, &demand, reading)
+        {
+            return Err(SpreadWait::Calm(windows));
         }
 
         // Under equal hints, nothing shows whether the clients have moved for good or only for a burst, so the step must suit

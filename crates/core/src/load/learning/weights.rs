@@ -12,12 +12,14 @@ use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::is_near;
 use crate::load::fullness::would_be_busy;
+use crate::load::headroom;
 use crate::load::hold::Hold;
 use crate::load::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response};
 use crate::load::lasting::WINDOWS;
 use crate::load::measurement::{MARGIN, PodLoads};
 use crate::load::namespace::CachedService;
 use crate::load::response;
+use crate::load::spread::NARROWEST;
 use crate::load::zone_means::mean_load;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
@@ -316,7 +318,12 @@ impl Learner {
         // An overload never leads back to the starting weights. While clients move, the estimate can pass near them, and
         // leaving them again would take another five windows.
         if verdict == Verdict::Overloaded {
-            return comparison.change_to(Some(&demand), ChangeCause::Overload);
+            let update = comparison.change_to(Some(&demand), ChangeCause::Overload)?;
+            if update.is_none() && needs_spread(service, &demand, reading) {
+                let comparison = comparison.with_spread(NARROWEST);
+                return comparison.change_to(Some(&demand), ChangeCause::TooFewPods);
+            }
+            return Ok(update);
         }
         self.streak.reviews = 0;
         if service.is_confirmed() {
@@ -329,6 +336,40 @@ impl Learner {
         };
         Ok(update.filter(|update| !makes_pods_busy(&comparison, update, reading)))
     }
+}
+
+/// Whether the samples themselves show an overload that no weights end, and a spread would.
+fn needs_spread(service: &CachedService<'_>, demand: &[f64], reading: ServiceReading<'_>) -> bool {
+    let Some(pod_loads) = reading.pod_loads else {
+        return false;
+    };
+    if service.tuning().spread > 0 || is_slight(service, pod_loads.fit.worst_overload) {
+        return false;
+    }
+    let spread = Comparison::new(service, demand)
+        .with_spread(NARROWEST)
+        .with(Some(demand));
+    spread.is_some_and(|it| it.has_plan) && has_too_few_pods(service, demand, reading)
+}
+
+/// Whether even the best weights with a plan would overload a pod under this `demand`, and take it beyond any CPU target.
+///
+/// Example: two zones have one pod each, and send 72 % and 28 %. No hints keep the ceiling, and own-zone hints give +44 %.
+pub(super) fn has_too_few_pods(
+    service: &CachedService<'_>,
+    demand: &[f64],
+    reading: ServiceReading<'_>,
+) -> bool {
+    let comparison = Comparison::new(service, demand).with_spread(0);
+    let Some(nearest) = comparison.nearest_with_plan(demand) else {
+        return false;
+    };
+    let Some(planned) = comparison.with(Some(&nearest)).and_then(|it| it.quality()) else {
+        return false;
+    };
+    let allowed = headroom::allowed(service, reading.busy.utilization).unwrap_or(0);
+    let overload = planned.worst_overload;
+    !is_slight(service, overload) && overload > f64::from(allowed) / 100.0
 }
 
 /// Whether stored weights that overload no pod should still give way. A spread gives traffic back in steps of its own.
